@@ -215,19 +215,14 @@ impl ManagementHttp {
         let address = self.address();
         // Literal addresses never reach the resolver.
         self.guard.check_literal(&self.address.host).map_err(|error| refused_address(&address, &error))?;
-        let permit =
-            Arc::clone(&self.places).acquire_owned().await.map_err(|error| BrokerError::Unreachable {
-                address: address.clone(),
-                why: "the client is closed",
-                source: Some(Arc::new(error)),
-            })?;
-        self.check_term(&call)?;
+        let permit = self.permit().await?;
+        self.check_term(&call.method)?;
         let measured = self.supervision.meter.begin(&address, &call.method, &call.path);
         let mut sent = self.request(&call).send().instrument(measured.span()).await;
         // The broker may close an idle connection in the moment in which it is used again. Every call
         // of this API can be repeated.
         if sent.as_ref().is_err_and(ended_unanswered) {
-            self.check_term(&call)?;
+            self.check_term(&call.method)?;
             sent = self.request(&call).send().instrument(measured.span()).await;
         }
         let response = sent.map_err(|error| transport_error(&address, error));
@@ -236,10 +231,19 @@ impl ManagementHttp {
         Ok(ManagementAnswer { response: response?, address, _permit: permit, _span: span })
     }
 
+    /// Waits until fewer calls are under way than the limit.
+    pub(crate) async fn permit(&self) -> Result<OwnedSemaphorePermit, BrokerError> {
+        Arc::clone(&self.places).acquire_owned().await.map_err(|error| BrokerError::Unreachable {
+            address: self.address(),
+            why: "the client is closed",
+            source: Some(Arc::new(error)),
+        })
+    }
+
     /// Refuses writes after the term. Asked right before each request, as the call may have waited, and
     /// so may the whole process.
-    fn check_term(&self, call: &ManagementCall<'_>) -> Result<(), BrokerError> {
-        let may_send = call.method == Method::GET || self.supervision.term.holds();
+    pub(crate) fn check_term(&self, method: &Method) -> Result<(), BrokerError> {
+        let may_send = method == Method::GET || self.supervision.term.holds();
         if may_send { Ok(()) } else { Err(BrokerError::TermOver) }
     }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use reqwest::StatusCode;
 use serde_json::Value;
+use tokio::sync::OwnedSemaphorePermit;
 
 use super::connection::Endpoint;
 use super::error::BrokerError;
@@ -165,6 +166,13 @@ impl Management {
     ) -> Result<ManagementAnswer, BrokerError> {
         self.http.proved.get_or_try_init(|| async { self.probe().await.map(|_| ()) }).await?;
         self.http.send(call, also).await
+    }
+
+    /// Permits one write over AMQP, by the same rules as a write over HTTP.
+    pub(super) async fn permit_write(&self) -> Result<OwnedSemaphorePermit, BrokerError> {
+        let permit = self.http.permit().await?;
+        self.http.check_term(&reqwest::Method::DELETE)?;
+        Ok(permit)
     }
 
     /// Asks the broker who it is; fresh at every call.

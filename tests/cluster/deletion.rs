@@ -5,11 +5,10 @@ use std::time::{Duration, Instant};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::Api;
 use kube::api::DeleteParams;
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::support::eventually;
-use crate::support::proxy::{Action, Request};
+use crate::support::proxy::Action;
 use crate::support::world::{World, condition, describe, message, verdict};
 
 pub(crate) async fn queue_names(world: &World) -> Vec<String> {
@@ -103,21 +102,13 @@ async fn a_deletion_that_was_interrupted_proves_again_before_it_goes_on() {
     world.settings.release_after = Duration::from_secs(600);
     world.start();
     world.create_ready("orders", deletion("DeleteIfEmpty")).await;
+    // The proofs succeed, and the deletion of the queues fails.
+    world.broker.grant(&world.vhost, &world.namespace, "^$").await;
     world.delete("orders").await;
-    // The broker fails in the middle of the deleting.
-    world.proxy.rule(|request| {
-        let deletes = request.method == Method::DELETE && request.path.contains("/queues/");
-        if deletes { Action::Cut } else { Action::Pass }
-    });
-    let deletes = |request: &Request| request.method == Method::DELETE && request.path.contains("/queues/");
-    eventually("it begins to delete", async || {
-        let writes = world.proxy.writes();
-        if writes.iter().any(deletes) { Ok(()) } else { Err(format!("{writes:#?}")) }
-    })
-    .await;
+    world.until("orders", "begins to delete", |one| message(one, "Ready").contains("delete queue")).await;
     world.stop().await;
     world.broker.fill(&world.vhost, "orders.queue.dlq", 1).await;
-    world.proxy.heal();
+    world.broker.grant(&world.vhost, &world.namespace, ".*").await;
     world.start();
     let pipeline = world.until_reason_of_deletion("QueueNotEmpty").await;
     assert!(message(&pipeline, "Ready").contains("orders.queue.dlq holds 1"), "{}", describe(&pipeline));

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use super::compare::{self, DeclaredNames, PlanBroker};
 use super::report::PlannedPipeline;
 use super::{broker, local};
-use crate::broker::{AddressGuard, Endpoint, Management};
+use crate::broker::Endpoint;
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandOutcome, fail, print};
 use crate::controller::vhost::{APART, write_plan};
@@ -63,8 +63,6 @@ async fn apply(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<CommandOut
 }
 
 async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, String> {
-    let management =
-        Management::new(endpoint, AddressGuard::new(true, [])).map_err(|error| error.to_string())?;
     let vhost = manifest.spec.vhost();
     let mut written = 0;
     // Queues that were empty in the round before.
@@ -89,7 +87,7 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
             }
         }
         written += planned.plan.steps.len();
-        write_plan(&management, vhost, planned.plan).await.map_err(|error| error.to_string())?;
+        write_plan(endpoint, vhost, planned.plan).await.map_err(|error| error.to_string())?;
     }
     Err("the topology on the broker changes again and again: does an operator or another program manage it?"
         .to_owned())

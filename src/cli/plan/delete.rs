@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use super::compare::PlanBroker;
 use super::{broker, local, ownership};
-use crate::broker::{AddressGuard, Endpoint, Management};
+use crate::broker::Endpoint;
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandOutcome, fail, print};
 use crate::controller::vhost::{APART, write_plan};
@@ -177,9 +177,7 @@ impl<'a> DeclaredPipeline<'a> {
         let removal = self.removal(ground.vhost(vhost)?);
         let (plan, left) = (plan(&removal), removal.left_over());
         let steps = plan.steps.len();
-        let management =
-            Management::new(endpoint, AddressGuard::new(true, [])).map_err(|error| error.to_string())?;
-        write_plan(&management, vhost, plan).await.map_err(|error| error.to_string())?;
+        write_plan(endpoint, vhost, plan).await.map_err(|error| error.to_string())?;
         Ok((steps, left))
     }
 

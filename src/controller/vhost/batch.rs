@@ -210,7 +210,8 @@ impl VhostWorker {
     }
 
     fn writer(&self) -> Writer {
-        Writer::new(self.management.clone(), self.key.vhost.clone(), self.changes.clone())
+        let (endpoint, guard) = (self.endpoint.clone(), self.shared.surroundings.guard.clone());
+        Writer::new(self.management.clone(), endpoint, guard, self.key.vhost.clone(), self.changes.clone())
     }
 
     /// Requests that came before any queue is declared. Deletions are quick and come one after the other, as their
@@ -268,17 +269,15 @@ impl VhostWorker {
             .iter()
             .flat_map(|rest| &rest.plan.steps)
             .filter(|planned| matches!(planned.step, Step::CreateQueue { .. }));
-        let guard = &self.shared.surroundings.guard;
-        let reader = (new_queues.count() >= MANY_QUEUES)
-            .then(|| writer.open_reader(self.endpoint.clone(), guard.clone()));
+        let connecting = (new_queues.count() >= MANY_QUEUES).then(|| writer.connect_in_background());
         let rests: Vec<_> = rests.into_iter().map(|rest| write_all_but_policies(rest, &writer)).collect();
         let mut written = futures::stream::iter(rests).buffer_unordered(PLANS);
         let mut removals = Vec::new();
         while let Some(rest) = written.next().await {
             removals.extend(rest);
         }
-        drop(reader);
-        writer.close_reader().await;
+        drop(connecting);
+        writer.close().await;
         removals
     }
 

@@ -8,7 +8,7 @@ use tokio::sync::{OnceCell, Semaphore};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::broker::management::IN_FLIGHT;
-use crate::broker::{AddressGuard, BrokerError, Declared, Endpoint, Management, QueueReader};
+use crate::broker::{AddressGuard, BrokerError, Declared, Endpoint, Management, QueueClient};
 use crate::topology::model::{Binding, Exchange, Queue, QueueType};
 use crate::topology::names::OWNER_EXCHANGE;
 use crate::topology::plan::{Plan, PlannedStep, Stage, Step};
@@ -24,6 +24,28 @@ const STEPS: usize = PLANS;
 /// What came of a declaration.
 type Declaration = Result<Declared, VhostError>;
 
+/// An AMQP connection that is opened at its first use.
+struct LazyQueueClient {
+    endpoint: Arc<Endpoint>,
+    guard: AddressGuard,
+    /// `None` if it can't be opened: the management API is used instead.
+    client: OnceCell<Option<QueueClient>>,
+}
+
+impl LazyQueueClient {
+    async fn open(&self, vhost: &str) -> Option<&QueueClient> {
+        let open = || async {
+            let opened = Box::pin(QueueClient::open(&self.endpoint, &self.guard, vhost)).await;
+            opened.inspect_err(|error| tracing::debug!(%error, "using HTTP instead of AMQP")).ok()
+        };
+        self.client.get_or_init(open).await.as_ref()
+    }
+
+    fn if_open(&self) -> Option<&QueueClient> {
+        self.client.get()?.as_ref()
+    }
+}
+
 /// Writes the plans of one batch.
 pub(super) struct Writer {
     management: Management,
@@ -32,34 +54,35 @@ pub(super) struct Writer {
     changes: Arc<ChangeFeed>,
     /// An exchange that several plans declare is declared once.
     exchanges: Mutex<BTreeMap<String, Arc<OnceCell<Declaration>>>>,
-    /// Proves new queues, once it is open.
-    reader: Arc<OnceCell<QueueReader>>,
+    amqp: Arc<LazyQueueClient>,
     /// Places for steps: one under way takes kilobytes, one that waits next to nothing.
     places: Semaphore,
 }
 
 impl Writer {
-    pub(super) fn new(management: Management, vhost: String, changes: Arc<ChangeFeed>) -> Self {
-        let places = Semaphore::new(STEPS);
-        Self { management, vhost, changes, exchanges: Mutex::default(), reader: Arc::default(), places }
+    pub(super) fn new(
+        management: Management,
+        endpoint: Arc<Endpoint>,
+        guard: AddressGuard,
+        vhost: String,
+        changes: Arc<ChangeFeed>,
+    ) -> Self {
+        let amqp = Arc::new(LazyQueueClient { endpoint, guard, client: OnceCell::new() });
+        Self { management, vhost, changes, exchanges: Mutex::default(), amqp, places: Semaphore::new(STEPS) }
     }
 
-    /// Connects over AMQP to prove new queues. Until that is open, and where it can't be opened, they are proven over
-    /// HTTP: nothing waits for it.
-    pub(super) fn open_reader(&self, endpoint: Arc<Endpoint>, guard: AddressGuard) -> AbortOnDropHandle<()> {
-        let (reader, vhost) = (self.reader.clone(), self.vhost.clone());
+    /// Connects over AMQP to prove new queues. Until that is open they are proven over HTTP: nothing waits for it.
+    pub(super) fn connect_in_background(&self) -> AbortOnDropHandle<()> {
+        let (amqp, vhost) = (self.amqp.clone(), self.vhost.clone());
         AbortOnDropHandle::new(tokio::spawn(async move {
-            match QueueReader::open(&endpoint, &guard, &vhost).await {
-                Ok(open) => drop(reader.set(open)),
-                Err(error) => tracing::debug!(%error, "new queues are proven over HTTP"),
-            }
+            amqp.open(&vhost).await;
         }))
     }
 
-    /// Closes what [`Self::open_reader`] has opened.
-    pub(super) async fn close_reader(&self) {
-        if let Some(reader) = self.reader.get() {
-            reader.close().await;
+    /// Closes the AMQP connection, if one was opened.
+    pub(super) async fn close(&self) {
+        if let Some(client) = self.amqp.if_open() {
+            client.close().await;
         }
     }
 
@@ -122,7 +145,7 @@ impl Writer {
             }
             Step::DeleteQueue(name) => {
                 self.changes.expect_write(step);
-                unless_gone(management.delete_queue(vhost, name).await.map(|_| ()))
+                unless_gone(self.delete_queue(name).await)
             }
             Step::DeleteExchange(name) => {
                 self.changes.expect_write(step);
@@ -152,16 +175,23 @@ impl Writer {
             && is_readable
             && let Err(error) = self.prove_queue(&queue.name).await
         {
-            let _ = management.delete_queue(vhost, &queue.name).await;
+            let _ = self.delete_queue(&queue.name).await;
             return Err(error);
         }
         Ok(declared)
     }
 
     async fn prove_queue(&self, queue: &str) -> Result<(), BrokerError> {
-        match self.reader.get() {
-            Some(reader) if reader.is_answered_by(queue).await => Ok(()),
+        match self.amqp.if_open() {
+            Some(client) if client.is_answered_by(queue).await => Ok(()),
             _ => self.management.prove_queue(&self.vhost, queue).await,
+        }
+    }
+
+    async fn delete_queue(&self, queue: &str) -> Result<(), BrokerError> {
+        match self.amqp.open(&self.vhost).await {
+            Some(client) => client.delete(queue, &self.management).await,
+            None => self.management.delete_queue(&self.vhost, queue).await.map(|_| ()),
         }
     }
 
@@ -186,10 +216,15 @@ impl Writer {
     }
 }
 
-/// Writes a plan for a command, without a worker.
-pub(crate) async fn write_plan(management: &Management, vhost: &str, plan: Plan) -> Result<(), VhostError> {
+/// Writes a plan for a command, without a worker. Its user has typed the address, so that every address is allowed.
+pub(crate) async fn write_plan(endpoint: &Endpoint, vhost: &str, plan: Plan) -> Result<(), VhostError> {
+    let guard = AddressGuard::new(true, []);
+    let management = Management::new(endpoint, guard.clone()).map_err(VhostError::Broker)?;
     let changes = BrokerEvents::default().change_feed("", vhost);
-    Writer::new(management.clone(), vhost.to_owned(), changes).run(plan).await
+    let writer = Writer::new(management, Arc::new(endpoint.clone()), guard, vhost.to_owned(), changes);
+    let written = writer.run(plan).await;
+    writer.close().await;
+    written
 }
 
 /// What is gone already needs no removal.

@@ -1,4 +1,5 @@
 //! What needs users, policies or the node of a cluster that `hack/dev` has started.
 
 mod chart_rights;
+mod cut_deletion;
 pub(crate) mod replay_job;

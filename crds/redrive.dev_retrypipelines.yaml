@@ -1151,7 +1151,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     state:
-                      description: Intended (about to be declared), Created (by Redrive) or Adopted (it existed before).
+                      description: Intended (about to be declared or deleted), Created (by Redrive) or Adopted (it existed before).
                       enum:
                       - Intended
                       - Created

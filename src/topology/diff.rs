@@ -91,6 +91,7 @@ pub struct Diff {
 impl Diff {
     /// What to record before the first write: all that exists or is about to. What exists already has its final
     /// state at once: its marker, which proves that it is ours or was there before, may be lost in the next moment.
+    /// What is about to be deleted may or may not exist after a crash, so that its absence is no drift.
     #[must_use]
     pub fn intended(&self, before: &Inventory) -> Inventory {
         let declared: BTreeSet<ObjectKey> =
@@ -103,6 +104,9 @@ impl Diff {
                 state => state,
             };
             intended.entry(key.clone()).or_insert(ObjectRecord { state, ..*record });
+        }
+        for key in self.plan.steps.iter().filter_map(|planned| planned.step.deleted()) {
+            intended.entry(key).and_modify(|record| record.state = RecordState::Intended);
         }
         intended
     }

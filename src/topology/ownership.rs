@@ -15,7 +15,7 @@ use super::spec::Identity;
 /// How far Redrive got with an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecordState {
-    /// About to be declared; recorded before the first write.
+    /// About to be declared or deleted; recorded before the first write.
     Intended,
     /// Declared by us.
     Created,

@@ -111,6 +111,12 @@ impl Step {
         u8::from(!matches!(self, Self::CreateQueue { .. } | Self::CreateExchange { .. } | Self::SetPolicy(_)))
     }
 
+    /// The queue or exchange that this step deletes.
+    #[must_use]
+    pub fn deleted(&self) -> Option<ObjectKey> {
+        self.object().filter(|_| matches!(self, Self::DeleteQueue(_) | Self::DeleteExchange(_)))
+    }
+
     /// The object that an inventory records for this step.
     #[must_use]
     pub fn object(&self) -> Option<ObjectKey> {

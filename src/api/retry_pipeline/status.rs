@@ -200,7 +200,7 @@ pub struct EffectiveReplayPolicy {
 pub struct InventoryEntry {
     /// Queue, Exchange, Policy or Binding.
     pub kind: ObjectKind,
-    /// Intended (about to be declared), Created (by Redrive) or Adopted (it existed before).
+    /// Intended (about to be declared or deleted), Created (by Redrive) or Adopted (it existed before).
     pub state: InventoryState,
     /// The generation of migrated queues or exchanges; the first one has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -239,7 +239,7 @@ pub enum ObjectKind {
 /// The state of an object in the inventory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum InventoryState {
-    /// Recorded before the declaration; it may not exist yet.
+    /// Recorded before the declaration or deletion; it may not exist.
     Intended,
     /// Declared by Redrive.
     Created,

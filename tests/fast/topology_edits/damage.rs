@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use redrive::topology::model::ObjectKey;
 use redrive::topology::ownership::RecordState;
-use redrive::topology::spec::{Identity, PipelineSpec};
+use redrive::topology::spec::{Delays, Identity, PipelineSpec};
 use redrive::topology::validate::{Pipeline, validate};
 
 use super::bench::Bench;
 use super::recreations::{EDITS, STAND_INS};
 use crate::lab::{checked, identity, orders};
 use crate::routing::Fate;
-use crate::topology_edits::with;
+use crate::topology_edits::{Change, with};
 use crate::ways::{deaths, ways};
-use crate::world::Write;
+use crate::world::{Write, writes};
 
 /// The resource with all its status is gone, and comes back under its old name.
 fn create_again(bench: &mut Bench, spec: &PipelineSpec) -> Pipeline {
@@ -184,4 +184,30 @@ fn the_messages_of_an_adopted_dead_letter_queue_follow_its_name() {
     bench.finish(&renamed);
     assert_nothing_stranded(&bench, &renamed, "renamed");
     assert!(bench.lab.world.observed.queues.contains_key("orders.dlq"), "it is not ours to delete");
+}
+
+#[test]
+fn deletions_of_an_operator_that_was_killed_are_no_drift() {
+    let other_delays: (&str, Change, Change) =
+        ("other delays", |_| {}, |spec| spec.delays = Delays::List(vec![7_000]));
+    let mut deletions = 0;
+    for (name, before, edit) in EDITS.into_iter().chain(STAND_INS).chain([other_delays]) {
+        let before = with(&orders(), before);
+        let after = checked(&with(&before, edit));
+        for rounds in 0..12 {
+            let mut bench = Bench::on_the_way(&before, &after, 5, rounds);
+            let diff = bench.lab.diff(&after);
+            bench.lab.inventory = diff.intended(&bench.lab.inventory);
+            for planned in bench.lab.steps(&diff.plan) {
+                for write in writes(&planned.step) {
+                    bench.lab.world.write(&write).unwrap();
+                }
+                if planned.step.deleted().is_some() {
+                    deletions += 1;
+                    assert_eq!(bench.lab.drift(&after), [""; 0], "{name}: after {}", planned.step);
+                }
+            }
+        }
+    }
+    assert!(deletions > 0);
 }

@@ -15,6 +15,9 @@ const MAX_HOLDING_TIME: Duration = Duration::from_secs(45);
 /// Where a handler was slower than that, it gets so many times longer.
 const MORE_TIME: u32 = 4;
 
+/// How long a crashed consumer may take to come back: Kubernetes restarts a container within five minutes.
+const LONGEST_RESTART: Duration = Duration::from_secs(330);
+
 /// Observations in a row that make a mistake certain.
 const REQUIRED_OBSERVATIONS: u32 = 2;
 
@@ -122,6 +125,8 @@ struct QueueHistory {
     has_burst: bool,
     /// Observations in a row of consumers that end while they hold messages.
     restarts: u32,
+    /// When the queue last delivered a message.
+    last_delivery: Duration,
     holding_since: Option<Duration>,
     max_holding_time: Duration,
     /// The mistake, and the consumers that made it.
@@ -223,6 +228,7 @@ impl QueueHistory {
             requeues: 0,
             has_burst: false,
             restarts: 0,
+            last_delivery: now,
             holding_since: None,
             max_holding_time: MAX_HOLDING_TIME,
             mistake: automatic.or(recalled).map(|mistake| (mistake, present)),
@@ -248,6 +254,9 @@ impl QueueHistory {
         if queue.counts.delivered < before.counts.delivered {
             // The broker has reset its statistics.
             return;
+        }
+        if queue.counts.delivered > before.counts.delivered {
+            self.last_delivery = now;
         }
         let present = self.consumers.clone().unwrap_or_default();
         let has_stayed = known.as_ref().is_some_and(|known| !known.is_disjoint(&present));
@@ -288,7 +297,7 @@ impl QueueHistory {
     ) -> bool {
         match mistake {
             ConsumerMistake::AutoAcknowledging | ConsumerMistake::Requeueing => !by.is_disjoint(present),
-            ConsumerMistake::Crashing => self.restarts > 0 || present.is_empty(),
+            ConsumerMistake::Crashing => self.restarts > 0 || (present.is_empty() && self.may_restart()),
             ConsumerMistake::NotSettling => self.holding_since.is_some(),
         }
     }
@@ -323,11 +332,16 @@ impl QueueHistory {
         let has_retries = before.retrying > 0 || self.before.retrying > 0;
         let gave_back =
             counts.given_back > 0 || (counts.redelivered > before.counts.redelivered && !has_retries);
-        if has_stayed {
+        if has_stayed || !self.may_restart() {
             self.restarts = 0;
         } else if gave_back && counts.delivered > before.counts.delivered {
             self.restarts += 1;
         }
+    }
+
+    /// Whether consumers that are gone may only wait for their restart.
+    fn may_restart(&self) -> bool {
+        self.at.saturating_sub(self.last_delivery) < LONGEST_RESTART
     }
 
     /// Notes since when nothing was settled.

@@ -132,6 +132,16 @@ fn consumers_that_come_and_go_crash_until_one_stays() {
 }
 
 #[test]
+fn consumers_that_are_gone_for_longer_than_a_restart_do_not_crash() {
+    let mut observed: Vec<WorkQueueFigures> =
+        vec![(20, 5, 10, 0, 0, 0, &["a"]), (40, 25, 10, 0, 0, 0, &["b"])];
+    observed.resize(26, (60, 45, 0, 0, 0, 10, &[]));
+    let found = mistakes(&observed);
+    assert_eq!(found[22], Some(ConsumerMistake::Crashing), "after five minutes");
+    assert_eq!(found[25], None);
+}
+
+#[test]
 fn automatic_acknowledgement_is_reported_at_once() {
     let observed: &[WorkQueueFigures] =
         &[(20, 0, 0, 0, 0, 0, &["auto"]), (40, 0, 0, 0, 0, 0, &["auto"]), (40, 0, 0, 0, 0, 0, &["a"])];

@@ -10,7 +10,7 @@ use crate::support::clusters::CLUSTER;
 use crate::support::world::{World, describe, inventory};
 
 /// The manifests that describe this world's vhost.
-async fn import(world: &World, arguments: &[&str]) -> Vec<Value> {
+pub(crate) async fn import(world: &World, arguments: &[&str]) -> Vec<Value> {
     let (address, user) = (&world.broker.address, &world.broker.user);
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     command.args(["import", "--vhost", &world.vhost, "--namespace", &world.namespace]);
@@ -44,7 +44,7 @@ async fn declare_rabbitkits(world: &World, queue: &str) {
 }
 
 /// Creates what was imported and waits until it is ready.
-async fn apply(world: &World, manifest: &Value) -> RetryPipeline {
+pub(crate) async fn apply(world: &World, manifest: &Value) -> RetryPipeline {
     let name = manifest["metadata"]["name"].as_str().unwrap().to_owned();
     world.create(manifest.clone()).await;
     world.ready(&name).await

@@ -13,18 +13,22 @@ use super::super::validate::{self, Pipeline, Unsupported};
 use super::ImportInput;
 
 /// What to do where the arguments of a queue are not those that a pipeline wants.
-const REFUSED: &str = "the arguments of a queue can't be changed: let its application delete it once it is empty, and \
-     declare it with the wanted arguments, or leave it as it is";
+const REFUSED: &str = "the arguments of a queue can't be changed: stop the clients that publish or dead-letter to it, \
+     delete it once it is empty, declare it with the wanted arguments and its bindings, and start them again. Or leave \
+     it as it is";
+
+/// What to do where a work queue can't stay as it is.
+pub(super) const ANEW: &str = "let the application declare a new quorum queue without x-dead-letter arguments, create a \
+     RetryPipeline for it with source.ownership External, and once that is Ready, bind the new queue before you \
+     unbind the old one. Consume from both until the old one is empty; messages that come while both are bound are in \
+     both";
 
 /// What to do where no manifest describes the existing topology.
 pub const BY_HAND: &str = "write a RetryPipeline by hand, or leave it as it is";
 
-/// What to do where two work queues have a queue in common.
-const SHARED: &str =
-    "a queue can belong to only one RetryPipeline: let one of the two work queues use a queue of its own";
-
 /// What to do where a policy is in the way.
-const POLICY: &str = "change that policy, and import again";
+const POLICY: &str =
+    "change the pattern of that policy so that it does not match these queues, and import again";
 
 /// What no resource has had as its UID yet.
 const NEWCOMER: &str = "imported";
@@ -98,7 +102,10 @@ pub(super) fn verify(
     let Diff { desired, plan, .. } = difference(look, &pipeline);
     let others = owned(&desired).find_map(|object| Some((taken.get(&object)?.clone(), object)));
     if let Some((who, Object::Queue(name) | Object::Exchange(name))) = others {
-        return Err(Refused::new(format!("{name} also belongs to {who}"), SHARED));
+        return Err(Refused::new(
+            format!("{name} also belongs to {who}, and only one RetryPipeline can have it"),
+            ANEW,
+        ));
     }
     if !plan.blocked.is_empty() {
         return Err(Refused::new(sentence(plan.blocked.iter().map(short)), instead(&plan.blocked)));

@@ -6,11 +6,9 @@ use super::super::super::names;
 use super::super::super::observed::ObservedQueue;
 use super::super::ImportInput;
 use super::super::own::ladder::shown;
+use super::super::verify::ANEW;
 
-const ANEW: &str = "let the application declare a new work queue without x-dead-letter arguments, create a \
-     RetryPipeline for it with source.ownership External, and once that is Ready, bind the new queue before you \
-     unbind the old one. Consume from both until the old one is empty; messages that come while both are bound are in \
-     both";
+const SWITCH: &str = "let the application publish to them, and delete the old ones once they are empty";
 
 /// Why a work queue can't be described.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -126,10 +124,10 @@ impl UnfitReason {
 
     fn instead(&self, queue: &str) -> String {
         match self {
-            Self::Gone | Self::Unclaimed { .. } => {
+            Self::Gone => "declare it, and import again: until then messages that leave its retry queues reach no queue".to_owned(),
+            Self::Unclaimed { .. } => {
                 "if it is unused, delete it once it is empty; otherwise write a RetryPipeline by hand".to_owned()
             }
-            Self::Fleeting(_) => "let its application declare a durable quorum queue".to_owned(),
             // Without the exchange alone, the policy's other keys would delete messages.
             Self::Exchange { policy: Some(policy), .. } => format!(
                 "create a RetryPipeline for {queue} with source.ownership External, which reports the conflict and \
@@ -141,29 +139,23 @@ impl UnfitReason {
             }
             Self::Untimed(_) => format!(
                 "if {queue} has no x-dead-letter arguments, create a RetryPipeline for it with source.ownership \
-                 External; otherwise {ANEW}. Let the application use its retry queues, and delete the old ones once \
-                 they are empty"
+                 External; otherwise {ANEW}. Let the application reject failed messages, and delete the old retry \
+                 queues once they are empty"
             ),
             Self::SharedWait(_) => {
                 "keep it while applications publish to it; the retry queues of a RetryPipeline serve one work queue each"
                     .to_owned()
             }
-            Self::Exchange { .. } | Self::OwnKey | Self::ToItself => ANEW.to_owned(),
+            Self::Fleeting(_) | Self::Exchange { .. } | Self::OwnKey | Self::ToItself => ANEW.to_owned(),
             Self::Loop { .. } => format!("{ANEW}. In mode Broker the DLQ gets a message after its last attempt"),
-            Self::Roundabout { .. } => {
-                "declare retry queues with x-dead-letter-exchange \"\" and the source's name as x-dead-letter-routing-key, \
-                 and delete the old ones once they are empty"
-                    .to_owned()
-            }
+            Self::Roundabout { .. } => format!(
+                "declare retry queues with x-dead-letter-exchange \"\" and x-dead-letter-routing-key {queue:?}, {SWITCH}"
+            ),
             Self::Names(_) => {
-                "declare retry queues with numbered names, such as NAME.retry.1, NAME.retry.2, and delete the old ones \
-                 once they are empty"
-                    .to_owned()
+                format!("declare retry queues with numbered names, such as NAME.retry.1 and NAME.retry.2, {SWITCH}")
             }
-            Self::Stray(_) => "it keeps working; to include it in the pipeline, declare a queue with a matching name, and \
-                               delete this one once it is empty"
-                .to_owned(),
-            Self::Marked => "check again later, or delete it by hand if its pipeline was deleted".to_owned(),
+            Self::Stray(_) => format!("it keeps working; to include such queues, declare others with matching names, {SWITCH}"),
+            Self::Marked => "check again later; if its pipeline was deleted, delete it once it is unused and empty".to_owned(),
         }
     }
 }

@@ -1,8 +1,11 @@
 //! What `redrive import` advises is done, step by step, while messages come and consumers fail them. None may be lost.
 
+mod repairs;
+
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::support::amqp::{Wire, numbered};
@@ -29,11 +32,17 @@ async fn application(world: &World, queue: &str, arguments: Value) {
     for (exchange, kind) in [("shop", "topic"), ("failures", "fanout")] {
         broker.put(&["exchanges", vhost, exchange], json!({"type": kind, "durable": true})).await;
     }
-    let quorum = |arguments: Value| json!({"durable": true, "arguments": arguments});
-    broker.put(&["queues", vhost, FAILED], quorum(json!({"x-queue-type": "quorum"}))).await;
-    broker.put(&["queues", vhost, queue], quorum(arguments)).await;
+    declare(world, FAILED, json!({})).await;
+    declare(world, queue, arguments).await;
     broker.bind(vhost, "failures", "q", FAILED, "").await;
     broker.bind(vhost, "shop", "q", queue, "created").await;
+}
+
+async fn declare(world: &World, queue: &str, arguments: Value) {
+    world
+        .broker
+        .put(&["queues", &world.vhost, queue], json!({"durable": true, "arguments": arguments}))
+        .await;
 }
 
 /// An External pipeline for the work queue.
@@ -60,10 +69,13 @@ async fn publishing_during(world: &World, work: impl Future<Output = ()>) -> usi
     futures::join!(publisher, work).0
 }
 
+#[rstest]
+#[case::through_an_exchange(json!({"x-queue-type": "quorum", "x-dead-letter-exchange": "failures"}))]
+#[case::to_a_shared_queue(json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": FAILED}))]
 #[tokio::test]
-async fn a_new_work_queue_takes_over_from_one_that_dead_letters_by_its_arguments() {
+async fn a_new_work_queue_takes_over_from_one_that_dead_letters_by_its_arguments(#[case] arguments: Value) {
     let mut world = World::new("advice-anew").await;
-    let arguments = json!({"x-queue-type": "quorum", "x-dead-letter-exchange": "failures"});
+    declare(&world, "another", arguments.clone()).await;
     application(&world, "old", arguments).await;
     let advice = advice(&world).await;
     assert!(

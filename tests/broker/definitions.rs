@@ -7,32 +7,62 @@ use crate::command::{self, Ended, feed};
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 
+fn definitions(v: &Vhost, version: Version) -> String {
+    let manifest = format!(
+        "apiVersion: redrive.dev/v1alpha1\nkind: RetryPipeline\nmetadata: {{name: orders}}\nspec:\n  \
+             broker: {{secretRef: {{name: unused}}}}\n  vhost: {}\n  source:\n    queue: {{name: orders}}\n    \
+             exchange: {{name: events, type: topic}}\n    bindings: [{{exchange: events, routingKey: created}}]\n  \
+             retry: {{delays: [200ms, 300ms]}}\n",
+        v.name
+    );
+    let number = if version == V40 { "4.0" } else { "4.3" };
+    let arguments = ["plan", "-f", "-", "-o", "definitions", "--rabbitmq", number];
+    let printed = Ended::from(feed(&mut command::redrive(&arguments), manifest));
+    assert_eq!((printed.code, printed.err.as_str()), (0, ""));
+    printed.out
+}
+
+async fn assert_retries(v: &Vhost) {
+    assert!(matches!(v.publish("events", "created").await, Published::Routed));
+    for _ in 0..3 {
+        v.reject("orders").await;
+    }
+    v.wait_ready("orders.dlq", 1).await;
+}
+
 #[rstest]
 #[tokio::test]
 async fn a_broker_with_the_definitions_retries_and_then_keeps_the_message(
     #[values(V40, V43)] version: Version,
 ) {
     in_vhost(version, "definitions", async |v| {
-        let manifest = format!(
-            "apiVersion: redrive.dev/v1alpha1\nkind: RetryPipeline\nmetadata: {{name: orders}}\nspec:\n  \
-             broker: {{secretRef: {{name: unused}}}}\n  vhost: {}\n  source:\n    queue: {{name: orders}}\n    \
-             exchange: {{name: events, type: topic}}\n    bindings: [{{exchange: events, routingKey: created}}]\n  \
-             retry: {{delays: [200ms, 300ms]}}\n",
-            v.name
-        );
-        let number = if version == V40 { "4.0" } else { "4.3" };
-        let arguments = ["plan", "-f", "-", "-o", "definitions", "--rabbitmq", number];
-        let printed = Ended::from(feed(&mut command::redrive(&arguments), manifest));
-        assert_eq!((printed.code, printed.err.as_str()), (0, ""));
-        let definitions: Value = serde_json::from_str(&printed.out).unwrap();
+        let definitions: Value = serde_json::from_str(&definitions(&v, version)).unwrap();
         let (status, answer) = v.raw("POST", "/definitions", Some(definitions)).await;
         assert_eq!(status, 204, "{answer}");
-
-        assert!(matches!(v.publish("events", "created").await, Published::Routed));
-        for _ in 0..3 {
-            v.reject("orders").await;
-        }
-        v.wait_ready("orders.dlq", 1).await;
+        assert_retries(&v).await;
     })
     .await;
+}
+
+mod alone {
+    use super::*;
+    use crate::tls_listener::evaluate;
+
+    #[rstest]
+    #[tokio::test]
+    async fn a_broker_loads_the_definitions_at_its_start(#[values(V40, V43)] version: Version) {
+        in_vhost(version, "definitions-boot", async |mut v| {
+            let definitions: Value = serde_json::from_str(&definitions(&v, version)).unwrap();
+            let restart = format!(
+                "File = filename:join(rabbit:data_dir(), \"../definitions.json\"), ok = file:write_file(File, {:?}), \
+                 ok = rabbit:stop(), application:set_env(rabbit, load_definitions, File), ok = rabbit:start(), \
+                 application:unset_env(rabbit, load_definitions), file:delete(File).",
+                definitions.to_string()
+            );
+            evaluate(version.series(), &restart);
+(v.connection, v.channel) = open_channel(version, &v.name).await;
+            assert_retries(&v).await;
+        })
+        .await;
+    }
 }

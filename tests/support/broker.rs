@@ -123,10 +123,7 @@ pub async fn in_vhost<F: Future<Output = ()>>(version: Version, name: &str, test
         raw(&client, version, "PUT", &format!("/api/vhosts/{}", encode(&name)), Some(json!({}))).await;
     assert_eq!(status, 201, "can't create the vhost {name}");
     let outcome = AssertUnwindSafe(async {
-        let endpoint = version.endpoint();
-        let connection = amqp::connect(&endpoint, &guard(), &name, "contract test").await.unwrap();
-        let channel = connection.create_channel().await.unwrap();
-        channel.confirm_select(ConfirmSelectOptions::default()).await.unwrap();
+        let (connection, channel) = open_channel(version, &name).await;
         let management = version.management();
         let vhost =
             Vhost { version, name: name.clone(), management, connection, channel, client: client.clone() };
@@ -139,6 +136,14 @@ pub async fn in_vhost<F: Future<Output = ()>>(version: Version, name: &str, test
     if let Err(panic) = outcome {
         std::panic::resume_unwind(panic);
     }
+}
+
+/// Connects to a vhost, and opens a channel with confirms.
+pub async fn open_channel(version: Version, vhost: &str) -> (Connection, Channel) {
+    let connection = amqp::connect(&version.endpoint(), &guard(), vhost, "contract test").await.unwrap();
+    let channel = connection.create_channel().await.unwrap();
+    channel.confirm_select(ConfirmSelectOptions::default()).await.unwrap();
+    (connection, channel)
 }
 
 /// Encodes one path segment.

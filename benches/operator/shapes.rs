@@ -20,7 +20,7 @@ pub(crate) enum Shape {
     /// As the topology operator's chain: five queues, three of them with delays, an
     /// exchange and a binding.
     Application,
-    /// The same with classic queues, which a broker creates much faster than quorum queues.
+    /// The same with classic queues and without policies, which a broker creates much faster.
     ClassicApplication,
     /// The default ladder of four, all numbers in arguments.
     BrokerArguments,
@@ -68,7 +68,7 @@ fn spec(shape: Shape, name: &str, vhost: &str, deletion: &str) -> Value {
         Shape::ShortBroker => json!({"delays": ["1s", "1s", "2s", "2s"]}),
     };
     let settings = match shape {
-        Shape::BrokerArguments => json!({"arguments": {}}),
+        Shape::BrokerArguments | Shape::ClassicApplication => json!({"arguments": {}}),
         _ => json!({"policy": {}}),
     };
     json!({

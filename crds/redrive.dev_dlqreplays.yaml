@@ -1028,7 +1028,7 @@ spec:
                     format: int64
                     type: integer
                   failed:
-                    description: Selected messages that stayed.
+                    description: Selected messages that stayed because they can't be moved.
                     format: int64
                     type: integer
                   finished:
@@ -1037,13 +1037,17 @@ spec:
                     maxLength: 64
                     type: string
                   matched:
-                    description: Messages selected.
+                    description: Messages that the replay has read and found to match.
                     format: int64
                     type: integer
                   message:
                     description: What happened, in one sentence.
                     maxLength: 1024
                     type: string
+                  quarantined:
+                    description: Messages that went to the quarantine replay-limit.
+                    format: int64
+                    type: integer
                   replayed:
                     description: Messages moved.
                     format: int64
@@ -1056,6 +1060,10 @@ spec:
                     description: Moved messages that were dead letters again soon after the last one had moved.
                     format: int64
                     type: integer
+                  selected:
+                    description: 'Messages that the replay was for: the sum of replayed, quarantined, stayed and disappeared. Absent if it never began to read.'
+                    format: int64
+                    type: integer
                   skipped:
                     description: Messages that were skipped on purpose.
                     format: int64
@@ -1065,6 +1073,10 @@ spec:
                     format: date-time
                     maxLength: 64
                     type: string
+                  stayed:
+                    description: 'Selected messages that are still in the queue: failed, skipped, above a limit, or not reached. The plan counts those that were not read.'
+                    format: int64
+                    type: integer
                   unaudited:
                     description: Messages that moved although the audit stream took no record of them.
                     format: int64

@@ -91,3 +91,11 @@ pub enum ReplayOutcome {
     /// It can't be done, with the reason in words.
     Failed(String),
 }
+
+impl ReplayOutcome {
+    /// Whether the run has reached its fence, or its limit of messages.
+    #[must_use]
+    pub fn is_at_end(&self) -> bool {
+        matches!(self, Self::Completed | Self::CompletedWithFailures)
+    }
+}

@@ -63,9 +63,7 @@ pub(super) fn task(
     replay.spec = in_force(&replay.spec, &policy);
     let mut run = run(&replay, pipeline).map_err(|problems| problems.join("; "))?;
     let status = replay.status.clone().unwrap_or_default();
-    let admitted = status.admission.and_then(|admission| admission.max_messages);
-    let admitted = admitted.map(|most| most.max(0).unsigned_abs());
-    run.limits.messages = run.limits.messages.into_iter().chain(admitted).min();
+    run.limits.messages = replay.message_limit().map(|most| most.max(0).unsigned_abs());
     let plan = status.plan.as_ref();
     let planned = plan.map(|plan| RunFence {
         count: plan.in_source.max(0).unsigned_abs(),

@@ -79,9 +79,9 @@ impl Progress {
                 progress.fence = Some(fence_status(fence));
             }
             // What is counted by now is no longer uncounted.
-            let before = moved(progress);
+            let before = progress.moved();
             set_counts(progress, &report.counts);
-            progress.under_way = (progress.under_way - (moved(progress) - before)).max(0);
+            progress.under_way = (progress.under_way - (progress.moved() - before)).max(0);
             progress.in_flight = progress.in_flight.min(progress.under_way);
             let moves = report.rate > 0.05 && state != ProgressState::Paused;
             progress.rate = moves.then(|| format!("{:.1}", report.rate));
@@ -183,11 +183,6 @@ fn checkpoint_of(progress: &ReplayProgress) -> Option<Checkpoint> {
     Some(Checkpoint { fence, counts, started, under_way, in_flight })
 }
 
-/// Messages that left the origin queue.
-fn moved(progress: &ReplayProgress) -> i64 {
-    progress.replayed.saturating_add(progress.quarantined)
-}
-
 fn set_counts(progress: &mut ReplayProgress, counts: &Counts) {
     let number = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
     progress.examined = number(counts.examined);
@@ -227,11 +222,7 @@ fn time_left(messages: i64, rate: f64) -> Option<api::Duration> {
 
 /// How many messages there are to move, as far as the plan tells.
 pub(super) fn total(replay: &DlqReplay) -> i64 {
-    let status = replay.status.as_ref();
-    let matching = status.and_then(|status| status.plan.as_ref()).map_or(i64::MAX, |plan| plan.matching);
-    let limit = replay.spec.select.as_ref().and_then(|select| select.limit);
-    let admitted = status.and_then(|status| status.admission.as_ref()).and_then(|one| one.max_messages);
-    [limit, admitted].into_iter().flatten().fold(matching, i64::min)
+    replay.planned_matches().into_iter().chain(replay.message_limit()).min().unwrap_or(i64::MAX)
 }
 
 #[cfg(test)]

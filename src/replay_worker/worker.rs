@@ -303,7 +303,7 @@ impl Worker<'_> {
             self.progress.show(&reports.borrow());
         }
         let RunEnd::Finished(ended) = ended else { return Ok(WorkResult::Interrupted) };
-        let is_at_end = matches!(ended, ReplayOutcome::Completed | ReplayOutcome::CompletedWithFailures);
+        let is_at_end = ended.is_at_end();
         let outcome = outcome_of(ended, self.supervision.verdict(), self.replay);
         let report = reports.borrow().clone();
         Ok(match search.filter(|_| is_at_end) {

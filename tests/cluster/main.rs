@@ -62,6 +62,7 @@ mod replay_kill;
 mod replay_refused;
 mod replay_returns;
 mod replay_routing_keys;
+mod replay_sums;
 mod replicas;
 mod rights;
 mod runbooks;

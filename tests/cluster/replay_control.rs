@@ -52,22 +52,6 @@ async fn a_cancelled_replay_settles_and_never_goes_on() {
 }
 
 #[tokio::test]
-async fn a_queue_that_is_purged_during_a_replay_makes_it_no_success() {
-    let world = World::with_dead_letters("ro-purge", json!({}), 50).await;
-    // The worker holds few messages, which a purge does not take.
-    let pace = json!({"messagesPerSecond": 1, "batch": 1, "pauseBetweenBatches": "10s", "window": 1});
-    world.replay("r", json!({"pace": pace})).await;
-    world.until_replay("r", "has moved something", |replay| moved(replay) > 0).await;
-    world.broker.purge(&world.vhost, DLQ).await;
-    world.edit_replay("r", json!({"pace": {"messagesPerSecond": 50, "pauseBetweenBatches": null}})).await;
-    let replay = world.until_phase("r", "CompletedWithFailures").await;
-    let summary = replay.status.unwrap().summary.unwrap();
-    let disappeared = summary.disappeared.expect("some were purged");
-    assert_eq!(summary.replayed + disappeared, 50, "{summary:?}");
-    world.leave().await;
-}
-
-#[tokio::test]
 async fn a_suspended_replay_holds_nothing_and_goes_on_from_the_same_fence() {
     let world = slow("ro-suspend", json!({}), 100).await;
     // At this pace a message that still moves is noticed.
@@ -239,8 +223,16 @@ async fn progress_is_written_at_most_once_a_second() {
 #[tokio::test]
 async fn credentials_that_arrive_late_only_pause_it() {
     let world = slow("ro-late", json!({}), 50).await;
+    rotate_password_late(&world, "policymaker").await;
+    world.until_phase("r", "Completed").await;
+    world.until_messages(&[(DLQ, 0), (SOURCE, 50)]).await;
+    world.leave().await;
+}
+
+/// Changes the password on the broker, and in the Secret only after the replay has paused.
+pub(crate) async fn rotate_password_late(world: &World, tags: &str) {
     let user = &world.namespace;
-    world.broker.create_user(user, "another-one", "policymaker").await;
+    world.broker.create_user(user, "another-one", tags).await;
     world.broker.delete(&["connections", "username", user]).await;
     let refused = |replay: &DlqReplay| {
         phase_of(replay) == "Paused" && text_of(replay, "Running").contains("refuses the user")
@@ -251,7 +243,4 @@ async fn credentials_that_arrive_late_only_pause_it() {
     let mut secret = world.secret();
     secret.insert("password", "another-one".to_owned());
     world.write_secret(&secret).await;
-    world.until_phase("r", "Completed").await;
-    world.until_messages(&[(DLQ, 0), (SOURCE, 50)]).await;
-    world.leave().await;
 }

@@ -1,5 +1,6 @@
 //! `DlqReplay`: one audited, throttled run that moves dead letters.
 
+mod counts;
 mod pace;
 mod run;
 mod select;

@@ -339,11 +339,22 @@ pub struct ReplaySummary {
     /// When it ended.
     #[schemars(schema_with = "schema::moment")]
     pub finished: Time,
-    /// Messages selected.
+    /// Messages that the replay was for: the sum of replayed, quarantined, stayed and disappeared. Absent if it never
+    /// began to read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub selected: Option<i64>,
+    /// Messages that the replay has read and found to match.
     pub matched: i64,
     /// Messages moved.
     pub replayed: i64,
-    /// Selected messages that stayed.
+    /// Messages that went to the quarantine replay-limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quarantined: Option<i64>,
+    /// Selected messages that are still in the queue: failed, skipped, above a limit, or not reached. The plan counts
+    /// those that were not read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stayed: Option<i64>,
+    /// Selected messages that stayed because they can't be moved.
     pub failed: i64,
     /// Messages that were skipped on purpose.
     pub skipped: i64,

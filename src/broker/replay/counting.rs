@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use lapin::{Channel, Connection, ErrorKind};
+use lapin::options::BasicGetOptions;
+use lapin::{Channel, Connection};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
@@ -18,7 +19,6 @@ use crate::replay::engine::TargetLook;
 const PUT_BACK: Duration = Duration::from_secs(10);
 /// How often it is asked for that.
 const ASK_EACH: Duration = Duration::from_millis(10);
-const NOT_FOUND: u16 = 404;
 
 /// Counts by passive declarations, on a channel of its own: a missing queue closes it.
 pub(super) struct Counting {
@@ -51,6 +51,26 @@ impl Counting {
         }
     }
 
+    /// As [`Self::settled`], but a queue that is unexpectedly empty must also answer a read: a quorum queue without a
+    /// leader counts no messages.
+    ///
+    /// # Errors
+    /// As above.
+    pub(super) async fn proven(&self, expected: u64) -> Result<u64, BrokerError> {
+        let ready = self.settled(expected).await?;
+        if ready > 0 || expected == 0 {
+            return Ok(ready);
+        }
+        let read = async {
+            let channel = self.connection.create_channel().await?;
+            let first =
+                channel.basic_get(self.site.queue.as_str().into(), BasicGetOptions::default()).await?;
+            channel.close(200, "OK".into()).await?;
+            Ok(first.map_or(0, |first| u64::from(first.message_count) + 1))
+        };
+        ask(&self.site, &format!("read the queue {:?}", self.site.queue), read).await
+    }
+
     /// Returns channels one after the other: the next only once the broker shows what the one
     /// before held, so that they come to stand in this order.
     ///
@@ -76,7 +96,11 @@ impl Counting {
     pub(super) async fn look(&self) -> Result<(u64, Option<TargetLook>), BrokerError> {
         let ready = self.origin().await?;
         let Some(target) = &self.target else { return Ok((ready, None)) };
-        let (ready_there, consumers) = self.count(target).await?.unwrap_or_default();
+        let (ready_there, consumers) = match self.count(target).await {
+            // Its node is down.
+            Err(BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }) => (0, 0),
+            counted => counted?.unwrap_or_default(),
+        };
         Ok((ready, Some(TargetLook { ready: ready_there, consumers })))
     }
 
@@ -112,6 +136,8 @@ impl Counting {
     }
 }
 
+/// A classic queue whose node is down has the same code and another text (`rabbit_amqqueue:absent/2`).
 fn is_missing(error: &lapin::Error) -> bool {
-    matches!(error.kind(), ErrorKind::ProtocolError(reply) if reply.get_id() == NOT_FOUND)
+    amqp::reply(error)
+        .is_some_and(|(code, text)| code == amqp::code::NOT_FOUND && text.starts_with("NOT_FOUND - no queue"))
 }

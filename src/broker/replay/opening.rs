@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::session::{Session, SessionSettings};
-use crate::broker::BrokerError;
+use crate::broker::{BrokerError, amqp};
 
 /// The first wait before trying again.
 const FIRST_WAIT: Duration = Duration::from_millis(500);
@@ -87,6 +87,8 @@ async fn open(
         let again = match &error {
             BrokerError::InUse { .. } => patient && began.elapsed() < LOCK_PATIENCE,
             BrokerError::NotFound { .. } => false,
+            // The node of a classic queue is down.
+            BrokerError::Refused { status: amqp::code::NOT_FOUND, .. } => true,
             error => error.is_transient(),
         };
         if !again {

@@ -228,14 +228,17 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary) -> Stri
     if replay.spec.dry_run {
         return out;
     }
-    if ended.matched == 0 && ended.replayed == 0 {
+    let selected = ended.selected.unwrap_or(ended.matched);
+    if selected == 0 && ended.replayed == 0 {
         // It was refused before it read the queue, or selected nothing: the message says which.
         return out;
     }
-    row(&mut out, "Selected", &number(ended.matched));
+    row(&mut out, "Selected", &number(selected));
     row(&mut out, "Moved", &number(ended.replayed));
     let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
     for (name, count) in [
+        ("Quarantined", ended.quarantined.unwrap_or_default()),
+        ("Stayed", ended.stayed.unwrap_or_default()),
         ("Failed", ended.failed),
         ("Skipped", ended.skipped),
         ("Disappeared", ended.disappeared.unwrap_or_default()),

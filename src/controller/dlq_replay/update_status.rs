@@ -52,7 +52,7 @@ pub(super) async fn conclude(
 ) -> Result<DlqReplay, WriteError> {
     let mut next = object.status.clone().unwrap_or_default();
     let progress = next.progress.clone().unwrap_or_default();
-    next.summary = Some(summary(verdict, &progress));
+    next.summary = Some(summary(verdict, &progress, object.stayed(verdict.reason)));
     tracing::info!(
         namespace = object.namespace(),
         name = object.name_any(),
@@ -63,14 +63,17 @@ pub(super) async fn conclude(
     save(object, next, verdict, context).await
 }
 
-fn summary(verdict: &ReplayConditionUpdate, progress: &ReplayProgress) -> ReplaySummary {
+fn summary(verdict: &ReplayConditionUpdate, progress: &ReplayProgress, stayed: Option<i64>) -> ReplaySummary {
     ReplaySummary {
         result: verdict.reason,
         message: verdict.message.clone(),
         started: progress.started.clone(),
         finished: progress.outcome.as_ref().map_or_else(now, |outcome| outcome.finished.clone()),
+        selected: stayed.map(|stayed| progress.moved() + stayed + progress.disappeared.unwrap_or_default()),
         matched: progress.matched,
         replayed: progress.replayed,
+        quarantined: Some(progress.quarantined).filter(|count| *count > 0),
+        stayed,
         failed: progress.failed,
         skipped: progress.skipped,
         duplicates_possible: progress.duplicates_possible,

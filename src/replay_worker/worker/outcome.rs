@@ -21,7 +21,15 @@ pub(super) fn outcome_of(
     replay: &DlqReplay,
 ) -> ProgressOutcome {
     match ended {
-        ReplayOutcome::Completed => outcome(ReplayReason::Completed, "every selected message was moved"),
+        ReplayOutcome::Completed => {
+            match replay.message_limit().filter(|limit| replay.planned_matches() > Some(*limit)) {
+                Some(limit) => outcome(
+                    ReplayReason::Completed,
+                    &format!("selected messages were moved up to the limit of {limit}"),
+                ),
+                None => outcome(ReplayReason::Completed, "every selected message was moved"),
+            }
+        }
         ReplayOutcome::CompletedWithFailures => outcome(
             ReplayReason::CompletedWithFailures,
             "the replay has ended, but some messages stayed in the queue or disappeared from it: status.progress counts them",

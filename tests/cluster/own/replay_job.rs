@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::replay_audit::records;
+use crate::replay_control::rotate_password_late;
 use crate::support::application::ids;
 use crate::support::clusters::CLUSTER;
 use crate::support::replays::{DLQ, SOURCE, moved, phase_of, text_of};
@@ -219,6 +220,20 @@ async fn a_worker_in_a_pod_whose_node_is_drained_is_followed_by_one_that_goes_on
     let jobs: Api<Job> = Api::namespaced(world.client.clone(), &world.namespace);
     assert!(jobs.list(&ListParams::default()).await.unwrap().items.is_empty());
     assert_eq!(phase_of(&world.replays().get("r").await.unwrap()), "Completed");
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_worker_in_a_pod_waits_for_credentials_that_arrive_late() {
+    let world = with_pods("rj-late").await;
+    world.broker.fill(&world.vhost, DLQ, 50).await;
+    world
+        .replay("r", json!({"pace": {"messagesPerSecond": 1, "batch": 1, "pauseBetweenBatches": "10s"}}))
+        .await;
+    world.until_replay("r", "has moved something", |replay| moved(replay) > 0).await;
+    rotate_password_late(&world, "administrator").await;
+    world.until_phase("r", "Completed").await;
+    world.until_messages(&[(DLQ, 0), (SOURCE, 50)]).await;
     world.leave().await;
 }
 

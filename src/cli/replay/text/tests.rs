@@ -91,7 +91,7 @@ fn an_end_shows_what_became_of_the_messages() {
         "summary": {
             "result": "CompletedWithFailures", "message": "3 of 9 messages stayed",
             "started": "2026-11-29T22:00:00Z", "finished": "2026-11-29T22:01:05Z", "matched": 9, "replayed": 5,
-            "failed": 3, "skipped": 1, "duplicatesPossible": 2,
+            "selected": 9, "stayed": 4, "failed": 3, "skipped": 1, "duplicatesPossible": 2,
         },
     });
     let ended = replay(json!({}), status);

@@ -1,0 +1,47 @@
+//! Numbers of messages that follow from a replay's specification and status.
+
+use super::{DlqReplay, ReplayProgress};
+use crate::api::conditions::ReplayReason;
+
+impl ReplayProgress {
+    /// Messages that the replay has taken out of its queue.
+    #[must_use]
+    pub fn moved(&self) -> i64 {
+        self.replayed.saturating_add(self.quarantined)
+    }
+}
+
+impl DlqReplay {
+    /// The most messages that it may move, by its own limit, its approval and its admission.
+    #[must_use]
+    pub fn message_limit(&self) -> Option<i64> {
+        let own = self.spec.select.as_ref().and_then(|select| select.limit);
+        let admitted = self.status.as_ref().and_then(|status| status.admission.as_ref()?.max_messages);
+        let approved = self.spec.approval.as_ref().map(|approval| approval.max_messages);
+        own.into_iter().chain(approved).chain(admitted).min()
+    }
+
+    /// How many messages match, as its plan has counted them.
+    #[must_use]
+    pub fn planned_matches(&self) -> Option<i64> {
+        Some(self.status.as_ref()?.plan.as_ref()?.matching)
+    }
+
+    /// Selected messages that are still in the queue if it ends with this result; `None` if it never began to read.
+    #[must_use]
+    pub fn stayed(&self, result: ReplayReason) -> Option<i64> {
+        let progress = self.status.as_ref()?.progress.as_ref()?;
+        let in_queue = progress.fence.as_ref()?.count;
+        let is_limited = self.message_limit().is_some_and(|limit| progress.moved() >= limit);
+        let without_gone =
+            |selected: i64| (selected - progress.moved() - progress.disappeared.unwrap_or_default()).max(0);
+        Some(match result {
+            ReplayReason::Completed | ReplayReason::MessagesReturned if !is_limited => 0,
+            ReplayReason::CompletedWithFailures if !is_limited => {
+                without_gone(progress.matched).max(progress.failed + progress.skipped)
+            }
+            _ if progress.examined >= in_queue => without_gone(progress.matched),
+            _ => without_gone(self.planned_matches().unwrap_or_default().min(in_queue).max(progress.matched)),
+        })
+    }
+}

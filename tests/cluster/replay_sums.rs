@@ -1,0 +1,80 @@
+//! Selected = moved + stayed + disappeared, however a replay ends.
+
+use redrive::api::ReplaySummary;
+use serde_json::json;
+
+use crate::support::replays::{DLQ, SOURCE, moved};
+use crate::support::world::World;
+
+const LETTERS: u8 = 50;
+
+/// A slow replay that has moved a message. It holds few others, which a purge does not take.
+async fn under_way(purpose: &str) -> World {
+    let world = World::with_dead_letters(purpose, json!({}), LETTERS.into()).await;
+    let pace = json!({"messagesPerSecond": 1, "batch": 1, "pauseBetweenBatches": "10s", "window": 1});
+    world.replay("r", json!({"pace": pace})).await;
+    world.until_replay("r", "has moved something", |replay| moved(replay) > 0).await;
+    world
+}
+
+/// The summary, whose parts must add up to all dead letters.
+async fn summary(world: &World, phase: &str) -> ReplaySummary {
+    let summary = world.until_phase("r", phase).await.status.unwrap().summary.unwrap();
+    let sum = summary.replayed + summary.stayed.unwrap() + summary.disappeared.unwrap_or_default();
+    assert_eq!((summary.selected, sum), (Some(LETTERS.into()), LETTERS.into()), "{summary:?}");
+    summary
+}
+
+async fn until_queues_agree(world: &World, summary: &ReplaySummary) {
+    let (stayed, replayed) = (summary.stayed.unwrap().unsigned_abs(), summary.replayed.unsigned_abs());
+    world.until_messages(&[(DLQ, stayed), (SOURCE, replayed)]).await;
+}
+
+#[tokio::test]
+async fn messages_above_the_limit_have_stayed() {
+    let world = World::with_dead_letters("rs-limit", json!({}), LETTERS.into()).await;
+    world.replay("r", json!({"select": {"limit": 3}, "pace": {"window": 1, "batch": 1}})).await;
+    let summary = summary(&world, "Completed").await;
+    assert!(summary.message.contains("up to the limit of 3"), "{summary:?}");
+    until_queues_agree(&world, &summary).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_queue_that_is_purged_during_a_replay_makes_it_no_success() {
+    let world = under_way("rs-purge").await;
+    world.broker.purge(&world.vhost, DLQ).await;
+    world.edit_replay("r", json!({"pace": {"messagesPerSecond": 50, "pauseBetweenBatches": null}})).await;
+    until_queues_agree(&world, &summary(&world, "CompletedWithFailures").await).await;
+    world.leave().await;
+}
+
+#[rstest::rstest]
+#[tokio::test]
+async fn a_cancelled_replay_tells_messages_that_stayed_from_purged_ones(
+    #[values(false, true)] is_purged: bool,
+) {
+    let world = under_way("rs-cancel").await;
+    world.edit_replay("r", json!({"suspend": true})).await;
+    world.until_phase("r", "Paused").await;
+    if is_purged {
+        world.broker.purge(&world.vhost, DLQ).await;
+    }
+    world.edit_replay("r", json!({"cancel": true})).await;
+    let summary = summary(&world, "Cancelled").await;
+    assert_eq!(summary.disappeared.is_some(), is_purged, "{summary:?}");
+    until_queues_agree(&world, &summary).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn the_messages_of_a_deleted_queue_have_disappeared() {
+    let world = under_way("rs-deleted").await;
+    world.edit("orders", json!({"driftPolicy": "Report"})).await;
+    world.ready("orders").await;
+    world.broker.delete(&["queues", &world.vhost, DLQ]).await;
+    let summary = summary(&world, "Failed").await;
+    assert!(summary.message.contains("was deleted with its messages"), "{summary:?}");
+    assert_eq!(summary.stayed, Some(0), "{summary:?}");
+    world.leave().await;
+}

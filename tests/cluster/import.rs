@@ -10,7 +10,14 @@ use crate::support::clusters::CLUSTER;
 use crate::support::world::{World, describe, inventory};
 
 /// The manifests that describe this world's vhost.
-pub(crate) async fn import(world: &World, arguments: &[&str]) -> Vec<Value> {
+async fn import(world: &World, arguments: &[&str]) -> Vec<Value> {
+    let (manifests, report, code) = run_import(world, arguments).await;
+    assert_eq!(code, Some(0), "{manifests:?}{report}");
+    manifests
+}
+
+/// The manifests, the report and the exit code of `redrive import`.
+pub(crate) async fn run_import(world: &World, arguments: &[&str]) -> (Vec<Value>, String, Option<i32>) {
     let (address, user) = (&world.broker.address, &world.broker.user);
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     command.args(["import", "--vhost", &world.vhost, "--namespace", &world.namespace]);
@@ -18,10 +25,10 @@ pub(crate) async fn import(world: &World, arguments: &[&str]) -> Vec<Value> {
     command.env("REDRIVE_BROKER_PASSWORD", &world.broker.password);
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
-    assert_eq!(output.status.code(), Some(0), "{text}{}", String::from_utf8_lossy(&output.stderr));
     // Documents begin with their separator and comments.
     let documents = text.split("---\n").filter(|document| !document.is_empty());
-    documents.map(|document| serde_yaml::from_str(document).unwrap()).collect()
+    let manifests = documents.map(|document| serde_yaml::from_str(document).unwrap()).collect();
+    (manifests, String::from_utf8(output.stderr).unwrap(), output.status.code())
 }
 
 /// A work queue with rabbitkit's queues around it, as its application would declare them.

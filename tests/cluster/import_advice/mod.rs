@@ -2,12 +2,12 @@
 
 mod repairs;
 
-use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rstest::rstest;
 use serde_json::{Value, json};
 
+use crate::import::run_import;
 use crate::support::amqp::{Wire, numbered};
 use crate::support::world::{World, is_ready, message};
 
@@ -18,12 +18,8 @@ const FAILED: &str = "failed";
 
 /// What `redrive import` says about the queues that it can't describe, in one line.
 async fn advice(world: &World) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
-    command.args(["import", "--vhost", &world.vhost, "--namespace", &world.namespace]);
-    command.args(["--broker", &format!("http://{}@{}", world.broker.user, world.broker.address)]);
-    command.env("REDRIVE_BROKER_PASSWORD", &world.broker.password);
-    let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
-    String::from_utf8(output.stderr).unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
+    let (_, report, _) = run_import(world, &[]).await;
+    report.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// A work queue, an exchange for its dead letters, and a queue behind that.
@@ -77,6 +73,7 @@ async fn a_new_work_queue_takes_over_from_one_that_dead_letters_by_its_arguments
     let mut world = World::new("advice-anew").await;
     declare(&world, "another", arguments.clone()).await;
     application(&world, "old", arguments).await;
+    world.broker.bind(&world.vhost, "shop", "q", "another", "paid").await;
     let advice = advice(&world).await;
     assert!(
         advice.contains("once that is Ready, bind the new queue before you unbind the old one"),

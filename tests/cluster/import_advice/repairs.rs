@@ -4,7 +4,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::{DLQ, FAILED, QUEUE, advice, application, create_external, declare, publishing_during};
-use crate::import::{apply, import};
+use crate::import::{apply, run_import};
 use crate::support::amqp::{Wire, numbered};
 use crate::support::eventually;
 use crate::support::world::World;
@@ -26,6 +26,7 @@ fn retry_after(millis: u64) -> Value {
 async fn started(arguments: Value) -> (World, Wire) {
     let mut world = World::new("advice").await;
     application(&world, QUEUE, arguments).await;
+    world.broker.delete(&["exchanges", &world.vhost, "failures"]).await;
     world.start();
     let wire = Wire::open(&world).await;
     (world, wire)
@@ -47,7 +48,8 @@ async fn delete_once_empty(world: &World, wire: &Wire, queue: &str) {
 
 /// Imports the vhost, of which nothing may be left over, and applies its one pipeline.
 async fn import_again(world: &World) {
-    let manifests = import(world, &["--work-queue", QUEUE]).await;
+    let (manifests, report, _) = run_import(world, &["--work-queue", QUEUE]).await;
+    assert!(!report.contains("Not described"), "{report}");
     assert_eq!(manifests.len(), 1, "{manifests:?}");
     apply(world, &manifests[0]).await;
 }
@@ -157,7 +159,7 @@ async fn a_missing_work_queue_is_declared_while_messages_wait_for_it() {
     world.broker.delete(&["queues", &world.vhost, QUEUE]).await;
     declare(&world, RETRIES, retry_after(3_600_000)).await;
     wire.publish("", RETRIES, numbered(WAITING)).await;
-    assert_advice(&world, "Declare it, and import again").await;
+    assert_advice(&world, "Declare the missing queue").await;
     declare(&world, QUEUE, dead_letters_to(FAILED)).await;
     let _consumer = wire.fail(QUEUE).await;
     import_again(&world).await;

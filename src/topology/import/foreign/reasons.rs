@@ -124,7 +124,9 @@ impl UnfitReason {
 
     fn instead(&self, queue: &str) -> String {
         match self {
-            Self::Gone => "declare it, and import again: until then messages that leave its retry queues reach no queue".to_owned(),
+            Self::Gone | Self::Unclaimed { exists: false, .. } => {
+                "declare the missing queue with its bindings, and import again; or delete unused queues once they are empty".to_owned()
+            }
             Self::Unclaimed { .. } => {
                 "if it is unused, delete it once it is empty; otherwise write a RetryPipeline by hand".to_owned()
             }

@@ -21,9 +21,8 @@ broker-users.sh [OPTIONS] operator|replay|audit USER
   --replays          replays run as the operator's user, for pipelines without replayPolicy.secretRef;
                      takes the same right
   --monitoring       the operator may see whose a consumer on a retry queue is
-  --operator-policies
-                     the operator may read operator policies, to warn of them: takes the tag
-                     administrator, which is all rights
+  --configure        the replay user may also declare and delete the queues that it reads: RabbitMQ 4.2.6
+                     and 4.3.0 count a queue only for such a user
   --print            print the commands and run none
 
 The password is read from REDRIVE_PASSWORD. RABBITMQCTL is the command to run (default rabbitmqctl),
@@ -46,7 +45,7 @@ either() {
     if [ -n "$1" ]; then printf '%s|%s' "$1" "$2"; else printf '%s' "$2"; fi
 }
 
-vhost=/ prefixes='' exchanges='' default='' lock='' monitoring='' administrator='' print=''
+vhost=/ prefixes='' exchanges='' default='' lock='' monitoring='' counted='' print=''
 while [ $# -gt 0 ]; do
     case $1 in
         --vhost | --prefix | --exchange) [ $# -ge 2 ] || fail "$1 needs a value" ;;
@@ -58,7 +57,8 @@ while [ $# -gt 0 ]; do
         --application) default='|amq\.default$' && shift ;;
         --replays) default='|amq\.default$' lock='|redrive\.lock\.' && shift ;;
         --monitoring) monitoring=,monitoring && shift ;;
-        --operator-policies) administrator=,administrator && shift ;;
+        --configure) counted=yes && shift ;;
+        --operator-policies) echo "broker-users.sh: $1 is not needed: every user may read operator policies" >&2 && shift ;;
         --print) print=yes && shift ;;
         -h | --help) usage && exit 0 ;;
         -*) fail "$1 is no option: see --help" ;;
@@ -72,7 +72,7 @@ names=${prefixes:-.*}
 more=${exchanges:+|$exchanges}
 case $kind in
     operator)
-        tags=policymaker$monitoring$administrator
+        tags=policymaker$monitoring
         # The exchange redrive.owner holds the ownership markers. Queues of mode Application dead-letter to the
         # default exchange: the user who declares them needs write permission on it.
         configure="^(redrive\\.owner\$$lock|$names)"
@@ -83,7 +83,7 @@ case $kind in
         # A replay reads policies for its plan. RabbitMQ has no tag that allows only reading them.
         tags=policymaker
         # The lock is an exclusive queue. It allows only one replay at a time to read a queue.
-        configure='^redrive\.lock\.'
+        configure='^redrive\.lock\.'${counted:+"|^($names)"}
         write="^(amq\\.default\$|$names$more)"
         read="^($names)"
         ;;

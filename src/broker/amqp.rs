@@ -13,6 +13,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio::time::timeout;
 
+use super::backpressure::Backpressure;
 use super::connection::Endpoint;
 use super::error::BrokerError;
 use super::guard::{AddressGuard, AddressRefused};
@@ -58,7 +59,7 @@ pub async fn connect(
     vhost: &str,
     name: &str,
 ) -> Result<Connection, BrokerError> {
-    connect_with(endpoint, guard, vhost, name, AMQPQueryString::default()).await
+    connect_with(endpoint, guard, vhost, name, AMQPQueryString::default(), &Backpressure::default()).await
 }
 
 /// As [`connect`], with frames of at most this size: the connection takes little memory, and ends with a message
@@ -74,15 +75,16 @@ pub async fn connect_small(
     frame: u32,
 ) -> Result<Connection, BrokerError> {
     let query = AMQPQueryString { frame_max: Some(frame), ..AMQPQueryString::default() };
-    connect_with(endpoint, guard, vhost, name, query).await
+    connect_with(endpoint, guard, vhost, name, query, &Backpressure::default()).await
 }
 
-async fn connect_with(
+pub(super) async fn connect_with(
     endpoint: &Endpoint,
     guard: &AddressGuard,
     vhost: &str,
     name: &str,
     query: AMQPQueryString,
+    backpressure: &Backpressure,
 ) -> Result<Connection, BrokerError> {
     if vhost.len() > MAX_NAME_BYTES {
         return Err(BrokerError::VhostNotFound { vhost: vhost.to_owned() });
@@ -92,7 +94,7 @@ async fn connect_with(
     let guard = guard.clone();
     let open = Connection::connector(
         uri(endpoint, vhost, query),
-        lapin::runtime::default_runtime().map_err(|error| sort(endpoint, vhost, "connect", error))?,
+        backpressure.runtime(),
         async move |uri: AMQPUri, runtime| {
             let AMQPAuthority { host, port, .. } = &uri.authority;
             let limit = timeout(CONNECT_TIMEOUT, async {
@@ -233,9 +235,21 @@ async fn declared_over(
             Ok(Some(declared))
         }
         Ok(Err(error)) if reply(&error).is_some_and(|(code, _)| code == code::NOT_FOUND) => Ok(None),
-        Ok(Err(error)) => Err(sort(endpoint, vhost, &format!("count queue {queue:?}"), error)),
+        Ok(Err(error)) => {
+            Err(with_passive_advice(sort(endpoint, vhost, &format!("count queue {queue:?}"), error)))
+        }
         Err(_) => Err(late(endpoint)),
     }
+}
+
+/// A passive declaration needs no permission up to 4.2.5, configure on 4.2.6 and 4.3.0, and any permission on the queue
+/// in later versions (`rabbit_channel:handle_method/6`).
+fn with_passive_advice(mut error: BrokerError) -> BrokerError {
+    if let BrokerError::Forbidden { reason, .. } = &mut error {
+        reason
+            .push_str("; grant read permission on it, and on RabbitMQ 4.2.6 and 4.3.0 configure permission");
+    }
+    error
 }
 
 fn uri(endpoint: &Endpoint, vhost: &str, query: AMQPQueryString) -> AMQPUri {
@@ -310,6 +324,11 @@ pub(super) fn sort(endpoint: &Endpoint, vhost: &str, verb: &str, error: lapin::E
         }
         Some((code::NOT_ALLOWED, reason)) => BrokerError::Forbidden { username, action, reason },
         Some((status, reason)) => BrokerError::Refused { action, status, reason },
+        None if matches!(error.kind(), ErrorKind::ChannelsLimitReached) => {
+            let reason =
+                "the connection has all channels that the broker allows: raise its channel_max".to_owned();
+            BrokerError::QuotaExceeded { action, reason }
+        }
         None => no_reply(address, error),
     }
 }

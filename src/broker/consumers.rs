@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::de::MapAccess;
 use serde_json::Value;
 
+use super::amqp::PassiveDeclaration;
 use super::error::BrokerError;
 use super::http::{CallDescription, ManagementCall};
 use super::lenient::{Row, Scalar, take, take_table};
@@ -42,6 +43,21 @@ impl Management {
         };
         let rows = answer.get("consumer_details").and_then(Value::as_array);
         Ok(Some(rows.into_iter().flatten().map(consumer).collect()))
+    }
+
+    /// The counts of a passive declaration, for a user without a permission on the queue; `None` if it does not exist.
+    /// They are some seconds old.
+    pub(super) async fn listed_counts(
+        &self,
+        vhost: &str,
+        queue: &str,
+    ) -> Result<Option<PassiveDeclaration>, BrokerError> {
+        let (totals, consumers) =
+            futures::try_join!(self.queue_totals(vhost, queue), self.consumers_of(vhost, queue))?;
+        Ok(totals.zip(consumers).map(|(totals, consumers)| PassiveDeclaration {
+            ready: u32::try_from(totals.totals.ready.unwrap_or_default()).unwrap_or(u32::MAX),
+            consumers: u32::try_from(consumers.len()).unwrap_or(u32::MAX),
+        }))
     }
 }
 

@@ -13,11 +13,10 @@ use std::time::Duration;
 use futures::{FutureExt, StreamExt};
 use lapin::message::Delivery;
 use lapin::options::{
-    BasicAckOptions, BasicConsumeOptions, BasicQosOptions, ExchangeDeclareOptions, QueueBindOptions,
-    QueueDeclareOptions,
+    BasicAckOptions, BasicConsumeOptions, BasicQosOptions, QueueBindOptions, QueueDeclareOptions,
 };
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-use lapin::{Channel, Connection, Consumer, ExchangeKind};
+use lapin::{Channel, Connection, Consumer};
 use tokio::time::timeout;
 
 use super::amqp::{self, code, late, reply, sort};
@@ -126,7 +125,6 @@ impl EventConsumer {
             .map_err(explained)?;
         let begin = async {
             let channel = connection.create_channel().await?;
-            has_exchange(&channel).await?;
             let queue = declare(&channel).await?;
             bind(&channel, &queue).await?;
             channel.basic_qos(PREFETCH, BasicQosOptions::default()).await?;
@@ -237,11 +235,6 @@ async fn answered<T>(
     }
 }
 
-async fn has_exchange(channel: &Channel) -> lapin::Result<()> {
-    let passive = ExchangeDeclareOptions { passive: true, ..ExchangeDeclareOptions::default() };
-    channel.exchange_declare(EXCHANGE.into(), ExchangeKind::Topic, passive, FieldTable::default()).await
-}
-
 /// A queue that only this connection sees, and that goes with it. What it has no room for is
 /// dropped at its head.
 async fn declare(channel: &Channel) -> lapin::Result<ShortString> {
@@ -253,6 +246,7 @@ async fn declare(channel: &Channel) -> lapin::Result<ShortString> {
     Ok(channel.queue_declare("".into(), options, arguments).await?.name().clone())
 }
 
+/// Also shows whether the exchange exists, for which a passive declaration needs configure permission on 4.2.6 and 4.3.0.
 async fn bind(channel: &Channel, queue: &ShortString) -> lapin::Result<()> {
     for key in KEYS {
         let options = QueueBindOptions::default();

@@ -4,6 +4,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode, header};
@@ -24,6 +25,8 @@ use super::tls;
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a call may take, from the connection to the body's last byte.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+/// A read may take as long again for each so many queues of the broker, up to ten times as long.
+const QUEUES_PER_TIMEOUT: u64 = 2_000;
 /// Shorter than the 5 s after which a broker closes an idle connection (the default of
 /// `management.tcp.request_timeout`, measured on both series).
 const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -142,6 +145,9 @@ pub(crate) struct ManagementHttp {
     credentials: Credentials,
     guard: AddressGuard,
     places: Arc<Semaphore>,
+    timeout: Duration,
+    /// How many times as long a read may take.
+    read_timeouts: AtomicU32,
     supervision: WriteSupervision,
     /// Set once `/api/overview` has shown a RabbitMQ.
     pub(crate) proved: OnceCell<()>,
@@ -155,7 +161,7 @@ impl ManagementHttp {
         timeout: Duration,
     ) -> Result<Self, BrokerError> {
         let address = endpoint.management.clone();
-        let client = client(endpoint, guard.clone(), timeout).map_err(|error| BrokerError::Setup {
+        let client = client(endpoint, guard.clone()).map_err(|error| BrokerError::Setup {
             address: address.to_string(),
             source: Some(Arc::new(error)),
         })?;
@@ -166,6 +172,8 @@ impl ManagementHttp {
             credentials: endpoint.credentials.clone(),
             guard,
             places: Arc::new(Semaphore::new(in_flight.max(1))),
+            timeout,
+            read_timeouts: AtomicU32::new(1),
             supervision: WriteSupervision::default(),
             proved: OnceCell::new(),
         })
@@ -173,6 +181,13 @@ impl ManagementHttp {
 
     pub(crate) fn supervised(self, supervision: WriteSupervision) -> Self {
         Self { supervision, ..self }
+    }
+
+    /// Lets the time limit of reads follow the size of the broker. Pages would not help: the broker builds the whole
+    /// list for each of them (`rabbit_mgmt_util:augment_resources/6`).
+    pub(crate) fn set_queue_count(&self, queues: u64) {
+        let timeouts = u32::try_from(1 + queues / QUEUES_PER_TIMEOUT).unwrap_or(u32::MAX);
+        self.read_timeouts.store(timeouts.min(10), Ordering::Relaxed);
     }
 
     pub(crate) fn address(&self) -> String {
@@ -249,9 +264,12 @@ impl ManagementHttp {
 
     fn request(&self, call: &ManagementCall<'_>) -> RequestBuilder {
         let url = format!("{}{}{}", self.base, call.path, call.query);
+        let timeouts =
+            if call.method == Method::GET { self.read_timeouts.load(Ordering::Relaxed) } else { 1 };
         let request = self
             .client
             .request(call.method.clone(), url)
+            .timeout(self.timeout * timeouts)
             .basic_auth(&self.credentials.username, Some(&self.credentials.password))
             .header(header::ACCEPT, "application/json");
         match &call.body {
@@ -270,11 +288,10 @@ fn ended_unanswered(error: &reqwest::Error) -> bool {
     error.is_request() && !error.is_connect() && (closed || reset)
 }
 
-fn client(endpoint: &Endpoint, guard: AddressGuard, timeout: Duration) -> reqwest::Result<Client> {
+fn client(endpoint: &Endpoint, guard: AddressGuard) -> reqwest::Result<Client> {
     let mut builder = Client::builder()
         .user_agent(concat!("redrive/", env!("CARGO_PKG_VERSION")))
         .connect_timeout(CONNECT_TIMEOUT)
-        .timeout(timeout)
         .pool_idle_timeout(IDLE_TIMEOUT)
         .tcp_nodelay(true)
         .redirect(reqwest::redirect::Policy::none())

@@ -192,6 +192,7 @@ impl Management {
         // Without "disable_stats=true", which would come back as the answer's own.
         let call = ManagementCall::get(path::api(&["overview"])?, "", about);
         let answer: Value = self.http.send(call, &[]).await?.json().await?;
+        self.http.set_queue_count(answer["object_totals"]["queues"].as_u64().unwrap_or_default());
         parse_overview(&answer).map_err(|why| BrokerError::NotRabbit { address: self.http.address(), why })
     }
 

@@ -16,6 +16,7 @@
 //! alarms).
 
 pub mod amqp;
+mod backpressure;
 pub mod connection;
 mod consumers;
 pub mod error;
@@ -31,6 +32,7 @@ pub mod moving;
 mod objects;
 mod path;
 mod queue_client;
+mod reading;
 mod refusal;
 pub mod replay;
 mod rows;
@@ -50,5 +52,6 @@ pub use management::{Management, Overview, QueueTotals, WhoAmI, WriteSupervision
 pub use meter::BrokerMeter;
 pub use objects::ObjectNames;
 pub use queue_client::QueueClient;
+pub use reading::ReadingConnection;
 pub use vhost_consumers::VhostConsumers;
 pub use write::{Declared, Removed};

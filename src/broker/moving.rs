@@ -6,14 +6,13 @@
 //! to stop doubles none. The order stays. Left out: pace, audit and selection, which are a
 //! replay's.
 
+use std::pin::Pin;
 use std::time::Duration;
 
 use futures::StreamExt;
-use futures::stream::FuturesOrdered;
+use futures::stream::{FuturesOrdered, Peekable};
 use lapin::message::Delivery;
-use lapin::options::{
-    BasicAckOptions, BasicConsumeOptions, BasicPublishOptions, BasicQosOptions, ConfirmSelectOptions,
-};
+use lapin::options::{BasicAckOptions, BasicPublishOptions, BasicQosOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{Channel, Confirmation, PublisherConfirm};
 use tokio::time::{Instant, timeout};
@@ -24,6 +23,7 @@ use super::connection::Endpoint;
 use super::error::BrokerError;
 use super::guard::AddressGuard;
 use super::http::REQUEST_TIMEOUT;
+use super::reading::{Deliveries, ReadingConnection, skipping};
 use super::replay::convert;
 use crate::replay::relocate::relocate;
 use crate::topology::plan::Move;
@@ -89,24 +89,28 @@ pub async fn move_all(
     Move { from, to }: &Move,
     stop: &CancellationToken,
 ) -> Result<u64, MoveError> {
-    let connection = amqp::connect(endpoint, guard, vhost, "redrive migration").await?;
-    let failed = |error| amqp::sort(endpoint, vhost, &format!("move from queue {from:?}"), error);
-    let moved = async {
-        let channel = connection.create_channel().await.map_err(failed)?;
-        let mut moving =
-            Moving { channel, to, under_way: FuturesOrdered::new(), settled: None, waiting: 0, moved: 0 };
-        moving.run(from, stop).await.map_err(|fault| match fault {
-            MoveFault::Client(error) => failed(error).into(),
-            MoveFault::Lost => lost(endpoint).into(),
-            MoveFault::Stalled => amqp::late(endpoint).into(),
-            MoveFault::NotTaken => MoveError::NotTaken { to: to.clone() },
-            MoveFault::TooLong => MoveError::TooLong,
-        })
-    }
-    .await;
-    // What is not acknowledged goes back.
-    amqp::close(&connection).await;
-    moved
+    let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive migration").await?;
+    // What is not acknowledged goes back when the connection closes.
+    let moved = match Moving::begin(&connection, from, to).await {
+        Ok(mut moving) => {
+            let moved = moving.run(stop).await;
+            skipping(&mut moving.deliveries, amqp::close(&connection)).await;
+            moved
+        }
+        Err(fault) => {
+            amqp::close(&connection).await;
+            Err(fault)
+        }
+    };
+    moved.map_err(|fault| match fault {
+        MoveFault::Client(error) => {
+            amqp::sort(endpoint, vhost, &format!("move from queue {from:?}"), error).into()
+        }
+        MoveFault::Lost => lost(endpoint).into(),
+        MoveFault::Stalled => amqp::late(endpoint).into(),
+        MoveFault::NotTaken => MoveError::NotTaken { to: to.clone() },
+        MoveFault::TooLong => MoveError::TooLong,
+    })
 }
 
 fn lost(endpoint: &Endpoint) -> BrokerError {
@@ -132,6 +136,8 @@ type Confirmed = futures::future::BoxFuture<'static, (u64, lapin::Result<Confirm
 
 struct Moving<'a> {
     channel: Channel,
+    deliveries: Peekable<Deliveries>,
+    from: ShortString,
     to: &'a str,
     /// In the order of their deliveries.
     under_way: FuturesOrdered<Confirmed>,
@@ -142,16 +148,29 @@ struct Moving<'a> {
     moved: u64,
 }
 
-impl Moving<'_> {
-    async fn run(&mut self, from: &str, stop: &CancellationToken) -> Result<u64, MoveFault> {
-        let name = convert::short(from.to_owned()).map_err(|_| MoveFault::TooLong)?;
-        self.channel.confirm_select(ConfirmSelectOptions::default()).await?;
-        self.channel.basic_qos(WINDOW, BasicQosOptions::default()).await?;
+impl<'a> Moving<'a> {
+    async fn begin(connection: &ReadingConnection, from: &str, to: &'a str) -> Result<Self, MoveFault> {
+        let from = convert::short(from.to_owned()).map_err(|_| MoveFault::TooLong)?;
+        let channel = connection.create_channel().await?;
+        channel.confirm_select(ConfirmSelectOptions::default()).await?;
+        channel.basic_qos(WINDOW, BasicQosOptions::default()).await?;
         let mut arguments = FieldTable::default();
         arguments.insert("x-priority".into(), AMQPValue::LongInt(PRIORITY));
-        let options = BasicConsumeOptions::default();
-        let mut consumer =
-            self.channel.basic_consume(name.clone(), ShortString::default(), options, arguments).await?;
+        let deliveries =
+            connection.consume(&channel, from.clone(), ShortString::default(), arguments).await?.peekable();
+        Ok(Self {
+            channel,
+            deliveries,
+            from,
+            to,
+            under_way: FuturesOrdered::new(),
+            settled: None,
+            waiting: 0,
+            moved: 0,
+        })
+    }
+
+    async fn run(&mut self, stop: &CancellationToken) -> Result<u64, MoveFault> {
         let mut last = Instant::now();
         loop {
             tokio::select! {
@@ -159,11 +178,11 @@ impl Moving<'_> {
                     self.settle(tag, confirmed?).await?;
                     last = Instant::now();
                 }
-                delivery = timeout(QUIET, consumer.next()) => match delivery {
+                delivery = timeout(QUIET, self.deliveries.next()) => match delivery {
                     Ok(Some(delivery)) => self.publish(delivery?).await?,
                     Ok(None) => break,
                     Err(_) if last.elapsed() > PATIENCE => return Err(MoveFault::Stalled),
-                    Err(_) if self.under_way.is_empty() && is_empty(&self.channel, &name).await? => break,
+                    Err(_) if self.under_way.is_empty() && self.is_queue_empty().await? => break,
                     Err(_) => {}
                 },
                 () = stop.cancelled() => break,
@@ -185,7 +204,7 @@ impl Moving<'_> {
     async fn next_confirmed(&mut self) -> Result<Option<(u64, Confirmation)>, MoveFault> {
         let begun = Instant::now();
         loop {
-            match timeout(QUIET, self.under_way.next()).await {
+            match timeout(QUIET, skipping(&mut self.deliveries, self.under_way.next())).await {
                 Ok(Some((tag, confirmed))) => return Ok(Some((tag, confirmed?))),
                 Ok(None) => return Ok(None),
                 Err(_) if !self.channel.status().connected() => return Err(MoveFault::Lost),
@@ -254,10 +273,15 @@ impl Moving<'_> {
         let Some(tag) = self.settled.take() else { return Ok(()) };
         self.channel.basic_ack(tag, BasicAckOptions { multiple: true }).await
     }
-}
 
-/// Whether nothing is ready in a queue; false as well where its leader does not say.
-async fn is_empty(channel: &Channel, queue: &ShortString) -> lapin::Result<bool> {
-    let counted = timeout(REQUEST_TIMEOUT, amqp::count(channel, queue.clone())).await;
-    counted.map_or(Ok(false), |counted| Ok(counted?.ready == 0))
+    /// Whether nothing is ready; false as well if a message arrives first, or the queue's leader does not say.
+    async fn is_queue_empty(&mut self) -> lapin::Result<bool> {
+        let count = timeout(REQUEST_TIMEOUT, amqp::count(&self.channel, self.from.clone()));
+        let arrival = Pin::new(&mut self.deliveries).peek();
+        tokio::select! {
+            biased;
+            _ = arrival => Ok(false),
+            counted = count => counted.map_or(Ok(false), |counted| Ok(counted?.ready == 0)),
+        }
+    }
 }

@@ -77,6 +77,11 @@ fn unauthorized(
     proved: bool,
     about: &CallDescription<'_>,
 ) -> BrokerError {
+    // `rabbit_web_dispatch_access_control:is_authorized/3`
+    if refusal.reason.contains("basic auth disabled") {
+        let reason = "the broker accepts no passwords over HTTP: set management.disable_basic_auth to false";
+        return forbidden(http, Some(reason.to_owned()), about);
+    }
     if refusal.error == "not_authorised" {
         return forbidden(http, proved.then(|| refusal.reason.clone()), about);
     }

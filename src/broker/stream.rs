@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use futures::StreamExt as _;
+use lapin::Channel;
 use lapin::message::Delivery;
-use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
+use lapin::options::{BasicAckOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-use lapin::{Channel, Connection, Consumer};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::amqp::declare_passively;
 use super::http::REQUEST_TIMEOUT;
+use super::reading::{Deliveries, ReadingConnection, skipping};
 
 /// Messages that are under way at once.
 const PREFETCH: u16 = 500;
@@ -27,7 +28,7 @@ const AFTERWARDS: Duration = Duration::from_millis(500);
 /// # Errors
 /// A sentence, where there is no such stream or it can't be read.
 pub(crate) async fn read(
-    connection: &Connection,
+    connection: &ReadingConnection,
     stream: &str,
     filter: Option<String>,
     most: u64,
@@ -36,7 +37,7 @@ pub(crate) async fn read(
     let unread = |error: lapin::Error| format!("the stream {stream:?} can't be read: {error}");
     let name = ShortString::try_new(stream).map_err(|_| format!("{stream:?} is not a valid queue name"))?;
     let channel = connection.create_channel().await.map_err(unread)?;
-    let mut consumer = consume(&channel, name.clone(), filter).await.map_err(unread)?;
+    let mut consumer = consume(connection, &channel, name.clone(), filter).await.map_err(unread)?;
     for _ in 0..most {
         let Some(delivery) = next(&channel, &name, &mut consumer).await? else { break };
         let delivery = delivery.map_err(unread)?;
@@ -45,17 +46,22 @@ pub(crate) async fn read(
         // It removes nothing: it only asks for more.
         channel.basic_ack(tag, BasicAckOptions::default()).await.map_err(unread)?;
     }
-    channel.close(200, "OK".into()).await.map_err(unread)
+    skipping(&mut consumer, channel.close(200, "OK".into())).await.map_err(unread)
 }
 
-async fn consume(channel: &Channel, name: ShortString, filter: Option<String>) -> lapin::Result<Consumer> {
+async fn consume(
+    connection: &ReadingConnection,
+    channel: &Channel,
+    name: ShortString,
+    filter: Option<String>,
+) -> lapin::Result<Deliveries> {
     channel.basic_qos(PREFETCH, BasicQosOptions::default()).await?;
     let mut arguments = FieldTable::default();
     arguments.insert("x-stream-offset".into(), AMQPValue::LongString("first".into()));
     if let Some(filter) = filter {
         arguments.insert("x-stream-filter".into(), AMQPValue::LongString(filter.into()));
     }
-    channel.basic_consume(name, "".into(), BasicConsumeOptions::default(), arguments).await
+    connection.consume(channel, name, "".into(), arguments).await
 }
 
 /// The next message; none at the end. A busy broker is silent too, but then it is as late with the
@@ -63,18 +69,20 @@ async fn consume(channel: &Channel, name: ShortString, filter: Option<String>) -
 async fn next(
     channel: &Channel,
     stream: &ShortString,
-    consumer: &mut Consumer,
+    consumer: &mut Deliveries,
 ) -> Result<Option<lapin::Result<Delivery>>, String> {
     let ended = || format!("the stream {:?} ended the read", stream.as_str());
-    if let Ok(next) = timeout(SILENCE, consumer.next()).await {
-        return next.ok_or_else(ended).map(Some);
-    }
-    match timeout(REQUEST_TIMEOUT, declare_passively(channel, stream.clone())).await {
-        Ok(answer) => drop(answer.map_err(|error| format!("{}: {error}", ended()))?),
-        Err(_) => return Err(format!("the broker does not answer within {REQUEST_TIMEOUT:?}")),
-    }
-    match timeout(AFTERWARDS, consumer.next()).await {
-        Ok(next) => next.ok_or_else(ended).map(Some),
-        Err(_) => Ok(None),
+    let end = async {
+        sleep(SILENCE).await;
+        let answer = timeout(REQUEST_TIMEOUT, declare_passively(channel, stream.clone())).await;
+        let answer = answer.map_err(|_| format!("the broker does not answer within {REQUEST_TIMEOUT:?}"))?;
+        answer.map_err(|error| format!("{}: {error}", ended()))?;
+        sleep(AFTERWARDS).await;
+        Ok(None)
+    };
+    tokio::select! {
+        biased;
+        next = consumer.next() => next.ok_or_else(ended).map(Some),
+        end = end => end,
     }
 }

@@ -110,6 +110,10 @@ struct ControllerReplayArguments {
     #[arg(long, value_name = "IMAGE", env = "REDRIVE_REPLAY_IMAGE")]
     replay_image: Option<String>,
 
+    /// The memory limit of a replay worker. An eighth of it holds selected messages. Default: 256Mi.
+    #[arg(long, value_name = "SIZE", env = crate::replay_worker::MEMORY, value_parser = super::units::worker_memory)]
+    replay_memory: Option<u32>,
+
     /// The service account of replay workers, in the namespace of the Jobs.
     #[arg(long, value_name = "NAME", env = "REDRIVE_REPLAY_SERVICE_ACCOUNT")]
     replay_service_account: Option<String>,
@@ -164,6 +168,7 @@ impl ControllerReplayArguments {
             namespace: given(&self.replay_namespace),
             image: given(&self.replay_image).unwrap_or(defaults.image),
             service_account: given(&self.replay_service_account).unwrap_or(defaults.service_account),
+            memory: self.replay_memory.unwrap_or(defaults.memory),
             host_network: self.replay_host_network,
             audit: audit.map(|(vhost, secret)| AuditStream { vhost, secret }),
             print_records: defaults.print_records,

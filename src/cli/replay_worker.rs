@@ -14,7 +14,8 @@ use super::{CommandOutcome, fail};
 use crate::broker::AddressGuard;
 use crate::controller::api_server_addresses;
 use crate::ops::kubernetes;
-use crate::replay_worker::{INTERRUPTED, WorkerEnd, WorkerInput, files, job, work};
+use crate::replay::run::ReadResources;
+use crate::replay_worker::{INTERRUPTED, MEMORY, WorkerEnd, WorkerInput, files, job, work};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ReplayWorkerArguments {
@@ -46,6 +47,10 @@ pub(super) struct ReplayWorkerArguments {
     /// The vhost of the audit stream.
     #[arg(long, value_name = "VHOST", requires = "audit")]
     audit_vhost: Option<String>,
+
+    /// The memory limit of the pod. Default: 256Mi.
+    #[arg(long, value_name = "SIZE", env = MEMORY, value_parser = super::units::worker_memory)]
+    replay_memory: Option<u32>,
 
     /// Allow brokers at loopback, link-local and the API server's addresses.
     #[arg(long)]
@@ -105,6 +110,7 @@ async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, String> {
         guard: AddressGuard::new(arguments.allow_local_brokers, refused),
         stream,
         print_records: true,
+        memory: arguments.replay_memory.unwrap_or(ReadResources::DEFAULT_MEMORY),
     };
     let end = loop {
         let end = work(job.clone(), stop.clone()).await.map_err(|error| chain(&error))?;

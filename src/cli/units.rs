@@ -82,6 +82,15 @@ impl FromStr for Size {
     }
 }
 
+/// Reads the memory limit of a replay worker, and returns it in MiB.
+pub(super) fn worker_memory(text: &str) -> Result<u32, String> {
+    let in_unit = |(unit, factor)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(factor);
+    let mebibytes = [("Mi", 1), ("Gi", 1_024)].into_iter().find_map(in_unit);
+    mebibytes
+        .filter(|mebibytes| *mebibytes >= 64)
+        .ok_or_else(|| "write at least 64Mi, as a whole number of Mi or Gi".to_owned())
+}
+
 /// A share in percent.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Percent(pub(super) f64);

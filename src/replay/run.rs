@@ -133,6 +133,37 @@ pub struct Limits {
     /// For how long the broker lets a message be held unacknowledged, where that can't be set by
     /// the consumer: in half that time all is returned, and read again.
     pub hold: Option<Duration>,
+    /// What reading may take of the worker and the broker.
+    pub resources: ReadResources,
+}
+
+/// What decides how many messages a run requests at once, beside its window.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReadResources {
+    /// The most bytes of selected messages in memory. A larger message is there alone.
+    pub bytes: u64,
+    /// The mean size of selected messages, by the plan; 0 if it is unknown.
+    pub mean_size: u64,
+    /// How many channels may hold messages.
+    pub channels: u16,
+}
+
+impl ReadResources {
+    /// The default memory limit of a worker, in MiB.
+    pub const DEFAULT_MEMORY: u32 = 256;
+
+    /// For a worker with so many MiB. Selected messages get an eighth: the AMQP client copies each to publish it, some
+    /// more are on their way, and the allocator keeps freed memory for a second.
+    #[must_use]
+    pub fn with_memory(mebibytes: u32) -> Self {
+        Self { bytes: (u64::from(mebibytes) << 20) / 8, mean_size: 0, channels: 2_000 }
+    }
+}
+
+impl Default for ReadResources {
+    fn default() -> Self {
+        Self::with_memory(Self::DEFAULT_MEMORY)
+    }
 }
 
 /// Where reading stops: what comes later stands behind the fence.

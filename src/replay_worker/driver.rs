@@ -12,7 +12,7 @@ use crate::broker::replay::returns::ReturnSearch;
 use crate::broker::replay::{self, Assignment, Journal, Orders, RunReport, Site};
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
 use crate::replay::outcome::{Checkpoint, ReplayOutcome, RunEnd};
-use crate::replay::run::{ReplayTarget, RunFence};
+use crate::replay::run::{ReadResources, ReplayTarget, RunFence};
 
 /// One run, ready to be driven.
 pub(super) struct ReplayTask {
@@ -57,6 +57,7 @@ pub(super) fn task(
     endpoint: Arc<Endpoint>,
     guard: AddressGuard,
     checkpoint: Option<Checkpoint>,
+    mebibytes: u32,
 ) -> Result<ReplayTask, String> {
     let mut replay = replay.clone();
     let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
@@ -65,6 +66,9 @@ pub(super) fn task(
     let status = replay.status.clone().unwrap_or_default();
     run.limits.messages = replay.message_limit().map(|most| most.max(0).unsigned_abs());
     let plan = status.plan.as_ref();
+    let mean_size = plan.and_then(|plan| plan.matching_bytes?.checked_div(plan.matching)).unwrap_or_default();
+    run.limits.resources =
+        ReadResources { mean_size: mean_size.unsigned_abs(), ..ReadResources::with_memory(mebibytes) };
     let planned = plan.map(|plan| RunFence {
         count: plan.in_source.max(0).unsigned_abs(),
         time: plan.made.0.as_millisecond().max(0).unsigned_abs(),
@@ -83,7 +87,8 @@ impl ReplayTask {
     pub(super) async fn check(&mut self, management: &Management) -> Result<Option<String>, BrokerError> {
         let checked = check_again(&self.run, &self.routes, management, &self.site).await?;
         self.frame_max = checked.frame_max;
-        self.sets_consumer_timeout = checked.hold.is_none();
+        self.sets_consumer_timeout = checked.sets_consumer_timeout;
+        self.run.limits.resources.channels = checked.channels;
         self.run.limits.hold = checked.hold;
         self.run.return_exchange = checked.return_exchange;
         Ok(checked.danger.filter(|_| self.checkpoint.is_none()))

@@ -27,11 +27,18 @@ pub(crate) use worker::{WorkerEnd, WorkerInput, work};
 /// The exit code of a worker that was stopped. Another one continues the run.
 pub(crate) const INTERRUPTED: u8 = 75;
 
+/// The variable with the memory limit of a worker.
+pub(crate) const MEMORY: &str = "REDRIVE_REPLAY_MEMORY";
+
 /// The state of a worker as the operator sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WorkerState {
     /// It works, or is about to.
     Working,
+    /// It works, or is about to, after the one before it was killed for this reason.
+    Restarted(&'static str),
+    /// Two workers were killed for this reason. Each further one could duplicate more messages.
+    KilledTwice(&'static str),
     /// It can't start at present, with the reason in words.
     NotStarted(String),
     /// It took much longer than it may.

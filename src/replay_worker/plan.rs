@@ -14,7 +14,7 @@ use crate::api::{
 use crate::broker::replay::examine::{Examination, ExamineError, HOLD};
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
 use crate::broker::replay::{Site, exclusive};
-use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, amqp};
+use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, ReadingConnection};
 use crate::replay::judge::RunJudge;
 use crate::replay::plan::facts::PreflightFacts;
 use crate::replay::plan::preflight::{self, findings};
@@ -115,7 +115,7 @@ async fn read(
     guard: &AddressGuard,
     vhost: &str,
 ) -> Result<ReplayPlan, PlanFailure> {
-    let connection = amqp::connect(endpoint, guard, vhost, "redrive plan of a replay").await?;
+    let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive plan of a replay").await?;
     // The lock excludes other replays until this connection closes.
     exclusive::lock(&connection, endpoint, vhost, &run.origin).await?;
     let look = PreflightReader { management, connection: &connection, endpoint, vhost };
@@ -193,7 +193,7 @@ pub(super) async fn check_again(
     site: &Site,
 ) -> Result<Checked, BrokerError> {
     let Site { endpoint, guard, vhost, .. } = site;
-    let connection = amqp::connect(endpoint, guard, vhost, "redrive start of a replay").await?;
+    let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive start of a replay").await?;
     let look = PreflightReader { management, connection: &connection, endpoint, vhost };
     let facts = facts(run, look).await?;
     let routing_keys = check_routing_keys(run, look).await?;
@@ -212,7 +212,14 @@ pub(super) async fn check_again(
         })
     });
     let return_exchange = run.return_exchange.clone().filter(|_| routing_keys.is_none());
-    Ok(Checked { danger, frame_max: facts.frame_max, hold: facts.hold(), return_exchange })
+    Ok(Checked {
+        danger,
+        frame_max: facts.frame_max,
+        hold: facts.hold(),
+        sets_consumer_timeout: facts.takes_timeout(),
+        channels: connection.consumer_channels(),
+        return_exchange,
+    })
 }
 
 /// The result of the checks before the start.
@@ -223,6 +230,9 @@ pub(super) struct Checked {
     pub(super) frame_max: u32,
     /// For how long the broker lets messages be held, where the consumer can't say so itself.
     pub(super) hold: Option<std::time::Duration>,
+    pub(super) sets_consumer_timeout: bool,
+    /// How many channels may hold messages.
+    pub(super) channels: u16,
     /// The exchange through which messages keep their routing key, if they can.
     pub(super) return_exchange: Option<String>,
 }
@@ -273,6 +283,7 @@ fn status(plan: PlannedReplay, run: &ReplayRun) -> ReplayPlan {
         made: now(),
         in_source: count(plan.in_source),
         matching: count(summary.matching),
+        matching_bytes: Some(count(summary.matching_bytes)),
         route_count: i64::try_from(plan.routes.len()).unwrap_or(i64::MAX),
         routes: plan.routes.iter().take(MOST).map(|route| cut(route, MAX_VALUE)).collect(),
         colliding_ids: count(summary.colliding),

@@ -51,6 +51,8 @@ pub(crate) struct WorkerInput {
     pub(crate) stream: Option<Stream>,
     /// Whether audit records go to standard output as well.
     pub(crate) print_records: bool,
+    /// Its memory limit, in MiB.
+    pub(crate) memory: u32,
 }
 
 /// How a worker ended.
@@ -230,7 +232,14 @@ impl Worker<'_> {
         let WorkerInput { endpoint, guard, .. } = self.work;
         // Not what the status said when this worker began: it may have moved messages since.
         let checkpoint = self.progress.checkpoint_so_far();
-        driver::task(self.replay, self.pipeline, endpoint.clone(), guard.clone(), checkpoint)
+        driver::task(
+            self.replay,
+            self.pipeline,
+            endpoint.clone(),
+            guard.clone(),
+            checkpoint,
+            self.work.memory,
+        )
     }
 
     fn early_end(&self) -> WorkResult {

@@ -10,8 +10,9 @@ use kube::api::PostParams;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
+use crate::support::amqp::Wire;
 use crate::support::eventually;
-use crate::support::replays::DLQ;
+use crate::support::replays::{DLQ, moved, text_of};
 use crate::support::world::{World, inventory, message};
 
 const PASSWORD: &str = "a b'c\"$d 9c2e41";
@@ -143,6 +144,30 @@ async fn one_user_may_do_both() {
     world.replay("all", json!({})).await;
     world.until_phase("all", "Completed").await;
     leave(world, &[&user]).await;
+}
+
+/// From 4.2.7 and 4.3.1 on, a passive declaration needs a permission on the queue.
+#[tokio::test]
+async fn a_target_outside_the_prefix_is_guarded_without_a_permission_on_it() {
+    let mut world = World::for_replays("outside").await;
+    let replayer = format!("{}-replay", world.vhost);
+    make_user("43", &["--vhost", &world.vhost, "--prefix", "orders.", "--configure", "replay", &replayer])
+        .await;
+    let rights = world.broker.get(&["permissions", &world.vhost, &replayer]).await;
+    assert_eq!(rights["configure"], r"^redrive\.lock\.|^(orders\.)");
+    write_replay_secret(&world, &replayer).await;
+    world.broker.put(&["queues", &world.vhost, "billing"], json!({"durable": true})).await;
+    world.start();
+    let policy = json!({"secretRef": {"name": "rabbit-replay"}, "allowedTargets": ["Queue"]});
+    world.create_ready("orders", json!({"replayPolicy": policy})).await;
+    world.broker.fill(&world.vhost, DLQ, 3).await;
+    world
+        .replay("r", json!({"to": {"queue": {"name": "billing"}}, "guard": {"requireConsumers": true}}))
+        .await;
+    world.until_replay("r", "waits", |replay| text_of(replay, "Succeeded").contains("has no consumer")).await;
+    let _consumer = Wire::open(&world).await.succeed("billing").await;
+    assert_eq!(moved(&world.until_phase("r", "Completed").await), 3);
+    leave(world, &[&replayer]).await;
 }
 
 /// Rights that name the queue alone were enough before messages kept their routing key.

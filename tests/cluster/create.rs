@@ -275,3 +275,14 @@ async fn a_recreated_resource_takes_over_what_its_predecessor_left() {
     assert!(world.broker.names("queues", &world.vhost).await.is_empty());
     world.leave().await;
 }
+
+#[rstest::rstest]
+#[tokio::test]
+async fn a_consumer_timeout_that_the_broker_ignores_is_reported(#[values("43", "40")] version: &str) {
+    let mut world = World::on(version, "timeout").await;
+    world.start();
+    let source = json!({"queue": {"type": "classic", "consumerTimeout": "1h"}});
+    let text = message(&world.create_ready("orders", json!({"source": source})).await, "Ready");
+    assert_eq!(text.contains("consumerTimeout has no effect"), version == "43", "{text}");
+    world.leave().await;
+}

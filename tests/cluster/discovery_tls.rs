@@ -64,15 +64,33 @@ async fn the_authority_beside_the_certificate_is_trusted_and_so_is_its_successor
     world.leave().await;
 }
 
+/// As the cluster operator documents mutual TLS.
+#[rstest::rstest]
 #[tokio::test]
-async fn the_clusters_own_authority_comes_first() {
+async fn the_server_may_have_another_authority_than_its_clients(#[values(false, true)] is_in_chain: bool) {
+    let (server, clients) = (Authority::new(), Authority::new());
+    let tls = json!({"secretName": "cert", "caSecretName": "ca"});
+    let Secured { world, owner, terminator: _terminator } = Secured::new("cl-mtls", &server, tls).await;
+    let chain = format!("{}{}", Authority::new().pem(), server.pem());
+    owner
+        .write_secret(
+            "cert",
+            if is_in_chain { json!({"tls.crt": chain}) } else { json!({"ca.crt": server.pem()}) },
+        )
+        .await;
+    owner.write_secret("ca", json!({"ca.crt": clients.pem()})).await;
+    create_ready(&world, &owner, json!({})).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn the_authority_of_clients_may_have_issued_the_certificate_of_the_server() {
     let (right, wrong) = (Authority::new(), Authority::new());
     let tls = json!({"secretName": "cert", "caSecretName": "ca", "disableNonTLSListeners": true});
     let Secured { world, owner, terminator: _terminator } = Secured::new("cl-ca", &right, tls).await;
     owner.write_secret("cert", json!({"ca.crt": wrong.pem()})).await;
     owner.write_secret("ca", json!({"ca.crt": right.pem()})).await;
     create_ready(&world, &owner, json!({})).await;
-    // Only the authority of caSecretName counts: if it is missing, the operator does not use the one in cert.
     owner.write_secret("ca", json!({"ca.crt": wrong.pem()})).await;
     world.until_reason("orders", "TLSVerifyFailed").await;
     owner.delete_secret("ca").await;

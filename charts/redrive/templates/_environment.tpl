@@ -17,6 +17,7 @@
   "REDRIVE_LEASE_NAME" (.Values.leaderElection.enabled | ternary (.Values.leaderElection.leaseName | default $names) "")
   "REDRIVE_REPLAY_RUNNER" .Values.replays.runner
   "REDRIVE_REPLAY_IMAGE" (.Values.replays.image | default (include "redrive.image" .))
+  "REDRIVE_REPLAY_MEMORY" (.Values.replays.memory | default "")
   "REDRIVE_REPLAY_SERVICE_ACCOUNT" (include "redrive.workerAccount" .)
   "REDRIVE_REPLAY_HOST_NETWORK" (.Values.replays.hostNetwork | ternary "true" "")
   "REDRIVE_AUDIT_VHOST" .Values.replays.audit.vhost

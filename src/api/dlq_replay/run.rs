@@ -222,6 +222,7 @@ impl DlqReplaySpec {
             deadline,
             // The broker's, which a look at it tells.
             hold: None,
+            resources: replay::ReadResources::default(),
         }
     }
 }

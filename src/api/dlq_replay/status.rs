@@ -27,6 +27,10 @@ pub struct DlqReplayStatus {
     /// The progress, written by the replay worker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<ReplayProgress>,
+    /// The generation of the spec whose worker was killed twice for the same reason. The replay is paused until the
+    /// spec changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub killed_generation: Option<i64>,
     /// How it ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub summary: Option<ReplaySummary>,
@@ -101,6 +105,9 @@ pub struct ReplayPlan {
     pub in_source: i64,
     /// Messages that match the selection.
     pub matching: i64,
+    /// Their size in bytes, with headers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub matching_bytes: Option<i64>,
     /// Statistics of the matching messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub histogram: Option<Histogram>,

@@ -105,7 +105,7 @@ pub struct SourceQueue {
     #[serde(rename = "messageTTL", default, skip_serializing_if = "Option::is_none")]
     pub message_ttl: Option<Duration>,
 
-    /// How long a consumer may take to acknowledge. Default: the broker's.
+    /// How long a consumer may take to acknowledge. Default: the broker's. From RabbitMQ 4.3 on only for quorum queues.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consumer_timeout: Option<Duration>,
 

@@ -1,18 +1,18 @@
 //! How many messages are ready, in the origin queue and in the target.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use lapin::Channel;
 use lapin::options::BasicGetOptions;
-use lapin::{Channel, Connection};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
 use super::reader::Channels;
 use super::session::{SessionSettings, ask};
 use super::{Site, convert};
-use crate::broker::BrokerError;
 use crate::broker::amqp::{self, PassiveDeclaration};
+use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::engine::TargetLook;
 
 /// How long the broker may take to put back what a lost connection held.
@@ -22,16 +22,18 @@ const ASK_EACH: Duration = Duration::from_millis(10);
 
 /// Counts by passive declarations, on a channel of its own: a missing queue closes it.
 pub(super) struct Counting {
-    connection: Arc<Connection>,
+    connection: Arc<ReadingConnection>,
     channel: Mutex<Option<Channel>>,
     site: Site,
     target: Option<String>,
+    /// Counts the target once the broker has refused its passive declaration.
+    management: OnceLock<Management>,
 }
 
 impl Counting {
-    pub(super) fn new(connection: Arc<Connection>, plan: &SessionSettings) -> Self {
+    pub(super) fn new(connection: Arc<ReadingConnection>, plan: &SessionSettings) -> Self {
         let (site, target) = (plan.site.clone(), plan.target.clone());
-        Self { connection, channel: Mutex::new(None), site, target }
+        Self { connection, channel: Mutex::new(None), site, target, management: OnceLock::new() }
     }
 
     /// Messages ready in the origin queue, once at least so many are there, or after ten
@@ -96,12 +98,25 @@ impl Counting {
     pub(super) async fn look(&self) -> Result<(u64, Option<TargetLook>), BrokerError> {
         let ready = self.origin().await?;
         let Some(target) = &self.target else { return Ok((ready, None)) };
-        let (ready_there, consumers) = match self.count(target).await {
-            // Its node is down.
-            Err(BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }) => (0, 0),
-            counted => counted?.unwrap_or_default(),
-        };
+        let (ready_there, consumers) = self.count_target(target).await?;
         Ok((ready, Some(TargetLook { ready: ready_there, consumers })))
+    }
+
+    async fn count_target(&self, target: &str) -> Result<(u64, u64), BrokerError> {
+        let management = match self.management.get() {
+            Some(management) => management,
+            None => match self.count(target).await {
+                // Its node is down.
+                Err(BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }) => return Ok((0, 0)),
+                Err(BrokerError::Forbidden { .. }) => {
+                    let management = Management::new(&self.site.endpoint, self.site.guard.clone())?;
+                    self.management.get_or_init(|| management)
+                }
+                counted => return Ok(counted?.unwrap_or_default()),
+            },
+        };
+        let counted = management.listed_counts(&self.site.vhost, target).await?;
+        Ok(counted.map_or((0, 0), |counted| (counted.ready.into(), counted.consumers.into())))
     }
 
     async fn origin(&self) -> Result<u64, BrokerError> {

@@ -237,7 +237,7 @@ impl<R: Journal> Driver<R> {
         }
         match said {
             JudgeOutput::Cancelled => self.tell([EngineEvent::Cancelled]),
-            JudgeOutput::Judged(messages) => {
+            JudgeOutput::Judged(messages, _memory) => {
                 let mut events = Vec::with_capacity(messages.len());
                 for JudgedMessage { tag, bytes, verdict, content } in messages {
                     self.contents.extend(content.map(|content| (tag, content)));

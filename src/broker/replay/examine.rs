@@ -19,27 +19,28 @@
 use std::time::Duration;
 
 use futures::StreamExt;
+use lapin::Channel;
 use lapin::message::Delivery;
-use lapin::options::{BasicCancelOptions, BasicConsumeOptions, BasicQosOptions};
+use lapin::options::{BasicCancelOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-use lapin::{Channel, Connection, Consumer};
 use tokio::time::{Instant, timeout};
 
 use super::super::http::REQUEST_TIMEOUT;
-use super::super::{BrokerError, Endpoint, amqp};
+use super::super::reading::Deliveries;
+use super::super::{BrokerError, Endpoint, ReadingConnection, amqp};
 use super::convert;
 use crate::replay::message::Message;
 
 /// The first portion; the next ones follow from the size of the bodies.
-const FIRST_PORTION: u64 = 100;
+const FIRST_PORTION: u64 = 10;
 
-/// The largest portion.
+/// The largest portion, unless the channels would not suffice.
 const MAX_PORTION: u64 = 10_000;
 
-/// Channels that a read takes at most; a connection has 2,047.
-const MAX_CHANNELS: u64 = 1_000;
+/// Channels that a read takes at most.
+const MAX_CHANNELS: u16 = 1_000;
 
-/// Bytes of bodies that a portion may have in memory, by the average so far.
+/// Bytes of bodies that the broker loads for a portion, by the average so far.
 const PORTION_BYTES: u64 = 16 << 20;
 
 /// How long nothing may come before it asks whether there is anything left.
@@ -58,7 +59,7 @@ pub const HOLD: Duration = Duration::from_secs(2 * 3_600);
 #[derive(Clone, Copy)]
 pub struct Examination<'a> {
     /// A connection into the vhost that nothing else uses for publishing.
-    pub connection: &'a Connection,
+    pub connection: &'a ReadingConnection,
     /// Where it leads.
     pub endpoint: &'a Endpoint,
     /// The vhost.
@@ -135,10 +136,10 @@ impl Examination<'_> {
         let (mut read, mut bytes) = (0, 0);
         let mut portion = FIRST_PORTION;
         // Where each portion takes a channel, huge bodies must not use them up.
-        let least = wanted.div_ceil(MAX_CHANNELS).min(MAX_PORTION);
+        let least = wanted.div_ceil(MAX_CHANNELS.min(self.connection.consumer_channels()).into());
         while read < wanted {
             let channel = self.limited(self.connection.create_channel()).await?;
-            let most = portion.min(wanted - read);
+            let most = portion.max(least).min(wanted - read).min(u16::MAX.into());
             held.push(HeldChannel { channel, messages: 0 });
             let Some(HeldChannel { channel, messages }) = held.last_mut() else { return Ok(()) };
             self.portion(channel, most, |delivery| {
@@ -152,7 +153,7 @@ impl Examination<'_> {
                 // Another client took the rest.
                 return Ok(());
             }
-            portion = (PORTION_BYTES / (bytes / read).max(1)).clamp(least, MAX_PORTION);
+            portion = (PORTION_BYTES / (bytes / read).max(1)).min(MAX_PORTION);
         }
         Ok(())
     }
@@ -172,17 +173,19 @@ impl Examination<'_> {
                 None => break,
             }
         }
-        let tag = consumer.tag();
+        let tag = consumer.tag().ok_or_else(|| self.ended())?;
         let cancel = channel.basic_cancel(tag, BasicCancelOptions::default());
-        self.limited(cancel).await?;
-        // What came between the last look and the cancellation.
-        while let Some(delivery) = consumer.next().await {
-            each(delivery.map_err(|error| self.sort(error))?);
-        }
-        Ok(())
+        // What came between the last count and the cancellation.
+        let rest = async {
+            while let Some(delivery) = consumer.next().await {
+                each(delivery.map_err(|error| self.sort(error))?);
+            }
+            Ok(())
+        };
+        futures::try_join!(self.limited(cancel), rest).map(|_| ())
     }
 
-    async fn consume(&self, channel: &Channel, prefetch: u16) -> Result<Consumer, ExamineError> {
+    async fn consume(&self, channel: &Channel, prefetch: u16) -> Result<Deliveries, ExamineError> {
         self.limited(channel.basic_qos(prefetch, BasicQosOptions::default())).await?;
         let mut arguments = FieldTable::default();
         if let Some(hold) = self.hold {
@@ -192,24 +195,28 @@ impl Examination<'_> {
         // lapin makes up a tag, a new one for each consumer.
         let tag = ShortString::default();
         let queue = ShortString::try_new(self.queue).map_err(|_| self.ended())?;
-        let consume = channel.basic_consume(queue, tag, BasicConsumeOptions::default(), arguments);
+        let consume = self.connection.consume(channel, queue, tag, arguments);
         self.limited(consume).await
     }
 
     /// The next message; none where nothing is ready any more.
-    async fn next(&self, consumer: &mut Consumer) -> Result<Option<Delivery>, ExamineError> {
+    async fn next(&self, consumer: &mut Deliveries) -> Result<Option<Delivery>, ExamineError> {
+        tokio::select! {
+            biased;
+            next = consumer.next() => next.ok_or_else(|| self.ended())?.map(Some).map_err(|error| self.sort(error)),
+            empty = self.wait_until_empty() => empty.map(|()| None),
+        }
+    }
+
+    async fn wait_until_empty(&self) -> Result<(), ExamineError> {
         let start = Instant::now();
-        loop {
-            match timeout(SILENCE, consumer.next()).await {
-                Ok(Some(delivery)) => return delivery.map(Some).map_err(|error| self.sort(error)),
-                Ok(None) => return Err(self.ended()),
-                Err(_) if self.ready().await? == 0 => return Ok(None),
-                Err(_) if start.elapsed() > STALLED => {
-                    return Err(ExamineError::Stalled { queue: self.queue.to_owned() });
-                }
-                Err(_) => {}
+        while start.elapsed() <= STALLED {
+            tokio::time::sleep(SILENCE).await;
+            if self.ready().await? == 0 {
+                return Ok(());
             }
         }
+        Err(ExamineError::Stalled { queue: self.queue.to_owned() })
     }
 
     /// Each channel's messages are back before the next ones are returned.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use lapin::message::Delivery;
-use tokio::sync::mpsc;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
 use super::largest::Largest;
 use super::publisher::OutgoingPublish;
@@ -38,7 +38,8 @@ pub(super) struct JudgedMessage {
 /// What comes out of the judge's thread, in the order in which it went in.
 #[derive(Debug)]
 pub(super) enum JudgeOutput {
-    Judged(Vec<JudgedMessage>),
+    /// With the memory that the reader has reserved for them.
+    Judged(Vec<JudgedMessage>, OwnedSemaphorePermit),
     Cancelled,
 }
 
@@ -48,6 +49,7 @@ pub(super) struct JudgeInput {
     pub(super) session: u32,
     pub(super) fence: RunFence,
     pub(super) brought: ReaderOutput,
+    pub(super) memory: OwnedSemaphorePermit,
 }
 
 /// The judge with what it needs.
@@ -64,12 +66,12 @@ impl<J: MessageJudge> JudgeThread<J> {
         mut cases: mpsc::Receiver<JudgeInput>,
         said: &mpsc::Sender<(u32, JudgeOutput)>,
     ) {
-        while let Some(JudgeInput { session, fence, brought }) = cases.blocking_recv() {
+        while let Some(JudgeInput { session, fence, brought, memory }) = cases.blocking_recv() {
             let what = match brought {
                 ReaderOutput::Cancelled => JudgeOutput::Cancelled,
                 ReaderOutput::Messages(messages) => {
                     let judged = messages.into_iter().map(|(tag, delivery)| self.one(tag, delivery, fence));
-                    JudgeOutput::Judged(judged.collect())
+                    JudgeOutput::Judged(judged.collect(), memory)
                 }
             };
             if said.blocking_send((session, what)).is_err() {

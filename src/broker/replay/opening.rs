@@ -14,8 +14,8 @@ const FIRST_WAIT: Duration = Duration::from_millis(500);
 /// The longest.
 const LONGEST_WAIT: Duration = Duration::from_secs(15);
 /// How long the lock of a worker that died may outlive it: until the broker misses its
-/// heartbeats.
-const LOCK_PATIENCE: Duration = Duration::from_secs(150);
+/// heartbeats, which takes up to three intervals of 60 s (`rabbit_heartbeat:start_heartbeat_receiver/4`).
+const LOCK_PATIENCE: Duration = Duration::from_secs(190);
 
 type Future1 = Pin<Box<dyn Future<Output = Result<(Session, u64), BrokerError>> + Send>>;
 

@@ -76,7 +76,7 @@ impl PreflightReader<'_> {
         }
         let names = ObjectNames { queues: names, exchanges, closed: BTreeSet::new() };
         let observed = self.management.read_objects(self.vhost, &names).await?;
-        let mut queues = self.queues(&observed, names.queues).await?;
+        let mut queues = self.queues(&observed, names.queues, touched.origin).await?;
         let limit_queue = touched.limit_queue.map(|name| (name.to_owned(), queues.get(name).cloned()));
         let target = target(touched.target, &observed, routes, &queues);
         Ok(PreflightFacts {
@@ -91,11 +91,13 @@ impl PreflightReader<'_> {
         })
     }
 
-    /// The queues of these names that exist, with exact counts.
+    /// The queues of these names that exist, with counts. To publish to a queue takes no permission on it, so that only
+    /// those of the origin must be exact.
     async fn queues(
         &self,
         observed: &Observed,
         names: BTreeSet<String>,
+        origin: &str,
     ) -> Result<BTreeMap<String, QueueFacts>, BrokerError> {
         let policies = effective::policies(observed);
         let mut queues = BTreeMap::new();
@@ -104,7 +106,12 @@ impl PreflightReader<'_> {
             let available = !observed.unavailable.contains(&name);
             // One that belongs to another connection, or doesn't answer, can't be asked.
             let counts = if available && !queue.exclusive {
-                amqp::declared(self.connection, self.endpoint, self.vhost, &name).await?
+                match amqp::declared(self.connection, self.endpoint, self.vhost, &name).await {
+                    Err(BrokerError::Forbidden { .. }) if name != origin => {
+                        self.management.listed_counts(self.vhost, &name).await?
+                    }
+                    counts => counts?,
+                }
             } else {
                 None
             };

@@ -4,17 +4,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt};
+use lapin::Channel;
 use lapin::message::Delivery;
-use lapin::options::{
-    BasicAckOptions, BasicCancelOptions, BasicConsumeOptions, BasicQosOptions, ChannelFlowOptions,
-};
+use lapin::options::{BasicAckOptions, BasicCancelOptions, BasicQosOptions, ChannelFlowOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-use lapin::{Channel, Connection, Consumer};
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 use tokio::time::sleep;
 
 use super::LINGER;
 use super::judging::JudgeInput;
+use crate::broker::ReadingConnection;
+use crate::broker::reading::Deliveries;
 use crate::replay::engine::Tag;
 use crate::replay::run::RunFence;
 
@@ -24,6 +24,9 @@ const CARRIED_OUT: Duration = Duration::from_millis(20);
 
 /// Deliveries that go to the judge at once.
 const AT_ONCE: usize = 128;
+
+/// Bytes of bodies between the reader and the engine. A larger batch is there alone.
+pub(super) const UNJUDGED_BYTES: u32 = 4 << 20;
 
 /// Commands for the reading task.
 #[derive(Debug)]
@@ -119,22 +122,22 @@ impl Channels {
 
 /// The task that consumes.
 pub(super) struct ReaderTask {
-    pub(super) connection: Arc<Connection>,
+    pub(super) connection: Arc<ReadingConnection>,
     pub(super) channels: Channels,
     pub(super) queue: ShortString,
     /// Milliseconds that the broker may wait for an acknowledgement, where it can be told.
     pub(super) consumer_timeout: Option<u64>,
     pub(super) session: u32,
     pub(super) cases: mpsc::Sender<JudgeInput>,
+    /// A permit for each of [`UNJUDGED_BYTES`].
+    pub(super) memory: Arc<Semaphore>,
 }
 
 struct ActiveConsumer {
-    consumer: Consumer,
+    consumer: Deliveries,
     channel: u16,
     pass: u32,
     fence: RunFence,
-    /// The client tells the end of a consumer only once.
-    ended: bool,
 }
 
 impl ActiveConsumer {
@@ -143,12 +146,7 @@ impl ActiveConsumer {
     /// # Errors
     /// Where it did not end, but broke.
     async fn next(&mut self) -> Result<Option<Delivery>, ReadingEnd> {
-        if self.ended {
-            return Ok(None);
-        }
-        let next = self.consumer.next().await.transpose();
-        self.ended = !matches!(next, Ok(Some(_)));
-        Ok(next?)
+        Ok(self.consumer.next().await.transpose()?)
     }
 
     fn tag(&self, delivery: &Delivery) -> Tag {
@@ -218,7 +216,7 @@ impl ReaderTask {
             },
             ReaderCommand::Consume { pass, channel, prefetch, fence } => {
                 let consumer = self.consume(channel, pass, prefetch).await?;
-                *active = Some(ActiveConsumer { consumer, channel, pass, fence, ended: false });
+                *active = Some(ActiveConsumer { consumer, channel, pass, fence });
                 Ok(())
             }
         }
@@ -227,14 +225,19 @@ impl ReaderTask {
     /// Cancels a consumer and brings what it still got.
     async fn cancel(&self, mut active: ActiveConsumer) -> Result<RunFence, ReadingEnd> {
         let channel = self.channels.get(active.channel).ok_or(ReadingEnd::Lost)?;
-        channel.basic_cancel(active.consumer.tag(), BasicCancelOptions::default()).await?;
-        while let Some(delivery) = active.next().await? {
-            self.bring(delivery, &mut active).await?;
-        }
+        let tag = active.consumer.tag().ok_or(ReadingEnd::Lost)?;
+        let cancel = async { Ok(channel.basic_cancel(tag, BasicCancelOptions::default()).await?) };
+        let rest = async {
+            while let Some(delivery) = active.next().await? {
+                self.bring(delivery, &mut active).await?;
+            }
+            Ok::<_, ReadingEnd>(())
+        };
+        futures::try_join!(cancel, rest)?;
         Ok(active.fence)
     }
 
-    async fn consume(&self, number: u16, pass: u32, prefetch: u16) -> Result<Consumer, ReadingEnd> {
+    async fn consume(&self, number: u16, pass: u32, prefetch: u16) -> Result<Deliveries, ReadingEnd> {
         if number == 0 {
             self.channels.begin_pass();
         }
@@ -247,8 +250,7 @@ impl ReaderTask {
             arguments.insert("x-consumer-timeout".into(), AMQPValue::LongLongInt(millis));
         }
         let tag = format!("redrive.{pass}.{number}");
-        let options = BasicConsumeOptions::default();
-        Ok(channel.basic_consume(self.queue.clone(), tag.into(), options, arguments).await?)
+        Ok(self.connection.consume(&channel, self.queue.clone(), tag.into(), arguments).await?)
     }
 
     /// Brings a delivery, and what else comes within a moment: nobody is woken for each.
@@ -264,7 +266,15 @@ impl ReaderTask {
     }
 
     async fn send(&self, fence: RunFence, brought: ReaderOutput) -> Result<(), ReadingEnd> {
-        let case = JudgeInput { session: self.session, fence, brought };
+        let bytes = match &brought {
+            ReaderOutput::Messages(messages) => {
+                messages.iter().map(|(_, delivery)| delivery.data.len()).sum()
+            }
+            ReaderOutput::Cancelled => 0_usize,
+        };
+        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(UNJUDGED_BYTES);
+        let memory = self.memory.clone().acquire_many_owned(bytes).await.map_err(|_| ReadingEnd::Unwanted)?;
+        let case = JudgeInput { session: self.session, fence, brought, memory };
         self.cases.send(case).await.map_err(|_| ReadingEnd::Unwanted)
     }
 }

@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use lapin::Connection;
-
 use super::examine::{Examination, ExamineError, HOLD};
 use super::{Site, exclusive};
-use crate::broker::amqp;
+use crate::broker::{ReadingConnection, amqp};
 use crate::replay::judge::was_moved_by;
 use crate::replay::run::{Limits, RunFence};
 
@@ -58,7 +56,7 @@ impl ReturnSearch {
     /// [`ExamineError`].
     pub async fn count(&self, fence: RunFence) -> Result<Option<u64>, ExamineError> {
         let Site { endpoint, guard, vhost, queue } = &self.site;
-        let connection = amqp::connect(endpoint, guard, vhost, "redrive end of a replay").await?;
+        let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?;
         exclusive::lock(&connection, endpoint, vhost, queue).await?;
         let returned = self.count_over(&connection, fence).await?;
         exclusive::unlock(&connection, queue).await;
@@ -71,7 +69,7 @@ impl ReturnSearch {
     /// [`ExamineError`].
     pub async fn count_over(
         &self,
-        connection: &Connection,
+        connection: &ReadingConnection,
         fence: RunFence,
     ) -> Result<Option<u64>, ExamineError> {
         let Site { endpoint, vhost, queue, .. } = &self.site;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use futures::StreamExt;
+use futures::{Stream, StreamExt};
 use lapin::{Connection, Event as Happened};
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -16,12 +16,12 @@ use super::judging::JudgeInput;
 use super::largest::Largest;
 use super::lock::{self, Lock};
 use super::publisher::{OutgoingPublish, Published, Publisher};
-use super::reader::{Channels, ReaderCommand, ReaderTask, ReadingEnd};
+use super::reader::{Channels, ReaderCommand, ReaderTask, ReadingEnd, UNJUDGED_BYTES};
 use super::return_exchange::ReturnExchange;
 use super::returns::ReturnSearch;
 use super::{Site, convert};
 use crate::broker::http::REQUEST_TIMEOUT;
-use crate::broker::{BrokerError, amqp};
+use crate::broker::{BrokerError, ReadingConnection, amqp};
 use crate::replay::engine::Tag;
 
 /// How long closing a connection in order may take before it is dropped.
@@ -80,7 +80,8 @@ pub(super) struct Session {
     pub(super) counting: Arc<Counting>,
     pub(super) reads: mpsc::Sender<ReaderCommand>,
     pub(super) parcels: mpsc::Sender<(Tag, Arc<OutgoingPublish>)>,
-    connections: [Arc<Connection>; 2],
+    reading: Arc<ReadingConnection>,
+    publishing: Connection,
     queue: String,
     tasks: JoinSet<()>,
 }
@@ -93,8 +94,9 @@ impl Session {
     /// connection.
     pub(super) async fn open(number: u32, plan: &SessionSettings) -> Result<Self, BrokerError> {
         let site = &plan.site;
-        let connect = |name| amqp::connect(&site.endpoint, &site.guard, &site.vhost, name);
-        let reading = Arc::new(connect("redrive replay: reads").await?);
+        let Site { endpoint, guard, vhost, .. } = site;
+        let reading =
+            Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive replay: reads").await?);
         let queue = &site.queue;
         match ask(site, &format!("lock the queue {queue:?}"), lock::take(&reading, queue)).await? {
             Lock::Ours => {}
@@ -103,36 +105,37 @@ impl Session {
                 return Err(BrokerError::InUse { action });
             }
         }
-        let publishing = Arc::new(connect("redrive replay: publishes").await?);
+        let publishing = amqp::connect(endpoint, guard, vhost, "redrive replay: publishes").await?;
         let publisher = ask(
             site,
             "publish",
             Publisher::open(&publishing, plan.largest.clone(), plan.return_exchange.clone()),
         )
         .await?;
-        Ok(Self::start(number, plan, [reading, publishing], publisher))
+        Ok(Self::start(number, plan, reading, publishing, publisher))
     }
 
     fn start(
         number: u32,
         plan: &SessionSettings,
-        connections: [Arc<Connection>; 2],
+        reading: Arc<ReadingConnection>,
+        publishing: Connection,
         publisher: Publisher,
     ) -> Self {
         let channels = Channels::default();
         let (reads, orders) = mpsc::channel(READS);
         let (parcels, to_publish) = mpsc::channel(PARCELS);
-        let [reading, publishing] = &connections;
         let reader = ReaderTask {
-            connection: Arc::clone(reading),
+            connection: Arc::clone(&reading),
             channels: channels.clone(),
             queue: convert::short(plan.site.queue.clone()).unwrap_or_default(),
             consumer_timeout: plan.consumer_timeout,
             session: number,
             cases: plan.lines.cases.clone(),
+            memory: Arc::new(Semaphore::new(UNJUDGED_BYTES as usize)),
         };
         let mut tasks = JoinSet::new();
-        let (signals, connection) = (plan.lines.signals.clone(), Arc::clone(reading));
+        let (signals, connection) = (plan.lines.signals.clone(), Arc::clone(&reading));
         tasks.spawn(async move {
             let is_lost = matches!(reader.run(orders).await, ReadingEnd::Lost);
             // `listen` reports the end of a connection, with its reason.
@@ -146,16 +149,16 @@ impl Session {
                 let _ = signals.send((number, publisher_lost(&error, return_exchange.as_ref()))).await;
             }
         });
-        tasks.spawn(listen(Arc::clone(reading), number, plan.clone(), false));
-        tasks.spawn(listen(Arc::clone(publishing), number, plan.clone(), true));
-        let counting = Arc::new(Counting::new(Arc::clone(reading), plan));
+        tasks.spawn(listen(reading.events_listener(), number, plan.clone(), false));
+        tasks.spawn(listen(publishing.events_listener(), number, plan.clone(), true));
+        let counting = Arc::new(Counting::new(Arc::clone(&reading), plan));
         let queue = plan.site.queue.clone();
-        Self { number, channels, counting, reads, parcels, connections, queue, tasks }
+        Self { number, channels, counting, reads, parcels, reading, publishing, queue, tasks }
     }
 
     /// The connection that reads and has the lock.
-    pub(super) fn reading(&self) -> Arc<Connection> {
-        Arc::clone(&self.connections[0])
+    pub(super) fn reading(&self) -> Arc<ReadingConnection> {
+        Arc::clone(&self.reading)
     }
 
     /// Ends the tasks and closes both connections, which returns everything unacknowledged
@@ -163,9 +166,10 @@ impl Session {
     pub(super) async fn close(mut self) {
         self.tasks.shutdown().await;
         // Nothing is held by now, or the connection is lost and has no lock any more.
-        let _ = timeout(CLOSING, lock::release(&self.connections[0], &self.queue)).await;
+        let _ = timeout(CLOSING, lock::release(&self.reading, &self.queue)).await;
         // A blocked connection never gets its farewell out, hence the limit.
-        let closing = self.connections.iter().map(|connection| connection.close(200, "OK".into()));
+        let closing =
+            [&**self.reading, &self.publishing].map(|connection| connection.close(200, "OK".into()));
         let _ = timeout(CLOSING, futures::future::join_all(closing)).await;
     }
 }
@@ -218,8 +222,8 @@ fn reader_lost(error: &lapin::Error, plan: &SessionSettings) -> SessionSignal {
 
 /// Passes on what happens to a connection. Only the publisher's blocks matter: an alarm
 /// stops no reading.
-async fn listen(connection: Arc<Connection>, session: u32, plan: SessionSettings, publishes: bool) {
-    let mut happened = Box::pin(connection.events_listener());
+async fn listen(events: impl Stream<Item = Happened>, session: u32, plan: SessionSettings, publishes: bool) {
+    let mut happened = Box::pin(events);
     while let Some(event) = happened.next().await {
         let signal = match event {
             Happened::ConnectionBlocked(_) if publishes => SessionSignal::Blocked,

@@ -7,7 +7,7 @@ use super::source::InspectedQueue;
 use crate::broker::replay::examine::Examination;
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
 use crate::broker::replay::{convert, exclusive};
-use crate::broker::{AddressGuard, BrokerError, Management, amqp, stream};
+use crate::broker::{AddressGuard, BrokerError, Management, ReadingConnection, amqp, stream};
 use crate::replay::judge::RunJudge;
 use crate::replay::message::Message;
 use crate::replay::plan::facts::{PreflightFacts, QueueKind};
@@ -40,7 +40,7 @@ pub(super) async fn read(
     let error = |error: crate::broker::BrokerError| error.to_string();
     let management = Management::new(&source.endpoint, guard.clone()).map_err(error)?;
     let broker = management.overview().await.map_err(error)?;
-    let connection = amqp::connect(&source.endpoint, &guard, &source.vhost, NAME);
+    let connection = ReadingConnection::open(&source.endpoint, &guard, &source.vhost, NAME);
     let connection = connection.await.map_err(|error| match error {
         BrokerError::Unreachable { .. } | BrokerError::Timeout { .. } => {
             format!(

@@ -8,7 +8,8 @@ use std::sync::{Mutex, PoisonError};
 
 use kube::ResourceExt;
 
-use super::{finalizer, history};
+use super::{conditions, finalizer, history};
+use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, DlqReplayStatus, RetryPipelineStatus};
 
 /// Namespace and name of a pipeline.
@@ -66,6 +67,18 @@ impl ActiveReplays {
 
 fn pipeline(replay: &DlqReplay) -> ReplayedPipeline {
     (replay.namespace().unwrap_or_default(), replay.spec.pipeline_ref.name.clone())
+}
+
+/// The oldest other replay of the same pipeline that waits for its turn.
+pub(super) fn next_in_line<'a>(
+    replay: &DlqReplay,
+    others: impl Iterator<Item = &'a DlqReplay>,
+) -> Option<&'a DlqReplay> {
+    let waiting = others.filter(|other| conditions::reason(other) == Some(ReplayReason::Scheduled));
+    let waiting = waiting
+        .filter(|other| pipeline(other) == pipeline(replay) && other.metadata.uid != replay.metadata.uid);
+    // One with a start time may wait for that instead.
+    waiting.min_by_key(|other| (other.spec.not_before.is_some(), other.creation_timestamp()))
 }
 
 /// Whether a replay was admitted and has not ended, or its pipeline doesn't record the end yet. Until then the

@@ -18,6 +18,9 @@ pub(super) const SOON: Duration = Duration::from_secs(1);
 /// and the numbers of the last checkpoint count.
 const OWN_END: Duration = Duration::from_secs(20);
 
+/// For how long after its end a replay triggers the next one. After that a periodic check has done it.
+const JUST_ENDED: Duration = Duration::from_secs(60);
+
 /// A replay with a summary.
 pub(super) async fn ended(object: &DlqReplay, context: &Context) -> Result<Action, ReplayError> {
     if finalizer::has(object) {
@@ -30,6 +33,9 @@ pub(super) async fn ended(object: &DlqReplay, context: &Context) -> Result<Actio
         }
         super::forget(object, context);
         finalizer::remove(&context.client, object).await?;
+    } else if age(object).is_some_and(|age| age < JUST_ENDED) {
+        // Only now does the store show the other replays that this one is over.
+        context.replays.hand_over(object);
     }
     if object.metadata.deletion_timestamp.is_some() {
         return Ok(Action::await_change());
@@ -56,14 +62,17 @@ async fn acknowledge(object: &DlqReplay, context: &Context) -> Result<(), Replay
     Ok(())
 }
 
+/// The time since the replay has ended.
+fn age(object: &DlqReplay) -> Option<Duration> {
+    let finished = object.status.as_ref()?.summary.as_ref()?.finished.0;
+    Some(Duration::try_from(Timestamp::now().duration_since(finished)).unwrap_or_default())
+}
+
 /// Deletes the replay once `ttlAfterFinished` has passed.
 async fn expire(object: &DlqReplay, context: &Context) -> Result<Action, ReplayError> {
-    let summary = object.status.as_ref().and_then(|status| status.summary.as_ref());
-    let (Some(ttl), Some(summary)) = (object.spec.ttl_after_finished, summary) else {
+    let (Some(ttl), Some(age)) = (object.spec.ttl_after_finished, age(object)) else {
         return Ok(Action::await_change());
     };
-    let age = Timestamp::now().duration_since(summary.finished.0);
-    let age = Duration::try_from(age).unwrap_or_default();
     match ttl.to_std().checked_sub(age) {
         Some(left) if !left.is_zero() => Ok(Action::requeue(left + Duration::from_millis(100))),
         _ => {

@@ -82,6 +82,16 @@ impl Replays {
         }
     }
 
+    /// Releases the pipeline of a replay, and triggers the oldest other replay that waits for it.
+    fn hand_over(&self, object: &DlqReplay) {
+        self.active.release(object);
+        let all = self.all();
+        if let Some(next) = active::next_in_line(object, all.iter().filter_map(|other| other.0.as_ref().ok()))
+        {
+            self.wake(next)();
+        }
+    }
+
     /// Triggers a reconciliation of the replay.
     fn wake(&self, object: &DlqReplay) -> impl FnOnce() + Send + 'static {
         let (due, reference) = (self.due.clone(), reference(object));

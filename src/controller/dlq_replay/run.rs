@@ -43,6 +43,9 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
     }
     // Renews the claim after a restart of the operator.
     let _ = context.replays.active.claim(object, []);
+    if object.status.as_ref().is_some_and(|status| status.killed_generation.is_some()) {
+        return wait_for_edit(object, context).await;
+    }
     let state = match ensure(object, context).await {
         Err(trouble @ (ReplayError::Dereference(_) | ReplayError::Job(_)))
             if !is_at_work(object, context).await? =>
@@ -55,11 +58,54 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
         }
         other => other?,
     };
+    report(object, state, context).await
+}
+
+/// Keeps a replay whose workers were killed without a Job, until its spec changes.
+async fn wait_for_edit(object: &DlqReplay, context: &Context) -> Result<Action, ReplayError> {
+    if !end::stop(object, context).await? {
+        return Ok(Action::requeue(end::SOON));
+    }
+    let mut next = object.status.clone().unwrap_or_default();
+    if next.killed_generation.take() == object.metadata.generation {
+        return Ok(Action::await_change());
+    }
+    if object.spec.cancel {
+        update_status::conclude(object, &cancelled(), context).await?;
+    } else {
+        update_status::save(object, next, &starting(), context).await?;
+    }
+    Ok(Action::requeue(Duration::ZERO))
+}
+
+fn cancelled() -> ReplayConditionUpdate {
+    ReplayConditionUpdate::ended(ReplayReason::Cancelled, "spec.cancel is true")
+}
+
+fn starting() -> ReplayConditionUpdate {
+    ReplayConditionUpdate::new(ReplayPhase::Moving, ReplayReason::Running, "the worker starts")
+}
+
+/// Sets the conditions from the state of the worker.
+async fn report(object: &DlqReplay, state: WorkerState, context: &Context) -> Result<Action, ReplayError> {
+    let mut next = object.status.clone().unwrap_or_default();
     let verdict = match state {
         WorkerState::Working => moving(object),
         // No worker could carry it out.
-        WorkerState::NotStarted(_) if object.spec.cancel => {
-            ReplayConditionUpdate::ended(ReplayReason::Cancelled, "spec.cancel is true")
+        WorkerState::NotStarted(_) | WorkerState::KilledTwice(_) if object.spec.cancel => cancelled(),
+        WorkerState::Restarted(why) => {
+            let now = moving(object);
+            let text =
+                format!("a replay worker was killed ({why}), and another one continues: {}", now.message);
+            ReplayConditionUpdate::new(now.phase, now.reason, text)
+        }
+        WorkerState::KilledTwice(why) => {
+            next.killed_generation = object.metadata.generation;
+            let text = format!(
+                "the replay worker was killed twice ({why}), and each restart can duplicate messages: remove the \
+                 cause, then suspend and resume the replay"
+            );
+            ReplayConditionUpdate::new(ReplayPhase::Held, ReplayReason::Paused, text)
         }
         WorkerState::NotStarted(why) => ReplayConditionUpdate::new(
             ReplayPhase::Held,
@@ -73,7 +119,6 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
         WorkerState::Failed(why) => ReplayConditionUpdate::ended(ReplayReason::Failed, why),
     };
     if verdict.phase != ReplayPhase::Ended {
-        let next = object.status.clone().unwrap_or_default();
         update_status::save(object, next, &verdict, context).await?;
         return Ok(Action::requeue(RECHECK));
     }
@@ -127,6 +172,7 @@ fn work(
         guard: context.replays.guard.clone(),
         stream,
         print_records: context.replays.settings.print_records,
+        memory: context.replays.settings.memory,
     }
 }
 
@@ -147,7 +193,7 @@ pub(super) fn outcome(object: &DlqReplay) -> Option<ReplayConditionUpdate> {
 fn moving(object: &DlqReplay) -> ReplayConditionUpdate {
     let progress = object.status.as_ref().and_then(|status| status.progress.as_ref());
     match progress.and_then(|progress| progress.state) {
-        None => ReplayConditionUpdate::new(ReplayPhase::Moving, ReplayReason::Running, "the worker starts"),
+        None => starting(),
         Some(ProgressState::Running) => {
             let text = progress.and_then(|progress| progress.message.as_deref()).unwrap_or("messages move");
             ReplayConditionUpdate::new(ReplayPhase::Moving, ReplayReason::Running, text)

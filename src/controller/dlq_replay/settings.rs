@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::replay::run::ReadResources;
+
 /// Where workers run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum RunnerKind {
@@ -32,6 +34,8 @@ pub struct ReplaySettings {
     pub image: String,
     /// The service account of workers, in the same namespace.
     pub service_account: String,
+    /// The memory limit of a worker, in MiB.
+    pub memory: u32,
     /// Whether workers use the node's network.
     pub host_network: bool,
     /// The durable audit trail.
@@ -56,6 +60,7 @@ impl Default for ReplaySettings {
             namespace: None,
             image: concat!("ghcr.io/redrive/redrive:", env!("CARGO_PKG_VERSION")).to_owned(),
             service_account: "redrive-replay-worker".to_owned(),
+            memory: ReadResources::DEFAULT_MEMORY,
             host_network: false,
             audit: None,
             print_records: true,

@@ -49,6 +49,7 @@ pub(crate) fn parts(
                 namespace: namespace.clone(),
                 image: settings.replays.image.clone(),
                 service_account: settings.replays.service_account.clone(),
+                memory: settings.replays.memory,
                 host_network: settings.replays.host_network,
                 environment: settings.replays.worker_environment.clone(),
                 allow_local_brokers: settings.allow_local_brokers,

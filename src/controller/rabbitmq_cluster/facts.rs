@@ -71,9 +71,9 @@ pub(crate) struct Reference {
 /// The Secrets of a cluster's TLS.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Tls {
-    /// With the server's certificate, and often with the authority that issued it.
-    pub(crate) secret: String,
-    /// With an authority of its own.
+    /// With the server's certificate, and often with the authority that issued it; `None` if Vault issues it.
+    pub(crate) secret: Option<String>,
+    /// With the authority of client certificates, which may have issued the server's as well.
     pub(crate) ca_secret: Option<String>,
 }
 
@@ -89,18 +89,20 @@ impl ClusterFacts {
         let given = |key: &str| Some(annotation(key).trim().to_owned()).filter(|value| !value.is_empty());
         let default_user = status.default_user.unwrap_or_default();
         let config = spec.rabbitmq.unwrap_or_default().additional_config;
-        let vault = spec.secret_backend.and_then(|backend| backend.vault);
+        let vault = spec.secret_backend.and_then(|backend| backend.vault).unwrap_or_default();
         Ok(Self {
             key: key_of(&object.metadata),
             uid: object.uid().unwrap_or_default(),
             is_going: object.metadata.deletion_timestamp.is_some(),
             is_scaled_to_zero: spec.replicas == Some(0),
             credentials: status.binding.or(default_user.secret_reference).and_then(NamedObject::reference),
-            has_vault_user: vault.is_some_and(|vault| !vault.default_user_path.is_empty()),
+            has_vault_user: !vault.default_user_path.is_empty(),
             service: default_user.service_reference.and_then(NamedObject::reference),
-            tls: spec.tls.and_then(TlsSpec::read),
+            tls: spec.tls.unwrap_or_default().read(&vault),
             path_prefix: configured(&config, "management.path_prefix").unwrap_or_default(),
-            events_vhost: configured(&config, "event_exchange.vhost"),
+            // As `rabbit_exchange_type_event:get_vhost/0`.
+            events_vhost: configured(&config, "event_exchange.vhost")
+                .or_else(|| configured(&config, "default_vhost")),
             uri: given(OPERATOR_CONNECTION_URI),
             amqp_uri: given(AMQP_URI),
             allowed_namespaces: annotation(TOPOLOGY_ALLOWED_NAMESPACES),
@@ -142,10 +144,11 @@ struct TlsSpec {
 }
 
 impl TlsSpec {
-    fn read(self) -> Option<Tls> {
+    /// As the cluster operator's `TLSEnabled`.
+    fn read(self, vault: &Vault) -> Option<Tls> {
         let given = |name: String| Some(name).filter(|name| !name.is_empty());
-        let secret = given(self.secret_name)?;
-        Some(Tls { secret, ca_secret: given(self.ca_secret_name) })
+        let tls = Tls { secret: given(self.secret_name), ca_secret: given(self.ca_secret_name) };
+        (tls.secret.is_some() || !vault.tls.pki_issuer_path.is_empty()).then_some(tls)
     }
 }
 
@@ -165,6 +168,13 @@ struct SecretBackend {
 #[serde(rename_all = "camelCase", default)]
 struct Vault {
     default_user_path: String,
+    tls: VaultTls,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct VaultTls {
+    pki_issuer_path: String,
 }
 
 #[derive(Default, Deserialize)]

@@ -20,6 +20,8 @@ pub(crate) struct ClusterReferences {
     pub(crate) credentials: String,
     /// The Secret that may hold the authority; none without TLS.
     pub(crate) authority: Option<String>,
+    /// The Secret with the server's certificate, if `authority` is another one.
+    pub(crate) certificate: Option<String>,
     /// The Service; none where annotations say both addresses.
     pub(crate) service: Option<String>,
 }
@@ -31,6 +33,8 @@ pub(crate) struct ClusterData {
     pub(crate) credentials: SecretData,
     /// The Secret that may hold the authority.
     pub(crate) authority: SecretData,
+    /// The Secret with the server's certificate, if that is another one.
+    pub(crate) certificate: SecretData,
     /// The Service's ports, by name.
     pub(crate) ports: BTreeMap<String, u16>,
 }
@@ -52,13 +56,14 @@ pub(crate) fn needs(facts: &ClusterFacts) -> Result<ClusterReferences, ClusterEr
         None if facts.has_vault_user => return Err(ClusterError::VaultOnly(key())),
         None => return Err(ClusterError::NoCredentials(key())),
     };
-    let authority = facts.tls.as_ref().map(|tls| tls.ca_secret.as_ref().unwrap_or(&tls.secret).clone());
+    let mut secrets = facts.tls.iter().flat_map(|tls| [&tls.ca_secret, &tls.secret]).flatten().cloned();
+    let (authority, certificate) = (secrets.next(), secrets.next());
     let service = match &facts.service {
         _ if facts.uri.is_some() && facts.amqp_uri.is_some() => None,
         Some(service) => Some(own(facts, service)?),
         None => return Err(ClusterError::NoService(key())),
     };
-    Ok(ClusterReferences { credentials, authority, service })
+    Ok(ClusterReferences { credentials, authority, certificate, service })
 }
 
 /// The name of a Secret or Service in the cluster's namespace. A user who may write a cluster's status must
@@ -99,12 +104,13 @@ pub(crate) fn endpoint(
         Some(uri) => uri.clone(),
         None => amqp(facts, found)?,
     };
+    let ca = authority(facts, needs, found)?.map(|pem| [pem, b"\n", issuers(&found.certificate)].concat());
     let parts = EndpointParts {
         uri: &uri,
         amqp_uri: Some(&amqp),
         username: text("username")?,
         password: text("password")?,
-        ca: authority(facts, needs, found)?,
+        ca: ca.as_deref(),
         ..EndpointParts::default()
     };
     Endpoint::new(parts).map_err(|error| explained(facts, needs, error))
@@ -134,6 +140,15 @@ fn host(facts: &ClusterFacts) -> String {
 
 fn port(facts: &ClusterFacts, found: &ClusterData, name: &'static str) -> Result<u16, ClusterError> {
     found.ports.get(name).copied().ok_or_else(|| ClusterError::NoPort { key: facts.key.clone(), port: name })
+}
+
+/// Who has issued the server's certificate: `ca.crt`, or the rest of its chain, as public authorities deliver it.
+fn issuers(certificate: &SecretData) -> &[u8] {
+    let chain = || {
+        let chain = std::str::from_utf8(certificate.get("tls.crt")?).ok()?;
+        Some(chain.split_once("-----END CERTIFICATE-----")?.1.as_bytes())
+    };
+    certificate.get(CA).map(Vec::as_slice).filter(|pem| !pem.is_empty()).or_else(chain).unwrap_or_default()
 }
 
 /// The cluster's own authority, else that of its certificate, else the system's.

@@ -229,6 +229,15 @@ impl Clusters {
         if let Some(secret) = &needs.authority {
             found.authority = self.secret(&facts.key, secret).await?;
         }
+        if let Some(secret) = &needs.certificate {
+            found.certificate = match self.secret(&facts.key, secret).await {
+                // One authority may have issued all certificates, and the operator's role name only its Secret.
+                Err(ClusterError::SecretNotFound { .. } | ClusterError::Forbidden { .. }) => {
+                    SecretData::new()
+                }
+                read => read?,
+            };
+        }
         if let Some(service) = &needs.service {
             found.ports = self.ports(&facts.key, service).await?;
         }

@@ -19,7 +19,7 @@ use crate::topology::ownership::Inventory;
 use crate::topology::plan::{Plan, PlannedStep, Step};
 use crate::topology::queue_troubles::{QueueTrouble, troubles};
 use crate::topology::retired_queues;
-use crate::topology::validate::{Unsupported, check_broker};
+use crate::topology::validate::{Unsupported, check_broker, ineffective_setting};
 
 /// The result of a comparison.
 pub(super) struct Comparison {
@@ -181,6 +181,7 @@ fn pipeline_state(
         contract: diff::client_contract(&pipeline.pipeline, &diff.desired, &vhost.observed),
         detection: None,
         mistake: seen.mistakes.get(&pipeline.pipeline.spec.source.queue).copied(),
+        ineffective: ineffective_setting(&pipeline.pipeline, &vhost.broker.facts),
         at_most_once: diff::at_most_once_queues(&diff.desired).into_iter().map(str::to_owned).collect(),
     }
 }

@@ -121,7 +121,8 @@ fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
         return ("True", PipelineReason::Migrating, draining_text(state));
     }
     let message = "all queues, exchanges, bindings and policies match the spec";
-    ("True", PipelineReason::Reconciled, message.to_owned())
+    let remark = state.ineffective.map(|setting| format!(", but {setting}")).unwrap_or_default();
+    ("True", PipelineReason::Reconciled, format!("{message}{remark}"))
 }
 
 fn stranded_text(queue: &str) -> String {

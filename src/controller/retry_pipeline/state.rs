@@ -45,6 +45,8 @@ pub(crate) struct PipelineState {
     pub(crate) retired_queues: Vec<RetiredQueue>,
     /// Queues whose names and arguments applications may rely on.
     pub(crate) contract: Vec<Queue>,
+    /// A setting that has no effect on this broker.
+    pub(crate) ineffective: Option<&'static str>,
     /// Classic queues, which dead-letter at most once.
     pub(crate) at_most_once: Vec<String>,
     /// What the consumers of the work queue do wrong.

@@ -117,6 +117,7 @@ impl Engine {
     /// there is a fence.
     pub(super) fn checkpoint(&self, allowed: u64) -> Option<Checkpoint> {
         let window = u64::from(self.orders.pace.window);
+        let allowed = allowed.min(self.left());
         let mut counts = self.counts.clone();
         counts.beyond_fence += self.fringe.among(allowed);
         Some(Checkpoint {

@@ -159,7 +159,7 @@ impl Engine {
         self.pass.held += 1;
         self.pass.unroutable += 1;
         self.counts.unroutable = self.counts.unroutable.max(self.pass.unroutable);
-        self.out.push(EngineCommand::Forget(tag));
+        self.forget_content(tag);
     }
 
     pub(super) fn refused(&mut self, tag: Tag, now: Duration) {
@@ -222,7 +222,7 @@ impl Engine {
                 self.pass.timed_out += 1;
                 self.counts.duplicates_possible += 1;
                 self.checkpoints.use_up();
-                self.out.push(EngineCommand::Forget(tag));
+                self.forget_content(tag);
             }
         }
     }
@@ -251,6 +251,7 @@ impl Engine {
         self.flow.unacked_since.get_or_insert(now);
         for tag in tags {
             self.ledger.record(tag);
+            self.pass.memory.free(tag);
         }
         self.flow.unrecorded.succeed();
     }
@@ -326,7 +327,10 @@ impl Engine {
         }
         let over = self.pass.reading == ReadingState::Off || self.pass.read >= self.pass.limit;
         let read = over && self.flow.waiting.is_empty();
-        if read || self.is_limit_sent() {
+        if read && self.pass.is_out_of_memory && !self.is_limit_sent() {
+            let next = self.renewal();
+            self.begin_settling(next, now);
+        } else if read || self.is_limit_sent() {
             self.begin_settling(AfterPass::Finish, now);
         }
     }

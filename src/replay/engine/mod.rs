@@ -23,6 +23,7 @@ mod flow;
 mod ledger;
 mod pass;
 mod phase;
+mod prefetch;
 mod queue_checks;
 mod retry;
 mod returns;

@@ -6,21 +6,11 @@ use super::Engine;
 use super::event::{EngineCommand, PublishOutcome, Tag, millis};
 use super::ledger::{Ledger, LedgerSlot, MessageState};
 use super::phase::EnginePhase;
+use super::prefetch::MessageMemory;
 use crate::replay::run::{KeptReason, RunFence};
 
 /// How many unmovable messages are named.
 const NAMED: usize = 10;
-
-/// What may be on its way to us at once where nearly all is held: a consumer's credit grows to
-/// as many messages, and memory stays the same however many there are.
-const UNDER_WAY: u64 = 4 * 1024 * 1024;
-/// It grows by this part of what is held.
-const GROWTH: u64 = 8;
-/// Large messages would take too many channels of the 2,047 that a broker allows: credit is at
-/// least this part of what is held, so that ten million take 2,000.
-const LEAST: u64 = 256;
-/// What it is at most then.
-const MOST_PREFETCH: u64 = 16_384;
 
 /// Whether messages still come.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -53,7 +43,11 @@ pub(super) struct Pass {
     /// Messages read, all of them.
     pub(super) taken: u64,
     /// The size of these.
-    bytes: u64,
+    pub(super) bytes: u64,
+    /// The selected ones whose content is in memory.
+    pub(super) memory: MessageMemory,
+    /// Whether `limit` was lowered to the first message that did not fit into memory.
+    pub(super) is_out_of_memory: bool,
     /// When the last one was read.
     pub(super) last_read: Duration,
     pub(super) acked: u64,
@@ -64,7 +58,7 @@ pub(super) struct Pass {
     pub(super) timed_out: u64,
     pub(super) reading: ReadingState,
     /// The consumer at present: its channel, its credit, and how much is held since it came.
-    channel: u16,
+    pub(super) channel: u16,
     prefetch: u16,
     pub(super) held: u64,
 }
@@ -137,7 +131,10 @@ impl Engine {
         self.pass.taken += 1;
         self.pass.bytes = self.pass.bytes.saturating_add(bytes);
         self.pass.last_read = now;
-        if self.pass.read >= self.pass.limit || self.phase != EnginePhase::Moving {
+        let is_wanted = self.pass.read < self.pass.limit && self.phase == EnginePhase::Moving;
+        let is_selected = !matches!(verdict, PublishOutcome::Leave { .. });
+        if !is_wanted || (is_selected && !self.reserve_memory(tag, bytes)) {
+            self.forget_content(tag);
             self.pass.held += 1;
             self.ledger.insert(tag, LedgerSlot::new(MessageState::Held));
             return;
@@ -230,18 +227,8 @@ impl Engine {
         }
     }
 
-    /// The credit that so many held messages of this size ask for.
-    fn grown_credit(&self) -> u64 {
-        let held = self.ledger.unacked();
-        let each = (self.pass.bytes / self.pass.taken.max(1)).max(1);
-        (held / GROWTH).min(UNDER_WAY / each).max(held / LEAST).min(MOST_PREFETCH)
-    }
-
     fn consume(&mut self) {
-        // Twice the window, so that a window is left where another is held. Each consumer
-        // takes a channel, so that where nearly all is held their credit grows.
-        let window = u64::from(self.orders.pace.window).saturating_mul(2).max(2);
-        self.pass.prefetch = u16::try_from(window.max(self.grown_credit())).unwrap_or(u16::MAX);
+        self.pass.prefetch = self.next_prefetch();
         self.out.push(EngineCommand::Consume {
             pass: self.pass.number,
             channel: self.pass.channel,

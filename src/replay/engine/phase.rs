@@ -75,9 +75,9 @@ impl Engine {
         self.must_renew(now).then(|| self.renewal())
     }
 
-    /// What comes after a pass that has lasted too long: another, unless messages that find no
-    /// queue took all of its time, as they would of the next, for ever.
-    fn renewal(&mut self) -> AfterPass {
+    /// What comes after a pass that has run out of time or memory: another, unless messages that find no
+    /// queue took all of it, as they would of the next, for ever.
+    pub(super) fn renewal(&mut self) -> AfterPass {
         if self.pass.acked == 0 && self.pass.unroutable > 0 {
             return AfterPass::End(ReplayOutcome::Unroutable);
         }

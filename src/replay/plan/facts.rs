@@ -136,11 +136,12 @@ impl PreflightFacts {
     }
 
     /// For how long the broker lets a message of the origin queue be held, as far as can be seen;
-    /// nothing where the consumer says so itself. A limit in the broker's own configuration shows
+    /// nothing from 4.3 on, where the consumer of a quorum queue says so itself, and classic queues
+    /// have no timeout (release notes of 4.3.0). A limit in the broker's own configuration shows
     /// nowhere: where it is shorter, the consumer is cut off, and the run begins to read again.
     #[must_use]
     pub fn hold(&self) -> Option<Duration> {
         let set = self.origin_queue.as_ref().and_then(|queue| queue.consumer_timeout);
-        (!self.takes_timeout()).then(|| set.unwrap_or(DEFAULT_CONSUMER_TIMEOUT))
+        (!self.own_timeout).then(|| set.unwrap_or(DEFAULT_CONSUMER_TIMEOUT))
     }
 }

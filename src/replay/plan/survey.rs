@@ -69,6 +69,8 @@ pub struct Summary {
     pub examined: u64,
     /// Messages that the selection wants.
     pub matching: u64,
+    /// Their size, with headers.
+    pub matching_bytes: u64,
     /// Of these, those that would go to the queue for messages replayed too often.
     pub over_limit: u64,
     /// Of these, those that would stay, by reason.
@@ -116,6 +118,7 @@ struct MessageTraits {
     expires: bool,
     stale_reply: bool,
     header_frame: usize,
+    body: usize,
 }
 
 impl Survey {
@@ -194,6 +197,7 @@ impl Survey {
             id: short_id(&self.run, message),
             expires: message.properties.expiration.is_some(),
             stale_reply: reply_to.starts_with("amq.rabbitmq.reply-to."),
+            body: message.body.len(),
             header_frame: size::header_frame(&message.properties),
         }
     }
@@ -201,6 +205,7 @@ impl Survey {
     fn count(&mut self, traits: MessageTraits) {
         let summary = &mut self.summary;
         summary.matching += 1;
+        summary.matching_bytes += (traits.header_frame + traits.body) as u64;
         summary.expiring += u64::from(traits.expires);
         summary.stale_replies += u64::from(traits.stale_reply);
         summary.largest_headers = summary.largest_headers.max(traits.header_frame);

@@ -15,6 +15,7 @@ mod cost;
 
 use std::sync::Arc;
 
+use cel::extractors::This;
 use cel::{Context, Env, Program, Value as Cel};
 
 use super::super::message::Message;
@@ -80,7 +81,7 @@ impl Expression {
         }
         let env = Env::stdlib().with_optional_support(false);
         let program = env.compile(source).map_err(|errors| syntax(source, &errors))?;
-        let uses = check::check(&program, &env, allow_body)
+        let uses = check::check(&program, allow_body)
             .map_err(|ExpressionProblem { place, message }| error_at(source, place, message))?;
         Ok(Self { program, env: SharedEnvironment(Arc::new(env)), uses, length: source.len() as u64 })
     }
@@ -107,6 +108,14 @@ impl Expression {
         }
         if self.uses.body {
             context.add_variable_from_value("body", Cel::Bytes(Arc::new(message.body.clone())));
+        }
+        if !self.uses.patterns.is_empty() {
+            // The library's own function would compile the pattern at each call.
+            let patterns = Arc::clone(&self.uses.patterns);
+            let matches = move |This(text): This<Arc<String>>, pattern: Arc<String>| {
+                patterns.iter().any(|regex| regex.as_str() == *pattern && regex.is_match(&text))
+            };
+            context.add_function("matches", matches).ok()?;
         }
         match self.program.execute(&context) {
             Ok(Cel::Bool(holds)) => Some(holds),

@@ -2,7 +2,7 @@
 
 use super::record::AuditRecord;
 use super::trail::{STREAM, Stream};
-use crate::broker::{AddressGuard, amqp, stream};
+use crate::broker::{AddressGuard, ReadingConnection, amqp, stream};
 
 /// Hands each record of a replay to `see`, the oldest first, and says how many there were.
 ///
@@ -14,7 +14,8 @@ pub(crate) async fn read(
     (namespace, name): (&str, &str),
     mut see: impl FnMut(&AuditRecord),
 ) -> Result<usize, String> {
-    let connection = amqp::connect(&trail.endpoint, guard, &trail.vhost, "redrive audit reader").await;
+    let connection =
+        ReadingConnection::open(&trail.endpoint, guard, &trail.vhost, "redrive audit reader").await;
     let connection = connection.map_err(|error| error.to_string())?;
     amqp::declared(&connection, &trail.endpoint, &trail.vhost, STREAM)
         .await

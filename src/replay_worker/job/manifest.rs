@@ -3,8 +3,8 @@
 use kube::ResourceExt;
 use serde_json::{Value, json};
 
-use super::super::INTERRUPTED;
 use super::super::audit::Stream;
+use super::super::{INTERRUPTED, MEMORY};
 use crate::api::DlqReplay;
 
 /// The replay's namespace.
@@ -35,6 +35,8 @@ pub(crate) struct JobTemplate {
     pub(crate) namespace: String,
     pub(crate) image: String,
     pub(crate) service_account: String,
+    /// In MiB.
+    pub(crate) memory: u32,
     pub(crate) host_network: bool,
     pub(crate) environment: Vec<(String, String)>,
     pub(crate) allow_local_brokers: bool,
@@ -104,6 +106,9 @@ fn pod(shape: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secret:
         |directory| json!({"name": directory, "mountPath": format!("{MOUNT}/{directory}"), "readOnly": true}),
     );
     let environment = shape.environment.iter().map(|(name, value)| json!({"name": name, "value": value}));
+    // A variable and no flag, which the image of an earlier version would refuse.
+    let memory = format!("{}Mi", shape.memory);
+    let environment = environment.chain([json!({"name": MEMORY, "value": memory})]);
     json!({
         "restartPolicy": "Never",
         "serviceAccountName": shape.service_account,
@@ -128,7 +133,7 @@ fn pod(shape: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secret:
             },
             "resources": {
                 "requests": {"cpu": "100m", "memory": "64Mi"},
-                "limits": {"memory": "256Mi"},
+                "limits": {"memory": memory},
             },
             "volumeMounts": mounts.collect::<Vec<_>>(),
         }],
@@ -180,6 +185,7 @@ mod tests {
             namespace: "redrive-system".to_owned(),
             image: "redrive:1".to_owned(),
             service_account: "redrive-replay-worker".to_owned(),
+            memory: 512,
             host_network: false,
             environment: vec![("REDRIVE_LOG_FORMAT".to_owned(), "json".to_owned())],
             allow_local_brokers: false,
@@ -206,7 +212,8 @@ mod tests {
         let text = manifest(&shape(), &replay(), Some(&stream)).to_string();
         assert!(text.contains("--audit-vhost=audit"), "{text}");
         assert!(!text.contains("geheim"), "{text}");
-        assert!(text.contains(r#""env":[{"name":"REDRIVE_LOG_FORMAT","value":"json"}]"#), "{text}");
+        assert!(text.contains(r#""env":[{"name":"REDRIVE_LOG_FORMAT","value":"json"},"#), "{text}");
+        assert_eq!(text.matches("512Mi").count(), 2, "the pod and the worker know the limit: {text}");
     }
 
     #[test]

@@ -88,7 +88,11 @@ impl Jobs {
         {
             return Ok(WorkerState::Failed(format!("{why}: {end}")));
         }
-        Ok(state)
+        Ok(if state == WorkerState::Working && failed > 0 {
+            self.state_after_kills(&name).await
+        } else {
+            state
+        })
     }
 
     /// Whether there is a Job that has not ended.

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use k8s_openapi::api::batch::v1::Job;
-use k8s_openapi::api::core::v1::{Event, Pod};
+use k8s_openapi::api::core::v1::{ContainerStateTerminated, Event, Pod};
 use k8s_openapi::jiff::Timestamp;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt};
 
-use super::{JobError, Jobs, call};
+use super::{JobError, Jobs, WorkerState, call};
 
 /// A pod usually runs after this time.
 const START: Duration = Duration::from_secs(5);
@@ -44,11 +44,31 @@ impl Jobs {
         pod_end(&pod?)
     }
 
+    /// The state of a Job that continues after some of its pods have failed.
+    pub(super) async fn state_after_kills(&self, job: &str) -> WorkerState {
+        let pods = self.pods(job).await.unwrap_or_else(|error| {
+            tracing::debug!(%error, "can't read whether replay workers were killed");
+            Vec::new()
+        });
+        let kills: Vec<&str> = pods.iter().filter_map(kill_reason).collect();
+        match kills.split_last() {
+            Some((last, earlier)) if earlier.contains(last) => WorkerState::KilledTwice(last),
+            Some((last, _)) => WorkerState::Restarted(last),
+            None => WorkerState::Working,
+        }
+    }
+
     async fn newest_pod(&self, job: &str) -> Result<Option<Pod>, JobError> {
+        Ok(self.pods(job).await?.pop())
+    }
+
+    /// The pods of a Job, oldest first.
+    async fn pods(&self, job: &str) -> Result<Vec<Pod>, JobError> {
         let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.shape.namespace);
         let of_job = ListParams::default().labels(&format!("batch.kubernetes.io/job-name={job}"));
-        let pods = call("pods", "listed", pods.list(&of_job)).await?;
-        Ok(pods.items.into_iter().max_by_key(ResourceExt::creation_timestamp))
+        let mut pods = call("pods", "listed", pods.list(&of_job)).await?.items;
+        pods.sort_by_key(ResourceExt::creation_timestamp);
+        Ok(pods)
     }
 
     async fn find_problem(&self, job: &str) -> Result<Option<String>, JobError> {
@@ -80,14 +100,29 @@ fn pod_problem(pod: &Pod) -> Option<String> {
     })
 }
 
+fn termination(pod: &Pod) -> Option<&ContainerStateTerminated> {
+    let mut containers = pod.status.as_ref()?.container_statuses.iter().flatten();
+    containers.find_map(|container| container.state.as_ref()?.terminated.as_ref())
+}
+
+/// Why a worker ended without settling its messages.
+fn kill_reason(pod: &Pod) -> Option<&'static str> {
+    const BY_SIGKILL: i32 = 137;
+    let ended = termination(pod)?;
+    match ended.reason.as_deref() {
+        Some("OOMKilled") => {
+            Some("it needed more memory than its limit, which the chart value replays.memory sets")
+        }
+        _ => (ended.exit_code == BY_SIGKILL).then_some("it received SIGKILL"),
+    }
+}
+
 /// The message is the end of the worker's log, since the pod asks for it (`terminationMessagePolicy`).
 fn pod_end(pod: &Pod) -> Option<String> {
-    let containers = pod.status.as_ref()?.container_statuses.iter().flatten();
-    let mut ends = containers.filter_map(|container| container.state.as_ref()?.terminated.as_ref());
-    let ended = ends.next()?;
-    if ended.reason.as_deref() == Some("OOMKilled") {
-        return Some("the replay worker needed more memory than its limit".to_owned());
+    if let Some(why) = kill_reason(pod) {
+        return Some(format!("the replay worker was killed: {why}"));
     }
+    let ended = termination(pod)?;
     let code = ended.exit_code;
     let mut lines = ended.message.as_deref().unwrap_or_default().lines().rev();
     // Audit records may follow.

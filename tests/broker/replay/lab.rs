@@ -199,6 +199,7 @@ impl Start {
                 scan: 1_000_000,
                 deadline: Duration::from_secs(3_600),
                 hold: None,
+                resources: Default::default(),
             },
             memory: Memory::default(),
             watched: None,

@@ -73,7 +73,8 @@ pub(crate) async fn examine(
     let endpoint = v.version.endpoint();
     let facts = observe(v, queue, &ReplayTarget::Discard).await;
     let hold = facts.takes_timeout().then_some(Duration::from_secs(3_600));
-    let connection = amqp::connect(&endpoint, &guard(), &v.name, "plan").await.unwrap();
+    let connection =
+        redrive::broker::ReadingConnection::open(&endpoint, &guard(), &v.name, "plan").await.unwrap();
     let examination =
         Examination { connection: &connection, endpoint: &endpoint, vhost: &v.name, queue, most, hold };
     let result = examination.run(each).await;

@@ -92,7 +92,8 @@ fn check_pod(pod: &Pod) {
     let spec = serde_json::to_value(&pod.spec).unwrap();
     assert!(!spec.to_string().contains(PASSWORD), "{spec}");
     let container = &spec["containers"][0];
-    assert!(container["env"].is_null() && container["envFrom"].is_null(), "{container}");
+    assert_eq!(container["env"], json!([{"name": "REDRIVE_REPLAY_MEMORY", "value": "256Mi"}]));
+    assert!(container["envFrom"].is_null(), "{container}");
     assert_eq!(spec["securityContext"]["runAsNonRoot"], true);
     let security = &container["securityContext"];
     assert_eq!(security["readOnlyRootFilesystem"], true);
@@ -234,6 +235,29 @@ async fn a_worker_in_a_pod_waits_for_credentials_that_arrive_late() {
     rotate_password_late(&world, "administrator").await;
     world.until_phase("r", "Completed").await;
     world.until_messages(&[(DLQ, 0), (SOURCE, 50)]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_replay_whose_worker_is_killed_twice_pauses_until_it_is_edited() {
+    let world = with_pods("rj-killed").await;
+    world.broker.fill(&world.vhost, DLQ, 100).await;
+    world
+        .replay("r", json!({"pace": {"messagesPerSecond": 1, "batch": 1, "pauseBetweenBatches": "10s"}}))
+        .await;
+    let mut replay = world.replays().get("r").await.unwrap();
+    let worker = format!("replay-worker.*--uid={}", replay.uid().unwrap());
+    for text in ["was killed (it received SIGKILL)", "was killed twice (it received SIGKILL)"] {
+        let before = moved(&replay);
+        world.until_replay("r", "has moved more", |replay| moved(replay) > before).await;
+        assert!(Command::new("pkill").args(["-KILL", "-f", &worker]).status().unwrap().success());
+        replay = world.until_replay("r", text, |replay| text_of(replay, "Succeeded").contains(text)).await;
+    }
+    assert_eq!(phase_of(&replay), "Paused");
+    until_nothing_is_left(&world).await;
+    world.edit_replay("r", json!({"pace": {"messagesPerSecond": 100, "pauseBetweenBatches": null}})).await;
+    world.until_phase("r", "Completed").await;
+    world.until_messages(&[(DLQ, 0)]).await;
     world.leave().await;
 }
 

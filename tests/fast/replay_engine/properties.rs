@@ -106,7 +106,13 @@ pub(crate) struct Run {
 
 /// No limit but how long the broker lets a message be held.
 pub(crate) fn unlimited(hold: Option<Duration>) -> Limits {
-    Limits { messages: None, scan: u64::MAX, deadline: Duration::from_secs(1_000_000), hold }
+    Limits {
+        messages: None,
+        scan: u64::MAX,
+        deadline: Duration::from_secs(1_000_000),
+        hold,
+        resources: Default::default(),
+    }
 }
 
 fn setup(orders: &Orders, limits: &Limits) -> Setup {
@@ -305,9 +311,11 @@ proptest! {
         (per_second, batch, window) in (1u32..2_000, 1u32..40, 1u32..20),
         hold in prop_oneof![Just(None), Just(Some(Duration::from_secs(60)))],
         (messages, scan) in (prop::option::of(1u64..120), prop_oneof![Just(u64::MAX), 1u64..120]),
+        in_memory in prop_oneof![Just(1_000), 0u64..12],
         steps in steps(),
     ) {
-        let limits = Limits { messages, scan, ..unlimited(hold) };
+        let mut limits = Limits { messages, scan, ..unlimited(hold) };
+        limits.resources.bytes = in_memory * crate::replay_engine::model::BYTES;
         let mut run = Run::new(count, kinds, orders(per_second, batch, window), limits);
         for step in steps {
             run.take(step);

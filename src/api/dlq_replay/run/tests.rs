@@ -70,7 +70,13 @@ fn a_replay_that_names_nothing_has_the_documented_defaults() {
     assert_eq!(run.guard, guard);
     assert_eq!(
         run.limits,
-        replay::Limits { messages: None, scan: 1_000_000, deadline: seconds(3_600), hold: None }
+        replay::Limits {
+            messages: None,
+            scan: 1_000_000,
+            deadline: seconds(3_600),
+            hold: None,
+            resources: replay::ReadResources::default()
+        }
     );
     let rewriting = replay::Rewriting {
         request: "shop/orders-1".to_owned(),

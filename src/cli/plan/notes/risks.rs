@@ -8,6 +8,7 @@ use crate::topology::diff::{at_most_once_queues, default_type_advice};
 use crate::topology::model::QueueType;
 use crate::topology::names;
 use crate::topology::spec::{Mode, SettingsSpec, SourceOwnership};
+use crate::topology::validate::ineffective_setting;
 
 /// Service level objective: 99.9 % of valid messages are processed within this time.
 const OBJECTIVE: i64 = 30 * 60_000;
@@ -60,6 +61,9 @@ impl Notes<'_> {
     pub(super) fn queue_types(&mut self) {
         let classic = at_most_once_queues(self.circumstances.desired).join(", ");
         let spec = &self.pipeline().spec;
+        if let Some(setting) = ineffective_setting(self.pipeline(), self.circumstances.facts) {
+            self.warn("ineffective", format!("{setting}."));
+        }
         if !classic.is_empty() {
             self.warn(
                 "at-most-once",

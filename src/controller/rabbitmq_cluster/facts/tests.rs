@@ -115,7 +115,17 @@ fn a_user_in_vault_is_in_no_secret() {
 fn tls_is_what_names_a_certificate() {
     assert_eq!(facts(json!({"spec": {"tls": {"caSecretName": "ca"}}})).tls, None);
     let both = facts(json!({"spec": {"tls": {"secretName": "cert", "caSecretName": "ca"}}})).tls;
-    assert_eq!(both, Some(Tls { secret: "cert".to_owned(), ca_secret: Some("ca".to_owned()) }));
+    assert_eq!(both, Some(Tls { secret: Some("cert".to_owned()), ca_secret: Some("ca".to_owned()) }));
+    let vault = json!({"spec": {"secretBackend": {"vault": {"tls": {"pkiIssuerPath": "pki/issue/rmq"}}}}});
+    assert_eq!(facts(vault).tls, Some(Tls { secret: None, ca_secret: None }));
+}
+
+#[test]
+fn events_are_in_the_default_vhost_unless_they_have_their_own() {
+    let vhost =
+        |config: &str| facts(json!({"spec": {"rabbitmq": {"additionalConfig": config}}})).events_vhost;
+    assert_eq!(vhost("default_vhost = shop").as_deref(), Some("shop"));
+    assert_eq!(vhost("event_exchange.vhost = events\ndefault_vhost = shop").as_deref(), Some("events"));
 }
 
 #[test]

@@ -13,6 +13,7 @@ fn found(ports: &[(&str, u16)]) -> ClusterData {
     ClusterData {
         credentials: credentials.map(|(key, value)| (key.to_owned(), value.into())).into(),
         authority: SecretData::new(),
+        certificate: SecretData::new(),
         ports: ports.iter().map(|(name, port)| ((*name).to_owned(), *port)).collect(),
     }
 }
@@ -79,7 +80,7 @@ fn the_clusters_own_authority_comes_before_that_of_its_certificate() {
     assert!(error.to_string().contains("\"ca\", which spec.tls.caSecretName"), "{error}");
     with.authority = [("ca.crt".to_owned(), pem())].into();
     for patch in [secure(), own()] {
-        assert_eq!(located(patch, &with).unwrap().ca, Some(pem()));
+        assert_eq!(located(patch, &with).unwrap().ca.unwrap().trim_ascii(), pem().trim_ascii());
     }
     with.authority = [("ca.crt".to_owned(), b"no PEM".to_vec())].into();
     let error = located(own(), &with).unwrap_err().to_string();

@@ -170,6 +170,7 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         strands_messages: false,
     };
     let found = PipelineState {
+        ineffective: None,
         broker_id: Some(long("b", 255)),
         inventory: inventory([&before, &desired]),
         complete: true,

@@ -1,7 +1,10 @@
 //! What an expression may use, checked once when it is compiled.
 
+use std::sync::Arc;
+
+use cel::Program;
 use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, LiteralValue, SelectExpr};
-use cel::{Context, Env, Program, Value as Cel};
+use regex::RegexBuilder;
 
 /// What there is to read.
 const VARIABLES: [&str; 3] = ["headers", "properties", "body"];
@@ -44,6 +47,9 @@ const FUNCTIONS: [&str; 12] = [
 /// How often an expression may name the body, since most uses copy it.
 const MAX_BODIES: u64 = 8;
 
+/// The size of all compiled patterns of an expression. Each gets an equal share, and at most half.
+const PATTERN_BYTES: usize = 20 << 20;
+
 /// A place in the text, both from 1 on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Where {
@@ -60,8 +66,10 @@ pub(super) struct ExpressionProblem {
 }
 
 /// What an expression reads.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct UsedFields {
+    /// Its regular expressions.
+    pub(super) patterns: Arc<Vec<regex::Regex>>,
     pub(super) headers: bool,
     pub(super) properties: bool,
     pub(super) body: bool,
@@ -77,9 +85,8 @@ pub(super) struct UsedFields {
 }
 
 /// Checks a program, and says what it reads.
-pub(super) fn check(program: &Program, env: &Env, allow_body: bool) -> Result<UsedFields, ExpressionProblem> {
-    let mut check =
-        ExpressionCheck { program, env, allow_body, uses: UsedFields::default(), bound: Vec::new() };
+pub(super) fn check(program: &Program, allow_body: bool) -> Result<UsedFields, ExpressionProblem> {
+    let mut check = ExpressionCheck { program, allow_body, uses: UsedFields::default(), bound: Vec::new() };
     let root = program.expression();
     if let Some(what) = other_than_truth(&root.expr) {
         let message = format!("the expression gives {what}: compare it, so that it is true or false");
@@ -91,7 +98,6 @@ pub(super) fn check(program: &Program, env: &Env, allow_body: bool) -> Result<Us
 
 struct ExpressionCheck<'a> {
     program: &'a Program,
-    env: &'a Env,
     allow_body: bool,
     uses: UsedFields,
     /// The names of the loop that is being walked.
@@ -200,7 +206,7 @@ impl<'a> ExpressionCheck<'a> {
             .try_for_each(|part| self.walk(part, in_loop))
     }
 
-    fn regex(&self, node: &IdedExpr, call: &CallExpr, in_loop: bool) -> Result<(), ExpressionProblem> {
+    fn regex(&mut self, node: &IdedExpr, call: &CallExpr, in_loop: bool) -> Result<(), ExpressionProblem> {
         if in_loop {
             let message = "matches may not stand inside all, exists, exists_one, map or filter: use contains, startsWith or endsWith there";
             return Err(self.found(node, message.to_owned()));
@@ -214,19 +220,19 @@ impl<'a> ExpressionCheck<'a> {
             let message = "matches takes its pattern as a text in quotes: write one, such as matches(\"^a\")";
             return Err(self.found(node, message.to_owned()));
         };
-        if self.is_pattern(pattern.inner()) {
-            return Ok(());
+        if call.target.iter().count() + call.args.len() != 2 {
+            return Err(self.found(
+                node,
+                "matches takes one text and one pattern: write TEXT.matches(\"^a\")".to_owned(),
+            ));
         }
-        let message = "the pattern of matches is no regular expression, or too large: use the syntax of RE2";
-        Err(self.found(node, message.to_owned()))
-    }
-
-    /// Whether the evaluation itself will take the pattern.
-    fn is_pattern(&self, pattern: &str) -> bool {
-        let Ok(probe) = self.env.compile("''.matches(pattern)") else { return false };
-        let mut context = Context::default();
-        context.add_variable_from_value("pattern", Cel::from(pattern));
-        probe.execute(&context).is_ok()
+        let share = PATTERN_BYTES / self.program.source_info().source.matches("matches").count().max(2);
+        let Ok(regex) = RegexBuilder::new(pattern.inner()).size_limit(share).build() else {
+            let message = "the pattern of matches is no regular expression, or too large: use the syntax of RE2, and [a-z0-9] instead of \\w";
+            return Err(self.found(node, message.to_owned()));
+        };
+        Arc::make_mut(&mut self.uses.patterns).push(regex);
+        Ok(())
     }
 
     fn comprehension(

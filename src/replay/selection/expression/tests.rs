@@ -49,6 +49,7 @@ fn headers_properties_and_bodies_can_be_compared() {
         "has(headers.retries) && !has(headers.missing)",
         r#"!("x-error-type" in headers)"#,
         r#"properties.routingKey.matches("^orders\\.")"#,
+        r#"matches(properties.routingKey, "^[\\w.]{1,100}$") && !properties.routingKey.matches("^x")"#,
         r#"properties.contentType == "application/json" && properties.priority == 4"#,
         "!has(properties.messageId)",
         r#"string(body).contains("amount")"#,

@@ -1,0 +1,124 @@
+//! A connection that consumes in bounded memory, whatever the prefetch and the size of the messages.
+
+use std::ops::Deref;
+use std::pin::Pin;
+use std::task::{Context, Poll, Waker};
+
+use futures::{Stream, StreamExt};
+use lapin::message::Delivery;
+use lapin::options::BasicConsumeOptions;
+use lapin::types::{FieldTable, ShortString};
+use lapin::uri::AMQPQueryString;
+use lapin::{Channel, Connection, Consumer};
+
+use super::backpressure::Backpressure;
+use super::{AddressGuard, BrokerError, Endpoint, amqp};
+
+/// Channels that are kept for counts and the lock.
+const OTHER_CHANNELS: u16 = 4;
+
+/// A connection with one consumer at a time.
+pub struct ReadingConnection {
+    connection: Connection,
+    backpressure: Backpressure,
+}
+
+impl ReadingConnection {
+    /// Connects to a vhost.
+    ///
+    /// # Errors
+    /// As [`amqp::connect`].
+    pub async fn open(
+        endpoint: &Endpoint,
+        guard: &AddressGuard,
+        vhost: &str,
+        name: &str,
+    ) -> Result<Self, BrokerError> {
+        let backpressure = Backpressure::default();
+        let connection =
+            amqp::connect_with(endpoint, guard, vhost, name, AMQPQueryString::default(), &backpressure)
+                .await?;
+        Ok(Self { connection, backpressure })
+    }
+
+    /// How many channels may hold messages, by the broker's `channel_max`.
+    pub(crate) fn consumer_channels(&self) -> u16 {
+        self.configuration().channel_max().saturating_sub(OTHER_CHANNELS).max(1)
+    }
+
+    /// Consumes on a channel of this connection, with manual acknowledgements.
+    pub(super) async fn consume(
+        &self,
+        channel: &Channel,
+        queue: ShortString,
+        tag: ShortString,
+        arguments: FieldTable,
+    ) -> lapin::Result<Deliveries> {
+        let mut deliveries = Deliveries { consumer: None, backpressure: self.backpressure.clone() };
+        self.backpressure.allow_more(Waker::noop());
+        deliveries.consumer =
+            Some(channel.basic_consume(queue, tag, BasicConsumeOptions::default(), arguments).await?);
+        Ok(deliveries)
+    }
+}
+
+impl Deref for ReadingConnection {
+    type Target = Connection;
+
+    fn deref(&self) -> &Connection {
+        &self.connection
+    }
+}
+
+/// The messages of a consumer. Poll it while you wait for any answer on its connection, which may come behind them.
+pub(super) struct Deliveries {
+    /// `None` after its end.
+    consumer: Option<Consumer>,
+    backpressure: Backpressure,
+}
+
+impl Deliveries {
+    /// The consumer's tag, until its end.
+    pub(super) fn tag(&self) -> Option<ShortString> {
+        self.consumer.as_ref().map(Consumer::tag)
+    }
+}
+
+impl Stream for Deliveries {
+    type Item = lapin::Result<Delivery>;
+
+    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        let Some(consumer) = &mut self.consumer else { return Poll::Ready(None) };
+        let next = consumer.poll_next_unpin(context);
+        match next {
+            Poll::Pending => self.backpressure.allow_more(context.waker()),
+            Poll::Ready(Some(Ok(_))) => {}
+            Poll::Ready(Some(Err(_)) | None) => {
+                self.consumer = None;
+                self.backpressure.lift();
+            }
+        }
+        next
+    }
+}
+
+impl Drop for Deliveries {
+    fn drop(&mut self) {
+        self.backpressure.lift();
+    }
+}
+
+/// Waits for an answer, and drops the deliveries that come before it. They stay unacknowledged.
+pub(super) async fn skipping<T>(
+    deliveries: &mut (impl Stream + Unpin),
+    answer: impl Future<Output = T>,
+) -> T {
+    let skip = async {
+        while deliveries.next().await.is_some() {}
+        std::future::pending().await
+    };
+    tokio::select! {
+        answer = answer => answer,
+        never = skip => never,
+    }
+}

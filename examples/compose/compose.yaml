@@ -4,7 +4,7 @@
 #   docker compose run --rm definitions
 #
 # The second command starts the broker, waits until it runs, and imports the file. The broker continues to run.
-# The command can also declare the topology itself, and delete it:
+# Instead of the import, on an empty broker, the command can declare the topology itself, and delete it:
 #
 #   docker compose up --wait rabbitmq
 #   redrive apply -f ../orders.yaml --broker http://guest:guest@localhost:15672

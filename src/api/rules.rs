@@ -285,7 +285,7 @@ pub(super) fn dlq_replay() -> Value {
         },
         {
             "rule": "!has(self.approval) || !has(self.requestedBy) || self.approval.approvedBy != self.requestedBy",
-            "message": "nobody approves what they asked for themselves: let a second person approve",
+            "message": "the requester may not approve their own replay: let a second person approve",
         },
         {
             "rule": "!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancel) && self.cancel)",

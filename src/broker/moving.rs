@@ -103,6 +103,9 @@ pub async fn move_all(
         }
     };
     moved.map_err(|fault| match fault {
+        MoveFault::Client(error) if matches!(amqp::reply(&error), Some((amqp::code::INTERNAL_ERROR, _))) => {
+            BrokerError::Unreadable { action: format!("move from queue {from:?} in vhost {vhost:?}") }.into()
+        }
         MoveFault::Client(error) => {
             amqp::sort(endpoint, vhost, &format!("move from queue {from:?}"), error).into()
         }

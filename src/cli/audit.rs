@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use clap::ValueEnum;
+use kube::ResourceExt;
 use serde::Serialize;
 
-use super::broker_access::BrokerAccess;
+use super::broker_access::{BrokerAccess, from_secret};
 use super::cluster::Cluster;
-use super::{CommandOutcome, fail, print};
+use super::{CommandOutcome, fail, print, version};
 use crate::broker::AddressGuard;
 use crate::replay_worker::audit::{Stream, read};
 
@@ -29,9 +30,9 @@ pub(super) struct AuditArguments {
     #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
     name: String,
 
-    /// The vhost of the audit stream.
+    /// The vhost of the audit stream. Default: that of the installed operator, whose Secret is the default of --broker.
     #[arg(long, value_name = "VHOST", env = "REDRIVE_AUDIT_VHOST")]
-    audit_vhost: String,
+    audit_vhost: Option<String>,
 
     /// The format of the records: json for one object per line, or yaml for one document per record.
     #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t, hide_possible_values = true)]
@@ -72,9 +73,30 @@ pub(super) fn run(arguments: &AuditArguments) -> CommandOutcome {
     }
 }
 
+/// The stream that the flags name, or else that of the one operator that has one.
+async fn find_stream(arguments: &AuditArguments) -> Result<Stream, String> {
+    const INSTEAD: &str = "name the stream with --audit-vhost and --broker";
+    let access = arguments.broker.clone().or_environment();
+    if let Some(vhost) = arguments.audit_vhost.clone() {
+        return Ok(Stream { endpoint: Arc::new(access.required_endpoint()?), vhost });
+    }
+    let unknown = |why| format!("{why}: {INSTEAD}");
+    let cluster = arguments.cluster.connect().await.map_err(unknown)?;
+    let operators = version::deployments(&cluster).await.map_err(unknown)?;
+    let streams: Vec<_> =
+        operators.iter().filter_map(|one| one.namespace().zip(version::audit_settings(one))).collect();
+    let [(namespace, (vhost, secret))] = streams.as_slice() else {
+        return Err(format!("{} installed operators have an audit stream: {INSTEAD}", streams.len()));
+    };
+    let endpoint = match access.endpoint()? {
+        Some(endpoint) => endpoint,
+        None => from_secret(&cluster, namespace, secret).await?,
+    };
+    Ok(Stream { endpoint: Arc::new(endpoint), vhost: vhost.clone() })
+}
+
 async fn show(arguments: &AuditArguments) -> Result<usize, String> {
-    let endpoint = arguments.broker.clone().or_environment().required_endpoint()?;
-    let stream = Stream { endpoint: Arc::new(endpoint), vhost: arguments.audit_vhost.clone() };
+    let stream = find_stream(arguments).await?;
     let namespace = arguments.cluster.default_namespace()?.name;
     // Loopback is allowed: the caller typed the address. The guard is for Secrets of other users.
     let guard = AddressGuard::new(true, []);

@@ -98,6 +98,23 @@ impl BrokerAccess {
         }
     }
 
+    /// Adds to an error where [`Self::endpoint_of`] has found the connection.
+    pub(super) fn explain(&self, pipeline: &RetryPipeline, error: String) -> String {
+        let own = pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.secret_ref.clone());
+        self.explain_for(&own.map_or_else(|| pipeline.spec.broker.clone(), Broker::SecretRef), error)
+    }
+
+    /// Adds to an error where the connection is from, unless flags have replaced it.
+    pub(super) fn explain_for(&self, broker: &Broker, error: String) -> String {
+        match broker {
+            _ if self.is_given() => error,
+            Broker::SecretRef(secret) => format!("{error} (connection from the Secret {})", secret.name),
+            Broker::ClusterRef(cluster) => {
+                format!("{error} (connection from the RabbitmqCluster {})", cluster.name)
+            }
+        }
+    }
+
     fn parse(&self, uri: &str) -> Result<Endpoint, String> {
         let with_scheme = if uri.contains("://") { uri.to_owned() } else { format!("http://{uri}") };
         let mut url = Url::parse(&with_scheme)
@@ -150,6 +167,9 @@ fn explained(error: &EndpointError) -> String {
         EndpointError::Missing { key, advice } => (*key, "is missing", *advice),
         EndpointError::Invalid { key, problem, advice } => (*key, *problem, *advice),
     };
+    if problem == "contains credentials" {
+        return "--amqp contains credentials: remove them, the user of --broker is used".to_owned();
+    }
     let flag = match key {
         "ca.crt" => "--ca",
         "username" => "the broker user",
@@ -181,7 +201,7 @@ impl From<AccessError> for String {
 async fn from_pipeline(cluster: &Connected, pipeline: &RetryPipeline) -> Result<Endpoint, AccessError> {
     let policy = pipeline.spec.replay_policy.as_ref();
     match policy.and_then(|policy| policy.secret_ref.as_ref()) {
-        Some(own) => from_secret(cluster, &own.name).await,
+        Some(own) => from_secret(cluster, &cluster.namespace, &own.name).await,
         None => of_operator(cluster, pipeline).await,
     }
 }
@@ -192,13 +212,17 @@ pub(super) async fn of_operator(
     pipeline: &RetryPipeline,
 ) -> Result<Endpoint, AccessError> {
     match &pipeline.spec.broker {
-        Broker::SecretRef(secret) => from_secret(cluster, &secret.name).await,
+        Broker::SecretRef(secret) => from_secret(cluster, &cluster.namespace, &secret.name).await,
         Broker::ClusterRef(_) => from_cluster(cluster, pipeline).await,
     }
 }
 
-async fn from_secret(cluster: &Connected, name: &str) -> Result<Endpoint, AccessError> {
-    let secrets = Api::<Secret>::namespaced(cluster.client.clone(), &cluster.namespace);
+pub(super) async fn from_secret(
+    cluster: &Connected,
+    namespace: &str,
+    name: &str,
+) -> Result<Endpoint, AccessError> {
+    let secrets = Api::<Secret>::namespaced(cluster.client.clone(), namespace);
     let secret = match secrets.get(name).await {
         Err(kube::Error::Api(status)) if status.code == 403 => {
             return Err(AccessError::Forbidden(refusal(&status)));

@@ -62,6 +62,7 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, String> {
     };
     let pipeline = answered(cluster.api::<RetryPipeline>().get(name)).await?;
     let endpoint = arguments.broker.endpoint_of(&cluster, &pipeline).await?;
-    let report = consumers::check(&endpoint, &pipeline).await?;
+    let report = consumers::check(&endpoint, &pipeline).await;
+    let report = report.map_err(|error| arguments.broker.explain(&pipeline, error))?;
     Ok(report.outcome().max(arguments.output.print(&report, &report.text())))
 }

@@ -6,6 +6,7 @@ use std::io::Write as _;
 use clap::builder::PossibleValuesParser;
 
 use super::cluster::{Cluster, DefaultNamespace, answered};
+use super::input_files::InputFiles;
 use super::manifest::Manifests;
 use super::{CommandOutcome, fail, print};
 use crate::api::{Ownership, RetryMode, RetryPipeline, RetryPipelineSpec};
@@ -53,7 +54,7 @@ pub(super) struct ClientArguments {
     framework: String,
 
     /// Read the pipeline from this file instead of the cluster; - is standard input.
-    #[arg(short = 'f', long = "file", value_name = "FILE")]
+    #[arg(short = 'f', long = "file", visible_alias = "filename", value_name = "FILE")]
     file: Option<String>,
 
     #[command(flatten)]
@@ -90,7 +91,7 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
 
 fn from_file(file: &str, pipeline: &str) -> Result<RetryPipelineSpec, String> {
     let Manifests { pipelines, problems, .. } =
-        Manifests::read(&[file.to_owned()], &DefaultNamespace::default());
+        Manifests::read(&InputFiles::one(file), &DefaultNamespace::default());
     if let Some(problem) = problems.first() {
         return Err(problem.to_string());
     }

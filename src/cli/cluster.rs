@@ -240,9 +240,9 @@ mod tests {
     #[test]
     fn a_policy_speaks_for_itself() {
         let message = "dlqreplays.redrive.dev \"a\" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' \
-                       denied request: nobody approves what they asked for themselves: let a second person approve";
+                       denied request: the requester may not approve their own replay: let a second person approve";
         let found = told(json!({"status": "Failure", "code": 422, "message": message}));
-        assert_eq!(found, "nobody approves what they asked for themselves: let a second person approve");
+        assert_eq!(found, "the requester may not approve their own replay: let a second person approve");
     }
 
     #[test]

@@ -45,7 +45,7 @@ Examples:
   redrive import --vhost /shop --broker http://admin@rabbit:15672 \\
       -n shop > pipelines.yaml
   redrive import --vhost /shop --broker http://admin@rabbit:15672 \\
-      --queue 'orders.*' -o pipelines/
+      --queue 'orders.*' --dir pipelines/
   redrive plan -f pipelines.yaml --broker http://admin@rabbit:15672";
 
 #[derive(Debug, clap::Args)]
@@ -76,7 +76,11 @@ pub(super) struct ImportArguments {
     cluster_id: Option<String>,
 
     /// Write one file for each pipeline to this directory. It is created if it is missing.
-    #[arg(short = 'o', long, visible_alias = "dir", value_name = "DIR")]
+    #[arg(long, value_name = "DIR")]
+    dir: Option<PathBuf>,
+
+    /// Output format: yaml (default), or json for a List without comments. Any other value means --dir.
+    #[arg(short, long, value_name = "FORMAT", conflicts_with = "dir")]
     output: Option<PathBuf>,
 
     #[command(flatten)]
@@ -129,7 +133,9 @@ impl ImportSettings {
                 .filter(|id| !id.is_empty())
                 .unwrap_or_else(|| "import".to_owned()),
         };
-        Ok(Self { endpoint, wanted, output: arguments.output })
+        // With its slash, no directory has the name of a format.
+        let output = arguments.dir.map(|dir| dir.join("")).or(arguments.output);
+        Ok(Self { endpoint, wanted, output })
     }
 }
 
@@ -169,8 +175,14 @@ pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
     }
     let (written, found) = describe(&settings.wanted, &overview.facts, &observed, &consumers);
     let saved = match &settings.output {
-        Some(folder) => save(folder, &written),
-        None => print(&text::stream(&written)),
+        Some(format) if format.as_os_str() == "json" => {
+            let items: Vec<_> = written.iter().map(|manifest| &manifest.resource).collect();
+            super::output::print_json(
+                &serde_json::json!({"apiVersion": "v1", "kind": "List", "items": items}),
+            )
+        }
+        Some(folder) if folder.as_os_str() != "yaml" => save(folder, &written),
+        _ => print(&text::stream(&written)),
     };
     let _ = std::io::stderr().write_all(text::report(&written, &found, observed.queues.len()).as_bytes());
     saved.max(outcome(&written, &found))

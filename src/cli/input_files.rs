@@ -10,8 +10,30 @@ const MAX_BYTES: u64 = 16 * 1024 * 1024;
 /// The files of a directory that are read.
 const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
 
-/// The texts of an argument, each with the file's name for messages. `-` is standard input.
-pub(super) fn read(argument: &str) -> Vec<(String, Result<String, String>)> {
+/// The flags that name manifests.
+#[derive(Clone, Debug, clap::Args)]
+pub(super) struct InputFiles {
+    /// A file or directory of manifests, or - for standard input. Repeat the flag for several.
+    #[arg(short = 'f', long = "file", visible_alias = "filename", value_name = "FILE", required = true)]
+    files: Vec<String>,
+
+    /// Read subdirectories too.
+    #[arg(short = 'R', long)]
+    recursive: bool,
+}
+
+impl InputFiles {
+    pub(super) fn one(file: &str) -> Self {
+        Self { files: vec![file.to_owned()], recursive: false }
+    }
+
+    /// The texts, each with its file's name for messages.
+    pub(super) fn read(&self) -> impl Iterator<Item = (String, Result<String, String>)> {
+        self.files.iter().flat_map(|argument| read(argument, self.recursive))
+    }
+}
+
+fn read(argument: &str, recursive: bool) -> Vec<(String, Result<String, String>)> {
     if argument == "-" {
         return vec![("standard input".to_owned(), text(std::io::stdin().lock()))];
     }
@@ -19,26 +41,28 @@ pub(super) fn read(argument: &str) -> Vec<(String, Result<String, String>)> {
     if !path.is_dir() {
         return vec![(argument.to_owned(), file(path))];
     }
-    match files_in(path) {
-        Ok(files) => files.iter().map(|path| (path.display().to_string(), file(path))).collect(),
-        Err(message) => vec![(argument.to_owned(), Err(message))],
-    }
+    let problem = match files_in(path, recursive) {
+        Ok(files) if files.is_empty() => "holds no file that ends with .yaml, .yml or .json".to_owned(),
+        Ok(files) => return files.iter().map(|path| (path.display().to_string(), file(path))).collect(),
+        Err(error) => format!("can't be read: {error}"),
+    };
+    vec![(argument.to_owned(), Err(problem))]
 }
 
-/// The manifests directly in a directory, by name.
-fn files_in(directory: &Path) -> Result<Vec<PathBuf>, String> {
-    let entries = directory.read_dir().and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let entries = entries.map_err(|error| format!("can't be read: {error}"))?;
-    let is_manifest = |path: &PathBuf| {
-        path.is_file()
-            && path.extension().is_some_and(|end| ENDINGS.iter().any(|known| end.eq_ignore_ascii_case(known)))
-    };
-    let mut files: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).filter(is_manifest).collect();
-    files.sort();
-    match files.is_empty() {
-        true => Err("holds no file that ends with .yaml, .yml or .json".to_owned()),
-        false => Ok(files),
+/// The manifests in a directory, by name. Links to directories are not followed.
+fn files_in(directory: &Path, recursive: bool) -> std::io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for entry in directory.read_dir()? {
+        let path = entry?.path();
+        let ending = path.extension().unwrap_or_default();
+        if recursive && path.is_dir() && !path.is_symlink() {
+            files.extend(files_in(&path, recursive)?);
+        } else if path.is_file() && ENDINGS.iter().any(|known| ending.eq_ignore_ascii_case(known)) {
+            files.push(path);
+        }
     }
+    files.sort();
+    Ok(files)
 }
 
 fn file(path: &Path) -> Result<String, String> {

@@ -76,8 +76,9 @@ pub(super) fn run(arguments: &InspectArguments) -> Ending {
 }
 
 async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
-    let source = source::find(arguments).await?;
-    let report = InspectReport::new(read(&source, arguments.scan_limit, arguments.samples).await?);
+    let (source, pipeline) = source::find(arguments).await?;
+    let messages = read(&source, arguments.scan_limit, arguments.samples).await;
+    let report = InspectReport::new(messages.map_err(|error| arguments.broker.explain(&pipeline, error))?);
     match arguments.output.print(&report, &report.text()) {
         CommandOutcome::Failed => Ok(Ending::Failed),
         _ => Ok(Ending::Good),

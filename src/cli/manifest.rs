@@ -1,14 +1,18 @@
 //! Manifests from files: every RetryPipeline in them, checked, and all that is wrong
 //! with them, each with file, document, line and field.
 
+mod metadata;
+
+use std::collections::HashMap;
 use std::fmt;
 
 use serde::Serialize;
 use serde_json::{Map, Value};
 
 use super::cluster::DefaultNamespace;
+use super::input_files::InputFiles;
 use super::yaml::{self, Lines, Segment, YamlDocument};
-use super::{input_files, rules, schema};
+use super::{rules, schema};
 use crate::api::annotations::ALLOW_RECREATE;
 use crate::api::{GROUP, RetryPipelineSpec, VERSION};
 use crate::topology::names;
@@ -107,9 +111,9 @@ pub(super) struct Manifests {
 
 impl Manifests {
     /// Reads files and directories; `-` is standard input.
-    pub(super) fn read(files: &[String], namespace: &DefaultNamespace) -> Self {
+    pub(super) fn read(files: &InputFiles, namespace: &DefaultNamespace) -> Self {
         let mut manifests = Self::default();
-        for (file, text) in files.iter().flat_map(|argument| input_files::read(argument)) {
+        for (file, text) in files.read() {
             match text {
                 Ok(text) => manifests.file(&file, &text, namespace),
                 Err(message) => manifests.problems.push(problem(&file, None, None, message)),
@@ -183,10 +187,10 @@ impl Manifests {
 
     /// One name can only belong to one resource.
     fn find_doubles(&mut self) {
-        for (index, manifest) in self.pipelines.iter().enumerate() {
-            let same =
-                |other: &&Manifest| other.namespace == manifest.namespace && other.name == manifest.name;
-            if let Some(first) = self.pipelines[..index].iter().find(same) {
+        let mut by_name = HashMap::new();
+        for manifest in &self.pipelines {
+            let first = *by_name.entry((&manifest.namespace, &manifest.name)).or_insert(manifest);
+            if !std::ptr::eq(first, manifest) {
                 let message = format!(
                     "{}/{} is already defined in {}, document {}: keep one",
                     first.namespace, first.name, first.file, first.document
@@ -241,7 +245,7 @@ fn pipeline(
             );
         }
     }
-    let (namespace, name, uid) = metadata(place, &document, &mut problems);
+    let (namespace, name, uid) = metadata::read(place, &document, &mut problems);
     let annotations = document.get("metadata").and_then(|metadata| metadata.get("annotations"));
     let consent = annotations.and_then(|all| all.get(ALLOW_RECREATE)).and_then(Value::as_str);
     let consent = consent.map(str::to_owned);
@@ -273,51 +277,6 @@ fn pipeline(
             Err(problems)
         }
     }
-}
-
-fn metadata(
-    place: &DocumentPlace<'_>,
-    document: &Map<String, Value>,
-    problems: &mut Vec<ManifestProblem>,
-) -> (String, String, Option<String>) {
-    let mut text = |field: &str| match document.get("metadata").and_then(|metadata| metadata.get(field)) {
-        None | Some(Value::Null) => None,
-        Some(Value::String(text)) => Some(text.clone()),
-        Some(_) => {
-            problems.push(place.at(&format!("metadata.{field}"), "is no text: put it in quotes"));
-            None
-        }
-    };
-    let (own_namespace, name, uid) = (text("namespace"), text("name"), text("uid"));
-    let DefaultNamespace { name: namespace, is_required } = place.namespace;
-    if let Some(own) = own_namespace.as_ref().filter(|own| *is_required && *own != namespace) {
-        let message = format!("is {own}, but --namespace is {namespace}: remove one of them");
-        problems.push(place.at("metadata.namespace", &message));
-    }
-    let message = match &name {
-        None => Some("is missing"),
-        Some(name) if name.len() > 63 => Some("is longer than 63 characters: shorten it"),
-        Some(name) if !is_object_name(name) => {
-            Some("is no name for a resource: use a-z, 0-9, '-' and '.', with a letter or digit at both ends")
-        }
-        Some(_) => None,
-    };
-    if let Some(message) =
-        message.filter(|_| !problems.iter().any(|found| found.field.as_deref() == Some("metadata.name")))
-    {
-        problems.push(place.at("metadata.name", message));
-    }
-    (own_namespace.unwrap_or_else(|| namespace.clone()), name.unwrap_or_default(), uid)
-}
-
-/// RFC 1123, as Kubernetes checks it.
-fn is_object_name(name: &str) -> bool {
-    let ends = |label: &str| {
-        let alphanumeric = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);
-        alphanumeric(label.as_bytes().first()) && alphanumeric(label.as_bytes().last())
-    };
-    let allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-.".contains(&byte);
-    name.bytes().all(allowed) && name.split('.').all(ends)
 }
 
 /// Checks combinations of fields and the values that they expand to. Skips fields that the

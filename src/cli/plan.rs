@@ -18,6 +18,7 @@ use clap::ValueEnum;
 use super::broker_access::BrokerAccess;
 use super::capacity::{Capacity, Load};
 use super::cluster::{Cluster, DefaultNamespace};
+use super::input_files::InputFiles;
 use super::manifest::{Manifest, ManifestProblem, Manifests};
 use super::output::{OutputFormat, print_json};
 use super::units::{Days, MessageRate, Percent, Size, Version};
@@ -55,9 +56,8 @@ const DEFAULT_VERSION: &str = "4.3";
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct PlanArguments {
-    /// A file or directory of manifests, or - for standard input. Repeat the flag for several.
-    #[arg(short = 'f', long = "file", value_name = "FILE", required = true)]
-    files: Vec<String>,
+    #[command(flatten)]
+    files: InputFiles,
 
     /// Without a broker: the version of RabbitMQ to plan for. Default: 4.3.
     #[arg(long, value_name = "VERSION", conflicts_with = "broker")]
@@ -117,7 +117,7 @@ enum PlanOutput {
 
 /// Validated arguments.
 struct PlanSettings {
-    files: Vec<String>,
+    files: InputFiles,
     /// The namespace of manifests that name none.
     namespace: DefaultNamespace,
     target: PlanTarget,

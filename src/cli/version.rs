@@ -59,6 +59,16 @@ pub(super) async fn deployments(cluster: &Connected) -> Result<Vec<Deployment>, 
     Ok(answered(deployments.list(&ListParams::default().labels(SELECTOR))).await?.items)
 }
 
+/// The vhost of an operator's audit stream, and the name of its Secret.
+pub(super) fn audit_settings(deployment: &Deployment) -> Option<(String, String)> {
+    let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
+    let variable = |name: &str| {
+        let mut variables = pod.containers.iter().flat_map(|one| one.env.iter().flatten());
+        variables.find(|variable| variable.name == name)?.value.clone().filter(|value| !value.is_empty())
+    };
+    variable("REDRIVE_AUDIT_VHOST").zip(variable("REDRIVE_AUDIT_SECRET"))
+}
+
 impl Operator {
     fn new(deployment: &Deployment) -> Self {
         let pod = deployment.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());

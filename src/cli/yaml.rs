@@ -9,8 +9,11 @@ use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 use serde_saphyr::{Error, MessageFormatter as _, Options, Spanned, UserMessageFormatter};
 
-/// Values and documents of one file. It is limited by its size already; aliases have the library's own limits.
+/// Values and documents of one file. It is limited by its size already.
 const MOST_VALUES: usize = 16_000_000;
+
+/// What aliases may add to a document, and to a file beyond one value for each of its bytes.
+const MOST_REPEATED: usize = 100_000;
 
 /// Why a document can't be read.
 #[derive(Debug, PartialEq, Eq)]
@@ -69,12 +72,18 @@ pub(super) fn documents(text: &str) -> Vec<YamlDocument> {
     let mut bytes = text.as_bytes();
     let numbers = DocumentNumbers::new(text);
     let mut documents = Vec::new();
+    let mut values = 0;
     for read in serde_saphyr::read_with_options::<_, Spanned<Node>>(&mut bytes, options()) {
         let (line, content) = match read {
             Ok(Spanned { value, referenced, .. }) => {
                 let Node { value, parts } = value;
                 let line = line_number(referenced.line());
-                (Some(line), Ok((value, Lines { line, parts })))
+                values += count_values(&value);
+                let fits = values <= text.len() + MOST_REPEATED;
+                (
+                    Some(line),
+                    if fits { Ok((value, Lines { line, parts })) } else { Err(too_many_aliases(Some(line))) },
+                )
             }
             Err(error) => {
                 let error = yaml_error(&error);
@@ -94,6 +103,7 @@ fn options() -> Options {
     serde_saphyr::options! {
         with_snippet: false,
         legacy_octal_numbers: true,
+        alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: MOST_REPEATED },
         budget: serde_saphyr::budget! {
             max_events: MOST_VALUES,
             max_nodes: MOST_VALUES,
@@ -105,7 +115,30 @@ fn options() -> Options {
 fn yaml_error(error: &Error) -> YamlError {
     let error = error.original_error();
     let line = error.location().map(|location| line_number(location.line()));
+    if matches!(error, Error::AliasReplayLimitExceeded { .. }) {
+        return too_many_aliases(line);
+    }
     YamlError { line, message: UserMessageFormatter.format_message(error).into_owned() }
+}
+
+fn too_many_aliases(line: Option<usize>) -> YamlError {
+    YamlError {
+        line,
+        message: format!("aliases repeat more than {MOST_REPEATED} values: use fewer, or split the file"),
+    }
+}
+
+/// A long text counts as many values as would take the same memory.
+fn count_values(value: &Value) -> usize {
+    const BYTES_PER_VALUE: usize = 128;
+    1 + match value {
+        Value::String(text) => text.len() / BYTES_PER_VALUE,
+        Value::Array(values) => values.iter().map(count_values).sum(),
+        Value::Object(map) => {
+            map.iter().map(|(key, value)| key.len() / BYTES_PER_VALUE + count_values(value)).sum()
+        }
+        _ => 0,
+    }
 }
 
 fn line_number(line: u64) -> usize {
@@ -160,7 +193,8 @@ impl Lines {
 
     /// The lines of a part of the value.
     pub(super) fn part(&self, segment: &Segment) -> Option<&Self> {
-        self.parts.iter().find(|(known, _)| known == segment).map(|(_, lines)| lines)
+        let first = if let Segment::Index(index) = segment { *index } else { 0 };
+        self.parts.iter().skip(first).find(|(known, _)| known == segment).map(|(_, lines)| lines)
     }
 }
 
@@ -319,6 +353,13 @@ mod tests {
             .collect();
         let (_, content) = read(&format!("l0: &l0 [x, x]\n{grown}")).remove(0);
         assert!(content.is_err());
+        let wide =
+            |values: usize| format!("---\na: &a [{}]\nb: [{}]\n", "x, ".repeat(values), "*a, ".repeat(90));
+        assert!(read(&wide(500))[0].1.is_ok());
+        for text in [wide(2_000), wide(500).repeat(3)] {
+            let error = read(&text).pop().unwrap().1.unwrap_err();
+            assert!(error.message.starts_with("aliases repeat more than"), "{error:?}");
+        }
     }
 
     #[test]

@@ -1,5 +1,7 @@
-//! Bindings to the work queue that the specification does not list: those of applications and other users. RabbitMQ
-//! deletes them with the queue. If another user deletes it, Redrive declares it again, and restores them as well.
+//! Bindings to the work queue and the DLQ that the specification does not list: those of applications and other users.
+//! RabbitMQ deletes them with their queue. If Redrive declares it again, it restores or reports them.
+
+use std::collections::BTreeMap;
 
 use super::desired::Desired;
 use super::model::{Binding, Destination};
@@ -9,29 +11,70 @@ use super::plan::{Plan, Step};
 use super::uses;
 use super::validate::Pipeline;
 
-/// The unlisted bindings of a work queue that Redrive may declare; none if the specification forbids them.
+/// An exchange and a queue with unlisted bindings between them, and whether these were deleted with the queue.
+pub type UnlistedRoutes = BTreeMap<(String, String), bool>;
+
+/// The most that a status records.
+const MOST_ROUTES: usize = 16;
+
+/// The queues that Redrive declares and that others may bind.
+pub fn bindable_queues(pipeline: &Pipeline) -> impl Iterator<Item = &String> {
+    let source = &pipeline.spec.source;
+    let is_bindable = source.ownership.declares() && !source.exclusive_bindings;
+    is_bindable.then_some(&source.queue).into_iter().chain([&pipeline.dlq])
+}
+
+/// The unlisted bindings of these queues.
 #[must_use]
 pub fn unlisted(pipeline: &Pipeline, desired: &Desired, observed: &Observed) -> Vec<Binding> {
-    let source = &pipeline.spec.source;
-    if !source.ownership.declares() || source.exclusive_bindings {
-        return Vec::new();
-    }
     let is_unlisted = |binding: &&Binding| {
         binding.source != OWNER_EXCHANGE
             && !uses::is_internal(pipeline, &binding.source)
             && !desired.bindings.iter().any(|wanted| wanted.binding == **binding)
     };
-    observed.bindings_to(&Destination::Queue(source.queue.clone())).filter(is_unlisted).cloned().collect()
+    let queues: Vec<_> = bindable_queues(pipeline).cloned().map(Destination::Queue).collect();
+    queues.iter().flat_map(|queue| observed.bindings_to(queue)).filter(is_unlisted).cloned().collect()
 }
 
-/// Whether a plan shows that another user has deleted the work queue: it declares the queue, or restores its ownership
-/// marker, which is a binding too.
+/// Whether a plan shows that a queue was deleted: it declares the queue, or restores its ownership marker, which is a
+/// binding too.
 #[must_use]
-pub fn are_lost(pipeline: &Pipeline, plan: &Plan) -> bool {
-    let queue = &pipeline.spec.source.queue;
+pub fn are_lost(queue: &str, plan: &Plan) -> bool {
     plan.steps.iter().any(|planned| match &planned.step {
-        Step::CreateQueue { queue: declared, .. } => declared.name == *queue,
-        Step::Mark(marker) => marker.destination == Destination::Queue(queue.clone()),
+        Step::CreateQueue { queue: declared, .. } => declared.name == queue,
+        Step::Mark(marker) => matches!(&marker.destination, Destination::Queue(name) if name == queue),
         _ => false,
     })
+}
+
+/// The routes that are still lost, and those of the `present` bindings. `is_whole` says whether `observed` has all
+/// exchanges of the vhost.
+#[must_use]
+pub fn routes(
+    mut known: UnlistedRoutes,
+    present: &[Binding],
+    pipeline: &Pipeline,
+    observed: &Observed,
+    is_whole: bool,
+) -> UnlistedRoutes {
+    known.retain(|(exchange, queue), is_lost| {
+        *is_lost
+            && bindable_queues(pipeline).any(|name| name == queue)
+            && (!is_whole || observed.exchanges.contains_key(exchange))
+            && !observed
+                .bindings_to(&Destination::Queue(queue.clone()))
+                .any(|binding| binding.source == *exchange)
+    });
+    for binding in present {
+        if known.len() < MOST_ROUTES {
+            known.insert(route(binding), false);
+        }
+    }
+    known
+}
+
+/// The exchange and the queue of a binding.
+#[must_use]
+pub fn route(binding: &Binding) -> (String, String) {
+    (binding.source.clone(), binding.destination.name().to_owned())
 }

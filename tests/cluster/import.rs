@@ -85,6 +85,8 @@ async fn check_adopted(version: &str) {
     let before = contents(&world).await;
     let manifests = import(&world, &[]).await;
     assert_eq!(manifests.len(), 2, "{manifests:#?}");
+    assert_eq!(import(&world, &["-o", "yaml"]).await, manifests);
+    assert_eq!(import(&world, &["-o", "json"]).await[0]["items"], json!(manifests));
     world.start();
     world.proxy.forget();
     for manifest in &manifests {

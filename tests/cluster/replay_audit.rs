@@ -122,3 +122,31 @@ async fn messages_without_a_durable_record_are_counted_and_reported() {
     world.until_event("r", "messages have moved without a record in the audit stream").await;
     world.leave().await;
 }
+
+/// Other commands would find this Deployment too.
+mod alone {
+    use k8s_openapi::api::apps::v1::Deployment;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_command_finds_the_stream_of_the_installed_operator() {
+        let world = audited("ra-installed", 1).await;
+        world.replay("r", json!({})).await;
+        world.until_phase("r", "Completed").await;
+        let labels = json!({"app.kubernetes.io/name": "redrive"});
+        let env = json!([{"name": "REDRIVE_AUDIT_VHOST", "value": world.vhost}, {"name": "REDRIVE_AUDIT_SECRET", "value": SECRET}]);
+        let pod = json!({"containers": [{"name": "operator", "image": "unused", "env": env}]});
+        let template = json!({"metadata": {"labels": labels}, "spec": pod});
+        let operator = json!({
+            "metadata": {"name": "redrive", "labels": labels},
+            "spec": {"replicas": 0, "selector": {"matchLabels": labels}, "template": template},
+        });
+        let api: Api<Deployment> = Api::namespaced(world.client.clone(), &world.namespace);
+        api.create(&PostParams::default(), &serde_json::from_value(operator).unwrap()).await.unwrap();
+        let output = Command::new(env!("CARGO_BIN_EXE_redrive")).args(["audit", "r", "-n", &world.namespace]).output().unwrap();
+        api.delete("redrive", &Default::default()).await.unwrap();
+        assert!(String::from_utf8_lossy(&output.stdout).contains("m-0"), "{output:?}");
+        world.leave().await;
+    }
+}

@@ -1,10 +1,10 @@
-//! Bindings of other applications to a work queue that another user deletes.
+//! Bindings of other applications to a queue that another user deletes.
 
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::support::eventually;
-use crate::support::world::World;
+use crate::support::world::{World, message};
 
 /// A pipeline whose work queue is bound to two exchanges of other applications, which Redrive has seen.
 async fn bound(purpose: &str) -> World {
@@ -20,8 +20,8 @@ async fn bound(purpose: &str) -> World {
     world
 }
 
-async fn until_bound(world: &World, exchange: &str) {
-    let path = ["bindings", &world.vhost, "e", exchange, "q", "orders.queue"];
+async fn until_bound(world: &World, exchange: &str, queue: &str) {
+    let path = ["bindings", &world.vhost, "e", exchange, "q", queue];
     eventually(&format!("{exchange} is bound"), async || {
         let found = world.broker.get(&path).await;
         if found.as_array().is_some_and(|bindings| !bindings.is_empty()) {
@@ -41,7 +41,7 @@ async fn one_that_can_not_be_restored_is_reported_and_blocks_nothing() {
     world.broker.delete(&["queues", &world.vhost, "orders.queue"]).await;
     let event = world.until_event("orders", "binding audit -> queue orders.queue").await;
     assert!(event.contains("can't be restored") && event.contains("Bind it again"), "{event}");
-    until_bound(&world, "billing").await;
+    until_bound(&world, "billing", "orders.queue").await;
     world.ready("orders").await;
     world.leave().await;
 }
@@ -55,8 +55,51 @@ async fn an_application_that_declares_the_queue_again_gets_those_of_others_back(
     world.broker.delete(&["queues", &world.vhost, "orders.queue"]).await;
     world.broker.put(&["queues", &world.vhost, "orders.queue"], body).await;
     for exchange in ["billing", "audit"] {
-        until_bound(&world, exchange).await;
+        until_bound(&world, exchange, "orders.queue").await;
     }
+    world.ready("orders").await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn an_error_queue_gets_the_binding_back_by_which_its_client_fills_it() {
+    let mut world = World::new("unlisted-dlq").await;
+    for queue in ["jobs", "jobs_error"] {
+        world.broker.put(&["queues", &world.vhost, queue], json!({"durable": true})).await;
+    }
+    world.broker.put(&["exchanges", &world.vhost, "jobs_error"], json!({"type": "fanout"})).await;
+    world.broker.bind(&world.vhost, "jobs_error", "q", "jobs_error", "").await;
+    world.start();
+    let queue = json!({"name": "jobs", "type": "classic"});
+    let spec = json!({
+        "source": {"ownership": "External", "queue": queue, "exchange": null, "bindings": null},
+        "retry": {"mode": "Application", "delays": []},
+        "deadLetter": {"name": "{queue}_error", "queueType": "classic"},
+        "adopt": true,
+    });
+    world.create_ready("orders", spec).await;
+    world.broker.delete(&["queues", &world.vhost, "jobs_error"]).await;
+    world.until_event("orders", "queue jobs_error is missing").await;
+    until_bound(&world, "jobs_error", "jobs_error").await;
+    world.ready("orders").await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn those_that_a_restarted_operator_does_not_know_are_named_until_they_are_back() {
+    let mut world = bound("unlisted-restart").await;
+    world
+        .until("orders", "records both", |one| one.status.as_ref().unwrap().unlisted_bindings.len() == 2)
+        .await;
+    world.stop().await;
+    world.broker.delete(&["queues", &world.vhost, "orders.queue"]).await;
+    world.start();
+    let text = message(&world.until_reason("orders", "DriftFound").await, "Ready");
+    assert!(text.contains("exchange billing has lost its bindings to queue orders.queue"), "{text}");
+    world.broker.bind(&world.vhost, "billing", "q", "orders.queue", "#").await;
+    let only_audit = |text: String| text.contains("exchange audit") && !text.contains("billing");
+    world.until("orders", "names the other", |one| only_audit(message(one, "Ready"))).await;
+    world.broker.delete(&["exchanges", &world.vhost, "audit"]).await;
     world.ready("orders").await;
     world.leave().await;
 }

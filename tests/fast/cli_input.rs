@@ -196,3 +196,13 @@ fn the_same_name_twice_is_an_error() {
         "error: standard input, document 2: default/a is already defined in standard input, document 1: keep one\n"
     );
 }
+
+#[test]
+fn subdirectories_are_read_on_request() {
+    let folder = format!("{}/recursive-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
+    fs::create_dir_all(format!("{folder}/shop")).unwrap();
+    fs::write(format!("{folder}/shop/a.yaml"), with("")).unwrap();
+    assert!(redrive_with(&["plan", "-f", &folder], b"", &[]).err.contains("holds no file"));
+    assert!(redrive_with(&["plan", "-R", "--filename", &folder], b"", &[]).out.contains("default/a"));
+    fs::remove_dir_all(folder).unwrap();
+}

@@ -21,7 +21,7 @@ base: replay
 updates:
   - {spec: {approval: {approvedBy: requester@example.com, maxMessages: 500, planHash: abc}}}
 refused:
-  - 'spec: nobody approves what they asked for themselves: let a second person approve'
+  - 'spec: the requester may not approve their own replay: let a second person approve'
 ---
 case: pace changes after the approval
 base: replay

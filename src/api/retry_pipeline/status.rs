@@ -96,13 +96,31 @@ pub struct RetryPipelineStatus {
     #[schemars(schema_with = "earlier_replays")]
     pub earlier_replays: Option<ByteString>,
 
-    /// An edit that waits for a user's consent.
+    /// An edit that waits for a user's approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending_plan: Option<PendingPlan>,
+
+    /// Up to 16 exchanges that others have bound to the work queue or the dead-letter queue.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), extend("x-kubernetes-list-type" = "atomic"))]
+    pub unlisted_bindings: Vec<UnlistedBinding>,
 
     /// The progress of the deletion of this resource.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cleanup: Option<Cleanup>,
+}
+
+/// An exchange with bindings to a queue of the pipeline that the spec does not list.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UnlistedBinding {
+    /// The exchange.
+    #[schemars(length(max = 255))]
+    pub exchange: String,
+    /// The queue.
+    #[schemars(length(max = 255))]
+    pub queue: String,
+    /// Whether the bindings were deleted with the queue, and are not restored.
+    pub lost: bool,
 }
 
 /// 8,000 bytes, which are 10,668 characters of base64.
@@ -314,7 +332,7 @@ pub struct ReplayRecord {
     pub approved: bool,
 }
 
-/// An edit that waits for a user's consent.
+/// An edit that waits for a user's approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PendingPlan {

@@ -121,6 +121,12 @@ impl Examination<'_> {
         let read = self.read(wanted, &mut held, &mut each).await;
         let count = held.iter().map(|held| held.messages).sum();
         let returned = self.give_back(held).await;
+        if let Err(ExamineError::Broker(BrokerError::Unreadable { action })) = read {
+            return Err(BrokerError::Unreadable {
+                action: format!("{action} after its first {count} messages"),
+            }
+            .into());
+        }
         read?;
         returned?;
         self.wait_until_ready(before).await?;

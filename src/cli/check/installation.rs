@@ -191,15 +191,7 @@ fn operator(deployment: &Deployment) -> CheckedPart {
 
 async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPart {
     let part = "audit stream";
-    let variable = |name: &str| {
-        let containers = deployment.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
-        let variables =
-            containers.into_iter().flat_map(|pod| &pod.containers).flat_map(|one| one.env.iter().flatten());
-        let value = variables.into_iter().find(|variable| variable.name == name)?.value.clone();
-        value.filter(|value| !value.is_empty())
-    };
-    let (Some(vhost), Some(name)) = (variable("REDRIVE_AUDIT_VHOST"), variable("REDRIVE_AUDIT_SECRET"))
-    else {
+    let Some((vhost, name)) = version::audit_settings(deployment) else {
         let message =
             "none: replay workers write records to standard output only (chart value replays.audit)";
         return CheckedPart::new(part, PartState::NotChecked, message);
@@ -260,7 +252,10 @@ async fn broker(
         Err(why) => (Err(AccessError::Unusable(why)), ""),
     };
     match endpoint {
-        Ok(endpoint) => CheckedPart::of(part, answers(&endpoint, pipeline.spec.vhost(), cure).await),
+        Ok(endpoint) => {
+            let answer = answers(&endpoint, pipeline.spec.vhost(), cure).await;
+            CheckedPart::of(part, answer.map_err(|error| access.explain_for(&pipeline.spec.broker, error)))
+        }
         Err(AccessError::Forbidden(why)) => CheckedPart::new(part, PartState::NotChecked, why),
         Err(AccessError::Unusable(why)) => CheckedPart::new(part, PartState::Problem, why),
     }

@@ -20,6 +20,7 @@ pub(super) struct ImportedManifest {
     pub(super) namespace: String,
     pub(super) name: String,
     pub(super) effect: AdoptionEffect,
+    pub(super) resource: serde_json::Value,
     /// The document, with comments above it.
     pub(super) text: String,
 }
@@ -57,6 +58,7 @@ impl ImportedManifest {
             namespace: identity.namespace.clone(),
             name: identity.name.clone(),
             effect: described.effect.clone(),
+            resource: serde_json::json!(document),
             text: format!("{}{yaml}", text::comments(described)),
         })
     }

@@ -54,6 +54,7 @@ impl InspectReport {
     pub(super) fn text(&self) -> String {
         let (queue, read) = (text::clean(&self.queue), count(self.read));
         let mut out = match self.messages {
+            Some(1) => format!("{queue}: 1 message, {read} read\n"),
             Some(messages) => format!("{queue}: {} messages, {read} of them read\n", count(messages)),
             None => format!("{queue}: a stream, {read} messages read\n"),
         };

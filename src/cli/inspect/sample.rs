@@ -83,7 +83,7 @@ impl MessageSample {
         let reason = self.reason.as_deref().unwrap_or("never: it was published here");
         let first = self.first_queue.as_ref().map(|queue| format!(", first in {queue}")).unwrap_or_default();
         let since = self.since.map(|since| format!(", at {since} or later")).unwrap_or_default();
-        row("died", &format!("{reason}{first}{since}"));
+        row("dead letter", &format!("{reason}{first}{since}"));
         if let Some(error) = &self.error_type {
             row("error", error);
         }
@@ -139,7 +139,7 @@ mod tests {
     fn only_what_is_allowed_is_shown() {
         let text =
             MessageSample::new(&message(), &["x-tenant-id".to_owned(), "x-absent".to_owned()], false).text(1);
-        let wanted = "  1. m-1\n       died         rejected, first in orders.queue\n       x-tenant-id  42\\u{1b}[2J\n";
+        let wanted = "  1. m-1\n       dead letter  rejected, first in orders.queue\n       x-tenant-id  42\\u{1b}[2J\n";
         assert_eq!(text, wanted);
     }
 

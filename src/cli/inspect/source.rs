@@ -23,7 +23,7 @@ pub(super) struct InspectedQueue {
     pub(super) bodies: bool,
 }
 
-pub(super) async fn find(arguments: &InspectArguments) -> Result<InspectedQueue, String> {
+pub(super) async fn find(arguments: &InspectArguments) -> Result<(InspectedQueue, RetryPipeline), String> {
     let cluster = arguments.cluster.connect().await?;
     let pipeline = answered(cluster.api::<RetryPipeline>().get(&arguments.pipeline)).await?;
     let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
@@ -35,15 +35,16 @@ pub(super) async fn find(arguments: &InspectArguments) -> Result<InspectedQueue,
         );
     }
     let queue = queue(arguments, &checked(&pipeline)?)?;
-    nobody_reads(&cluster, &arguments.pipeline).await?;
+    refuse_during_replay(&cluster, &arguments.pipeline).await?;
     let endpoint = arguments.broker.endpoint_of(&cluster, &pipeline).await?;
-    Ok(InspectedQueue {
+    let queue = InspectedQueue {
         endpoint: Arc::new(endpoint),
         vhost: pipeline.spec.vhost().to_owned(),
         queue,
         headers: policy.audit_headers,
         bodies: arguments.show_bodies,
-    })
+    };
+    Ok((queue, pipeline))
 }
 
 fn checked(pipeline: &RetryPipeline) -> Result<Pipeline, String> {
@@ -74,7 +75,7 @@ fn queue(arguments: &InspectArguments, pipeline: &Pipeline) -> Result<String, St
 
 /// Refuses while a replay reads the queue: each reader hides messages from the other, and the
 /// replay counts them.
-async fn nobody_reads(cluster: &Connected, pipeline: &str) -> Result<(), String> {
+async fn refuse_during_replay(cluster: &Connected, pipeline: &str) -> Result<(), String> {
     let replays = answered(cluster.api::<DlqReplay>().list(&ListParams::default())).await?;
     match replays.items.iter().find(|replay| reads(replay, pipeline)) {
         Some(replay) => Err(format!(

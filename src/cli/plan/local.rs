@@ -6,6 +6,7 @@ use super::compare::PlanBroker;
 use crate::broker::{AddressGuard, Endpoint, amqp};
 use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
+use crate::cli::input_files::InputFiles;
 use crate::cli::manifest::{Manifest, Manifests};
 use crate::topology::model::{Binding, Destination};
 use crate::topology::names::OWNER_EXCHANGE;
@@ -20,9 +21,8 @@ pub(super) type QueueAt = (String, String);
 
 #[derive(Debug, clap::Args)]
 pub(super) struct LocalArguments {
-    /// A file or directory of manifests, or - for standard input. Repeat the flag for several.
-    #[arg(short = 'f', long = "file", value_name = "FILE", required = true)]
-    files: Vec<String>,
+    #[command(flatten)]
+    files: InputFiles,
 
     #[command(flatten)]
     broker: BrokerAccess,

@@ -134,7 +134,7 @@ impl fmt::Display for Verifiability {
         let findings: Vec<_> = findings.iter().map(ToString::to_string).collect();
         write!(
             f,
-            "the approver can't be verified: {}; apply the manifests in admission/ of this version",
+            "the approver can't be verified: {}; apply the manifests in admission/ of this version, or set the chart value admission.mode to Deny",
             findings.join(", ")
         )
     }

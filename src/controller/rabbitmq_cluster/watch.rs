@@ -89,6 +89,8 @@ async fn possible(api: &Api<DynamicObject>) {
         let asked = api.list_metadata(&ListParams::default().limit(1)).await;
         let why = match asked {
             Ok(_) => return,
+            Err(kube::Error::Api(status)) if status.code == 404 => "their CRD is not installed".to_owned(),
+            Err(kube::Error::Api(status)) => status.message,
             Err(error) => error.to_string(),
         };
         if !std::mem::replace(&mut is_told, true) {

@@ -180,6 +180,7 @@ fn pipeline_state(
         retired_queues: retired_queues::list(diff, &vhost.observed),
         contract: diff::client_contract(&pipeline.pipeline, &diff.desired, &vhost.observed),
         detection: None,
+        unlisted: Vec::new(),
         mistake: seen.mistakes.get(&pipeline.pipeline.spec.source.queue).copied(),
         ineffective: ineffective_setting(&pipeline.pipeline, &vhost.broker.facts),
         at_most_once: diff::at_most_once_queues(&diff.desired).into_iter().map(str::to_owned).collect(),

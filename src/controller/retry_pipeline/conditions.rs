@@ -108,7 +108,10 @@ fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
         let texts = state.blocked.iter().map(Blocked::to_string).collect();
         return ("False", reason_of(worst.by), listed(texts));
     }
-    let reported = open(state);
+    let mut reported = open(state);
+    reported.extend(state.unlisted.iter().filter(|binding| binding.lost).map(|binding| {
+        format!("exchange {} has lost its bindings to queue {} when that was deleted: bind it again, or delete the exchange", binding.exchange, binding.queue)
+    }));
     if !reported.is_empty() {
         return ("False", PipelineReason::DriftFound, listed(reported));
     }

@@ -51,6 +51,7 @@ use crate::ops::metrics::ReconcileResult;
 use crate::topology::changes::PipelineObjects;
 use crate::topology::desired::Desired;
 use crate::topology::ownership::Inventory;
+use crate::topology::unlisted_bindings::UnlistedRoutes;
 
 pub(crate) use changes::watch_pipelines;
 pub(crate) use cleanup::deleted;
@@ -179,6 +180,7 @@ async fn declare(
         pipeline: Arc::new(pipeline),
         endpoint: broker.endpoint.clone(),
         drift: Vec::new(),
+        unlisted: unlisted_bindings::read(object),
         context,
     };
     let mut result = Box::pin(reconciliation.run()).await;
@@ -197,7 +199,8 @@ async fn declare(
     *inventory = Some(reconciliation.inventory);
     let detection =
         context.broker_events.detection(&reconciliation.endpoint.base_url(), broker.cluster.is_some());
-    let state = PipelineState { detection, cluster_uid: broker.cluster_uid(), ..result? };
+    let unlisted = unlisted_bindings::write(&reconciliation.unlisted);
+    let state = PipelineState { detection, unlisted, cluster_uid: broker.cluster_uid(), ..result? };
     Ok((reconciliation.pipeline, state))
 }
 
@@ -209,6 +212,7 @@ struct Reconciliation<'a> {
     inventory: Inventory,
     /// What was repaired or reported on the way.
     drift: Vec<DetectedDrift>,
+    unlisted: UnlistedRoutes,
     context: &'a Context,
 }
 
@@ -222,7 +226,7 @@ impl Reconciliation<'_> {
                 return Ok(self.finish(comparison.diff.desired, comparison.state, &observation.state));
             }
             let PlannedWrite { intended, plan, inventory } = comparison.into_write(&self.inventory);
-            self.context.unlisted_bindings.note(&self.pipeline.pipeline, &plan);
+            Box::pin(self.record_lost_bindings(&plan)).await?;
             Box::pin(self.record(intended)).await?;
             let known = PipelineObjects::of(&self.pipeline.pipeline, &inventory);
             let expected = observation.declare(plan, known).await?;
@@ -308,7 +312,7 @@ impl Reconciliation<'_> {
         let pipeline = &self.pipeline.pipeline;
         self.context.queue_metrics.record(pipeline, &desired, observed, activity);
         if state.complete {
-            self.context.unlisted_bindings.remember(&self.pipeline.object, pipeline, &desired, observed);
+            self.remember_unlisted_bindings(&desired, vhost);
         }
         let mut drift = std::mem::take(&mut self.drift);
         // What is blocked counts as of the last comparison.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::api::DriftAction;
+use crate::api::{DriftAction, UnlistedBinding};
 use crate::controller::broker_events::Detection;
 use crate::topology::consumers::ConsumerMistake;
 use crate::topology::desired::QueuePurpose;
@@ -45,6 +45,8 @@ pub(crate) struct PipelineState {
     pub(crate) retired_queues: Vec<RetiredQueue>,
     /// Queues whose names and arguments applications may rely on.
     pub(crate) contract: Vec<Queue>,
+    /// Exchanges that others have bound to its queues.
+    pub(crate) unlisted: Vec<UnlistedBinding>,
     /// A setting that has no effect on this broker.
     pub(crate) ineffective: Option<&'static str>,
     /// Classic queues, which dead-letter at most once.

@@ -1,26 +1,31 @@
-//! Restores unlisted bindings of a work queue that another user has deleted.
+//! Restores the unlisted bindings of a queue that was deleted.
 //!
-//! They are written after the pipeline is complete, so that one that the broker refuses is reported and blocks nothing. Only this process remembers them, and only of pipelines whose drift it repairs.
+//! They are written after the pipeline is complete, so that one that the broker refuses blocks no repair. Only this
+//! process remembers their keys and arguments. The status records their exchanges, so that Ready names those that
+//! can't be restored.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use kube::ResourceExt;
+use serde_json::json;
 
 use super::Reconciliation;
+use super::obstacle::Obstacle;
 use crate::api::conditions::PipelineReason;
-use crate::api::{Broker, DriftPolicy, RetryPipeline};
+use crate::api::{Broker, DriftPolicy, RetryPipeline, UnlistedBinding};
 use crate::controller::events::EventKind;
-use crate::controller::vhost::VhostError;
+use crate::controller::patch_status::{patch_status, set};
+use crate::controller::vhost::{VhostError, VhostState};
 use crate::topology::changes::PipelineObjects;
 use crate::topology::desired::Desired;
 use crate::topology::model::Binding;
-use crate::topology::observed::Observed;
 use crate::topology::plan::{Plan, Stage, Step};
-use crate::topology::unlisted_bindings::{are_lost, unlisted};
-use crate::topology::validate::Pipeline;
+use crate::topology::unlisted_bindings::{
+    UnlistedRoutes, are_lost, bindable_queues, route, routes, unlisted,
+};
 
-/// The unlisted bindings of one work queue.
+/// The unlisted bindings of one pipeline.
 #[derive(Debug, Default)]
 struct KnownBindings {
     /// As of the last comparison that found nothing to repair.
@@ -39,27 +44,18 @@ impl UnlistedBindings {
     }
 
     /// Remembers those of a pipeline that has nothing left to repair.
-    pub(super) fn remember(
-        &self,
-        object: &RetryPipeline,
-        pipeline: &Pipeline,
-        desired: &Desired,
-        observed: &Observed,
-    ) {
-        let present = if may_restore(object) { unlisted(pipeline, desired, observed) } else { Vec::new() };
+    fn remember(&self, uid: &str, present: Vec<Binding>) {
         let mut all = self.lock();
-        let lost = all.remove(&pipeline.identity.uid).unwrap_or_default().lost;
+        let lost = all.remove(uid).unwrap_or_default().lost;
         if !(present.is_empty() && lost.is_empty()) {
-            all.insert(pipeline.identity.uid.clone(), KnownBindings { present, lost });
+            all.insert(uid.to_owned(), KnownBindings { present, lost });
         }
     }
 
-    /// Takes note of a plan that declares the work queue again.
-    pub(super) fn note(&self, pipeline: &Pipeline, plan: &Plan) {
-        if let Some(known) = self.lock().get_mut(&pipeline.identity.uid)
-            && are_lost(pipeline, plan)
-        {
-            known.lost.append(&mut known.present);
+    /// Marks those of queues that this plan declares again.
+    fn mark_lost(&self, uid: &str, plan: &Plan) {
+        if let Some(KnownBindings { present, lost }) = self.lock().get_mut(uid) {
+            lost.extend(present.extract_if(.., |binding| are_lost(binding.destination.name(), plan)));
         }
     }
 
@@ -68,7 +64,7 @@ impl UnlistedBindings {
     }
 
     /// Forgets some that are restored, or never will be.
-    fn settle(&self, uid: &str, bindings: &[Binding]) {
+    fn forget_lost(&self, uid: &str, bindings: &[Binding]) {
         if let Some(known) = self.lock().get_mut(uid) {
             known.lost.retain(|lost| !bindings.contains(lost));
         }
@@ -91,11 +87,56 @@ fn may_restore(object: &RetryPipeline) -> bool {
     is_own && object.spec.drift_policy() == DriftPolicy::Correct
 }
 
+/// The routes that the status records.
+pub(super) fn read(object: &RetryPipeline) -> UnlistedRoutes {
+    let recorded = object.status.iter().flat_map(|status| &status.unlisted_bindings).cloned();
+    recorded.map(|UnlistedBinding { exchange, queue, lost }| ((exchange, queue), lost)).collect()
+}
+
+/// The routes as the status records them.
+pub(super) fn write(routes: &UnlistedRoutes) -> Vec<UnlistedBinding> {
+    routes
+        .clone()
+        .into_iter()
+        .map(|((exchange, queue), lost)| UnlistedBinding { exchange, queue, lost })
+        .collect()
+}
+
 impl Reconciliation<'_> {
+    /// Remembers the bindings of a pipeline that has nothing left to repair.
+    pub(super) fn remember_unlisted_bindings(&mut self, desired: &Desired, vhost: &VhostState) {
+        let (pipeline, known) = (&self.pipeline.pipeline, std::mem::take(&mut self.unlisted));
+        let present = unlisted(pipeline, desired, &vhost.observed);
+        self.unlisted = routes(known, &present, pipeline, &vhost.observed, vhost.only.is_none());
+        let restorable = if may_restore(&self.pipeline.object) { present } else { Vec::new() };
+        self.context.unlisted_bindings.remember(&pipeline.identity.uid, restorable);
+    }
+
+    /// Records which bindings are lost, before the plan removes the evidence by declaring their queue.
+    pub(super) async fn record_lost_bindings(&mut self, plan: &Plan) -> Result<(), Obstacle> {
+        self.context.unlisted_bindings.mark_lost(&self.pipeline.pipeline.identity.uid, plan);
+        let before = self.unlisted.clone();
+        self.unlisted.iter_mut().for_each(|((_, queue), is_lost)| *is_lost |= are_lost(queue, plan));
+        if self.unlisted != before {
+            let steps = vec![set("unlistedBindings", &json!(write(&self.unlisted)))];
+            let written = patch_status(&self.context.client, &*self.pipeline.object, true, steps, true).await;
+            written
+                .map_err(|error| Obstacle::Unrecorded(format!("lost bindings can't be recorded: {error}")))?;
+        }
+        Ok(())
+    }
+
     /// Restores what was lost, once the pipeline is complete: all at once, or in halves if the broker refuses one.
-    pub(super) async fn restore_unlisted_bindings(&self) {
+    pub(super) async fn restore_unlisted_bindings(&mut self) {
         let uid = &self.pipeline.pipeline.identity.uid;
-        let mut parts = vec![self.context.unlisted_bindings.lost(uid)];
+        let is_wanted = |binding: &Binding| {
+            may_restore(&self.pipeline.object)
+                && bindable_queues(&self.pipeline.pipeline).any(|queue| queue == binding.destination.name())
+        };
+        let (wanted, unwanted): (Vec<_>, Vec<_>) =
+            self.context.unlisted_bindings.lost(uid).into_iter().partition(is_wanted);
+        self.context.unlisted_bindings.forget_lost(uid, &unwanted);
+        let mut parts = vec![wanted];
         while let Some(mut part) = parts.pop().filter(|part| !part.is_empty()) {
             match self.restore(&part).await {
                 Err(VhostError::Broker(error)) if !error.concerns_connection() => {
@@ -109,22 +150,20 @@ impl Reconciliation<'_> {
                 }
                 // It is tried again with the next reconciliation.
                 Err(_) => return,
-                Ok(()) => {}
+                Ok(()) => {
+                    for binding in &part {
+                        self.unlisted.entry(route(binding)).and_modify(|is_lost| *is_lost = false);
+                    }
+                }
             }
-            self.context.unlisted_bindings.settle(uid, &part);
+            self.context.unlisted_bindings.forget_lost(uid, &part);
         }
     }
 
     async fn restore(&self, bindings: &[Binding]) -> Result<(), VhostError> {
         let pipeline = &self.pipeline.pipeline;
-        if !may_restore(&self.pipeline.object) || pipeline.spec.source.exclusive_bindings {
-            return Ok(());
-        }
         let Ok(observation) = self.read(true).await else { return Err(VhostError::Stopped) };
         let observed = &observation.state.observed;
-        if !observed.queues.contains_key(&pipeline.spec.source.queue) {
-            return Ok(());
-        }
         let mut plan = Plan::default();
         for binding in bindings.iter().filter(|binding| !observed.has_binding(binding)) {
             plan.push(Stage::UserBinding, Step::Bind(binding.clone()));

@@ -72,6 +72,7 @@ pub(super) fn status_after(
     status.pending_plan = found.pending.as_ref().map(pending_plan);
     // While it is being found out, what is said stays.
     status.drift_detection = found.detection.as_ref().map(detection).or(status.drift_detection);
+    status.unlisted_bindings.clone_from(&found.unlisted);
     status.cleanup = None;
     status
 }

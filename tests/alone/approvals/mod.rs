@@ -61,8 +61,8 @@ async fn what_one_person_asks_for_another_one_approves_and_the_operator_carries_
     assert!(own.code == 1 && own.errors.contains("requested this replay and can't approve it"), "{own:?}");
     let hash = waiting.status.unwrap().plan.unwrap().hash;
     for (name, sentence) in [
-        (REQUESTER, "nobody approves what they asked for themselves"),
-        (APPROVER, "who is somebody else: set it to requester@example.com"),
+        (REQUESTER, "the requester may not approve their own replay"),
+        (APPROVER, "who is another user: set it to requester@example.com"),
     ] {
         let why = requester.set_approval("after", name, &hash).await.unwrap_err();
         assert!(why.contains(sentence), "{why}");

@@ -3,9 +3,11 @@
 use std::process::{Command, Stdio};
 
 use redrive::broker::BrokerError;
+use redrive::broker::moving::move_all;
 use redrive::broker::replay::examine::ExamineError;
 use redrive::replay::outcome::ReplayOutcome;
 use redrive::topology::model::QueueType;
+use redrive::topology::plan::Move;
 use rstest::rstest;
 
 use super::reading::{examine, readable};
@@ -72,9 +74,20 @@ async fn its_client_is_seen_while_it_is_connected(#[values(V43, V40)] version: V
 async fn one_that_the_broker_can_not_convert_is_explained(#[values(V43, V40)] version: Version) {
     in_vhost(version, "uuid", async |v| {
         readable(&v, "dlq", QueueType::Quorum).await;
+        for _ in 0..13 {
+            v.publish("", "dlq").await;
+        }
         publish(&v, "dlq", &["uuid"]);
-        v.wait_ready("dlq", 1).await;
-        let error = examine(&v, "dlq", 10, |_| {}).await.unwrap_err();
+        v.publish("", "dlq").await;
+        v.wait_ready("dlq", 15).await;
+        let mut read = 0;
+        let error = examine(&v, "dlq", 100, |_| read += 1).await.unwrap_err();
+        println!("READ {read}");
+        assert!(
+            (10..=13).contains(&read)
+                && error.to_string().contains(&format!("after its first {read} messages")),
+            "{error}"
+        );
         assert!(matches!(error, ExamineError::Broker(BrokerError::Unreadable { .. })), "{error:?}");
         assert!(error.to_string().contains("docs/guides/replay.md"), "{error}");
     })
@@ -96,6 +109,25 @@ async fn one_that_the_broker_can_not_convert_ends_a_replay(#[values(V43, V40)] v
         );
         assert_eq!(counts.replayed, 0);
         v.wait_ready(DLQ, 1).await;
+    })
+    .await;
+}
+
+#[rstest]
+#[tokio::test]
+async fn one_that_the_broker_can_not_convert_is_explained_when_its_queue_is_recreated(
+    #[values(V43, V40)] version: Version,
+) {
+    in_vhost(version, "uuid-move", async |v| {
+        for queue in ["old", "new"] {
+            readable(&v, queue, QueueType::Quorum).await;
+        }
+        publish(&v, "old", &["uuid"]);
+        let moved = Move { from: "old".into(), to: "new".into() };
+        let error =
+            move_all(&version.endpoint(), &guard(), &v.name, &moved, &Default::default()).await.unwrap_err();
+        assert!(error.is_permanent() && error.to_string().contains("docs/guides/replay.md"), "{error}");
+        v.wait_ready("old", 1).await;
     })
     .await;
 }

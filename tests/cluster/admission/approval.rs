@@ -31,7 +31,7 @@ async fn the_requester_is_the_one_who_creates() {
     let (requester, _) = two(&place).await;
     refused(
         requester.create(&replay("forged", json!({"requestedBy": APPROVER}))).await,
-        "spec.requestedBy is approver@example.com, who is somebody else: set it to requester@example.com, the \
+        "spec.requestedBy is approver@example.com, who is another user: set it to requester@example.com, the \
          user who creates the replay",
     );
     requester.create(&replay("own", json!({"requestedBy": REQUESTER}))).await.unwrap();
@@ -103,18 +103,18 @@ async fn an_approval_is_given_by_a_second_person_who_may() {
     requester.create(&replay("orders", json!({}))).await.unwrap();
     refused(
         requester.approve_as("orders", APPROVER).await,
-        "spec.approval.approvedBy is approver@example.com, who is somebody else: set it to \
+        "spec.approval.approvedBy is approver@example.com, who is another user: set it to \
          requester@example.com, the user who approves",
     );
     refused(
         approver.approve_as("orders", "other@example.com").await,
-        "spec.approval.approvedBy is other@example.com, who is somebody else: set it to approver@example.com, \
+        "spec.approval.approvedBy is other@example.com, who is another user: set it to approver@example.com, \
          the user who approves",
     );
     refused(
         other.approve("orders").await,
         &format!(
-            "other@example.com may not approve replays in namespace {}: ask somebody who may, or let the role \
+            "other@example.com may not approve replays in namespace {}: ask a user who may, or let the role \
              redrive-approver be bound to other@example.com",
             place.namespace
         ),
@@ -124,7 +124,7 @@ async fn an_approval_is_given_by_a_second_person_who_may() {
     approver.create(&replay("own", json!({"requestedBy": APPROVER}))).await.unwrap();
     refused(
         approver.approve("own").await,
-        "spec: nobody approves what they asked for themselves: let a second person approve",
+        "spec: the requester may not approve their own replay: let a second person approve",
     );
     place.leave().await;
 }
@@ -163,7 +163,7 @@ async fn a_replay_from_before_the_policies_without_a_requester_is_never_approved
     place.install().await;
     refused(
         approver.approve("orders").await,
-        "nobody is known to have asked for this replay: create a new DlqReplay, with spec.requestedBy",
+        "this replay has no requester: create a new DlqReplay, with spec.requestedBy",
     );
     // Which is no reason not to end it.
     requester.edit("orders", json!({"spec": {"cancel": true}})).await.unwrap();
@@ -235,7 +235,7 @@ async fn the_policies_hold_where_the_schema_has_no_rules() {
     approver.create(&replay("own", json!({"requestedBy": APPROVER}))).await.unwrap();
     refused(
         approver.approve("own").await,
-        "nobody approves what they asked for themselves: let a second person approve",
+        "the requester may not approve their own replay: let a second person approve",
     );
     approver.approve("orders").await.unwrap();
     for change in [

@@ -102,7 +102,7 @@ async fn one_asks_and_another_one_approves() {
     refused(
         run(&other, &approve),
         &format!(
-            "other@example.com may not approve replays in namespace {}: ask somebody who may, or let the role \
+            "other@example.com may not approve replays in namespace {}: ask a user who may, or let the role \
              redrive-approver be bound to other@example.com",
             place.namespace
         ),

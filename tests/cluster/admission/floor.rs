@@ -16,7 +16,7 @@ type Row = (Value, Option<&'static str>);
 
 fn weaker(namespace: &str, todo: &str) -> String {
     format!(
-        "spec.replayPolicy is weaker than the floor of namespace {namespace}: {todo}; or ask somebody who holds \
+        "spec.replayPolicy is weaker than the floor of namespace {namespace}: {todo}; or ask a user who holds \
          the verb guard on retrypipelines"
     )
 }

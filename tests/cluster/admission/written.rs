@@ -127,7 +127,7 @@ async fn the_operator_goes_on_with_replays_that_it_may_not_ask_for() {
     assert!(found.contains("cannot create resource \"dlqreplays\""), "{found}");
     requester.create(&replay("second", json!({}))).await.unwrap();
     let expected = format!(
-        "{0} may not approve replays in namespace {1}: ask somebody who may, or let the role redrive-approver be \
+        "{0} may not approve replays in namespace {1}: ask a user who may, or let the role redrive-approver be \
          bound to {0}",
         operator.name, place.namespace
     );

@@ -211,3 +211,13 @@ fn deletions_of_an_operator_that_was_killed_are_no_drift() {
     }
     assert!(deletions > 0);
 }
+
+#[test]
+fn a_status_from_an_older_snapshot_leaves_no_queue_of_later_edits() {
+    let mut bench = Bench::new(&orders(), 3);
+    let snapshot = bench.lab.clone();
+    bench.finish(&checked(&with(&orders(), |spec| spec.delays = Delays::List(vec![5_000, 30_000, 60_000]))));
+    (bench.lab.inventory, bench.lab.applied) = (snapshot.inventory, snapshot.applied);
+    bench.finish(&checked(&orders()));
+    assert!(bench.lab.world.observed.queues.keys().eq(snapshot.world.observed.queues.keys()));
+}

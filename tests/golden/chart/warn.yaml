@@ -167,7 +167,7 @@ spec:
       annotation redrive.dev/replay-floor'
     messageExpression: '''spec.replayPolicy is weaker than the floor of namespace ''
       + object.metadata.namespace + '': '' + variables.weaker.join('', '') + ''; or
-      ask somebody who holds the verb guard on retrypipelines'''
+      ask a user who holds the verb guard on retrypipelines'''
   variables:
   - expression: '''requireApproval=true,maxRate=200,allowedTargets=WorkQueue|Quarantine'''
     name: clusterFloor

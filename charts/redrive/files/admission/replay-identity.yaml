@@ -35,7 +35,7 @@ spec:
       message: "spec.requestedBy must be the user who creates the replay: set it to your own user name"
       messageExpression: >-
         (variables.requester == '' ? 'spec.requestedBy is missing'
-        : 'spec.requestedBy is ' + variables.requester + ', who is somebody else')
+        : 'spec.requestedBy is ' + variables.requester + ', who is another user')
         + ': set it to ' + variables.caller + ', the user who creates the replay'
     - expression: request.operation != 'CREATE' || !has(object.spec.approval)
       message: "a DlqReplay can't be created with its approval: leave it out, and let a second person add it to the plan"
@@ -46,14 +46,14 @@ spec:
     # A replay that is older than this policy may lack a requester. The approver could then be the user who
     # requested it.
     - expression: "!variables.isApproved || variables.requester != ''"
-      message: "nobody is known to have asked for this replay: create a new DlqReplay, with spec.requestedBy"
+      message: "this replay has no requester: create a new DlqReplay, with spec.requestedBy"
     - expression: "!variables.isApproved || variables.approver == variables.caller"
       message: "spec.approval.approvedBy must be the user who approves the replay: set it to your own user name"
       messageExpression: >-
-        'spec.approval.approvedBy is ' + variables.approver + ', who is somebody else: set it to '
+        'spec.approval.approvedBy is ' + variables.approver + ', who is another user: set it to '
         + variables.caller + ', the user who approves'
     - expression: "!variables.isApproved || variables.approver != variables.requester"
-      message: "nobody approves what they asked for themselves: let a second person approve"
+      message: "the requester may not approve their own replay: let a second person approve"
     # The cluster's authorizer checks the verb at the moment of the approval.
     - expression: >-
         !variables.isApproved || authorizer.group('redrive.dev').resource('dlqreplays')
@@ -61,7 +61,7 @@ spec:
       message: "you may not approve replays in this namespace: ask an administrator to bind the ClusterRole redrive-approver to you"
       messageExpression: >-
         variables.caller + ' may not approve replays in namespace ' + object.metadata.namespace
-        + ': ask somebody who may, or let the role redrive-approver be bound to ' + variables.caller
+        + ': ask a user who may, or let the role redrive-approver be bound to ' + variables.caller
     - expression: >-
         request.operation != 'UPDATE' || !has(oldObject.spec.approval)
         || has(object.spec.approval) && object.spec.approval == oldObject.spec.approval

@@ -535,7 +535,7 @@ spec:
               rule: oldSelf.hasValue() || !has(self.approval)
             - message: 'an approval never changes once set: set cancel, and create a new DlqReplay'
               rule: '!has(oldSelf.approval) || (has(self.approval) && self.approval == oldSelf.approval)'
-            - message: 'nobody approves what they asked for themselves: let a second person approve'
+            - message: 'the requester may not approve their own replay: let a second person approve'
               rule: '!has(self.approval) || !has(self.requestedBy) || self.approval.approvedBy != self.requestedBy'
             - message: 'a cancelled replay never runs again: create a new DlqReplay'
               rule: '!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancel) && self.cancel)'

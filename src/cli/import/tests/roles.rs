@@ -195,6 +195,7 @@ fn the_queues_of_sneakers_take_one_entry() {
     let (out, err, _) = imported(vhost, None);
     assert_eq!(out, "");
     assert!(err.contains("  jobs (with jobs-retry): dead-letters by its arguments"), "{err}");
+    assert!(err.contains("as Sneakers declares it"), "{err}");
     assert!(err.contains("part of dead-lettering: 1 queue:\n"), "{err}");
 }
 
@@ -302,4 +303,32 @@ fn arguments_that_change_nothing_about_messages_do_not_keep_a_queue_from_being_a
     let dlq = [("x-max-priority", 5.into())];
     let (_, err, _) = imported(way("x-max-priority").queue(QueueType::Classic, "jobs.dlq", &dlq), None);
     assert!(err.contains("x-max-priority is 5 where none is wanted"), "{err}");
+}
+
+#[test]
+fn the_queues_of_dapr_and_symfony_are_named() {
+    let delayed = [
+        ("x-dead-letter-exchange", "".into()),
+        ("x-dead-letter-routing-key", "jobs".into()),
+        ("x-message-ttl", 1_000.into()),
+    ];
+    let vhost = jobs(&[("x-dead-letter-exchange", "dlx-jobs".into())])
+        .exchange("dlx-jobs", "fanout")
+        .classic("dlq-jobs")
+        .bind("dlx-jobs", "dlq-jobs", "")
+        .queue(QueueType::Classic, "delay_messages_jobs_1000_retry", &delayed);
+    let (_, err, _) = imported(vhost, None);
+    assert!(
+        err.contains("as Dapr declares it") && err.contains("Symfony Messenger delays messages"),
+        "{err}"
+    );
+}
+
+#[test]
+fn the_place_of_a_leader_does_not_keep_a_queue_from_being_adopted() {
+    let placed = [("x-queue-leader-locator", "balanced".into())];
+    let vhost =
+        TestVhost::default().leading("jobs", "jobs.dlq").queue(QueueType::Classic, "jobs.dlq", &placed);
+    let (out, err, outcome) = imported(vhost, None);
+    assert!(outcome == CommandOutcome::Nothing && out.contains("name: jobs"), "{out}{err}");
 }

@@ -64,6 +64,12 @@ impl Notes<'_> {
         if let Some(setting) = ineffective_setting(self.pipeline(), self.circumstances.facts) {
             self.warn("ineffective", format!("{setting}."));
         }
+        if spec.source.single_active_consumer && spec.mode != Mode::None {
+            self.warn(
+                "order",
+                "Later messages overtake one that waits for its retry, also with a single active consumer.",
+            );
+        }
         if !classic.is_empty() {
             self.warn(
                 "at-most-once",

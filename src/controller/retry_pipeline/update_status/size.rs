@@ -171,6 +171,7 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
     };
     let found = PipelineState {
         ineffective: None,
+        unlisted: Vec::new(),
         broker_id: Some(long("b", 255)),
         inventory: inventory([&before, &desired]),
         complete: true,

@@ -221,6 +221,8 @@ fn through_exchange(exchange: &str, key: Option<&str>, to: &str, policy: Option<
         ", as Spring Cloud Stream declares it"
     } else if exchange.starts_with("dlx-") {
         ", as Dapr declares it"
+    } else if exchange.ends_with("-retry") && to == exchange {
+        ", as Sneakers declares it"
     } else {
         ""
     };

@@ -220,6 +220,7 @@ fn assignment(order: &Order) -> Result<Assignment<RunJudge>> {
             scan: 10_000_000,
             deadline: Duration::from_secs(3_600),
             hold: None,
+            unselected: 0,
             resources: Default::default(),
         },
         checkpoint: None,

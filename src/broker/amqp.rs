@@ -306,6 +306,11 @@ pub(super) fn reply(error: &lapin::Error) -> Option<(u16, String)> {
     }
 }
 
+/// Whether the broker's channel has crashed. Errors that it expects have the same code, and a reason.
+pub(super) fn is_crash(error: &lapin::Error) -> bool {
+    reply(error).is_some_and(|(code, text)| code == code::INTERNAL_ERROR && text == "INTERNAL_ERROR")
+}
+
 /// Sorts lapin's errors into the same classes as those of HTTP.
 pub(super) fn sort(endpoint: &Endpoint, vhost: &str, verb: &str, error: lapin::Error) -> BrokerError {
     let address = endpoint.amqp.to_string();

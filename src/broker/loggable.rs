@@ -5,9 +5,9 @@ use tracing::{Level, Metadata};
 /// Where the client warns of returned messages, and shows them.
 const RETURNS: &str = "lapin::returned_messages";
 
-/// The client logs an error for each connection that ends, also if Redrive closes it while a channel is open. The
+/// The client logs an error for each channel or connection that ends, also for a queue that may well be missing. The
 /// functions that use the connection return real errors, and their callers log those.
-const CONNECTIONS: &str = "lapin::channels";
+const CONNECTIONS: [&str; 2] = ["lapin::channel", "lapin::channels"];
 
 /// Whether a line is of use, and can't hold the body of a message.
 ///
@@ -18,7 +18,7 @@ const CONNECTIONS: &str = "lapin::channels";
 pub fn is_loggable(line: &Metadata<'_>) -> bool {
     let target = line.target();
     let of_client = target == "lapin" || target.starts_with("lapin::");
-    let is_known_error = target == CONNECTIONS && *line.level() == Level::ERROR;
+    let is_known_error = CONNECTIONS.contains(&target) && *line.level() == Level::ERROR;
     let may_hold_body = *line.level() > Level::DEBUG || target.starts_with(RETURNS);
     line.is_span() || !of_client || !(may_hold_body || is_known_error)
 }

@@ -103,7 +103,7 @@ pub async fn move_all(
         }
     };
     moved.map_err(|fault| match fault {
-        MoveFault::Client(error) if matches!(amqp::reply(&error), Some((amqp::code::INTERNAL_ERROR, _))) => {
+        MoveFault::Client(error) if amqp::is_crash(&error) => {
             BrokerError::Unreadable { action: format!("move from queue {from:?} in vhost {vhost:?}") }.into()
         }
         MoveFault::Client(error) => {

@@ -1,10 +1,10 @@
-//! Operations on many queues over one AMQP connection: the proof that a new queue works, which costs the broker less
+//! Operations on queues and exchanges over one AMQP connection: the proof that a new queue works, which costs the broker less
 //! than a request for each, and the deletion, which only AMQP finishes if the client dies.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use lapin::options::{BasicGetOptions, BasicNackOptions, QueueDeleteOptions};
+use lapin::options::{BasicGetOptions, BasicNackOptions, ExchangeDeleteOptions, QueueDeleteOptions};
 use lapin::types::ShortString;
 use lapin::{Channel, Connection};
 use tokio::time::timeout;
@@ -15,6 +15,7 @@ use super::error::BrokerError;
 use super::guard::AddressGuard;
 use super::http::REQUEST_TIMEOUT;
 use super::management::Management;
+use crate::topology::model::Destination;
 
 /// How long a queue may take to answer.
 const ANSWER: Duration = Duration::from_secs(5);
@@ -35,8 +36,7 @@ impl QueueClient {
     /// As [`amqp::connect_small`].
     pub async fn open(endpoint: &Endpoint, guard: &AddressGuard, vhost: &str) -> Result<Self, BrokerError> {
         let connection =
-            amqp::connect_small(endpoint, guard, vhost, "redrive queue operations", amqp::SMALL_FRAME)
-                .await?;
+            amqp::connect_small(endpoint, guard, vhost, "redrive topology", amqp::SMALL_FRAME).await?;
         Ok(Self { connection, endpoint: endpoint.clone(), vhost: vhost.to_owned(), idle: Mutex::default() })
     }
 
@@ -55,24 +55,34 @@ impl QueueClient {
         Ok(())
     }
 
-    /// Deletes a queue **with its messages**, within the term and the limit of calls of `management`.
+    /// Deletes an exchange, or a queue **with its messages**, within the term and the limit of calls of `management`.
     ///
     /// The management API deletes in the process of the HTTP request, which ends with its connection. A quorum queue
-    /// then stays listed for ever, without members. A channel finishes what it has begun, so HTTP is used only if no
+    /// then stays listed without members, and an exchange can't be declared again, as `rabbit_exchange:delete/3` leaves
+    /// its parameter `exchange-delete-in-progress`. A channel finishes what it has begun, so HTTP is used only if no
     /// channel can be opened.
     ///
     /// # Errors
     /// As [`Management::delete_queue`].
-    pub async fn delete(&self, queue: &str, management: &Management) -> Result<(), BrokerError> {
+    pub async fn delete(&self, object: &Destination, management: &Management) -> Result<(), BrokerError> {
         let Ok(Ok(channel)) = timeout(REQUEST_TIMEOUT, self.channel()).await else {
-            return management.delete_queue(&self.vhost, queue).await.map(|_| ());
+            return management.delete_object(&self.vhost, object).await;
         };
         let _permit = management.permit_write().await?;
-        let deletion = channel.queue_delete(queue.into(), QueueDeleteOptions::default());
+        let deletion = async {
+            let name = object.name().into();
+            match object {
+                Destination::Queue(_) => {
+                    channel.queue_delete(name, QueueDeleteOptions::default()).await.map(drop)
+                }
+                Destination::Exchange(_) => {
+                    channel.exchange_delete(name, ExchangeDeleteOptions::default()).await
+                }
+            }
+        };
         let answer = timeout(REQUEST_TIMEOUT, deletion).await.map_err(|_| amqp::late(&self.endpoint))?;
-        answer.map_err(|error| {
-            amqp::sort(&self.endpoint, &self.vhost, &format!("delete queue {queue:?}"), error)
-        })?;
+        answer
+            .map_err(|error| amqp::sort(&self.endpoint, &self.vhost, &format!("delete {object}"), error))?;
         self.idle().push(channel);
         Ok(())
     }

@@ -207,6 +207,14 @@ impl Management {
         self.delete(path::api(&["queues", vhost, name])?, "", about).await
     }
 
+    /// Deletes a queue or an exchange unconditionally.
+    pub(crate) async fn delete_object(&self, vhost: &str, object: &Destination) -> Result<(), BrokerError> {
+        match object {
+            Destination::Queue(name) => self.delete_queue(vhost, name).await.map(drop),
+            Destination::Exchange(name) => self.delete_exchange(vhost, name, false).await.map(drop),
+        }
+    }
+
     async fn delete(
         &self,
         path: String,

@@ -31,6 +31,8 @@ pub struct Counts {
     /// Messages that were in the queue at the start and left it unread: purged, expired, or consumed by
     /// another client.
     pub disappeared: u64,
+    /// Messages that left the queue while a worker was killed or had lost its connection.
+    pub uncounted: u64,
 }
 
 /// What a run that goes on after a crash must know.
@@ -48,6 +50,25 @@ pub struct Checkpoint {
     /// The most of them that may have been published without being settled; zero where the
     /// run settled.
     pub in_flight: u64,
+}
+
+impl Checkpoint {
+    /// How many messages the origin queue must still hold.
+    #[must_use]
+    pub fn expected_in_queue(&self) -> u64 {
+        self.not_moved().saturating_sub(self.under_way)
+    }
+
+    /// Counts the messages that are missing if so many are ready. Newer messages hide as many missing ones.
+    pub fn count_missing(&mut self, ready: u64) {
+        let missing = self.not_moved().saturating_sub(ready);
+        self.counts.uncounted = missing.min(self.under_way);
+        self.counts.disappeared = missing - self.counts.uncounted;
+    }
+
+    fn not_moved(&self) -> u64 {
+        self.fence.count.saturating_sub(self.counts.replayed + self.counts.quarantined)
+    }
 }
 
 /// How a worker's part in a run is over.

@@ -126,6 +126,8 @@ pub struct RunCanary {
 pub struct Limits {
     /// The most messages to move: of the selection, and of the approval.
     pub messages: Option<u64>,
+    /// Messages in the queue that the plan did not select.
+    pub unselected: u64,
     /// The most messages to read.
     pub scan: u64,
     /// The longest time from the first message on.

@@ -1,16 +1,15 @@
 //! From the resources to one run of the engine.
 
-use std::sync::Arc;
-
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use super::WorkerInput;
 use super::orders::in_force;
 use super::plan::{build_judge, check_again, run};
 use crate::api::{DlqReplay, ReplayRun, RetryPipeline};
 use crate::broker::replay::returns::ReturnSearch;
 use crate::broker::replay::{self, Assignment, Journal, Orders, RunReport, Site};
-use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
+use crate::broker::{BrokerError, Management};
 use crate::replay::outcome::{Checkpoint, ReplayOutcome, RunEnd};
 use crate::replay::run::{ReadResources, ReplayTarget, RunFence};
 
@@ -54,10 +53,8 @@ impl ReplayTask {
 pub(super) fn task(
     replay: &DlqReplay,
     pipeline: &RetryPipeline,
-    endpoint: Arc<Endpoint>,
-    guard: AddressGuard,
+    work: &WorkerInput,
     checkpoint: Option<Checkpoint>,
-    mebibytes: u32,
 ) -> Result<ReplayTask, String> {
     let mut replay = replay.clone();
     let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
@@ -65,15 +62,17 @@ pub(super) fn task(
     let mut run = run(&replay, pipeline).map_err(|problems| problems.join("; "))?;
     let status = replay.status.clone().unwrap_or_default();
     run.limits.messages = replay.message_limit().map(|most| most.max(0).unsigned_abs());
+    run.limits.unselected = replay.unselected().unsigned_abs();
     let plan = status.plan.as_ref();
     let mean_size = plan.and_then(|plan| plan.matching_bytes?.checked_div(plan.matching)).unwrap_or_default();
     run.limits.resources =
-        ReadResources { mean_size: mean_size.unsigned_abs(), ..ReadResources::with_memory(mebibytes) };
+        ReadResources { mean_size: mean_size.unsigned_abs(), ..ReadResources::with_memory(work.memory) };
     let planned = plan.map(|plan| RunFence {
         count: plan.in_source.max(0).unsigned_abs(),
         time: plan.made.0.as_millisecond().max(0).unsigned_abs(),
     });
     let routes = plan.map(|plan| plan.routes.clone()).unwrap_or_default();
+    let (endpoint, guard) = (work.endpoint.clone(), work.guard.clone());
     let site = Site { endpoint, guard, vhost: pipeline.spec.vhost().to_owned(), queue: run.origin.clone() };
     Ok(ReplayTask { site, run, checkpoint, planned, routes, frame_max: 0, sets_consumer_timeout: false })
 }

@@ -125,6 +125,11 @@ impl Progress {
         checkpoint_of(&self.current.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
+    /// Replaces the numbers; they are written with the next write.
+    pub(super) fn set_counts(&self, counts: &Counts) {
+        self.update(|progress| set_counts(progress, counts));
+    }
+
     /// Notes how it ended, and writes that.
     pub(super) async fn end(&self, outcome: &ProgressOutcome) -> Result<(), String> {
         self.update(|progress| {
@@ -176,6 +181,7 @@ fn checkpoint_of(progress: &ReplayProgress) -> Option<Checkpoint> {
         skipped: number(progress.skipped),
         duplicates_possible: number(progress.duplicates_possible),
         beyond_fence: number(progress.beyond_fence),
+        uncounted: number(progress.uncounted.unwrap_or_default()),
         disappeared: number(progress.disappeared.unwrap_or_default()),
     };
     let started = progress.started.as_ref().map(|time| time.0.as_millisecond().max(0).unsigned_abs());
@@ -198,6 +204,7 @@ fn set_counts(progress: &mut ReplayProgress, counts: &Counts) {
     progress.skipped = number(counts.skipped);
     progress.duplicates_possible = number(counts.duplicates_possible);
     progress.beyond_fence = number(counts.beyond_fence);
+    progress.uncounted = (counts.uncounted > 0).then(|| number(counts.uncounted));
     progress.disappeared = (counts.disappeared > 0).then(|| number(counts.disappeared));
 }
 
@@ -243,6 +250,7 @@ mod tests {
             duplicates_possible: 9,
             beyond_fence: 10,
             disappeared: 11,
+            uncounted: 12,
         }
     }
 

@@ -1,5 +1,7 @@
 //! A replay worker, from the first read of its replay to the outcome.
 
+mod journal;
+mod missing;
 mod outcome;
 mod returns;
 
@@ -10,17 +12,18 @@ use kube::{Api, Client};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use self::journal::RunJournal;
 use self::outcome::{ordered_outcome, outcome, outcome_of};
-use super::audit::{AuditSubject, AuditTrail, Recorded, Stream};
+use super::audit::{AuditSubject, AuditTrail, Stream};
 use super::driver::{self, ReplayTask};
 use super::orders::is_looked_at;
 use super::progress::{Progress, total};
 use super::supervise::ReplaySupervision;
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{AuditLevel, DlqReplay, ProgressOutcome, ProgressState, RetryPipeline};
-use crate::broker::replay::{Journal, MovedMessage, RunReport};
+use crate::broker::replay::RunReport;
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
-use crate::replay::outcome::{Activity, Checkpoint, Counts, ReplayOutcome, RunEnd};
+use crate::replay::outcome::{Activity, Counts, ReplayOutcome, RunEnd};
 
 /// The interval between reads of a run's report.
 const LOOK: Duration = Duration::from_millis(500);
@@ -107,7 +110,12 @@ pub(crate) async fn work(work: WorkerInput, stop: CancellationToken) -> Result<W
     let started = ReplaySupervision::start(&work.client, &replay, pipeline.as_ref(), work.stream.is_some());
     let (supervision, pipeline) = match (started, pipeline) {
         (Ok(supervision), Some(pipeline)) => (supervision, pipeline),
-        (Err(verdict), _) => return finish(&progress, ordered_outcome(&verdict), &stop).await,
+        (Err(verdict), pipeline) => {
+            if let Some(pipeline) = pipeline.filter(|_| verdict.reason == ReplayReason::Cancelled) {
+                missing::count(&work, &replay, &pipeline, &progress).await;
+            }
+            return finish(&progress, ordered_outcome(&verdict), &stop).await;
+        }
         (Ok(_), None) => return Ok(WorkerEnd::Interrupted),
     };
     let worker =
@@ -229,17 +237,9 @@ impl Worker<'_> {
     }
 
     fn task(&self) -> Result<ReplayTask, String> {
-        let WorkerInput { endpoint, guard, .. } = self.work;
         // Not what the status said when this worker began: it may have moved messages since.
         let checkpoint = self.progress.checkpoint_so_far();
-        driver::task(
-            self.replay,
-            self.pipeline,
-            endpoint.clone(),
-            guard.clone(),
-            checkpoint,
-            self.work.memory,
-        )
+        driver::task(self.replay, self.pipeline, self.work, checkpoint)
     }
 
     fn early_end(&self) -> WorkResult {
@@ -313,8 +313,14 @@ impl Worker<'_> {
         }
         let RunEnd::Finished(ended) = ended else { return Ok(WorkResult::Interrupted) };
         let is_at_end = ended.is_at_end();
-        let outcome = outcome_of(ended, self.supervision.verdict(), self.replay);
+        if !is_at_end {
+            missing::count(self.work, self.replay, self.pipeline, self.progress).await;
+        }
         let report = reports.borrow().clone();
+        let outcome = match ended {
+            ReplayOutcome::Completed if report.counts.uncounted > 0 => outcome::after_crash(&report.counts),
+            ended => outcome_of(ended, self.supervision.verdict(), self.replay),
+        };
         Ok(match search.filter(|_| is_at_end) {
             Some(search) => self.with_returns(outcome, &search, &report, halt).await,
             None => WorkResult::Ended(outcome),
@@ -339,32 +345,6 @@ impl Worker<'_> {
 fn since(moment: Duration) -> Duration {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     now.saturating_sub(moment)
-}
-
-/// What outlives the worker.
-struct RunJournal {
-    trail: AuditTrail,
-    progress: Arc<Progress>,
-}
-
-impl Journal for RunJournal {
-    async fn record(&self, entries: Vec<MovedMessage>) -> Result<(), String> {
-        let count = i64::try_from(entries.len()).unwrap_or(i64::MAX);
-        let more = |before: Option<i64>| Some(before.unwrap_or_default().saturating_add(count));
-        match self.trail.record(&entries).await? {
-            Recorded::InStream => self.progress.update(|progress| progress.audited = more(progress.audited)),
-            Recorded::Refused(why) => self.progress.update(|progress| {
-                progress.unaudited = more(progress.unaudited);
-                progress.audit_error = Some(shortened(&why));
-            }),
-            Recorded::WithoutStream => {}
-        }
-        Ok(())
-    }
-
-    async fn checkpoint(&self, checkpoint: Checkpoint) -> Result<(), String> {
-        self.progress.checkpoint(&checkpoint).await
-    }
 }
 
 /// Writes the outcome; without it in the status the run is not over.

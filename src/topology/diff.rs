@@ -11,26 +11,27 @@ mod objects;
 mod policies;
 mod refusals;
 mod repairs;
+mod summary;
 mod takeover;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::desired::{Desired, DesiredQueue, QueuePurpose};
+use super::desired::Desired;
 use super::effective::PolicyIndex;
 use super::generations;
-use super::model::{Binding, Destination, ObjectKey, Queue};
+use super::model::{Binding, Destination, ObjectKey};
 use super::names::OWNER_EXCHANGE;
-use super::observed::{BrokerFacts, Observed, ObservedQueue};
+use super::observed::{BrokerFacts, Observed};
 use super::ownership::{self, ExistingPipelines, Inventory, ObjectRecord, PipelineMarkers, RecordState};
 use super::plan::{Blocked, BlockedBy, Plan, PlannedStep, Stage, Step};
 use super::recreation::{self, Recreation};
 use super::removal;
-use super::spec::SettingsSpec;
 use super::temporary_queues;
 use super::validate::Pipeline;
 pub use mismatch::{SettingMismatch, queue_mismatches};
 pub(super) use mismatch::{describe_mismatches, exchange_mismatches};
 pub use objects::default_type_advice;
+pub use summary::{at_most_once_queues, client_contract, policy_count};
 
 /// Everything that a comparison looks at.
 #[derive(Clone, Copy, Debug)]
@@ -91,12 +92,13 @@ pub struct Diff {
 impl Diff {
     /// What to record before the first write: all that exists or is about to. What exists already has its final
     /// state at once: its marker, which proves that it is ours or was there before, may be lost in the next moment.
-    /// What is about to be deleted may or may not exist after a crash, so that its absence is no drift.
     #[must_use]
     pub fn intended(&self, before: &Inventory) -> Inventory {
         let declared: BTreeSet<ObjectKey> =
             self.plan.steps.iter().filter_map(|planned| planned.step.object()).collect();
         let mut intended = before.clone();
+        intended
+            .retain(|key, record| record.state != RecordState::Deleting || !self.inventory.contains_key(key));
         for (key, record) in &self.inventory {
             let is_new = declared.contains(key) || matches!(key, ObjectKey::Binding { .. });
             let state = match record.state {
@@ -106,7 +108,7 @@ impl Diff {
             intended.entry(key.clone()).or_insert(ObjectRecord { state, ..*record });
         }
         for key in self.plan.steps.iter().filter_map(|planned| planned.step.deleted()) {
-            intended.entry(key).and_modify(|record| record.state = RecordState::Intended);
+            intended.entry(key).and_modify(|record| record.state = RecordState::Deleting);
         }
         intended
     }
@@ -115,6 +117,8 @@ impl Diff {
 /// Compares. Markers that were lost are restored, and until then taken for being there.
 #[must_use]
 pub fn diff(context: &ComparisonInput<'_>) -> Diff {
+    let inventory = &*ownership::after_deletions(context.inventory, context.observed);
+    let context = &ComparisonInput { inventory, ..*context };
     let lost = ownership::lost_markers(context.inventory, context.observed, &context.pipeline.identity);
     let mut diff = if lost.is_empty() {
         compare(context)
@@ -347,52 +351,5 @@ impl<'a> DiffBuilder<'a> {
         kept.plan.pending = self.plan.pending;
         kept.plan.sort();
         Diff { keeps_applied: true, ..kept }
-    }
-}
-
-/// Whether a classic queue that the user chose keeps the pipeline from
-/// at-least-once, and which.
-#[must_use]
-pub fn at_most_once_queues(desired: &Desired) -> Vec<&str> {
-    let classic = |queue: &&DesiredQueue| queue.queue.kind != super::model::QueueType::Quorum;
-    desired.queues.iter().filter(classic).map(|queue| queue.queue.name.as_str()).collect()
-}
-
-/// The queues whose name and arguments an application may rely on: the DLQ, the
-/// source unless it is the application's own and, in mode Application, the tiers.
-#[must_use]
-pub fn client_contract(pipeline: &Pipeline, desired: &Desired, observed: &Observed) -> Vec<Queue> {
-    let application = pipeline.spec.mode == super::spec::Mode::Application;
-    desired
-        .queues
-        .iter()
-        .filter(|queue| queue.declared)
-        .filter(|queue| match queue.role {
-            QueuePurpose::Source | QueuePurpose::DeadLetter => true,
-            QueuePurpose::Retry { .. } => application,
-            QueuePurpose::Quarantine(_) | QueuePurpose::ParkingLot => false,
-        })
-        .map(|queue| match observed.queues.get(&queue.queue.name) {
-            Some(found) if queue.is_shared() || queue_mismatches(&queue.queue, found).is_empty() => {
-                with_arguments(&queue.queue, found)
-            }
-            _ => queue.queue.clone(),
-        })
-        .collect()
-}
-
-/// A queue with the arguments that it was declared with, which nobody can change.
-fn with_arguments(queue: &Queue, found: &ObservedQueue) -> Queue {
-    let mut arguments = found.arguments.clone();
-    arguments.insert("x-queue-type".to_owned(), found.kind.as_str().into());
-    Queue { arguments, kind: found.kind, ..queue.clone() }
-}
-
-/// How many policies a pipeline writes, which is what makes a vhost slow.
-#[must_use]
-pub fn policy_count(desired: &Desired, settings: SettingsSpec) -> usize {
-    match settings {
-        SettingsSpec::Policy { .. } => desired.policies.len(),
-        SettingsSpec::Arguments => 0,
     }
 }

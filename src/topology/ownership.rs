@@ -5,6 +5,7 @@
 //! Kubernetes cluster and tells two operators apart. Only where inventory *and*
 //! marker agree is anything ever deleted. A policy's name is its marker.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::model::{Arg, Args, Binding, Destination, Exchange, ObjectKey, Policy};
@@ -15,12 +16,14 @@ use super::spec::Identity;
 /// How far Redrive got with an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecordState {
-    /// About to be declared or deleted; recorded before the first write.
+    /// About to be declared; recorded before the first write.
     Intended,
     /// Declared by us.
     Created,
     /// Existed before and was taken over; never deleted unless asked for.
     Adopted,
+    /// As `Created`, but about to be deleted: its absence is no drift. [`after_deletions`] resolves it.
+    Deleting,
 }
 
 /// An inventory's record of one object.
@@ -34,6 +37,24 @@ pub struct ObjectRecord {
 
 /// Everything that a pipeline has, or is about to have, on its broker.
 pub type Inventory = BTreeMap<ObjectKey, ObjectRecord>;
+
+/// The inventory without the objects whose deletion has happened. Those that still exist are `Created` again.
+#[must_use]
+pub fn after_deletions<'a>(recorded: &'a Inventory, observed: &Observed) -> Cow<'a, Inventory> {
+    let mut inventory = Cow::Borrowed(recorded);
+    for (key, record) in recorded.iter().filter(|(_, record)| record.state == RecordState::Deleting) {
+        let exists = match key {
+            ObjectKey::Queue(name) => observed.queues.contains_key(name),
+            _ => observed.exchanges.contains_key(key.name()),
+        };
+        if exists {
+            inventory.to_mut().insert(key.clone(), ObjectRecord { state: RecordState::Created, ..*record });
+        } else {
+            inventory.to_mut().remove(key);
+        }
+    }
+    inventory
+}
 
 /// The exchange that markers hang on. Of type headers, since its bindings never
 /// have to be matched: it is internal and nobody publishes to it.

@@ -8,7 +8,7 @@ use super::diff::Diff;
 use super::model::ObjectKey;
 use super::names;
 use super::observed::{Observed, ObservedQueue};
-use super::temporary_queues::{TemporaryQueueRouting, beside};
+use super::temporary_queues::{TemporaryQueueRouting, beside, has_heir};
 
 /// A queue that the specification does not ask for any more.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub fn list(comparison: &Diff, observed: &Observed) -> Vec<RetiredQueue> {
         let ObjectKey::Queue(name) = key else { return None };
         let found = observed.queues.get(name).filter(|_| !is_wanted(name))?;
         let role = role(desired, name, found);
-        let is_emptied = *recreates
+        let is_emptied = (*recreates && has_heir(&desired.queues, observed, name))
             || matches!(role, QueuePurpose::Retry { .. })
             || plan.moves.iter().any(|moved| moved.from == *name);
         let has_messages = found.totals.messages.is_some_and(|count| count > 0);

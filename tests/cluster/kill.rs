@@ -135,6 +135,12 @@ impl Stage {
     /// Everything as it is before the change, with nothing left of the turn before.
     async fn prepare(&self, series: &Series) {
         let world = &self.world;
+        if matches!(series.change, Change::Delete) && series.spec["deletionPolicy"] == "Delete" {
+            // Without AMQP the deletions pass the proxy too.
+            let mut secret = world.secret();
+            secret.insert("amqpUri", "amqp://127.0.0.1:1".to_owned());
+            world.write_secret(&secret).await;
+        }
         if world.pipelines().get_opt("orders").await.unwrap().is_some() {
             world.delete("orders").await;
             world.until_gone("orders").await;

@@ -144,7 +144,10 @@ mod alone {
         });
         let api: Api<Deployment> = Api::namespaced(world.client.clone(), &world.namespace);
         api.create(&PostParams::default(), &serde_json::from_value(operator).unwrap()).await.unwrap();
-        let output = Command::new(env!("CARGO_BIN_EXE_redrive")).args(["audit", "r", "-n", &world.namespace]).output().unwrap();
+        let output = Command::new(env!("CARGO_BIN_EXE_redrive"))
+            .args(["audit", "r", "-n", &world.namespace])
+            .output()
+            .unwrap();
         api.delete("redrive", &Default::default()).await.unwrap();
         assert!(String::from_utf8_lossy(&output.stdout).contains("m-0"), "{output:?}");
         world.leave().await;

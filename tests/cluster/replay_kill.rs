@@ -60,6 +60,10 @@ fn check(copies: &Copies, run: &Run, replay: &DlqReplay, messages: usize, most: 
     assert_eq!(run.recorded(), copies.ids(), "what has moved is recorded");
     let (moved, counted) = (i64::try_from(messages).unwrap(), progress.replayed);
     assert!(counted <= moved && moved <= counted + progress.under_way, "{progress:?}");
+    assert!(
+        counted + progress.uncounted.unwrap_or_default() >= moved,
+        "each is in one of the numbers: {progress:?}"
+    );
 }
 
 /// Starts a worker and kills it: every fourth at any moment of its first second, the others once

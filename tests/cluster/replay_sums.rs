@@ -68,13 +68,24 @@ async fn a_cancelled_replay_tells_messages_that_stayed_from_purged_ones(
 }
 
 #[tokio::test]
+async fn a_replay_that_is_cancelled_while_no_worker_runs_counts_its_queue() {
+    let mut world = under_way("rs-absent").await;
+    world.stop().await;
+    world.broker.purge(&world.vhost, DLQ).await;
+    world.edit_replay("r", json!({"cancel": true})).await;
+    world.start();
+    until_queues_agree(&world, &summary(&world, "Cancelled").await).await;
+    world.leave().await;
+}
+
+#[tokio::test]
 async fn the_messages_of_a_deleted_queue_have_disappeared() {
     let world = under_way("rs-deleted").await;
     world.edit("orders", json!({"driftPolicy": "Report"})).await;
     world.ready("orders").await;
     world.broker.delete(&["queues", &world.vhost, DLQ]).await;
     let summary = summary(&world, "Failed").await;
-    assert!(summary.message.contains("was deleted with its messages"), "{summary:?}");
+    assert!(summary.message.contains("does not exist"), "{summary:?}");
     assert_eq!(summary.stayed, Some(0), "{summary:?}");
     world.leave().await;
 }

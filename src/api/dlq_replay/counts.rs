@@ -9,6 +9,12 @@ impl ReplayProgress {
     pub fn moved(&self) -> i64 {
         self.replayed.saturating_add(self.quarantined)
     }
+
+    /// Messages that have left the queue in any way.
+    #[must_use]
+    pub fn gone(&self) -> i64 {
+        self.moved() + self.disappeared.unwrap_or_default() + self.uncounted.unwrap_or_default()
+    }
 }
 
 impl DlqReplay {
@@ -27,14 +33,22 @@ impl DlqReplay {
         Some(self.status.as_ref()?.plan.as_ref()?.matching)
     }
 
+    /// How many messages of the queue its plan did not select.
+    #[must_use]
+    pub fn unselected(&self) -> i64 {
+        let plan = self.status.as_ref().and_then(|status| status.plan.as_ref());
+        plan.map_or(0, |plan| (plan.in_source - plan.matching).max(0))
+    }
+
     /// Selected messages that are still in the queue if it ends with this result; `None` if it never began to read.
     #[must_use]
     pub fn stayed(&self, result: ReplayReason) -> Option<i64> {
         let progress = self.status.as_ref()?.progress.as_ref()?;
         let in_queue = progress.fence.as_ref()?.count;
-        let is_limited = self.message_limit().is_some_and(|limit| progress.moved() >= limit);
-        let without_gone =
-            |selected: i64| (selected - progress.moved() - progress.disappeared.unwrap_or_default()).max(0);
+        let is_reached =
+            |limit| limit < in_queue - self.unselected() && progress.moved() + progress.under_way >= limit;
+        let is_limited = self.message_limit().is_some_and(is_reached);
+        let without_gone = |selected: i64| (selected - progress.gone()).max(0);
         Some(match result {
             ReplayReason::Completed | ReplayReason::MessagesReturned if !is_limited => 0,
             ReplayReason::CompletedWithFailures if !is_limited => {

@@ -222,6 +222,7 @@ impl DlqReplaySpec {
             deadline,
             // The broker's, which a look at it tells.
             hold: None,
+            unselected: 0,
             resources: replay::ReadResources::default(),
         }
     }

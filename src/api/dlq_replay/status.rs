@@ -272,6 +272,10 @@ pub struct ReplayProgress {
     /// another client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disappeared: Option<i64>,
+    /// Messages that left the queue while a worker was killed or had lost its connection. It has moved them, unless the
+    /// queue was purged or consumed at that time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncounted: Option<i64>,
     /// Moved messages that were dead letters again soon after the last one had moved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<i64>,
@@ -346,8 +350,8 @@ pub struct ReplaySummary {
     /// When it ended.
     #[schemars(schema_with = "schema::moment")]
     pub finished: Time,
-    /// Messages that the replay was for: the sum of replayed, quarantined, stayed and disappeared. Absent if it never
-    /// began to read.
+    /// Messages that the replay was for: the sum of replayed, quarantined, stayed, disappeared and uncounted.
+    /// Absent if it never began to read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub selected: Option<i64>,
     /// Messages that the replay has read and found to match.
@@ -371,6 +375,10 @@ pub struct ReplaySummary {
     /// client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disappeared: Option<i64>,
+    /// Messages that left the queue while a worker was killed or had lost its connection. It has moved them, unless the
+    /// queue was purged or consumed at that time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncounted: Option<i64>,
     /// Moved messages that were dead letters again soon after the last one had moved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<i64>,

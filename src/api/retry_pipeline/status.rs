@@ -218,8 +218,11 @@ pub struct EffectiveReplayPolicy {
 pub struct InventoryEntry {
     /// Queue, Exchange, Policy or Binding.
     pub kind: ObjectKind,
-    /// Intended (about to be declared or deleted), Created (by Redrive) or Adopted (it existed before).
+    /// Intended (about to be declared), Created (by Redrive) or Adopted (it existed before).
     pub state: InventoryState,
+    /// Whether Redrive is about to delete them.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub deleting: bool,
     /// The generation of migrated queues or exchanges; the first one has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generation: Option<i64>,
@@ -257,7 +260,7 @@ pub enum ObjectKind {
 /// The state of an object in the inventory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum InventoryState {
-    /// Recorded before the declaration or deletion; it may not exist.
+    /// Recorded before the declaration; it may not exist yet.
     Intended,
     /// Declared by Redrive.
     Created,

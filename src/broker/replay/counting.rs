@@ -9,8 +9,8 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
 use super::reader::Channels;
-use super::session::{SessionSettings, ask};
-use super::{Site, convert};
+use super::session::ask;
+use super::{Site, convert, exclusive};
 use crate::broker::amqp::{self, PassiveDeclaration};
 use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::engine::TargetLook;
@@ -19,6 +19,20 @@ use crate::replay::engine::TargetLook;
 const PUT_BACK: Duration = Duration::from_secs(10);
 /// How often it is asked for that.
 const ASK_EACH: Duration = Duration::from_millis(10);
+
+/// How many messages a queue that no replay reads has ready; 0 if it was deleted. Waits some seconds for `expected` ones.
+pub(crate) async fn count_remaining(site: &Site, expected: u64) -> Result<u64, BrokerError> {
+    let Site { endpoint, guard, vhost, queue } = site;
+    let connection =
+        Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?);
+    exclusive::lock(&connection, endpoint, vhost, queue).await?;
+    let counted = Counting::new(connection.clone(), site.clone(), None).proven(expected).await;
+    exclusive::unlock(&connection, queue).await;
+    match counted {
+        Err(BrokerError::NotFound { .. }) => Ok(0),
+        counted => counted,
+    }
+}
 
 /// Counts by passive declarations, on a channel of its own: a missing queue closes it.
 pub(super) struct Counting {
@@ -31,8 +45,7 @@ pub(super) struct Counting {
 }
 
 impl Counting {
-    pub(super) fn new(connection: Arc<ReadingConnection>, plan: &SessionSettings) -> Self {
-        let (site, target) = (plan.site.clone(), plan.target.clone());
+    pub(super) fn new(connection: Arc<ReadingConnection>, site: Site, target: Option<String>) -> Self {
         Self { connection, channel: Mutex::new(None), site, target, management: OnceLock::new() }
     }
 
@@ -58,7 +71,7 @@ impl Counting {
     ///
     /// # Errors
     /// As above.
-    pub(super) async fn proven(&self, expected: u64) -> Result<u64, BrokerError> {
+    async fn proven(&self, expected: u64) -> Result<u64, BrokerError> {
         let ready = self.settled(expected).await?;
         if ready > 0 || expected == 0 {
             return Ok(ready);

@@ -4,7 +4,6 @@
 //! its own, and its end is an event. Content is kept here by tag, from the judge's word until
 //! the message is settled or stays.
 
-mod disappeared;
 mod returns;
 mod tasks;
 
@@ -124,10 +123,6 @@ impl<R: Journal> Driver<R> {
         };
         self.report(true);
         self.finish_count().await;
-        if matches!(&ended, Ok(RunEnd::Finished(outcome)) if !outcome.is_at_end()) {
-            self.count_disappeared().await;
-            self.report(true);
-        }
         for session in self.opening.abandon().into_iter().chain(self.session.take()) {
             session.close().await;
         }
@@ -249,10 +244,6 @@ impl<R: Journal> Driver<R> {
     }
 
     fn opened(&mut self, opened: Result<(Session, u64), BrokerError>) -> Result<(), BrokerError> {
-        if matches!(opened, Err(BrokerError::NotFound { .. })) && self.engine.fence().is_some() {
-            self.on_queue_deleted();
-            return Ok(());
-        }
         let (session, ready) = opened?;
         self.session = Some(session);
         // The broker reports again if a new connection is blocked.

@@ -266,7 +266,7 @@ impl Examination<'_> {
             Some((_, text)) if text.contains("exclusive use") => {
                 ExamineError::Exclusive { queue: self.queue.to_owned() }
             }
-            Some((amqp::code::INTERNAL_ERROR, _)) => {
+            _ if amqp::is_crash(&error) => {
                 let action = format!("read queue {:?} in vhost {:?}", self.queue, self.vhost);
                 BrokerError::Unreadable { action }.into()
             }

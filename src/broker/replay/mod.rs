@@ -34,6 +34,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use self::clock::WallClock;
+pub(crate) use self::counting::count_remaining;
 use self::driver::{Driver, Inputs};
 use self::judging::JudgeThread;
 use self::largest::Largest;

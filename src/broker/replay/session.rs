@@ -151,7 +151,7 @@ impl Session {
         });
         tasks.spawn(listen(reading.events_listener(), number, plan.clone(), false));
         tasks.spawn(listen(publishing.events_listener(), number, plan.clone(), true));
-        let counting = Arc::new(Counting::new(Arc::clone(&reading), plan));
+        let counting = Arc::new(Counting::new(Arc::clone(&reading), plan.site.clone(), plan.target.clone()));
         let queue = plan.site.queue.clone();
         Self { number, channels, counting, reads, parcels, reading, publishing, queue, tasks }
     }
@@ -212,8 +212,7 @@ fn refused_or_lost(reply: Option<(u16, String)>) -> SessionSignal {
 
 /// What the end of the reading connection means. The broker ends each one at a message that it can't hand over.
 fn reader_lost(error: &lapin::Error, plan: &SessionSettings) -> SessionSignal {
-    let is_crash = matches!(amqp::reply(error), Some((amqp::code::INTERNAL_ERROR, _)));
-    if !is_crash || plan.crashes.fetch_add(1, Ordering::Relaxed) + 1 < CRASHES {
+    if !amqp::is_crash(error) || plan.crashes.fetch_add(1, Ordering::Relaxed) + 1 < CRASHES {
         return SessionSignal::Lost;
     }
     let action = format!("read queue {:?} in vhost {:?}", plan.site.queue, plan.site.vhost);

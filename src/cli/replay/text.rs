@@ -242,6 +242,7 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary) -> Stri
         ("Failed", ended.failed),
         ("Skipped", ended.skipped),
         ("Disappeared", ended.disappeared.unwrap_or_default()),
+        ("Uncounted", ended.uncounted.unwrap_or_default()),
         ("Failed again", ended.returned.unwrap_or_default()),
         ("Unaudited", ended.unaudited.unwrap_or_default()),
         ("Maybe twice", ended.duplicates_possible),

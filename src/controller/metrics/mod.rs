@@ -276,6 +276,7 @@ impl Families {
             ("skipped", progress.skipped),
             ("stayed", status.summary.as_ref().and_then(|summary| summary.stayed).unwrap_or_default()),
             ("disappeared", progress.disappeared.unwrap_or_default()),
+            ("uncounted", progress.uncounted.unwrap_or_default()),
             ("returned", progress.returned.unwrap_or_default()),
             ("unaudited", progress.unaudited.unwrap_or_default()),
         ];

@@ -91,7 +91,8 @@ pub(super) fn compare(
     let diff = diff(&context);
     let differences = match context.applied.filter(|_| diff.keeps_applied) {
         Some(applied) => {
-            drift::findings(&ComparisonInput { pipeline: applied, edited: false, ..context }, &diff)
+            // The steps that take back an unfinished recreation are no repairs.
+            drift::findings(&ComparisonInput { pipeline: applied, edited: diff.recreates, ..context }, &diff)
         }
         None => drift::findings(&context, &diff),
     };

@@ -29,6 +29,7 @@ fn keys(entry: &InventoryEntry) -> impl Iterator<Item = ObjectKey> {
 fn record(entry: &InventoryEntry) -> ObjectRecord {
     let state = match entry.state {
         InventoryState::Intended => RecordState::Intended,
+        InventoryState::Created if entry.deleting => RecordState::Deleting,
         InventoryState::Created => RecordState::Created,
         InventoryState::Adopted => RecordState::Adopted,
     };
@@ -61,6 +62,7 @@ struct Group<'a> {
     state: InventoryState,
     generation: u32,
     exchange: Option<&'a str>,
+    deleting: bool,
 }
 
 impl<'a> Group<'a> {
@@ -73,16 +75,18 @@ impl<'a> Group<'a> {
         };
         let state = match record.state {
             RecordState::Intended => InventoryState::Intended,
-            RecordState::Created => InventoryState::Created,
+            RecordState::Created | RecordState::Deleting => InventoryState::Created,
             RecordState::Adopted => InventoryState::Adopted,
         };
-        Self { kind, state, generation: record.generation, exchange }
+        let deleting = record.state == RecordState::Deleting;
+        Self { kind, state, generation: record.generation, exchange, deleting }
     }
 
     fn empty(self) -> InventoryEntry {
         InventoryEntry {
             kind: self.kind,
             state: self.state,
+            deleting: self.deleting,
             generation: (self.generation > 1).then_some(i64::from(self.generation)),
             names: Vec::new(),
             exchange: self.exchange.map(str::to_owned),
@@ -109,6 +113,7 @@ mod tests {
                 ObjectKey::Queue("q.retry.1".into()),
                 ObjectRecord { state: RecordState::Adopted, generation: 2 },
             ),
+            (ObjectKey::Queue("old".into()), ObjectRecord { state: RecordState::Deleting, generation: 2 }),
             (ObjectKey::Policy("p".into()), ObjectRecord { state: RecordState::Created, generation: 1 }),
             (
                 ObjectKey::Binding { exchange: "a -> b".into(), routing_key: String::new() },
@@ -132,7 +137,7 @@ mod tests {
             Some(RetryPipelineStatus { inventory: write(&inventory), ..RetryPipelineStatus::default() });
         assert_eq!(read(&object), inventory);
         let written = serde_json::to_value(write(&inventory)).unwrap();
-        assert_eq!(written.as_array().map(Vec::len), Some(6), "what differs in its name alone is grouped");
+        assert_eq!(written.as_array().map(Vec::len), Some(7), "what differs in its name alone is grouped");
         assert_eq!(
             written[0],
             serde_json::json!({

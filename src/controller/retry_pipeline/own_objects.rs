@@ -47,7 +47,7 @@ pub(super) fn holds_for_vhost(comparison: &Comparison, inventory: &Inventory, na
     let all_seen = queues.iter().all(|name| names.queues.contains(*name))
         && exchanges.iter().all(|name| names.exchanges.contains(*name));
     let all_wanted = inventory.iter().all(|(key, record)| {
-        record.state != RecordState::Intended
+        matches!(record.state, RecordState::Created | RecordState::Adopted)
             && match key {
                 ObjectKey::Queue(name) => queues.contains(name.as_str()),
                 ObjectKey::Exchange(name) => exchanges.contains(name.as_str()),

@@ -193,15 +193,17 @@ impl VhostWorker {
 
     async fn prove(&mut self, requests: Vec<ProofRequest>, state: &VhostState) {
         let surroundings = &self.shared.surroundings;
-        let moves = requests.iter().flat_map(|request| {
-            let stop = self.shared.move_stop(&request.uid);
-            request.moves.iter().map(move |moved| (moved.clone(), stop.clone()))
-        });
-        self.moves.start(moves.collect(), &self.endpoint, &surroundings.guard, &self.key.vhost);
         self.proofs.forget_missing(&state.observed);
         let queues = requests.iter().flat_map(|request| &request.queues).cloned().collect();
         let (endpoint, guard) = (&self.endpoint, &surroundings.guard);
         let found = self.proofs.check(&queues, state, endpoint, guard, &self.key.vhost).await;
+        let moves = requests.iter().flat_map(|request| {
+            let stop = self.shared.move_stop(&request.uid);
+            request.moves.iter().map(move |moved| (moved.clone(), stop.clone()))
+        });
+        // A move from an empty queue would consume from it while it is deleted.
+        let moves = moves.filter(|(moved, _)| found.holding.contains_key(&moved.from));
+        self.moves.start(moves.collect(), &self.endpoint, &surroundings.guard, &self.key.vhost);
         let found = Arc::new(found);
         for request in requests {
             let moves = self.moves.report(&request.moves);

@@ -9,7 +9,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::broker::management::IN_FLIGHT;
 use crate::broker::{AddressGuard, BrokerError, Declared, Endpoint, Management, QueueClient};
-use crate::topology::model::{Binding, Exchange, Queue, QueueType};
+use crate::topology::model::{Binding, Destination, Exchange, Queue, QueueType};
 use crate::topology::names::OWNER_EXCHANGE;
 use crate::topology::plan::{Plan, PlannedStep, Stage, Step};
 
@@ -145,11 +145,11 @@ impl Writer {
             }
             Step::DeleteQueue(name) => {
                 self.changes.expect_write(step);
-                unless_gone(self.delete_queue(name).await)
+                unless_gone(self.delete(Destination::Queue(name.clone())).await)
             }
             Step::DeleteExchange(name) => {
                 self.changes.expect_write(step);
-                unless_gone(management.delete_exchange(vhost, name, false).await.map(|_| ()))
+                unless_gone(self.delete(Destination::Exchange(name.clone())).await)
             }
         }
     }
@@ -175,7 +175,7 @@ impl Writer {
             && is_readable
             && let Err(error) = self.prove_queue(&queue.name).await
         {
-            let _ = self.delete_queue(&queue.name).await;
+            let _ = self.delete(Destination::Queue(queue.name.clone())).await;
             return Err(error);
         }
         Ok(declared)
@@ -188,10 +188,10 @@ impl Writer {
         }
     }
 
-    async fn delete_queue(&self, queue: &str) -> Result<(), BrokerError> {
+    async fn delete(&self, object: Destination) -> Result<(), BrokerError> {
         match self.amqp.open(&self.vhost).await {
-            Some(client) => client.delete(queue, &self.management).await,
-            None => self.management.delete_queue(&self.vhost, queue).await.map(|_| ()),
+            Some(client) => client.delete(&object, &self.management).await,
+            None => self.management.delete_object(&self.vhost, &object).await,
         }
     }
 

@@ -120,7 +120,7 @@ impl Engine {
 
     /// Opens the origin queue.
     pub(super) fn open(&mut self) {
-        let expected = self.expected_in_queue();
+        let expected = self.fringe.surely(self.left());
         self.out.push(EngineCommand::Open { expected });
     }
 }

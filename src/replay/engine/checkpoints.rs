@@ -117,7 +117,8 @@ impl Engine {
     /// there is a fence.
     pub(super) fn checkpoint(&self, allowed: u64) -> Option<Checkpoint> {
         let window = u64::from(self.orders.pace.window);
-        let allowed = allowed.min(self.left());
+        let below_limit = self.limits.messages.unwrap_or(u64::MAX).saturating_sub(self.moved());
+        let allowed = allowed.min(self.left()).min(below_limit);
         let mut counts = self.counts.clone();
         counts.beyond_fence += self.fringe.among(allowed);
         Some(Checkpoint {

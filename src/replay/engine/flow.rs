@@ -93,9 +93,13 @@ impl Engine {
             && self.trial != CanaryTest::Sending { left: 0 }
     }
 
-    /// Whether as many are on their way or moved as may be.
+    /// Whether as many are on their way or moved as may be. If more are selected than that, those count too that
+    /// may have moved at a crash.
     pub(super) fn is_limit_sent(&self) -> bool {
-        self.limits.messages.is_some_and(|most| self.moved() + self.flow.open >= most)
+        let Some(most) = self.limits.messages else { return false };
+        let selected = self.fence.map_or(0, |fence| fence.count).saturating_sub(self.limits.unselected);
+        let uncounted = if selected > most { self.fringe.may_have_moved(0) } else { 0 };
+        self.moved() + self.flow.open + uncounted >= most
     }
 
     /// Whether the pace allows another message now. A look and a checkpoint come first where

@@ -104,6 +104,7 @@ impl Engine {
             ..Pass::default()
         };
         self.fringe.begin_pass(ready, left);
+        self.counts.uncounted = left.saturating_sub(ready).min(self.fringe.may_have_moved(0));
         self.ledger = Ledger::default();
         self.flow.begin_pass();
         self.checkpoints.begin_pass();

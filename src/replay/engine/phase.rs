@@ -258,18 +258,6 @@ impl Engine {
         if is_complete { ReplayOutcome::Completed } else { ReplayOutcome::CompletedWithFailures }
     }
 
-    /// How many messages the origin queue must still hold.
-    #[must_use]
-    pub fn expected_in_queue(&self) -> u64 {
-        self.fringe.surely(self.left())
-    }
-
-    /// Counts the messages that are missing after a run that ended before its fence, with so many ready. Newer
-    /// messages hide as many missing ones.
-    pub fn count_disappeared(&mut self, ready: u64) {
-        self.counts.disappeared = self.expected_in_queue().saturating_sub(ready);
-    }
-
     /// How many fewer messages the last pass has read than must have been there.
     fn disappeared(&self) -> u64 {
         if self.pass.scan_limited || self.is_limit_sent() {

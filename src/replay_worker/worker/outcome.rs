@@ -2,7 +2,7 @@
 
 use crate::api::conditions::{ReplayReason, now, shortened};
 use crate::api::{DlqReplay, ProgressOutcome};
-use crate::replay::outcome::ReplayOutcome;
+use crate::replay::outcome::{Counts, ReplayOutcome};
 use crate::replay_worker::orders::OrderedEnd;
 
 /// The outcome of a run that was ended by an order.
@@ -55,4 +55,14 @@ pub(super) fn outcome_of(
         ),
         ReplayOutcome::Failed(why) => outcome(ReplayReason::Failed, &why),
     }
+}
+
+/// The outcome of a run that has reached its end, and can't prove that it has moved all messages that are gone.
+pub(super) fn after_crash(counts: &Counts) -> ProgressOutcome {
+    let text = format!(
+        "{} messages were moved; {} more left the queue while a worker was interrupted, and only the audit records \
+         show whether it moved them",
+        counts.replayed, counts.uncounted
+    );
+    outcome(ReplayReason::Completed, &text)
 }

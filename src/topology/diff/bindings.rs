@@ -67,7 +67,9 @@ impl DiffBuilder<'_> {
         if observed.has_binding(binding) {
             // What was bound before us is not ours to unbind.
             let state = match self.known(&key) {
-                Some(RecordState::Created | RecordState::Intended) => RecordState::Created,
+                Some(RecordState::Created | RecordState::Intended | RecordState::Deleting) => {
+                    RecordState::Created
+                }
                 Some(RecordState::Adopted) | None => RecordState::Adopted,
             };
             self.record(key, state, 1);

@@ -199,6 +199,7 @@ impl Start {
                 scan: 1_000_000,
                 deadline: Duration::from_secs(3_600),
                 hold: None,
+                unselected: 0,
                 resources: Default::default(),
             },
             memory: Memory::default(),

@@ -10,4 +10,5 @@ mod loss;
 mod moves;
 mod odd;
 mod order;
+mod resources;
 mod rewritten;

@@ -2,6 +2,6 @@
 
 mod amqp10;
 mod facts;
-mod reading;
+pub(crate) mod reading;
 mod rewriting;
 mod whole;

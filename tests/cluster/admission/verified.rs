@@ -15,7 +15,9 @@ async fn verdict(place: &Place) -> Verifiability {
 }
 
 fn unverified(findings: &str) -> String {
-    format!("the approver can't be verified: {findings}; apply the manifests in admission/ of this version, or set the chart value admission.mode to Deny")
+    format!(
+        "the approver can't be verified: {findings}; apply the manifests in admission/ of this version, or set the chart value admission.mode to Deny"
+    )
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 //! A client dies while RabbitMQ deletes a quorum queue for it. Only over AMQP does the broker finish the deletion.
 
 use redrive::broker::{AddressGuard, Management, QueueClient};
+use redrive::topology::model::Destination;
 use reqwest::Method;
 use rstest::rstest;
 use serde_json::json;
@@ -34,8 +35,9 @@ async fn a_deletion_over_amqp_outlasts_its_connection(#[values("43", "40")] vers
         .await;
         tunnel.close();
     };
+    let queue = Destination::Queue("q".to_owned());
     // On a busy machine the broker may force the deletion, and answer, before the cut.
-    let _ = tokio::join!(client.delete("q", &management), cut);
+    let _ = tokio::join!(client.delete(&queue, &management), cut);
     evaluate(version, &format!("catch sys:resume({leader})."));
     eventually("the queue is gone", async || {
         if world.broker.exists("queues", &world.vhost, "q").await { Err("listed".to_owned()) } else { Ok(()) }
@@ -59,8 +61,10 @@ async fn the_operator_deletes_over_http_only_if_amqp_is_closed(#[values(false, t
     world.until_gone("orders").await;
     assert_eq!(world.broker.names("queues", &world.vhost).await, [""; 0]);
     let writes = world.proxy.writes();
-    let used_http =
-        writes.iter().any(|write| write.method == Method::DELETE && write.path.contains("/queues/"));
-    assert_eq!(used_http, is_closed);
+    for kind in ["/queues/", "/exchanges/"] {
+        let used_http =
+            writes.iter().any(|write| write.method == Method::DELETE && write.path.contains(kind));
+        assert_eq!(used_http, is_closed, "{kind}");
+    }
     world.leave().await;
 }

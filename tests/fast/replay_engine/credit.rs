@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use redrive::replay::engine::{Engine, EngineCommand, EngineEvent, PublishOutcome, Setup, Tag};
-use redrive::replay::run::KeptReason;
+use redrive::replay::run::{KeptReason, Limits, ReadResources};
 
 use crate::replay_engine::properties::{orders, unlimited};
 
@@ -13,8 +13,16 @@ const UNDER_WAY: u64 = 4 * 1024 * 1024;
 
 /// The credit of each consumer while so many messages of this size are read and stay.
 fn credits(messages: u64, bytes: u64) -> Vec<u64> {
-    let setup =
-        Setup { limits: unlimited(None), orders: orders(1_000, 10, WINDOW), checkpoint: None, planned: None };
+    credits_within(ReadResources::default(), messages, bytes)
+}
+
+fn credits_within(resources: ReadResources, messages: u64, bytes: u64) -> Vec<u64> {
+    let setup = Setup {
+        limits: Limits { resources, ..unlimited(None) },
+        orders: orders(1_000, 10, WINDOW),
+        checkpoint: None,
+        planned: None,
+    };
     let mut engine = Engine::new(setup, Duration::ZERO);
     let mut commands = engine.step([EngineEvent::Tick], Duration::ZERO);
     commands.extend(engine.step([EngineEvent::Opened { ready: messages }], Duration::ZERO));
@@ -54,4 +62,16 @@ fn credit_grows_to_what_may_be_on_its_way_and_no_further() {
 #[test]
 fn large_messages_take_no_more_channels_than_a_broker_has() {
     assert!(credits(1_000_000, 100_000).len() < 2_047);
+    assert!(
+        credits_within(ReadResources { channels: 20, ..ReadResources::default() }, 9_000, 200_000).len()
+            <= 20
+    );
+}
+
+#[test]
+fn credit_follows_the_size_that_the_plan_has_found() {
+    let first = |mean_size| {
+        credits_within(ReadResources { mean_size, ..ReadResources::default() }, 100, mean_size)[0]
+    };
+    assert_eq!([1_000, 5_000_000, 100_000_000].map(first), [20, 3, 1]);
 }

@@ -111,6 +111,7 @@ pub(crate) fn unlimited(hold: Option<Duration>) -> Limits {
         scan: u64::MAX,
         deadline: Duration::from_secs(1_000_000),
         hold,
+        unselected: 0,
         resources: Default::default(),
     }
 }
@@ -339,11 +340,12 @@ proptest! {
         let later = u64::from(broker.moved_later());
         prop_assert!(later <= counts.beyond_fence, "{later} later ones moved, {:?}", counts);
         prop_assert!(later <= u64::from(run.batch) * u64::from(run.losses), "at most a batch each");
+        let gone = u64::from(count) - stays.len() as u64;
+        prop_assert!(gone <= messages.unwrap_or(u64::MAX), "{gone} have moved, {:?}", counts);
         if run.losses == 0 {
             prop_assert_eq!(later, 0);
-            let gone = u64::from(count) - stays.len() as u64;
             prop_assert_eq!(counts.replayed + counts.quarantined, gone);
-            prop_assert!(gone <= messages.unwrap_or(u64::MAX) && counts.examined <= scan);
+            prop_assert!(counts.examined <= scan);
         }
         if run.losses == 0 && messages.is_none() && scan == u64::MAX {
             let left = stays.iter().any(|id| !kinds.is_unselected(*id));

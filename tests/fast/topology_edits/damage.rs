@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use redrive::topology::model::ObjectKey;
 use redrive::topology::ownership::RecordState;
+use redrive::topology::retired_queues;
 use redrive::topology::spec::{Delays, Identity, PipelineSpec};
 use redrive::topology::validate::{Pipeline, validate};
 
@@ -220,4 +221,44 @@ fn a_status_from_an_older_snapshot_leaves_no_queue_of_later_edits() {
     (bench.lab.inventory, bench.lab.applied) = (snapshot.inventory, snapshot.applied);
     bench.finish(&checked(&orders()));
     assert!(bench.lab.world.observed.queues.keys().eq(snapshot.world.observed.queues.keys()));
+}
+
+#[test]
+fn a_queue_that_was_about_to_be_deleted_is_not_forgotten_with_its_marker() {
+    let after = checked(&with(&orders(), |spec| spec.dead_letter.template = "{queue}.dead".into()));
+    let deletes_it = |bench: &Bench| {
+        let deleted = Some(ObjectKey::Queue("orders.dlq".into()));
+        bench.lab.diff(&after).plan.steps.iter().any(|planned| planned.step.deleted() == deleted)
+    };
+    let mut bench =
+        (0..12).map(|rounds| Bench::on_the_way(&orders(), &after, 5, rounds)).find(deletes_it).unwrap();
+    bench.round(&after, 0);
+    bench.lab.proven_empty.clear();
+    bench.lab.world.fill("orders.dlq", 5);
+    bench.total += 5;
+    bench.lab.world.write(&Write::DeleteExchange("redrive.owner".into())).expect("deleted by hand");
+    bench.finish(&after);
+    assert_nothing_stranded(&bench, &after, "killed before the deletion");
+}
+
+#[test]
+fn a_category_that_is_removed_while_its_queue_is_recreated_is_reported_with_its_messages() {
+    let (_, before, edit) = STAND_INS[0];
+    let before = with(&orders(), before);
+    let after = checked(&with(&before, edit));
+    let without = checked(&with(&after.spec, |spec| spec.dead_letter.quarantine.clear()));
+    let stranded = |bench: &Bench, pipeline: &Pipeline| -> i64 {
+        let retired = retired_queues::list(&bench.lab.diff(pipeline), &bench.lab.world.observed);
+        retired.iter().filter(|queue| queue.strands_messages).filter_map(|queue| queue.ready).sum()
+    };
+    for rounds in 1..12 {
+        let mut bench = Bench::on_the_way(&before, &after, 5, rounds);
+        assert_eq!(stranded(&bench, &after), 0, "{rounds} rounds");
+        for _ in 0..12 {
+            bench.round(&without, usize::MAX);
+        }
+        assert_eq!(stranded(&bench, &without), 10, "{rounds} rounds");
+        bench.finish(&after);
+        assert_nothing_stranded(&bench, &after, "the category is added again");
+    }
 }

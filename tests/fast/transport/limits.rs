@@ -163,3 +163,16 @@ fn large(path: &str) -> String {
     };
     format!("[{}]", rows.join(","))
 }
+
+#[tokio::test]
+async fn a_broker_with_many_queues_gets_more_time_for_its_lists() {
+    let overview = OVERVIEW.replacen('{', r#"{"object_totals":{"queues":50000},"#, 1);
+    let fake = Fake::http(move |_, path| {
+        if path == "/api/overview" {
+            return Answer::json(200, &overview);
+        }
+        std::thread::sleep(5 * LIMIT);
+        Answer::json(200, "[]")
+    });
+    client_within(fake.address, 4 * LIMIT).snapshot("/").await.unwrap();
+}

@@ -75,6 +75,7 @@ fn a_replay_that_names_nothing_has_the_documented_defaults() {
             scan: 1_000_000,
             deadline: seconds(3_600),
             hold: None,
+            unselected: 0,
             resources: replay::ReadResources::default()
         }
     );

@@ -1,0 +1,35 @@
+//! Writes the audit records and checkpoints of a run.
+
+use std::sync::Arc;
+
+use crate::api::conditions::shortened;
+use crate::broker::replay::{Journal, MovedMessage};
+use crate::replay::outcome::Checkpoint;
+use crate::replay_worker::audit::{AuditTrail, Recorded};
+use crate::replay_worker::progress::Progress;
+
+/// What outlives the worker.
+pub(super) struct RunJournal {
+    pub(super) trail: AuditTrail,
+    pub(super) progress: Arc<Progress>,
+}
+
+impl Journal for RunJournal {
+    async fn record(&self, entries: Vec<MovedMessage>) -> Result<(), String> {
+        let count = i64::try_from(entries.len()).unwrap_or(i64::MAX);
+        let more = |before: Option<i64>| Some(before.unwrap_or_default().saturating_add(count));
+        match self.trail.record(&entries).await? {
+            Recorded::InStream => self.progress.update(|progress| progress.audited = more(progress.audited)),
+            Recorded::Refused(why) => self.progress.update(|progress| {
+                progress.unaudited = more(progress.unaudited);
+                progress.audit_error = Some(shortened(&why));
+            }),
+            Recorded::WithoutStream => {}
+        }
+        Ok(())
+    }
+
+    async fn checkpoint(&self, checkpoint: Checkpoint) -> Result<(), String> {
+        self.progress.checkpoint(&checkpoint).await
+    }
+}

@@ -1,0 +1,55 @@
+//! What a status and a plan report of the wanted topology.
+
+use super::super::desired::{Desired, DesiredQueue, QueuePurpose};
+use super::super::model::{Queue, QueueType};
+use super::super::observed::{Observed, ObservedQueue};
+use super::super::spec::{Mode, SettingsSpec};
+use super::super::validate::Pipeline;
+use super::queue_mismatches;
+
+/// Whether a classic queue that the user chose keeps the pipeline from
+/// at-least-once, and which.
+#[must_use]
+pub fn at_most_once_queues(desired: &Desired) -> Vec<&str> {
+    let classic = |queue: &&DesiredQueue| queue.queue.kind != QueueType::Quorum;
+    desired.queues.iter().filter(classic).map(|queue| queue.queue.name.as_str()).collect()
+}
+
+/// The queues whose name and arguments an application may rely on: the DLQ, the
+/// source unless it is the application's own and, in mode Application, the tiers.
+#[must_use]
+pub fn client_contract(pipeline: &Pipeline, desired: &Desired, observed: &Observed) -> Vec<Queue> {
+    let application = pipeline.spec.mode == Mode::Application;
+    desired
+        .queues
+        .iter()
+        .filter(|queue| queue.declared)
+        .filter(|queue| match queue.role {
+            QueuePurpose::Source | QueuePurpose::DeadLetter => true,
+            QueuePurpose::Retry { .. } => application,
+            QueuePurpose::Quarantine(_) | QueuePurpose::ParkingLot => false,
+        })
+        .map(|queue| match observed.queues.get(&queue.queue.name) {
+            Some(found) if queue.is_shared() || queue_mismatches(&queue.queue, found).is_empty() => {
+                with_arguments(&queue.queue, found)
+            }
+            _ => queue.queue.clone(),
+        })
+        .collect()
+}
+
+/// A queue with the arguments that it was declared with, which nobody can change.
+fn with_arguments(queue: &Queue, found: &ObservedQueue) -> Queue {
+    let mut arguments = found.arguments.clone();
+    arguments.insert("x-queue-type".to_owned(), found.kind.as_str().into());
+    Queue { arguments, kind: found.kind, ..queue.clone() }
+}
+
+/// How many policies a pipeline writes, which is what makes a vhost slow.
+#[must_use]
+pub fn policy_count(desired: &Desired, settings: SettingsSpec) -> usize {
+    match settings {
+        SettingsSpec::Policy { .. } => desired.policies.len(),
+        SettingsSpec::Arguments => 0,
+    }
+}

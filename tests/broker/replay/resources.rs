@@ -1,0 +1,111 @@
+//! Memory and channels are bounded, whatever the size of the messages. Each test is a process, and reads its own peak.
+
+use std::time::Duration;
+
+use lapin::BasicProperties;
+use redrive::broker::moving::move_all;
+use redrive::replay::outcome::ReplayOutcome;
+use redrive::topology::model::QueueType;
+use redrive::topology::plan::Move;
+
+use super::lab::{DLQ, Start, queues};
+use crate::replay_plan::reading::examine;
+use crate::support::{Version, Vhost, guard, in_vhost};
+
+const MESSAGES: u32 = 100;
+const SIZE: usize = 2_000_000;
+
+async fn fill(vhost: &Vhost, size: usize) {
+    queues(vhost, QueueType::Classic).await;
+    let body = vec![b'x'; size];
+    for number in 0..MESSAGES {
+        let properties = BasicProperties::default().with_message_id(number.to_string().into());
+        let publish =
+            vhost.channel.basic_publish("".into(), DLQ.into(), Default::default(), &body, properties);
+        publish.await.unwrap().await.unwrap();
+    }
+}
+
+fn peak() -> u64 {
+    procfs::process::Process::myself().unwrap().status().unwrap().vmhwm.unwrap() * 1_024
+}
+
+/// The work on large messages may take half of their size.
+fn assert_growth_is_bounded(before: u64) {
+    let grown = peak().saturating_sub(before);
+    println!("{} MiB more", grown >> 20);
+    assert!(grown < u64::from(MESSAGES) * SIZE as u64 / 2);
+}
+
+async fn assert_bounded(work: impl AsyncFnOnce(&Vhost)) {
+    in_vhost(Version::V43, "large", async |vhost| {
+        fill(&vhost, SIZE).await;
+        let before = peak();
+        work(&vhost).await;
+        assert_growth_is_bounded(before);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replay_keeps_to_its_memory_also_if_messages_are_larger_than_planned() {
+    assert_bounded(async |vhost| {
+        let mut start = Start::all(500);
+        start.limits.resources.bytes = 8 << 20;
+        let (outcome, counts) = start.go(vhost).finishes().await;
+        assert_eq!(
+            (outcome, counts.replayed, counts.duplicates_possible),
+            (ReplayOutcome::Completed, MESSAGES.into(), 0)
+        );
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_reader_leaves_messages_at_the_broker() {
+    in_vhost(Version::V43, "large", async |vhost| {
+        // After small ones it requests all others at once.
+        fill(&vhost, 1).await;
+        fill(&vhost, SIZE).await;
+        let before = peak();
+        let read = examine(&vhost, DLQ, u64::MAX, |_| std::thread::sleep(Duration::from_millis(30))).await;
+        assert_eq!(read.unwrap(), 2 * u64::from(MESSAGES));
+        assert_growth_is_bounded(before);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_move_holds_few_messages() {
+    assert_bounded(async |vhost| {
+        vhost.queue("new", QueueType::Classic, []).await;
+        let moved = Move { from: DLQ.into(), to: "new".into() };
+        let count =
+            move_all(&vhost.version.endpoint(), &guard(), &vhost.name, &moved, &Default::default()).await;
+        assert_eq!(count.unwrap(), u64::from(MESSAGES));
+    })
+    .await;
+}
+
+mod alone {
+    use futures::FutureExt;
+
+    use super::*;
+    use crate::tls_listener::evaluate;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_queue_is_read_with_the_few_channels_that_the_broker_allows() {
+        in_vhost(Version::V43, "channels", async |vhost| {
+            fill(&vhost, SIZE).await;
+            let usual = evaluate("43", "application:get_env(rabbit, channel_max, 2047).");
+            let set =
+                |most: &str| evaluate("43", &format!("application:set_env(rabbit, channel_max, {most})."));
+            set("8");
+            let read =
+                std::panic::AssertUnwindSafe(examine(&vhost, DLQ, u64::MAX, |_| {})).catch_unwind().await;
+            set(usual.trim());
+            assert_eq!(read.unwrap().unwrap(), u64::from(MESSAGES));
+        })
+        .await;
+    }
+}

@@ -612,7 +612,7 @@ spec:
                     description: The work queue.
                     properties:
                       consumerTimeout:
-                        description: 'How long a consumer may take to acknowledge. Default: the broker''s.'
+                        description: 'How long a consumer may take to acknowledge. Default: the broker''s. From RabbitMQ 4.3 on only for quorum queues.'
                         format: duration
                         maxLength: 32
                         minLength: 2
@@ -1118,6 +1118,9 @@ spec:
                 items:
                   description: Objects of a pipeline on the broker that differ only in their names.
                   properties:
+                    deleting:
+                      description: Whether Redrive is about to delete them.
+                      type: boolean
                     exchange:
                       description: 'For bindings of the work queue: the exchange.'
                       maxLength: 255
@@ -1151,7 +1154,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     state:
-                      description: Intended (about to be declared or deleted), Created (by Redrive) or Adopted (it existed before).
+                      description: Intended (about to be declared), Created (by Redrive) or Adopted (it existed before).
                       enum:
                       - Intended
                       - Created
@@ -1173,7 +1176,7 @@ spec:
                 format: int64
                 type: integer
               pendingPlan:
-                description: An edit that waits for a user's consent.
+                description: An edit that waits for a user's approval.
                 properties:
                   hash:
                     description: The hash to put into the annotation `redrive.dev/allow-recreate`.
@@ -1254,6 +1257,30 @@ spec:
                   - specHash
                   type: object
                 maxItems: 50
+                type: array
+                x-kubernetes-list-type: atomic
+              unlistedBindings:
+                description: Up to 16 exchanges that others have bound to the work queue or the dead-letter queue.
+                items:
+                  description: An exchange with bindings to a queue of the pipeline that the spec does not list.
+                  properties:
+                    exchange:
+                      description: The exchange.
+                      maxLength: 255
+                      type: string
+                    lost:
+                      description: Whether the bindings were deleted with the queue, and are not restored.
+                      type: boolean
+                    queue:
+                      description: The queue.
+                      maxLength: 255
+                      type: string
+                  required:
+                  - exchange
+                  - lost
+                  - queue
+                  type: object
+                maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
             type: object

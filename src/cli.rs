@@ -41,7 +41,7 @@ use std::time::Duration;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
-use self::steer::Steering;
+use self::steer::ReplayAction;
 
 /// The name under which kubectl runs this as `kubectl redrive`.
 const PLUGIN: &str = "kubectl-redrive";
@@ -78,11 +78,11 @@ enum Command {
     /// Approve another user's replay.
     Approve(approve::ApproveArguments),
     /// End a replay permanently.
-    Cancel(steer::SteerArguments),
+    Cancel(steer::ReplayControlArguments),
     /// Pause a replay.
-    Suspend(steer::SteerArguments),
+    Suspend(steer::ReplayControlArguments),
     /// Resume a paused replay.
-    Resume(steer::SteerArguments),
+    Resume(steer::ReplayControlArguments),
     /// Compare a pipeline with its broker at once.
     Reconcile(reconcile::ReconcileArguments),
     /// Print the custom resource definitions (CRDs).
@@ -150,9 +150,9 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Inspect(arguments) => return inspect::run(&arguments).exit_code(),
         Command::Replay(arguments) => return replay::run(&arguments).exit_code(),
         Command::Approve(arguments) => return approve::run(&arguments).exit_code(),
-        Command::Cancel(arguments) => return steer::run(&arguments, Steering::Cancel).exit_code(),
-        Command::Suspend(arguments) => return steer::run(&arguments, Steering::Suspend).exit_code(),
-        Command::Resume(arguments) => return steer::run(&arguments, Steering::Resume).exit_code(),
+        Command::Cancel(arguments) => return steer::run(&arguments, ReplayAction::Cancel).exit_code(),
+        Command::Suspend(arguments) => return steer::run(&arguments, ReplayAction::Suspend).exit_code(),
+        Command::Resume(arguments) => return steer::run(&arguments, ReplayAction::Resume).exit_code(),
         Command::Reconcile(arguments) => reconcile::run(&arguments),
         Command::Version(arguments) => version::run(&arguments),
         Command::Crds(arguments) => crds::run(&arguments),

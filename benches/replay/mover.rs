@@ -6,8 +6,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use redrive::broker::AddressGuard;
-use redrive::broker::replay::{self, Assignment, Journal, MovedMessage, Orders, RunReport, Site};
-use redrive::replay::judge::RunJudge;
+use redrive::broker::replay::{
+    self, Assignment, Journal, MovedMessage, ReplayControls, ReplaySource, RunReport,
+};
+use redrive::replay::classifier::ReplayClassifier;
 use redrive::replay::outcome::{Activity, Checkpoint, Counts};
 use redrive::replay::rewrite::Wire;
 use redrive::replay::run::{FailureHandling, Limits, ReplayTarget, Rewriting, RunCanary, RunGuard, RunPace};
@@ -151,9 +153,9 @@ pub(crate) async fn carry_out(order: &str) -> Result<()> {
     Ok(())
 }
 
-fn orders(order: &Order) -> Orders {
+fn orders(order: &Order) -> ReplayControls {
     let canary = RunCanary { messages: 5, after: Duration::from_secs(300), tries: 3 };
-    Orders {
+    ReplayControls {
         pace: RunPace {
             per_second: order.per_second,
             batch: order.batch,
@@ -179,7 +181,7 @@ fn orders(order: &Order) -> Orders {
 /// The run, as its messages carry it.
 const REQUEST: &str = "bench/replay";
 
-fn assignment(order: &Order) -> Result<Assignment<RunJudge>> {
+fn assignment(order: &Order) -> Result<Assignment<ReplayClassifier>> {
     let mut criteria = Criteria::default();
     if order.rare {
         criteria.headers.insert("x-rare".to_owned(), "yes".to_owned());
@@ -198,7 +200,7 @@ fn assignment(order: &Order) -> Result<Assignment<RunJudge>> {
             .duration_since(UNIX_EPOCH)
             .map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(0))
     };
-    let judge = RunJudge::new(
+    let classifier = ReplayClassifier::new(
         CompiledSelection::new(criteria, false)?,
         ReplayTarget::Queue(TARGET.to_owned()),
         rewriting,
@@ -207,14 +209,14 @@ fn assignment(order: &Order) -> Result<Assignment<RunJudge>> {
     );
     Ok(Assignment {
         return_exchange: None,
-        site: Site {
+        site: ReplaySource {
             endpoint: Arc::new(endpoint()?),
             guard: AddressGuard::new(true, []),
             vhost: VHOST.to_owned(),
             queue: ORIGIN.to_owned(),
         },
         target: ReplayTarget::Queue(TARGET.to_owned()),
-        judge,
+        classifier,
         limits: Limits {
             messages: None,
             scan: 10_000_000,

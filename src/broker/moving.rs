@@ -91,7 +91,7 @@ pub async fn move_all(
 ) -> Result<u64, MoveError> {
     let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive migration").await?;
     // What is not acknowledged goes back when the connection closes.
-    let moved = match Moving::begin(&connection, from, to).await {
+    let moved = match MessageMover::begin(&connection, from, to).await {
         Ok(mut moving) => {
             let moved = moving.run(stop).await;
             skipping(&mut moving.deliveries, amqp::close(&connection)).await;
@@ -137,7 +137,7 @@ impl From<lapin::Error> for MoveFault {
 
 type Confirmed = futures::future::BoxFuture<'static, (u64, lapin::Result<Confirmation>)>;
 
-struct Moving<'a> {
+struct MessageMover<'a> {
     channel: Channel,
     deliveries: Peekable<Deliveries>,
     from: ShortString,
@@ -151,7 +151,7 @@ struct Moving<'a> {
     moved: u64,
 }
 
-impl<'a> Moving<'a> {
+impl<'a> MessageMover<'a> {
     async fn begin(connection: &ReadingConnection, from: &str, to: &'a str) -> Result<Self, MoveFault> {
         let from = convert::short(from.to_owned()).map_err(|_| MoveFault::TooLong)?;
         let channel = connection.create_channel().await?;
@@ -178,7 +178,7 @@ impl<'a> Moving<'a> {
         loop {
             tokio::select! {
                 Some((tag, confirmed)) = self.under_way.next() => {
-                    self.settle(tag, confirmed?).await?;
+                    self.handle_confirm(tag, confirmed?).await?;
                     last = Instant::now();
                 }
                 delivery = timeout(QUIET, self.deliveries.next()) => match delivery {
@@ -191,15 +191,15 @@ impl<'a> Moving<'a> {
                 () = stop.cancelled() => break,
             }
         }
-        self.settle_all().await?;
+        self.await_confirms().await?;
         Ok(self.moved)
     }
 
     /// Waits for what is under way, as long as there is a connection: the consumer ends without an
     /// error where that is lost, and confirms never come then.
-    async fn settle_all(&mut self) -> Result<(), MoveFault> {
+    async fn await_confirms(&mut self) -> Result<(), MoveFault> {
         while let Some((tag, confirmation)) = self.next_confirmed().await? {
-            self.settle(tag, confirmation).await?;
+            self.handle_confirm(tag, confirmation).await?;
         }
         if self.channel.status().connected() { Ok(()) } else { Err(MoveFault::Lost) }
     }
@@ -250,7 +250,7 @@ impl<'a> Moving<'a> {
 
     /// Acknowledges what has arrived; one that was not taken ends the whole attempt. The client may
     /// hand a returned message to the confirm of another, so that nothing behind it is settled.
-    async fn settle(&mut self, tag: u64, confirmation: Confirmation) -> Result<(), MoveFault> {
+    async fn handle_confirm(&mut self, tag: u64, confirmation: Confirmation) -> Result<(), MoveFault> {
         match confirmation {
             Confirmation::Ack(None) => {}
             Confirmation::Nack(None) => {

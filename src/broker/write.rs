@@ -198,7 +198,7 @@ impl Management {
 
     /// Deletes a queue **with its messages**, whatever it holds: quorum queues
     /// know no `if-empty` (DEL-01). Prove it empty first, and prefer
-    /// [`QueueClient::delete`](super::QueueClient::delete).
+    /// [`TopologyClient::delete`](super::TopologyClient::delete).
     ///
     /// # Errors
     /// [`BrokerError::Forbidden`] without configure permission.

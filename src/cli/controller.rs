@@ -17,7 +17,7 @@ use super::cluster::ClusterAccess;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
 use super::{CommandOutcome, fail};
 use crate::api::Duration;
-use crate::controller::{AuditStream, EventSettings, OperatorSettings, ReplaySettings, RunnerKind};
+use crate::controller::{AuditStream, EventSettings, OperatorSettings, ReplaySettings, WorkerMode};
 use crate::ops::traces::Traces;
 
 /// Polling a vhost more often only costs the broker.
@@ -160,10 +160,10 @@ impl ControllerReplayArguments {
         let audit = given(&self.audit_vhost).zip(given(&self.audit_secret));
         ReplaySettings {
             runner: match self.replay_runner {
-                Some(ReplayRunner::Job) => RunnerKind::Job,
-                Some(ReplayRunner::InProcess) => RunnerKind::InProcess,
-                None if self.is_for_jobs() => RunnerKind::Job,
-                None => RunnerKind::InProcess,
+                Some(ReplayRunner::Job) => WorkerMode::Job,
+                Some(ReplayRunner::InProcess) => WorkerMode::InProcess,
+                None if self.is_for_jobs() => WorkerMode::Job,
+                None => WorkerMode::InProcess,
             },
             namespace: given(&self.replay_namespace),
             image: given(&self.replay_image).unwrap_or(defaults.image),

@@ -165,7 +165,8 @@ pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
         Ok(settings) => settings,
         Err(why) => return fail(why),
     };
-    let (overview, observed, consumers) = match broker::look_at(&settings.endpoint, &settings.wanted.vhost) {
+    let (overview, observed, consumers) = match broker::read_vhost(&settings.endpoint, &settings.wanted.vhost)
+    {
         Ok(found) => found,
         Err(why) => return fail(why),
     };
@@ -195,7 +196,7 @@ fn describe(
     observed: &Observed,
     consumers: &BTreeMap<String, u64>,
 ) -> (Vec<ImportedManifest>, ImportResult) {
-    let look = ImportInput {
+    let input = ImportInput {
         observed,
         facts,
         policies: &PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref()),
@@ -204,7 +205,7 @@ fn describe(
         consumers,
         work_queues: &wanted.work_queues,
     };
-    let mut found = import::import(&look, &|queue| wanted.matches(queue));
+    let mut found = import::import(&input, &|queue| wanted.matches(queue));
     let mut written = Vec::new();
     for described in std::mem::take(&mut found.pipelines) {
         match ImportedManifest::new(&described, &wanted.vhost, &wanted.broker) {

@@ -195,11 +195,11 @@ fn print_definitions(report: &PlanReport) -> CommandOutcome {
 fn plan(settings: &PlanSettings, manifests: Manifests) -> PlanReport {
     let Manifests { pipelines, skipped, problems } = manifests;
     let mut report = PlanReport::new(skipped, problems);
-    let ground = match &settings.target {
+    let broker_state = match &settings.target {
         PlanTarget::Empty(version) => PlanBroker::empty(version),
         PlanTarget::Broker(_) if pipelines.is_empty() => return report.finish(),
         PlanTarget::Broker(endpoint) => match broker::read_broker(endpoint, &pipelines) {
-            Ok(ground) => ground,
+            Ok(broker_state) => broker_state,
             Err(message) => {
                 report.errors.push(ManifestProblem::of_no_file(message));
                 return report.finish();
@@ -208,7 +208,7 @@ fn plan(settings: &PlanSettings, manifests: Manifests) -> PlanReport {
     };
     let mut claims = DeclaredNames::default();
     for manifest in &pipelines {
-        match compare::pipeline(manifest, &ground, settings.cluster_id.as_deref(), &mut claims) {
+        match compare::pipeline(manifest, &broker_state, settings.cluster_id.as_deref(), &mut claims) {
             Ok(mut planned) => {
                 planned.capacity = settings.load.map(|load| Capacity::new(&load, &planned.pipeline));
                 report.pipelines.push(planned);

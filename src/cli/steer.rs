@@ -10,7 +10,7 @@ use crate::api::annotations::CHANGED_BY;
 use crate::api::{DlqReplay, DlqReplaySpec};
 
 #[derive(Debug, clap::Args)]
-pub(super) struct SteerArguments {
+pub(super) struct ReplayControlArguments {
     /// The replay's name.
     #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
     name: String,
@@ -21,13 +21,13 @@ pub(super) struct SteerArguments {
 
 /// A change to a replay that has not ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Steering {
+pub(super) enum ReplayAction {
     Cancel,
     Suspend,
     Resume,
 }
 
-impl Steering {
+impl ReplayAction {
     fn patch(self) -> serde_json::Value {
         match self {
             Self::Cancel => json!({"cancel": true}),
@@ -57,11 +57,11 @@ impl Steering {
 }
 
 /// Changes the replay, unless it has ended.
-pub(super) fn run(arguments: &SteerArguments, steering: Steering) -> Ending {
+pub(super) fn run(arguments: &ReplayControlArguments, steering: ReplayAction) -> Ending {
     super::block_on(steer(arguments, steering)).unwrap_or_else(failed)
 }
 
-async fn steer(arguments: &SteerArguments, steering: Steering) -> Result<Ending, String> {
+async fn steer(arguments: &ReplayControlArguments, steering: ReplayAction) -> Result<Ending, String> {
     let cluster = arguments.cluster.connect().await?;
     let api = cluster.api::<DlqReplay>();
     let replay = answered(api.get(&arguments.name)).await?;

@@ -53,7 +53,7 @@ use crate::ops::term::Term;
 pub use broker_events::EventSettings;
 pub use definitions::check as check_definitions;
 pub(crate) use definitions::check_once as check_definitions_once;
-pub use dlq_replay::{AuditStream, ReplaySettings, RunnerKind};
+pub use dlq_replay::{AuditStream, ReplaySettings, WorkerMode};
 pub(crate) use kubernetes_cluster::api_server_addresses;
 pub use settings::OperatorSettings;
 
@@ -261,7 +261,7 @@ fn context(
         store: store.clone(),
         namespaces: (!settings.namespaces.is_empty()).then_some(listed),
     };
-    let vhosts = vhost::VhostWorkers::new(vhost::Surroundings {
+    let vhosts = vhost::VhostWorkers::new(vhost::VhostWorkerContext {
         guard,
         broker_events: broker_events.clone(),
         supervision: WriteSupervision { term, meter },

@@ -177,7 +177,7 @@ impl Leader<'_> {
                 }
                 Err(why) => {
                     tracing::warn!(lease = self.candidate.name, why, "the Lease can't be renewed");
-                    if self.look().await == Some(false) {
+                    if self.read_lease().await == Some(false) {
                         break;
                     }
                 }
@@ -188,7 +188,7 @@ impl Leader<'_> {
 
     /// Whether the Lease is still ours, where that can be said: a renewal may have arrived although
     /// its answer has not.
-    async fn look(&mut self) -> Option<bool> {
+    async fn read_lease(&mut self) -> Option<bool> {
         let found = within(self.candidate.api.get_opt(&self.candidate.name)).await.ok()?;
         // If the Lease was deleted, the first process that creates it leads.
         let seen = found.map(ObservedLease::of).unwrap_or_default();

@@ -119,16 +119,16 @@ impl Calls {
 }
 
 /// The kind that is reconciled, as controller-runtime labels it.
-type Of = [(&'static str, &'static str); 1];
+type ControllerLabel = [(&'static str, &'static str); 1];
 
 /// Reconciliations under the names of controller-runtime, so that its dashboards fit.
 #[derive(Clone, Debug)]
 pub struct Reconciles {
     total: Family<[(&'static str, &'static str); 2], Counter>,
-    errors: Family<Of, Counter>,
-    time: Family<Of, Histogram>,
-    active: Family<Of, Gauge>,
-    most: Family<Of, Gauge>,
+    errors: Family<ControllerLabel, Counter>,
+    time: Family<ControllerLabel, Histogram>,
+    active: Family<ControllerLabel, Gauge>,
+    most: Family<ControllerLabel, Gauge>,
 }
 
 impl Default for Reconciles {

@@ -27,7 +27,7 @@ pub struct OriginQueueCheck {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Mark {
+struct ReturnSample {
     moved: u64,
     arrived: u64,
     time: Duration,
@@ -35,17 +35,17 @@ struct Mark {
 
 /// Counts what comes back, over the last messages moved.
 #[derive(Clone, Debug)]
-pub struct Breaker {
+pub struct CircuitBreaker {
     /// Arrivals per second before the run.
     usual: f64,
     /// Arrivals of earlier passes.
     before: u64,
     /// Arrivals of this pass, the most that a look showed.
     arrived: u64,
-    marks: VecDeque<Mark>,
+    marks: VecDeque<ReturnSample>,
 }
 
-impl Breaker {
+impl CircuitBreaker {
     /// A breaker that expects so many arrivals per second besides ours.
     #[must_use]
     pub fn new(usual: f64) -> Self {
@@ -62,7 +62,7 @@ impl Breaker {
     pub fn begin_pass(&mut self, moved: u64, now: Duration) {
         self.before += std::mem::take(&mut self.arrived);
         if self.marks.is_empty() {
-            self.marks.push_back(Mark { moved, arrived: self.before, time: now });
+            self.marks.push_back(ReturnSample { moved, arrived: self.before, time: now });
         }
     }
 
@@ -72,10 +72,10 @@ impl Breaker {
     }
 
     /// Notes a look.
-    pub fn note(&mut self, look: OriginQueueCheck) {
+    pub fn record_check(&mut self, look: OriginQueueCheck) {
         let arrived = (look.ready + look.held).saturating_sub(look.expected);
         self.arrived = self.arrived.max(arrived);
-        self.marks.push_back(Mark {
+        self.marks.push_back(ReturnSample {
             moved: look.moved,
             arrived: self.before + self.arrived,
             time: look.time,

@@ -12,11 +12,11 @@
 //! What it leaves out: AMQP, Kubernetes, time and chance.
 
 pub mod breaker;
+pub mod classifier;
 pub mod death;
 pub mod engine;
 pub mod error_type;
 pub mod id;
-pub mod judge;
 pub mod message;
 pub mod origin;
 pub mod outcome;

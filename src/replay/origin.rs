@@ -31,7 +31,7 @@ const MAX_ENVELOPE: usize = 1 << 20;
 
 /// Who wrote down where a message came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Witness {
+pub enum OriginSource {
     /// Redrive, at an earlier replay.
     Redrive,
     /// The broker, at the first death.
@@ -54,18 +54,18 @@ pub struct Origin {
     /// The routing key.
     pub routing_key: String,
     /// Who says so.
-    pub witness: Witness,
+    pub witness: OriginSource,
 }
 
 impl Origin {
     /// Whether the message as it is can go back there: an envelope can't.
     #[must_use]
     pub fn is_direct(&self) -> bool {
-        self.witness != Witness::EasyNetQ
+        self.witness != OriginSource::EasyNetQ
     }
 }
 
-/// The origin of a message, from the first [`Witness`] in their order that names an exchange and a routing key.
+/// The origin of a message, from the first [`OriginSource`] in their order that names an exchange and a routing key.
 #[must_use]
 pub fn origin(message: &Message) -> Option<Origin> {
     by_redrive(message)
@@ -84,25 +84,25 @@ fn by_redrive(message: &Message) -> Option<Origin> {
     let exchange = text(message, header::EXCHANGE)?;
     let Some(HeaderValue::Array(keys)) = message.properties.header(header::KEYS) else { return None };
     let routing_key = keys.first()?.as_text()?.to_owned();
-    Some(Origin { exchange, routing_key, witness: Witness::Redrive })
+    Some(Origin { exchange, routing_key, witness: OriginSource::Redrive })
 }
 
 fn by_broker(message: &Message) -> Option<Origin> {
     let Death { exchange, routing_keys, .. } = death::deaths(message).first?;
     let routing_key = routing_keys.into_iter().next()?;
-    Some(Origin { exchange: exchange?, routing_key, witness: Witness::Broker })
+    Some(Origin { exchange: exchange?, routing_key, witness: OriginSource::Broker })
 }
 
 fn by_rabbitkit(message: &Message) -> Option<Origin> {
     let exchange = text(message, "x-rabbitkit-original-exchange")?;
     let routing_key = text(message, "x-rabbitkit-original-routing-key")?;
-    Some(Origin { exchange, routing_key, witness: Witness::Rabbitkit })
+    Some(Origin { exchange, routing_key, witness: OriginSource::Rabbitkit })
 }
 
 fn by_spring(message: &Message) -> Option<Origin> {
     let exchange = text(message, "x-original-exchange")?;
     let routing_key = text(message, "x-original-routingKey")?;
-    Some(Origin { exchange, routing_key, witness: Witness::Spring })
+    Some(Origin { exchange, routing_key, witness: OriginSource::Spring })
 }
 
 fn by_easynetq(message: &Message) -> Option<Origin> {
@@ -110,7 +110,7 @@ fn by_easynetq(message: &Message) -> Option<Origin> {
     Some(Origin {
         exchange: envelope.field(["Exchange", "exchange"])?.to_owned(),
         routing_key: envelope.field(["RoutingKey", "routingKey"])?.to_owned(),
-        witness: Witness::EasyNetQ,
+        witness: OriginSource::EasyNetQ,
     })
 }
 
@@ -145,7 +145,7 @@ fn by_masstransit(message: &Message) -> Option<Origin> {
     if name.is_empty() || !before.contains("://") {
         return None;
     }
-    Some(Origin { exchange: name.to_owned(), routing_key: String::new(), witness: Witness::MassTransit })
+    Some(Origin { exchange: name.to_owned(), routing_key: String::new(), witness: OriginSource::MassTransit })
 }
 
 #[cfg(test)]
@@ -165,11 +165,11 @@ mod tests {
         HeaderValue::Array(vec![HeaderValue::from(key)])
     }
 
-    fn found(message: &Message) -> Option<(String, String, Witness)> {
+    fn found(message: &Message) -> Option<(String, String, OriginSource)> {
         origin(message).map(|origin| (origin.exchange, origin.routing_key, origin.witness))
     }
 
-    fn expected(exchange: &str, key: &str, witness: Witness) -> Option<(String, String, Witness)> {
+    fn expected(exchange: &str, key: &str, witness: OriginSource) -> Option<(String, String, OriginSource)> {
         Some((exchange.to_owned(), key.to_owned(), witness))
     }
 
@@ -190,11 +190,11 @@ mod tests {
             ("MT-Fault-InputAddress", HeaderValue::from("rabbitmq://host:5672/vhost/by-mt?durable=true")),
         ];
         let order = [
-            (2, expected("by-redrive", "r", Witness::Redrive)),
-            (1, expected("by-broker", "b", Witness::Broker)),
-            (2, expected("by-kit", "k", Witness::Rabbitkit)),
-            (2, expected("by-spring", "s", Witness::Spring)),
-            (1, expected("by-mt", "", Witness::MassTransit)),
+            (2, expected("by-redrive", "r", OriginSource::Redrive)),
+            (1, expected("by-broker", "b", OriginSource::Broker)),
+            (2, expected("by-kit", "k", OriginSource::Rabbitkit)),
+            (2, expected("by-spring", "s", OriginSource::Spring)),
+            (1, expected("by-mt", "", OriginSource::MassTransit)),
         ];
         for (used, expected) in order {
             assert_eq!(found(&message(headers.clone())), expected);

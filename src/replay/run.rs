@@ -212,7 +212,7 @@ pub enum KeptReason {
 
 /// What may change while a run is under way. A change ends the batch under way.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Orders {
+pub struct ReplayControls {
     /// How fast.
     pub pace: RunPace,
     /// When to pause or stop.

@@ -5,17 +5,17 @@ use tokio_util::sync::CancellationToken;
 
 use super::WorkerInput;
 use super::orders::in_force;
-use super::plan::{build_judge, check_again, run};
+use super::plan::{build_classifier, check_again, run};
 use crate::api::{DlqReplay, ReplayRun, RetryPipeline};
 use crate::broker::replay::returns::ReturnSearch;
-use crate::broker::replay::{self, Assignment, Journal, Orders, RunReport, Site};
+use crate::broker::replay::{self, Assignment, Journal, ReplayControls, ReplaySource, RunReport};
 use crate::broker::{BrokerError, Management};
 use crate::replay::outcome::{Checkpoint, ReplayOutcome, RunEnd};
 use crate::replay::run::{ReadResources, ReplayTarget, RunFence};
 
 /// One run, ready to be driven.
 pub(super) struct ReplayTask {
-    pub(super) site: Site,
+    pub(super) site: ReplaySource,
     run: ReplayRun,
     checkpoint: Option<Checkpoint>,
     planned: Option<RunFence>,
@@ -73,7 +73,8 @@ pub(super) fn task(
     });
     let routes = plan.map(|plan| plan.routes.clone()).unwrap_or_default();
     let (endpoint, guard) = (work.endpoint.clone(), work.guard.clone());
-    let site = Site { endpoint, guard, vhost: pipeline.spec.vhost().to_owned(), queue: run.origin.clone() };
+    let site =
+        ReplaySource { endpoint, guard, vhost: pipeline.spec.vhost().to_owned(), queue: run.origin.clone() };
     Ok(ReplayTask { site, run, checkpoint, planned, routes, frame_max: 0, sets_consumer_timeout: false })
 }
 
@@ -100,13 +101,13 @@ impl ReplayTask {
 /// As [`replay::run`].
 pub(super) async fn drive(
     task: ReplayTask,
-    orders: watch::Receiver<Orders>,
+    orders: watch::Receiver<ReplayControls>,
     reports: watch::Sender<RunReport>,
     journal: impl Journal,
     stop: CancellationToken,
 ) -> Result<RunEnd, BrokerError> {
-    let judge = match build_judge(&task.run, task.frame_max) {
-        Ok(judge) => judge,
+    let classifier = match build_classifier(&task.run, task.frame_max) {
+        Ok(classifier) => classifier,
         Err(why) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
     };
     let watched = task.target_queue();
@@ -116,7 +117,7 @@ pub(super) async fn drive(
         site,
         target: run.target,
         return_exchange: run.return_exchange,
-        judge,
+        classifier,
         limits: run.limits,
         checkpoint,
         planned,

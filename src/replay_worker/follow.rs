@@ -21,7 +21,7 @@ const WATCH_LIMIT: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 30);
 const AFTER_FAILURE: Duration = Duration::from_secs(2);
 
 /// The newest state of an object; nothing where it is gone, or another one has its name.
-pub(super) type Newest<K> = Option<Arc<K>>;
+pub(super) type WatchedObject<K> = Option<Arc<K>>;
 
 /// Keeps `newest` up to date until its receivers are dropped. While the API server is unavailable, the last state
 /// counts.
@@ -29,7 +29,7 @@ pub(super) async fn follow<K>(
     api: Api<K>,
     name: String,
     uid: Option<String>,
-    newest: watch::Sender<Newest<K>>,
+    newest: watch::Sender<WatchedObject<K>>,
 ) where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
 {
@@ -52,7 +52,7 @@ async fn read_and_watch<K>(
     api: &Api<K>,
     name: &str,
     uid: Option<&str>,
-    newest: &watch::Sender<Newest<K>>,
+    newest: &watch::Sender<WatchedObject<K>>,
 ) -> Result<(), kube::Error>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug + Send + Sync + 'static,

@@ -48,7 +48,7 @@ impl InProcessWorkers {
     ) -> WorkerState {
         if let Some(task) = self.take_finished(uid) {
             let result = task.await.unwrap_or_else(|panic| Err(panic.to_string()));
-            self.note(uid, result);
+            self.record_result(uid, result);
         }
         let mut runs = self.lock();
         if runs.closed {
@@ -119,7 +119,7 @@ impl InProcessWorkers {
         Some(std::mem::replace(&mut run.task, tokio::spawn(std::future::pending())))
     }
 
-    fn note(&self, uid: &str, result: Result<WorkerEnd, String>) {
+    fn record_result(&self, uid: &str, result: Result<WorkerEnd, String>) {
         let mut runs = self.lock();
         let Some(run) = runs.by_uid.get_mut(uid) else { return };
         run.task.abort();

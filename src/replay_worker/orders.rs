@@ -4,14 +4,14 @@ use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
 use crate::api::{
     AdmittedBy, AuditLevel, Broker, DlqReplay, DlqReplaySpec, ReplayPolicy, ReplayTo, RetryPipeline,
 };
-use crate::broker::replay::Orders;
+use crate::broker::replay::ReplayControls;
 use crate::replay::run::{RunGuard, RunPace};
 
 /// Whether a worker continues, and with which orders.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Directive {
     /// Go on like this, or wait as the orders say.
-    Go(Orders),
+    Go(ReplayControls),
     /// End for good.
     End(OrderedEnd),
 }
@@ -59,7 +59,7 @@ pub(crate) fn directive(
         wrong.map(|why| format!("the latest edit can't be applied: {why}"))
     };
     match numbers(&in_force(&replay.spec, &policy), &policy) {
-        Ok((pace, guard)) => Directive::Go(Orders { pace, guard, hold, cancel: false }),
+        Ok((pace, guard)) => Directive::Go(ReplayControls { pace, guard, hold, cancel: false }),
         Err(why) => end(ReplayReason::InvalidSpec, &why),
     }
 }
@@ -111,7 +111,7 @@ fn is_not_allowed(pipeline: &RetryPipeline) -> bool {
 
 /// Whether the operator has checked the current spec of a pipeline on a shared cluster, as an edit may name objects
 /// that the cluster's owner does not grant. A pipeline with its own Secret needs no grant.
-pub(crate) fn is_looked_at(pipeline: &RetryPipeline) -> bool {
+pub(crate) fn is_checked_by_operator(pipeline: &RetryPipeline) -> bool {
     let conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
     let mut ready = conditions.filter(|condition| condition.type_ == PipelineCondition::Ready.as_str());
     matches!(pipeline.spec.broker, Broker::SecretRef(_))
@@ -175,7 +175,7 @@ mod tests {
         .unwrap()
     }
 
-    fn orders(replay: &DlqReplay, pipeline: &RetryPipeline) -> Orders {
+    fn orders(replay: &DlqReplay, pipeline: &RetryPipeline) -> ReplayControls {
         match directive(Some(replay), Some(pipeline), false) {
             Directive::Go(orders) => orders,
             other => panic!("{other:?}"),
@@ -184,7 +184,7 @@ mod tests {
 
     fn end(replay: Option<&DlqReplay>, pipeline: Option<&RetryPipeline>) -> ReplayReason {
         match directive(replay, pipeline, false) {
-            Directive::End(verdict) => verdict.reason,
+            Directive::End(requested_end) => requested_end.reason,
             other => panic!("{other:?}"),
         }
     }
@@ -216,12 +216,12 @@ mod tests {
 
     #[test]
     fn an_edit_on_a_shared_cluster_is_looked_at_before_it_counts() {
-        assert!(is_looked_at(&on_cluster("True", "Reconciled", 2)));
-        assert!(!is_looked_at(&on_cluster("True", "Reconciled", 1)));
+        assert!(is_checked_by_operator(&on_cluster("True", "Reconciled", 2)));
+        assert!(!is_checked_by_operator(&on_cluster("True", "Reconciled", 1)));
         let mut fresh = on_cluster("True", "Reconciled", 2);
         fresh.status = None;
-        assert!(!is_looked_at(&fresh));
-        assert!(is_looked_at(&pipeline(json!({}))), "a Secret of its own needs nobody's leave");
+        assert!(!is_checked_by_operator(&fresh));
+        assert!(is_checked_by_operator(&pipeline(json!({}))), "a Secret of its own needs nobody's leave");
     }
 
     #[test]

@@ -13,9 +13,9 @@ use crate::api::{
 };
 use crate::broker::replay::examine::{Examination, ExamineError, HOLD};
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
-use crate::broker::replay::{Site, exclusive};
+use crate::broker::replay::{ReplaySource, exclusive};
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, ReadingConnection};
-use crate::replay::judge::RunJudge;
+use crate::replay::classifier::ReplayClassifier;
 use crate::replay::plan::facts::PreflightFacts;
 use crate::replay::plan::preflight::{self, findings};
 use crate::replay::plan::sketch::TopValues;
@@ -118,9 +118,9 @@ async fn read(
     let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive plan of a replay").await?;
     // The lock excludes other replays until this connection closes.
     exclusive::lock(&connection, endpoint, vhost, &run.origin).await?;
-    let look = PreflightReader { management, connection: &connection, endpoint, vhost };
-    let facts = facts(run, look).await?;
-    let routing_keys = check_routing_keys(run, look).await?;
+    let reader = PreflightReader { management, connection: &connection, endpoint, vhost };
+    let facts = facts(run, reader).await?;
+    let routing_keys = check_routing_keys(run, reader).await?;
     let summary = if dangers(run, &facts).is_some() {
         None
     } else {
@@ -149,12 +149,12 @@ async fn read(
 /// refers to: it may end.
 async fn check_routing_keys(
     run: &ReplayRun,
-    look: PreflightReader<'_>,
+    reader: PreflightReader<'_>,
 ) -> Result<Option<Finding>, BrokerError> {
     let (Some(exchange), ReplayTarget::Queue(queue)) = (&run.return_exchange, &run.target) else {
         return Ok(None);
     };
-    let Some(why) = look.return_exchange_problem(exchange, queue).await? else { return Ok(None) };
+    let Some(why) = reader.return_exchange_problem(exchange, queue).await? else { return Ok(None) };
     let message = format!(
         "messages arrive with the routing key {queue:?} instead of their own, which affects consumers that \
          use it: {why}"
@@ -168,10 +168,10 @@ pub(crate) fn settings_hash(run: &ReplayRun) -> String {
     plan::hash::hash("", &run.pace, &run.guard, &[], &[])
 }
 
-async fn facts(run: &ReplayRun, look: PreflightReader<'_>) -> Result<PreflightFacts, BrokerError> {
-    let broker = look.management.overview().await?.facts;
+async fn facts(run: &ReplayRun, reader: PreflightReader<'_>) -> Result<PreflightFacts, BrokerError> {
+    let broker = reader.management.overview().await?.facts;
     let limit_queue = run.rewriting.replay_limit_queue.as_deref();
-    look.facts(&broker, TouchedObjects { origin: &run.origin, target: &run.target, limit_queue }).await
+    reader.facts(&broker, TouchedObjects { origin: &run.origin, target: &run.target, limit_queue }).await
 }
 
 /// What forbids a run, whatever the messages are.
@@ -190,13 +190,13 @@ pub(super) async fn check_again(
     run: &ReplayRun,
     planned: &[String],
     management: &Management,
-    site: &Site,
-) -> Result<Checked, BrokerError> {
-    let Site { endpoint, guard, vhost, .. } = site;
+    site: &ReplaySource,
+) -> Result<PreflightResult, BrokerError> {
+    let ReplaySource { endpoint, guard, vhost, .. } = site;
     let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive start of a replay").await?;
-    let look = PreflightReader { management, connection: &connection, endpoint, vhost };
-    let facts = facts(run, look).await?;
-    let routing_keys = check_routing_keys(run, look).await?;
+    let reader = PreflightReader { management, connection: &connection, endpoint, vhost };
+    let facts = facts(run, reader).await?;
+    let routing_keys = check_routing_keys(run, reader).await?;
     if let Some(finding) = &routing_keys {
         tracing::warn!("{}", finding.message);
     }
@@ -212,7 +212,7 @@ pub(super) async fn check_again(
         })
     });
     let return_exchange = run.return_exchange.clone().filter(|_| routing_keys.is_none());
-    Ok(Checked {
+    Ok(PreflightResult {
         danger,
         frame_max: facts.frame_max,
         hold: facts.hold(),
@@ -223,7 +223,7 @@ pub(super) async fn check_again(
 }
 
 /// The result of the checks before the start.
-pub(super) struct Checked {
+pub(super) struct PreflightResult {
     /// What forbids the run by now.
     pub(super) danger: Option<String>,
     /// The largest frame that the broker takes, which bounds a message's headers.
@@ -240,19 +240,19 @@ pub(super) struct Checked {
 fn survey(run: &ReplayRun, facts: &PreflightFacts) -> Result<Survey, PlanFailure> {
     let ready = facts.origin_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
     let fence = RunFence { count: ready, time: clock() };
-    let judge = build_judge(run, facts.frame_max)
+    let classifier = build_classifier(run, facts.frame_max)
         .map_err(|why| PlanFailure::for_good(ReplayReason::InvalidSpec, why))?;
-    Ok(Survey::new(judge, &run.rewriting.run, fence, &run.audit_headers))
+    Ok(Survey::new(classifier, &run.rewriting.run, fence, &run.audit_headers))
 }
 
 /// Who judges the messages of a run.
-pub(super) fn build_judge(run: &ReplayRun, frame_max: u32) -> Result<RunJudge, String> {
+pub(super) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<ReplayClassifier, String> {
     let selection =
         CompiledSelection::new(run.criteria.clone(), run.allow_body).map_err(|error| error.to_string())?;
     let wire = Wire { frame_max, max_body: None };
     let (target, rewriting) = (run.target.clone(), run.rewriting.clone());
-    let judge = RunJudge::new(selection, target, rewriting, wire, Box::new(clock));
-    Ok(judge.through(run.return_exchange.clone()))
+    let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(clock));
+    Ok(classifier.through(run.return_exchange.clone()))
 }
 
 /// Milliseconds since 1970.

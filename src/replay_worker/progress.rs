@@ -90,7 +90,7 @@ impl Progress {
     }
 
     /// Writes what is new, if the last write is some time ago.
-    pub(super) async fn write_news(&self) -> Result<(), String> {
+    pub(super) async fn write_if_changed(&self) -> Result<(), String> {
         let mut written = self.written.lock().await;
         if written.at.is_some_and(|at| at.elapsed() < NEWS_AFTER) {
             return Ok(());

@@ -7,17 +7,17 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::follow::{Newest, follow};
+use super::follow::{WatchedObject, follow};
 use super::orders::{Directive, OrderedEnd, directive};
 use crate::api::{DlqReplay, RetryPipeline};
-use crate::broker::replay::Orders;
+use crate::broker::replay::ReplayControls;
 
 /// The orders for a worker, kept up to date until this is dropped.
 pub(super) struct ReplaySupervision {
-    pub(super) orders: watch::Receiver<Orders>,
+    pub(super) orders: watch::Receiver<ReplayControls>,
     /// Cancelled once the run is to end for good.
     pub(super) ended: CancellationToken,
-    verdict: Arc<OnceLock<OrderedEnd>>,
+    requested_end: Arc<OnceLock<OrderedEnd>>,
     /// Aborted when dropped.
     _tasks: JoinSet<()>,
 }
@@ -32,13 +32,13 @@ impl ReplaySupervision {
     ) -> Result<Self, OrderedEnd> {
         let first = match directive(Some(replay), pipeline.map(Arc::as_ref), has_trail) {
             Directive::Go(orders) => orders,
-            Directive::End(verdict) => return Err(verdict),
+            Directive::End(requested_end) => return Err(requested_end),
         };
         let namespace = replay.namespace().unwrap_or_default();
         let (seen_replay, replays) = watch::channel(Some(replay.clone()));
         let (seen_pipeline, pipelines) = watch::channel(pipeline.cloned());
         let (sender, orders) = watch::channel(first);
-        let verdict = Arc::new(OnceLock::new());
+        let requested_end = Arc::new(OnceLock::new());
         let ended = CancellationToken::new();
         let mut tasks = JoinSet::new();
         let api: Api<DlqReplay> = Api::namespaced(client.clone(), &namespace);
@@ -46,7 +46,7 @@ impl ReplaySupervision {
         let api: Api<RetryPipeline> = Api::namespaced(client.clone(), &namespace);
         let uid = pipeline.and_then(|pipeline| pipeline.uid());
         tasks.spawn(follow(api, replay.spec.pipeline_ref.name.clone(), uid, seen_pipeline));
-        let (said, token) = (verdict.clone(), ended.clone());
+        let (said, token) = (requested_end.clone(), ended.clone());
         tasks.spawn(async move {
             if let Some(end) = give_orders(replays, pipelines, has_trail, &sender).await {
                 let _ = said.set(end);
@@ -56,21 +56,21 @@ impl ReplaySupervision {
                 sender.closed().await;
             }
         });
-        Ok(Self { orders, ended, verdict, _tasks: tasks })
+        Ok(Self { orders, ended, requested_end, _tasks: tasks })
     }
 
     /// Why the run was ordered to end, if it was.
-    pub(super) fn verdict(&self) -> Option<OrderedEnd> {
-        self.verdict.get().cloned()
+    pub(super) fn requested_end(&self) -> Option<OrderedEnd> {
+        self.requested_end.get().cloned()
     }
 }
 
 /// Sends orders whenever they change, until the run is to end.
 async fn give_orders(
-    mut replays: watch::Receiver<Newest<DlqReplay>>,
-    mut pipelines: watch::Receiver<Newest<RetryPipeline>>,
+    mut replays: watch::Receiver<WatchedObject<DlqReplay>>,
+    mut pipelines: watch::Receiver<WatchedObject<RetryPipeline>>,
     has_trail: bool,
-    orders: &watch::Sender<Orders>,
+    orders: &watch::Sender<ReplayControls>,
 ) -> Option<OrderedEnd> {
     loop {
         let (replay, pipeline) = (replays.borrow_and_update().clone(), pipelines.borrow_and_update().clone());
@@ -83,7 +83,7 @@ async fn give_orders(
                 }
                 changed
             })),
-            Directive::End(verdict) => return Some(verdict),
+            Directive::End(requested_end) => return Some(requested_end),
         }
         let changed = tokio::select! {
             changed = replays.changed() => changed,

@@ -16,7 +16,7 @@ use self::journal::RunJournal;
 use self::outcome::{ordered_outcome, outcome, outcome_of};
 use super::audit::{AuditSubject, AuditTrail, Stream};
 use super::driver::{self, ReplayTask};
-use super::orders::is_looked_at;
+use super::orders::is_checked_by_operator;
 use super::progress::{Progress, total};
 use super::supervise::ReplaySupervision;
 use crate::api::conditions::{ReplayReason, shortened};
@@ -83,7 +83,7 @@ pub(crate) enum WorkerError {
     },
     /// The operator has not yet checked an edit of the pipeline.
     #[error("the operator has not checked the latest edit of the pipeline yet")]
-    NotLookedAt,
+    NotChecked,
     /// The broker.
     #[error(transparent)]
     Broker(#[from] BrokerError),
@@ -110,11 +110,11 @@ pub(crate) async fn work(work: WorkerInput, stop: CancellationToken) -> Result<W
     let started = ReplaySupervision::start(&work.client, &replay, pipeline.as_ref(), work.stream.is_some());
     let (supervision, pipeline) = match (started, pipeline) {
         (Ok(supervision), Some(pipeline)) => (supervision, pipeline),
-        (Err(verdict), pipeline) => {
-            if let Some(pipeline) = pipeline.filter(|_| verdict.reason == ReplayReason::Cancelled) {
+        (Err(requested_end), pipeline) => {
+            if let Some(pipeline) = pipeline.filter(|_| requested_end.reason == ReplayReason::Cancelled) {
                 missing::count(&work, &replay, &pipeline, &progress).await;
             }
-            return finish(&progress, ordered_outcome(&verdict), &stop).await;
+            return finish(&progress, ordered_outcome(&requested_end), &stop).await;
         }
         (Ok(_), None) => return Ok(WorkerEnd::Interrupted),
     };
@@ -148,11 +148,11 @@ impl WorkerInput {
         let api: Api<RetryPipeline> = Api::namespaced(self.client.clone(), &self.namespace);
         for _ in 0..LOOKS {
             match read("RetryPipeline", api.get_opt(&replay.spec.pipeline_ref.name)).await? {
-                Some(edited) if !is_looked_at(&edited) => tokio::time::sleep(AGAIN).await,
+                Some(edited) if !is_checked_by_operator(&edited) => tokio::time::sleep(AGAIN).await,
                 found => return Ok(found.map(Arc::new)),
             }
         }
-        Err(WorkerError::NotLookedAt)
+        Err(WorkerError::NotChecked)
     }
 }
 
@@ -228,7 +228,7 @@ impl Worker<'_> {
 
     /// Waits, and says whether the run is over meanwhile.
     async fn is_over_within(&self, time: Duration, halt: &CancellationToken) -> bool {
-        let _ = self.progress.write_news().await;
+        let _ = self.progress.write_if_changed().await;
         tokio::select! {
             () = tokio::time::sleep(time) => false,
             () = halt.cancelled() => true,
@@ -243,8 +243,8 @@ impl Worker<'_> {
     }
 
     fn early_end(&self) -> WorkResult {
-        match self.supervision.verdict() {
-            Some(verdict) => WorkResult::Ended(ordered_outcome(&verdict)),
+        match self.supervision.requested_end() {
+            Some(requested_end) => WorkResult::Ended(ordered_outcome(&requested_end)),
             None => WorkResult::Interrupted,
         }
     }
@@ -278,7 +278,7 @@ impl Worker<'_> {
     /// Writes progress until it is dropped.
     async fn write_progress<T>(&self) -> T {
         loop {
-            if let Err(why) = self.progress.write_news().await {
+            if let Err(why) = self.progress.write_if_changed().await {
                 tracing::warn!(why, "trying again");
             }
             tokio::time::sleep(LOOK).await;
@@ -319,7 +319,7 @@ impl Worker<'_> {
         let report = reports.borrow().clone();
         let outcome = match ended {
             ReplayOutcome::Completed if report.counts.uncounted > 0 => outcome::after_crash(&report.counts),
-            ended => outcome_of(ended, self.supervision.verdict(), self.replay),
+            ended => outcome_of(ended, self.supervision.requested_end(), self.replay),
         };
         Ok(match search.filter(|_| is_at_end) {
             Some(search) => self.with_returns(outcome, &search, &report, halt).await,
@@ -333,7 +333,7 @@ impl Worker<'_> {
             if reports.has_changed().unwrap_or(false) {
                 self.progress.show(&reports.borrow_and_update());
             }
-            if let Err(why) = self.progress.write_news().await {
+            if let Err(why) = self.progress.write_if_changed().await {
                 tracing::warn!(why, "trying again");
             }
             tokio::time::sleep(LOOK).await;

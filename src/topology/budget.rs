@@ -56,7 +56,7 @@ fn queue(pipeline: &Pipeline) -> SizeShare {
     let mut bytes = counted(&source.queue) + promised(&source.queue) + in_json(&pipeline.dlq);
     bytes += names.replays().map_or(0, |name| listed(&name));
     bytes += source.exchange.as_ref().map_or(0, |exchange| listed(&exchange.name));
-    if pipeline.has_chain() {
+    if pipeline.has_routing() {
         let chain = [names.rest(), names.dead(), names.ladder(), names.guard(), names.first()];
         let slots = [names.head(), names.alternate(), names.fallback()];
         bytes += chain.iter().chain(&slots).map(|name| listed(name)).sum::<usize>();

@@ -14,7 +14,7 @@ mod pipeline_objects;
 
 pub use authors::ChangeAuthors;
 pub use own_writes::OwnWrites;
-pub use pipeline_objects::{Concern, PipelineObjects};
+pub use pipeline_objects::{AffectedPipelines, PipelineObjects};
 
 use std::collections::hash_map::DefaultHasher;
 use std::fmt;

@@ -181,7 +181,7 @@ pub fn holding_queues(pipeline: &Pipeline, facts: &BrokerFacts) -> Vec<Queue> {
 
 /// A queue that takes messages for a while: safe, whatever the one is that it stands in for.
 #[must_use]
-pub(super) fn stand_in(name: String, group_size: Option<i64>) -> Queue {
+pub(super) fn temporary_queue(name: String, group_size: Option<i64>) -> Queue {
     holding_queue(name, QueueType::Quorum, group_size)
 }
 
@@ -191,7 +191,7 @@ pub fn build(pipeline: &Pipeline, facts: &BrokerFacts, generations: &Generations
     let mut builder = Builder { pipeline, facts, generations, desired: Desired::default() };
     builder.holding_queues();
     builder.tiers();
-    if pipeline.has_chain() {
+    if pipeline.has_routing() {
         builder.chain();
     }
     builder.source();

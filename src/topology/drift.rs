@@ -15,7 +15,7 @@ use super::generations;
 use super::model::{Binding, Destination, ObjectKey, Policy};
 use super::names::OWNER_EXCHANGE;
 use super::observed::Observed;
-use super::ownership::standing;
+use super::ownership::marker_ownership;
 use super::plan::{PlannedStep, Stage, Step};
 use super::spec::SourceOwnership;
 use super::uses;
@@ -134,7 +134,7 @@ impl<'a> Causes<'a> {
                 .collect(),
             // An old generation's rules go when its messages have gone.
             migrates: !comparison.plan.draining.is_empty() || steps().any(removes),
-            switches: steps().any(rebuilds_chain),
+            switches: steps().any(rebuilds_routing),
         }
     }
 
@@ -236,7 +236,7 @@ impl<'a> Causes<'a> {
         }
         let before = generations::recorded(self.context);
         let us = &self.context.pipeline.identity;
-        let is_foreign = |object: &Destination| !standing(observed, object, us).is_ours();
+        let is_foreign = |object: &Destination| !marker_ownership(observed, object, us).is_ours();
         taken.into_iter().filter_map(|key| replacement(key, &before, observed, is_foreign)).collect()
     }
 
@@ -245,7 +245,7 @@ impl<'a> Causes<'a> {
         let observed = self.context.observed;
         let before = generations::recorded(self.context);
         let wanted: BTreeSet<&Binding> = before.bindings.iter().map(|rule| &rule.binding).collect();
-        let of_chain = |exchange: &&desired::DesiredExchange| generations::is_chain_stage(exchange.stage);
+        let of_chain = |exchange: &&desired::DesiredExchange| generations::is_routing_stage(exchange.stage);
         let chain: Vec<&str> = before
             .exchanges
             .iter()
@@ -274,7 +274,7 @@ fn external_source(context: &ComparisonInput<'_>, comparison: &Diff) -> Option<D
 }
 
 /// Whether a step is part of building a chain beside the damaged one.
-fn rebuilds_chain(planned: &PlannedStep) -> bool {
+fn rebuilds_routing(planned: &PlannedStep) -> bool {
     let in_chain = planned.stage < Stage::Slot && planned.stage > Stage::Tier;
     in_chain && matches!(planned.step, Step::CreateExchange { .. })
 }

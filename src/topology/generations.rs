@@ -12,7 +12,7 @@ use super::diff::{ComparisonInput, exchange_mismatches, queue_mismatches};
 use super::model::{Arg, Binding, Destination, ObjectKey};
 use super::names;
 use super::observed::{BrokerFacts, Observed, ObservedQueue};
-use super::ownership::{Inventory, standing};
+use super::ownership::{Inventory, marker_ownership};
 use super::plan::Stage;
 use super::spec::Mode;
 use super::temporary_queues::{self, TemporaryQueues};
@@ -78,7 +78,7 @@ pub fn wanted(
             generations.tiers.insert(tier.number, tier_generation(pipeline, tier, observed, inventory));
         }
     }
-    if pipeline.has_chain() {
+    if pipeline.has_routing() {
         with_chain(pipeline, facts, observed, inventory, &generations)
     } else {
         desired::build(pipeline, facts, &generations)
@@ -150,7 +150,7 @@ fn known_tier_queues<'a>(
 
 fn is_marked(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory, object: &Destination) -> bool {
     let key = object.key();
-    !inventory.contains_key(&key) && standing(observed, object, &pipeline.identity).is_ours()
+    !inventory.contains_key(&key) && marker_ownership(observed, object, &pipeline.identity).is_ours()
 }
 
 /// Our exchanges whose name begins so, by inventory or marker.
@@ -216,7 +216,7 @@ pub(super) fn is_in_use(pipeline: &Pipeline, observed: &Observed, exchange: &str
 }
 
 /// The stages in which a chain's exchanges and rules are written.
-pub(super) fn is_chain_stage(stage: Stage) -> bool {
+pub(super) fn is_routing_stage(stage: Stage) -> bool {
     use Stage::{Category, Dead, First, Guard, Ladder, Rest};
     matches!(stage, Rest | Ladder | Guard | First | Category | Dead)
 }
@@ -226,12 +226,12 @@ pub(super) fn is_chain_stage(stage: Stage) -> bool {
 /// chain in use an exchange that is missing can't be put back: until it has its
 /// rules again, it would pass on what it should take.
 fn chain_fits(wanted: &Desired, observed: &Observed, in_use: bool) -> bool {
-    let mut exchanges = wanted.exchanges.iter().filter(|exchange| is_chain_stage(exchange.stage));
+    let mut exchanges = wanted.exchanges.iter().filter(|exchange| is_routing_stage(exchange.stage));
     let exchanges_fit = exchanges.all(|exchange| match observed.exchanges.get(&exchange.exchange.name) {
         Some(found) => exchange_mismatches(&exchange.exchange, found).is_empty(),
         None => !in_use,
     });
-    let mut rules = wanted.bindings.iter().filter(|rule| is_chain_stage(rule.stage));
+    let mut rules = wanted.bindings.iter().filter(|rule| is_routing_stage(rule.stage));
     exchanges_fit && rules.all(|rule| rule_fits(&rule.binding, rule.stage, observed))
 }
 

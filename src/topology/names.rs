@@ -36,13 +36,13 @@ const STAND_IN: &str = ".moving";
 
 /// The name of a queue that stands in for another.
 #[must_use]
-pub fn stand_in(queue: &str, number: u32) -> String {
+pub fn temporary_queue(queue: &str, number: u32) -> String {
     generation(&format!("{queue}{STAND_IN}"), number)
 }
 
 /// The queue that one of this name stands in for.
 #[must_use]
-pub fn stood_in_for(queue: &str) -> Option<&str> {
+pub fn replaced_queue(queue: &str) -> Option<&str> {
     let (original, _) = queue.rsplit_once(STAND_IN)?;
     generation_of(&format!("{original}{STAND_IN}"), queue).map(|_| original)
 }
@@ -163,10 +163,10 @@ mod tests {
     #[test]
     fn a_stand_in_tells_for_what() {
         for number in [1, 2, 4] {
-            assert_eq!(stood_in_for(&stand_in("orders.dlq", number)), Some("orders.dlq"));
+            assert_eq!(replaced_queue(&temporary_queue("orders.dlq", number)), Some("orders.dlq"));
         }
         for other in ["orders.dlq", "orders.moving.dlq", "orders.dlq.moving.g1", "orders.dlq.movinge"] {
-            assert_eq!(stood_in_for(other), None, "{other}");
+            assert_eq!(replaced_queue(other), None, "{other}");
         }
     }
 

@@ -174,7 +174,9 @@ pub fn with_marked(recorded: &Inventory, observed: &Observed, owner: &Identity) 
     for marker in owner.all_names().flat_map(|name| observed.markers_of_name(name)) {
         let key = marker.destination.key();
         // Who has recorded an object keeps it if others have marked it as well.
-        if !inventory.contains_key(&key) && !standing(observed, &marker.destination, owner).has_others() {
+        if !inventory.contains_key(&key)
+            && !marker_ownership(observed, &marker.destination, owner).has_others()
+        {
             let is_adopted = marker.arguments.contains_key(ADOPTED);
             let state = if is_adopted { RecordState::Adopted } else { RecordState::Created };
             inventory.insert(key, ObjectRecord { state, generation: 1 });
@@ -226,7 +228,7 @@ pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity)
         let is_known = matches!(record.state, RecordState::Created | RecordState::Adopted) && is_there;
         let is_lost = is_known
             && !markers.are_on(&object, record.state, observed)
-            && standing(observed, &object, owner) == Standing::Unmarked;
+            && marker_ownership(observed, &object, owner) == MarkerOwnership::Unmarked;
         (is_lost && (are_all_lost || observed.bindings_to(&object).next().is_some()))
             .then(|| markers.of(object, record.state))
     });
@@ -235,7 +237,7 @@ pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity)
 
 /// What the markers of an object say.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum MarkerOwnership {
     /// Nobody marked it.
     Unmarked,
     /// It is ours, and of `others` as well.
@@ -263,7 +265,7 @@ pub enum Standing {
     },
 }
 
-impl Standing {
+impl MarkerOwnership {
     /// Whether others have marked it.
     #[must_use]
     pub fn has_others(&self) -> bool {
@@ -292,7 +294,7 @@ impl Standing {
 
 /// Reads the markers of an object.
 #[must_use]
-pub fn standing(observed: &Observed, object: &Destination, us: &Identity) -> Standing {
+pub fn marker_ownership(observed: &Observed, object: &Destination, us: &Identity) -> MarkerOwnership {
     let mut ours = false;
     let mut adopted = false;
     let mut stale = Vec::new();
@@ -316,10 +318,10 @@ pub fn standing(observed: &Observed, object: &Destination, us: &Identity) -> Sta
     }
     let others: Vec<Identity> = others.into_iter().map(identity).collect();
     match (ours, stale.is_empty(), others.is_empty()) {
-        (true, true, _) => Standing::Ours { adopted, others },
-        (_, false, _) => Standing::Inherited { adopted, stale, others },
-        (false, true, true) => Standing::Unmarked,
-        (false, true, false) => Standing::Foreign { adopted, owners: others },
+        (true, true, _) => MarkerOwnership::Ours { adopted, others },
+        (_, false, _) => MarkerOwnership::Inherited { adopted, stale, others },
+        (false, true, true) => MarkerOwnership::Unmarked,
+        (false, true, false) => MarkerOwnership::Foreign { adopted, owners: others },
     }
 }
 

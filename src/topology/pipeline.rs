@@ -73,7 +73,7 @@ impl Pipeline {
     /// Whether dead letters of the source pass the chain of exchanges. Mode
     /// Application without quarantine sends them straight to the DLQ.
     #[must_use]
-    pub fn has_chain(&self) -> bool {
+    pub fn has_routing(&self) -> bool {
         self.spec.mode != Mode::Application || !self.spec.dead_letter.quarantine.is_empty()
     }
 
@@ -212,7 +212,7 @@ impl PipelineNames<'_> {
     /// Leads what comes in past the source, while that is recreated.
     #[must_use]
     pub fn divert(&self) -> String {
-        names::stand_in(self.queue, 1)
+        names::temporary_queue(self.queue, 1)
     }
 
     /// Where that leads to then.

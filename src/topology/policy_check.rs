@@ -12,7 +12,7 @@ use super::spec::Identity;
 
 /// A key of a foreign policy that must not apply to one of our queues.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Danger {
+pub struct UnsafePolicyKey {
     /// The policy's name.
     pub policy: String,
     /// Whether it is an operator policy.
@@ -25,7 +25,7 @@ pub struct Danger {
     pub effect: &'static str,
 }
 
-impl std::fmt::Display for Danger {
+impl std::fmt::Display for UnsafePolicyKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let kind = if self.operator { "operator policy" } else { "policy" };
         write!(
@@ -44,7 +44,7 @@ pub fn dangers(
     queue: &DesiredQueue,
     ours: Option<&Policy>,
     index: &PolicyIndex,
-) -> Vec<Danger> {
+) -> Vec<UnsafePolicyKey> {
     let subject = Subject::Queue(queue.queue.kind);
     let name = &queue.queue.name;
     let foreign = index.user(name, subject).into_iter().filter(|policy| !is_policy_of(owner, policy));
@@ -58,11 +58,11 @@ pub fn dangers(
 /// An exchange without an alternate of its own must not get one by policy: the
 /// messages that it can't route must stay where they are.
 #[must_use]
-pub fn alternate_by_policy(exchange: &str, index: &PolicyIndex) -> Option<Danger> {
+pub fn alternate_by_policy(exchange: &str, index: &PolicyIndex) -> Option<UnsafePolicyKey> {
     let policies = top_priority(index.user(exchange, Subject::Exchange));
     let alternate = |policy: &'_ Policy| policy.definition.get("alternate-exchange").cloned();
     let (policy, value) = policies.into_iter().find_map(|policy| Some((policy, alternate(policy)?)))?;
-    Some(Danger {
+    Some(UnsafePolicyKey {
         policy: policy.name.clone(),
         operator: false,
         key: "alternate-exchange".to_owned(),
@@ -83,7 +83,7 @@ pub fn harmless_keys(queue: &DesiredQueue, ours: &Policy, hidden: &Policy) -> Ve
 
 /// Keys of a source's own policy that ours can't take over.
 #[must_use]
-pub fn unmergeable(source: &DesiredQueue, policy: &Policy) -> Vec<Danger> {
+pub fn unmergeable(source: &DesiredQueue, policy: &Policy) -> Vec<UnsafePolicyKey> {
     let its_own = ["message-ttl", "max-length", "max-length-bytes"];
     let mut dangers = WantedPolicy::new(source, None).dangers_of(policy, false);
     dangers.retain(|danger| !its_own.contains(&danger.key.as_str()));
@@ -100,13 +100,13 @@ impl<'a> WantedPolicy<'a> {
         Self { queue, ours }
     }
 
-    fn dangers_of(&self, policy: &Policy, operator: bool) -> Vec<Danger> {
+    fn dangers_of(&self, policy: &Policy, operator: bool) -> Vec<UnsafePolicyKey> {
         let definition = &policy.definition;
         definition
             .iter()
             .filter_map(|(key, value)| {
                 let effect = self.effect_of(key, value)?;
-                Some(Danger {
+                Some(UnsafePolicyKey {
                     policy: policy.name.clone(),
                     operator,
                     key: key.clone(),

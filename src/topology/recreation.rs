@@ -27,7 +27,7 @@ use super::desired;
 use super::diff::ComparisonInput;
 use super::model::{Arg, Args, Binding, Destination, Exchange, ObjectKey, Queue};
 use super::names::{self, OWNER_EXCHANGE};
-use super::ownership::{Inventory, ObjectRecord, RecordState, marker, standing};
+use super::ownership::{Inventory, ObjectRecord, RecordState, marker, marker_ownership};
 use super::plan::{Move, Plan, PlannedStep, Stage, Step};
 use super::spec::{Identity, SourceOwnership};
 
@@ -43,7 +43,7 @@ pub(super) struct Recreation<'a> {
 /// Whether one is under way: its stand-in is there.
 pub(super) fn is_under_way(context: &ComparisonInput<'_>) -> bool {
     let source = &context.pipeline.spec.source.queue;
-    is_ours(context, &Destination::Queue(names::stand_in(source, 1)))
+    is_ours(context, &Destination::Queue(names::temporary_queue(source, 1)))
 }
 
 /// The hash that a user consents to: it covers the fields and the recreated queues. A plan that is made
@@ -90,7 +90,7 @@ impl Recreation<'_> {
         } else if emptied.is_subset(self.context.proven_empty) {
             self.delete(&mut plan, inventory);
         } else {
-            plan.moves.extend(emptied.iter().map(|queue| self.way_out(queue)));
+            plan.moves.extend(emptied.iter().map(|queue| self.move_from(queue)));
             plan.draining.extend(emptied);
         }
         plan
@@ -116,9 +116,10 @@ impl Recreation<'_> {
     /// What takes the messages meanwhile.
     fn declare(&self, plan: &mut Plan, inventory: &mut Inventory) {
         let source = &self.context.pipeline.spec.source;
-        let mut queues = vec![desired::stand_in(names::stand_in(&source.queue, 1), source.group_size)];
+        let mut queues =
+            vec![desired::temporary_queue(names::temporary_queue(&source.queue, 1), source.group_size)];
         let holding = self.going.iter().filter(|queue| self.ends_the_line(queue));
-        queues.extend(holding.map(|queue| desired::stand_in(names::stand_in(queue, 1), None)));
+        queues.extend(holding.map(|queue| desired::temporary_queue(names::temporary_queue(queue, 1), None)));
         for queue in queues {
             self.declare_queue(queue, plan, inventory);
         }
@@ -158,8 +159,8 @@ impl Recreation<'_> {
     fn divert(&self, plan: &mut Plan) {
         let ComparisonInput { pipeline, observed, .. } = self.context;
         let (names, source) = (pipeline.names(), &pipeline.spec.source.queue);
-        let stand_in = Destination::Queue(names::stand_in(source, 1));
-        let to_stand_in = fanout(&names.aside(), stand_in);
+        let temporary_queue = Destination::Queue(names::temporary_queue(source, 1));
+        let to_stand_in = fanout(&names.aside(), temporary_queue);
         if !observed.has_binding(&to_stand_in) {
             plan.push(Stage::Fallback, Step::Bind(to_stand_in));
         }
@@ -211,10 +212,10 @@ impl Recreation<'_> {
     }
 
     /// What fails waits with what has not failed yet; what has ended waits by itself.
-    fn way_out(&self, queue: &str) -> Move {
+    fn move_from(&self, queue: &str) -> Move {
         let source = self.context.pipeline.spec.source.queue.as_str();
-        let stood_in_for = if self.ends_the_line(queue) { queue } else { source };
-        Move { from: queue.to_owned(), to: names::stand_in(stood_in_for, 1) }
+        let replaced_queue = if self.ends_the_line(queue) { queue } else { source };
+        Move { from: queue.to_owned(), to: names::temporary_queue(replaced_queue, 1) }
     }
 
     fn ends_the_line(&self, queue: &str) -> bool {
@@ -236,8 +237,8 @@ impl Recreation<'_> {
             .get(&ObjectKey::Queue(queue.to_owned()))
             .is_none_or(|record| record.state == RecordState::Adopted);
         let object = Destination::Queue(queue.to_owned());
-        let standing = standing(observed, &object, &pipeline.identity);
-        !adopted && standing.is_ours_alone()
+        let marker_ownership = marker_ownership(observed, &object, &pipeline.identity);
+        !adopted && marker_ownership.is_ours_alone()
     }
 }
 
@@ -272,7 +273,7 @@ fn is_listed(context: &ComparisonInput<'_>, binding: &Binding) -> bool {
 }
 
 fn is_ours(context: &ComparisonInput<'_>, object: &Destination) -> bool {
-    standing(context.observed, object, &context.pipeline.identity).is_ours()
+    marker_ownership(context.observed, object, &context.pipeline.identity).is_ours()
 }
 
 fn record(inventory: &mut Inventory, key: ObjectKey) {

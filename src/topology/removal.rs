@@ -13,7 +13,9 @@ use std::collections::BTreeSet;
 use super::model::{Binding, Destination, ObjectKey};
 use super::names::{self, OWNER_EXCHANGE};
 use super::observed::Observed;
-use super::ownership::{Inventory, ObjectRecord, RecordState, Standing, markers_of, policy_name, standing};
+use super::ownership::{
+    Inventory, MarkerOwnership, ObjectRecord, RecordState, marker_ownership, markers_of, policy_name,
+};
 use super::plan::{Plan, Stage, Step};
 use super::spec::Identity;
 pub(super) use obsolete::{Obsolete, wanted_keys};
@@ -82,8 +84,8 @@ impl Removal<'_> {
     }
 
     fn deletes(&self, object: &Destination, state: RecordState) -> bool {
-        match standing(self.observed, object, self.identity) {
-            Standing::Ours { adopted, others } => {
+        match marker_ownership(self.observed, object, self.identity) {
+            MarkerOwnership::Ours { adopted, others } => {
                 others.is_empty() && (self.delete_adopted || !(adopted || state == RecordState::Adopted))
             }
             _ => false,
@@ -94,8 +96,9 @@ impl Removal<'_> {
     fn is_taken_over(&self) -> bool {
         self.inventory.keys().any(|key| match key {
             ObjectKey::Queue(name) => {
-                let marked = standing(self.observed, &Destination::Queue(name.clone()), self.identity);
-                !matches!(marked, Standing::Unmarked | Standing::Ours { .. })
+                let marked =
+                    marker_ownership(self.observed, &Destination::Queue(name.clone()), self.identity);
+                !matches!(marked, MarkerOwnership::Unmarked | MarkerOwnership::Ours { .. })
             }
             _ => false,
         })
@@ -126,7 +129,7 @@ impl Removal<'_> {
 
     /// What is led past a source that is being recreated.
     fn diverted(&self) -> impl Iterator<Item = &Binding> {
-        let divert = Destination::Exchange(names::stand_in(self.source, 1));
+        let divert = Destination::Exchange(names::temporary_queue(self.source, 1));
         let is_ours = self.deletes(&divert, RecordState::Created);
         let found: Vec<&Binding> = self.observed.bindings_to(&divert).collect();
         found.into_iter().filter(move |binding| is_ours && binding.source != OWNER_EXCHANGE)

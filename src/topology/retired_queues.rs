@@ -8,7 +8,7 @@ use super::diff::Diff;
 use super::model::ObjectKey;
 use super::names;
 use super::observed::{Observed, ObservedQueue};
-use super::temporary_queues::{TemporaryQueueRouting, beside, has_heir};
+use super::temporary_queues::{TemporaryQueueRouting, beside, has_replacement_queue};
 
 /// A queue that the specification does not ask for any more.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub fn list(comparison: &Diff, observed: &Observed) -> Vec<RetiredQueue> {
         let ObjectKey::Queue(name) = key else { return None };
         let found = observed.queues.get(name).filter(|_| !is_wanted(name))?;
         let role = role(desired, name, found);
-        let is_emptied = (*recreates && has_heir(&desired.queues, observed, name))
+        let is_emptied = (*recreates && has_replacement_queue(&desired.queues, observed, name))
             || matches!(role, QueuePurpose::Retry { .. })
             || plan.moves.iter().any(|moved| moved.from == *name);
         let has_messages = found.totals.messages.is_some_and(|count| count > 0);
@@ -45,7 +45,7 @@ pub fn list(comparison: &Diff, observed: &Observed) -> Vec<RetiredQueue> {
 }
 
 fn role(desired: &Desired, name: &str, found: &ObservedQueue) -> QueuePurpose {
-    let replaced = names::stood_in_for(name).unwrap_or(name);
+    let replaced = names::replaced_queue(name).unwrap_or(name);
     if let Some(same) = desired.queues.iter().find(|queue| queue.queue.name == replaced) {
         return same.role.clone();
     }

@@ -32,18 +32,18 @@ pub fn lists_namespace(list: &str, namespace: &str) -> bool {
 
 /// What an owner grants, by namespace and vhost.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Grants(BTreeMap<String, BTreeMap<String, Reach>>);
+pub struct Grants(BTreeMap<String, BTreeMap<String, GrantScope>>);
 
 /// How far a grant on a vhost goes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Reach {
+pub enum GrantScope {
     /// Every name.
     Whole,
     /// Names that begin with one of these; none of them is empty.
     Prefixes(BTreeSet<String>),
 }
 
-impl Reach {
+impl GrantScope {
     /// Whether a name is within it, byte by byte.
     #[must_use]
     pub fn covers(&self, name: &str) -> bool {
@@ -103,7 +103,7 @@ impl Grants {
 
     /// How far a namespace's grant on a vhost goes; `None`: there is none.
     #[must_use]
-    pub fn reach(&self, namespace: &str, vhost: &str) -> Option<&Reach> {
+    pub fn reach(&self, namespace: &str, vhost: &str) -> Option<&GrantScope> {
         self.0.get(namespace)?.get(vhost)
     }
 
@@ -131,7 +131,7 @@ impl fmt::Display for Grants {
                     f.write_str(",")?;
                 }
                 f.write_str(&encode(vhost))?;
-                if let Reach::Prefixes(prefixes) = reach {
+                if let GrantScope::Prefixes(prefixes) = reach {
                     let prefixes: Vec<String> = prefixes.iter().map(|prefix| encode(prefix)).collect();
                     write!(f, ":{}", prefixes.join("+"))?;
                 }
@@ -142,7 +142,7 @@ impl fmt::Display for Grants {
 }
 
 /// A vhost, and how far a grant on it goes.
-type GrantedVhost = (String, Reach);
+type GrantedVhost = (String, GrantScope);
 
 fn read_entry(entry: &str) -> Result<(String, Vec<GrantedVhost>), &'static str> {
     let (namespace, vhosts) =
@@ -162,9 +162,9 @@ fn read_vhost(text: &str) -> Result<GrantedVhost, &'static str> {
         None => (text, None),
     };
     let vhost = decode(vhost)?;
-    let Some(prefixes) = prefixes else { return Ok((vhost, Reach::Whole)) };
+    let Some(prefixes) = prefixes else { return Ok((vhost, GrantScope::Whole)) };
     let prefixes = prefixes.split('+').map(decode).collect::<Result<_, _>>()?;
-    Ok((vhost, Reach::Prefixes(prefixes)))
+    Ok((vhost, GrantScope::Prefixes(prefixes)))
 }
 
 /// A name without its encoding.

@@ -23,7 +23,7 @@ use super::diff::{SettingMismatch, queue_mismatches};
 use super::model::{Destination, ObjectKey, Queue};
 use super::names;
 use super::observed::{BrokerFacts, Observed};
-use super::ownership::{Inventory, RecordState, standing};
+use super::ownership::{Inventory, RecordState, marker_ownership};
 use super::plan::Move;
 use super::validate::Pipeline;
 
@@ -51,7 +51,7 @@ pub(super) fn choose(
     edited: bool,
 ) -> TemporaryQueues {
     // Without a chain the source's own arguments say where dead letters go.
-    if !pipeline.has_chain() {
+    if !pipeline.has_routing() {
         return TemporaryQueues::default();
     }
     let is_deletable = |queue: &str| is_deletable(pipeline, observed, inventory, queue);
@@ -60,7 +60,7 @@ pub(super) fn choose(
         if !asks_for_another(&queue_mismatches(&queue, found)) || !is_deletable(&queue.name) {
             return None;
         }
-        let candidates = || (1..=CANDIDATES).map(|number| names::stand_in(&queue.name, number));
+        let candidates = || (1..=CANDIDATES).map(|number| names::temporary_queue(&queue.name, number));
         let fits = |name: &String| {
             observed.queues.get(name).is_some_and(|found| queue_mismatches(&queue, found).is_empty())
         };
@@ -87,12 +87,12 @@ fn is_deletable(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory,
     observed.queues.contains_key(queue)
         && !observed.unavailable.contains(queue)
         && recorded.is_some_and(|record| record.state != RecordState::Adopted)
-        && standing(observed, &object, &pipeline.identity).is_ours_alone()
+        && marker_ownership(observed, &object, &pipeline.identity).is_ours_alone()
 }
 
 /// Whether a queue of ours stands in for another, now or until it is proven empty.
 pub(super) fn is_any(inventory: &Inventory) -> bool {
-    inventory.keys().any(|key| matches!(key, ObjectKey::Queue(name) if names::stood_in_for(name).is_some()))
+    inventory.keys().any(|key| matches!(key, ObjectKey::Queue(name) if names::replaced_queue(name).is_some()))
 }
 
 /// Where the messages of a queue go that is wanted no more: a holding queue's to the one that
@@ -108,25 +108,25 @@ pub(super) fn destination(
     if !ends_the_line || queue == pipeline.spec.source.queue {
         return None;
     }
-    let to = heir(desired, queue)?;
+    let to = replacement_queue(desired, queue)?;
     observed.queues.contains_key(&to).then(|| Move { from: queue.to_owned(), to })
 }
 
 /// Whether another queue has the part of this one, which ends the line.
-pub(super) fn has_heir(desired: &[DesiredQueue], observed: &Observed, queue: &str) -> bool {
+pub(super) fn has_replacement_queue(desired: &[DesiredQueue], observed: &Observed, queue: &str) -> bool {
     let ends_the_line = observed
         .queues
         .get(queue)
         .is_some_and(|found| !found.arguments.contains_key("x-dead-letter-exchange"));
-    ends_the_line && heir(desired, queue).is_some()
+    ends_the_line && replacement_queue(desired, queue).is_some()
 }
 
 /// The wanted queue that is for the same as this one.
-fn heir(desired: &[DesiredQueue], queue: &str) -> Option<String> {
-    let base = names::stood_in_for(queue).unwrap_or(queue);
+fn replacement_queue(desired: &[DesiredQueue], queue: &str) -> Option<String> {
+    let base = names::replaced_queue(queue).unwrap_or(queue);
     let named = desired.iter().find(|wanted| {
         let name = wanted.queue.name.as_str();
-        names::stood_in_for(name).unwrap_or(name) == base
+        names::replaced_queue(name).unwrap_or(name) == base
     });
     let is_for = |role: &QueuePurpose| match (role, beside(base)) {
         (QueuePurpose::DeadLetter, None) => true,

@@ -48,7 +48,7 @@ fn exchange_names(pipeline: &Pipeline) -> ObjectUses {
     if let Some(name) = names.replays() {
         exchanges.add("source.queue.name", name, false);
     }
-    if pipeline.has_chain() {
+    if pipeline.has_routing() {
         let chain = [names.rest(), names.dead(), names.ladder(), names.guard(), names.first()];
         for name in chain {
             exchanges.add("source.queue.name", name, true);
@@ -147,7 +147,7 @@ impl ObjectUses {
             let room = if *has_generations { SUFFIX_ROOM.len() } else { 0 };
             if let Some(message) = names::declared_problem(&format!("the {kind} name"), name) {
                 add(message);
-            } else if names::stood_in_for(name).is_some() {
+            } else if names::replaced_queue(name).is_some() {
                 add(format!(
                     "the {kind} name {name:?} is reserved for the temporary replacement of another {kind}: use a name without \".moving\" at its end"
                 ));

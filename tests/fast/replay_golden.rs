@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use redrive::replay::judge::RunJudge;
+use redrive::replay::classifier::ReplayClassifier;
 use redrive::replay::message::{HeaderTable, HeaderValue, Message, Properties};
 use redrive::replay::plan::facts::{
     ExchangeFacts, PreflightFacts, QueueFacts, QueueKind, Routes, TargetFacts,
@@ -136,8 +136,8 @@ fn survey(criteria: Criteria, target: ReplayTarget) -> Survey {
     };
     let selection = CompiledSelection::new(criteria, false).expect("an expression");
     let wire = Wire { frame_max: 131_072, max_body: Some(1_000) };
-    let judge = RunJudge::new(selection, target, rewriting, wire, Box::new(|| FENCE.time));
-    Survey::new(judge, "uid-1", FENCE, &["x-tenant-id".into()])
+    let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(|| FENCE.time));
+    Survey::new(classifier, "uid-1", FENCE, &["x-tenant-id".into()])
 }
 
 fn plan(facts: &PreflightFacts, survey: Option<&Survey>) -> PlannedReplay {

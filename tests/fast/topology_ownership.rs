@@ -9,7 +9,8 @@ use redrive::topology::model::{
 };
 use redrive::topology::names::OWNER_EXCHANGE;
 use redrive::topology::ownership::{
-    QueueClaim, RecordState, Standing, adopted_marker, marker, owner_exchange, owner_of, standing, winner,
+    MarkerOwnership, QueueClaim, RecordState, adopted_marker, marker, marker_ownership, owner_exchange,
+    owner_of, winner,
 };
 use redrive::topology::plan::{BlockedBy, Plan, Step};
 use redrive::topology::spec::{Delays, ExchangeSpec, Identity, PipelineSpec, SourceOwnership};
@@ -76,23 +77,26 @@ fn markers_tell_whose_an_object_is() {
         for mark in marks {
             world.write(&Write::Bind(mark.clone())).expect("a marker");
         }
-        standing(&world.observed, &queue("q"), &us)
+        marker_ownership(&world.observed, &queue("q"), &us)
     };
     let mark = |owner: &Identity| marker(owner, queue("q"));
-    assert_eq!(stands(&[]), Standing::Unmarked);
-    assert_eq!(stands(&[mark(&us)]), Standing::Ours { adopted: false, others: vec![] });
-    assert_eq!(stands(&[adopted_marker(&us, queue("q"))]), Standing::Ours { adopted: true, others: vec![] });
+    assert_eq!(stands(&[]), MarkerOwnership::Unmarked);
+    assert_eq!(stands(&[mark(&us)]), MarkerOwnership::Ours { adopted: false, others: vec![] });
+    assert_eq!(
+        stands(&[adopted_marker(&us, queue("q"))]),
+        MarkerOwnership::Ours { adopted: true, others: vec![] }
+    );
     assert_eq!(
         stands(&[mark(&us), mark(&other)]),
-        Standing::Ours { adopted: false, others: vec![other.clone()] }
+        MarkerOwnership::Ours { adopted: false, others: vec![other.clone()] }
     );
     assert_eq!(
         stands(&[mark(&recreated)]),
-        Standing::Inherited { adopted: false, stale: vec![mark(&recreated)], others: vec![] }
+        MarkerOwnership::Inherited { adopted: false, stale: vec![mark(&recreated)], others: vec![] }
     );
-    assert_eq!(stands(&[mark(&other)]), Standing::Foreign { adopted: false, owners: vec![other] });
+    assert_eq!(stands(&[mark(&other)]), MarkerOwnership::Foreign { adopted: false, owners: vec![other] });
     let unreadable = bound(OWNER_EXCHANGE, queue("q"), "odd");
-    assert!(matches!(stands(&[unreadable]), Standing::Foreign { .. }));
+    assert!(matches!(stands(&[unreadable]), MarkerOwnership::Foreign { .. }));
     assert_eq!(owner_of(&mark(&us)), Some(us.clone()));
 }
 
@@ -111,8 +115,8 @@ fn a_resource_that_was_recreated_takes_its_objects_over() {
     let pipeline = validate(anew.clone(), orders()).expect("a pipeline");
     let diff = lab.settle(&pipeline);
     assert_eq!(diff.plan.blocked, []);
-    let stands = standing(&lab.world.observed, &queue("orders.dlq"), &anew);
-    assert_eq!(stands, Standing::Ours { adopted: false, others: vec![] });
+    let stands = marker_ownership(&lab.world.observed, &queue("orders.dlq"), &anew);
+    assert_eq!(stands, MarkerOwnership::Ours { adopted: false, others: vec![] });
 }
 
 #[test]
@@ -186,8 +190,8 @@ fn an_equal_exchange_is_shared_and_goes_with_its_last_owner() {
     assert!(!plan.to_string().contains("- exchange orders.exchange"), "{plan}");
     first.world.apply(&plan);
     let us = identity("billing");
-    let stands = standing(&first.world.observed, &exchange("orders.exchange"), &us);
-    assert_eq!(stands, Standing::Ours { adopted: false, others: vec![] });
+    let stands = marker_ownership(&first.world.observed, &exchange("orders.exchange"), &us);
+    assert_eq!(stands, MarkerOwnership::Ours { adopted: false, others: vec![] });
 }
 
 #[test]

@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use redrive::topology::desired::Desired;
 use redrive::topology::model::{Arg, Args};
 use redrive::topology::names::{OWNER_EXCHANGE, exact_pattern};
-use redrive::topology::rights::{Grants, Reach, UsedName, encode, uses};
+use redrive::topology::rights::{GrantScope, Grants, UsedName, encode, uses};
 use redrive::topology::spec::{BindingSpec, ExchangeSpec, PipelineSpec};
 use redrive::topology::validate::validate;
 use rstest::rstest;
@@ -59,7 +59,7 @@ fn names_of(desired: &Desired) -> BTreeSet<String> {
 }
 
 /// The reach that is just enough for what a pipeline uses.
-fn just_enough(all: &[UsedName]) -> Reach {
+fn just_enough(all: &[UsedName]) -> GrantScope {
     let missing = Grants::default().missing("shop", "/shop", all).expect("nothing is granted yet");
     let grants = Grants::parse(&missing.remedy("shop", "/shop")).expect("a remedy can be read");
     assert_eq!(grants.missing("shop", "/shop", all), None, "a remedy is enough");

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrive::topology::model::{Arg, Args};
-use redrive::topology::names::stood_in_for;
+use redrive::topology::names::replaced_queue;
 use redrive::topology::spec::{Mode, QuarantineSpec};
 use redrive::topology::validate::Pipeline;
 
@@ -90,7 +90,7 @@ pub enum Right {
 pub fn right_way(pipeline: &Pipeline, death: &Death) -> Right {
     let names = pipeline.names();
     let dlq = Right::Queue(pipeline.dlq.clone());
-    if !pipeline.has_chain() {
+    if !pipeline.has_routing() {
         return dlq;
     }
     let has = |key: &str, value: &str| death.headers.get(key) == Some(&Arg::from(value));
@@ -123,7 +123,7 @@ pub fn assert_right(world: &World, pipeline: &Pipeline, deaths: &[Death]) {
                 Fate::Queues(queues) if queues.len() == 1 => {
                     let queue = queues.iter().next().map(String::as_str).unwrap_or_default();
                     // What stands in for a queue while that is recreated is as right.
-                    stood_in_for(queue).unwrap_or(queue).to_owned()
+                    replaced_queue(queue).unwrap_or(queue).to_owned()
                 }
                 other => panic!("{death:?} has {other:?} where {right:?} is right"),
             })

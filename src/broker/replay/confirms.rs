@@ -62,17 +62,17 @@ impl PendingPublishes {
     }
 
     /// Takes confirms in the order in which they came, all that came so far.
-    pub(super) fn settle(&mut self, came: Vec<ReceivedConfirm>) -> Vec<(u64, PublishResult)> {
+    pub(super) fn handle_confirms(&mut self, came: Vec<ReceivedConfirm>) -> Vec<(u64, PublishResult)> {
         for id in came.iter().filter_map(|came| came.carries.as_deref()) {
             self.mark_returned(id);
         }
         let none_waits = came.iter().any(|came| came.carries.is_none());
-        let mut fates = Vec::with_capacity(came.len());
+        let mut results = Vec::with_capacity(came.len());
         let doubtful = std::mem::take(&mut self.unsure);
         self.unsure = doubtful
             .into_iter()
             .filter(|number| {
-                !self.conclude(*number, none_waits.then_some(PublishResult::Confirmed), &mut fates)
+                !self.conclude(*number, none_waits.then_some(PublishResult::Confirmed), &mut results)
             })
             .collect();
         for came in came {
@@ -81,29 +81,29 @@ impl PendingPublishes {
                 (true, None) => Some(PublishResult::Confirmed),
                 (true, Some(_)) => None,
             };
-            if !self.conclude(came.number, clean, &mut fates) {
+            if !self.conclude(came.number, clean, &mut results) {
                 self.unsure.push(came.number);
             }
         }
         if self.unsure.len() == self.pending.len() {
             for number in std::mem::take(&mut self.unsure) {
-                self.conclude(number, Some(PublishResult::Confirmed), &mut fates);
+                self.conclude(number, Some(PublishResult::Confirmed), &mut results);
             }
         }
-        fates
+        results
     }
 
     fn conclude(
         &mut self,
         number: u64,
         clean: Option<PublishResult>,
-        fates: &mut Vec<(u64, PublishResult)>,
+        results: &mut Vec<(u64, PublishResult)>,
     ) -> bool {
         let Some(pending) = self.pending.get(&number) else { return true };
         let fate = if pending.returned { Some(PublishResult::Returned) } else { clean };
         if let Some(fate) = fate {
             self.pending.remove(&number);
-            fates.push((number, fate));
+            results.push((number, fate));
         }
         fate.is_some()
     }
@@ -198,7 +198,7 @@ impl Confirms {
     }
 
     /// Waits until a confirm comes.
-    pub(super) async fn come(&mut self) {
+    pub(super) async fn wait_for_confirm(&mut self) {
         self.woken.notify.notified().await;
     }
 }
@@ -217,59 +217,59 @@ mod tests {
         ReceivedConfirm { number, acked: true, carries: carries.map(str::to_owned) }
     }
 
-    fn fates(ids: &[(u64, &str)]) -> PendingPublishes {
-        let mut fates = PendingPublishes::default();
+    fn results(ids: &[(u64, &str)]) -> PendingPublishes {
+        let mut results = PendingPublishes::default();
         for (number, id) in ids {
-            fates.add(*number, (*id).to_owned());
+            results.add(*number, (*id).to_owned());
         }
-        fates
+        results
     }
 
     #[test]
     fn a_return_that_came_with_another_confirm_marks_its_own_message() {
-        let mut fates = fates(&[(1, "a"), (2, "b"), (3, "c")]);
+        let mut results = results(&[(1, "a"), (2, "b"), (3, "c")]);
         // The return of "b" waited when "a" was confirmed.
-        assert_eq!(fates.settle(vec![came(1, Some("b"))]), []);
+        assert_eq!(results.handle_confirms(vec![came(1, Some("b"))]), []);
         assert_eq!(
-            fates.settle(vec![came(2, None)]),
+            results.handle_confirms(vec![came(2, None)]),
             [(1, PublishResult::Confirmed), (2, PublishResult::Returned)]
         );
-        assert_eq!(fates.settle(vec![came(3, None)]), [(3, PublishResult::Confirmed)]);
+        assert_eq!(results.handle_confirms(vec![came(3, None)]), [(3, PublishResult::Confirmed)]);
     }
 
     #[test]
     fn a_confirm_with_a_foreign_return_may_be_of_a_returned_message() {
-        let mut fates = fates(&[(1, "a"), (2, "b")]);
+        let mut results = results(&[(1, "a"), (2, "b")]);
         // Both were returned; the confirm of "b" came first and took the return of "a".
-        assert_eq!(fates.settle(vec![came(2, Some("a"))]), []);
-        let mut settled = fates.settle(vec![came(1, Some("b"))]);
+        assert_eq!(results.handle_confirms(vec![came(2, Some("a"))]), []);
+        let mut settled = results.handle_confirms(vec![came(1, Some("b"))]);
         settled.sort_unstable_by_key(|(number, _)| *number);
         assert_eq!(settled, [(1, PublishResult::Returned), (2, PublishResult::Returned)]);
     }
 
     #[test]
     fn the_last_one_under_way_settles_what_is_unsure() {
-        let mut fates = fates(&[(1, "a"), (2, "b")]);
-        let settled = fates.settle(vec![came(1, Some("b")), came(2, Some("x"))]);
+        let mut results = results(&[(1, "a"), (2, "b")]);
+        let settled = results.handle_confirms(vec![came(1, Some("b")), came(2, Some("x"))]);
         assert!(
             settled.contains(&(2, PublishResult::Returned))
                 && settled.contains(&(1, PublishResult::Confirmed))
         );
-        assert!(fates.pending.is_empty());
+        assert!(results.pending.is_empty());
     }
 
     #[test]
     fn a_refusal_is_no_confirm_whatever_it_carries() {
-        let mut fates = fates(&[(1, "a"), (2, "b")]);
+        let mut results = results(&[(1, "a"), (2, "b")]);
         let refused = ReceivedConfirm { acked: false, ..came(1, None) };
-        assert_eq!(fates.settle(vec![refused]), [(1, PublishResult::Refused)]);
+        assert_eq!(results.handle_confirms(vec![refused]), [(1, PublishResult::Refused)]);
         let refused = ReceivedConfirm { acked: false, ..came(2, Some("b")) };
-        assert_eq!(fates.settle(vec![refused]), [(2, PublishResult::Returned)]);
+        assert_eq!(results.handle_confirms(vec![refused]), [(2, PublishResult::Returned)]);
     }
 
     #[test]
     fn two_messages_of_one_id_share_their_returns() {
-        let mut fates = fates(&[(1, "a"), (2, "a")]);
-        assert_eq!(fates.settle(vec![came(1, Some("a")), came(2, None)]).len(), 2);
+        let mut results = results(&[(1, "a"), (2, "a")]);
+        assert_eq!(results.handle_confirms(vec![came(1, Some("a")), came(2, None)]).len(), 2);
     }
 }

@@ -18,8 +18,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
+use super::classification::{ClassifiedMessage, ClassifierOutput, MessageContent};
 use super::clock::WallClock;
-use super::judging::{JudgeOutput, JudgedMessage, MessageContent};
 use super::opening::SessionOpening;
 use super::publisher::Published;
 use super::session::{Session, SessionSettings, SessionSignal};
@@ -27,7 +27,7 @@ use super::{Journal, RunReport, reader};
 use crate::broker::BrokerError;
 use crate::replay::engine::{CommandNumber, Engine, EngineCommand, EngineEvent, Tag};
 use crate::replay::outcome::{Checkpoint, RunEnd};
-use crate::replay::run::Orders;
+use crate::replay::run::ReplayControls;
 
 /// How often a report is made at most.
 const REPORT_EACH: Duration = Duration::from_millis(200);
@@ -71,8 +71,8 @@ pub(super) struct Driver<R> {
 
 /// Everything that wakes the loop.
 pub(super) struct Inputs {
-    pub(super) orders: watch::Receiver<Orders>,
-    pub(super) said: mpsc::Receiver<(u32, JudgeOutput)>,
+    pub(super) orders: watch::Receiver<ReplayControls>,
+    pub(super) classified: mpsc::Receiver<(u32, ClassifierOutput)>,
     pub(super) signals: mpsc::Receiver<(u32, SessionSignal)>,
     pub(super) stop: CancellationToken,
 }
@@ -111,7 +111,7 @@ impl<R: Journal> Driver<R> {
     /// # Errors
     /// Where the broker can't be reached as it is meant to, and trying again won't help.
     pub(super) async fn run(&mut self, mut inputs: Inputs) -> Result<RunEnd, BrokerError> {
-        self.tell([EngineEvent::Tick]);
+        self.send_events([EngineEvent::Tick]);
         let ended = loop {
             if let Some(ended) = self.ended.take() {
                 break Ok(ended);
@@ -141,10 +141,10 @@ impl<R: Journal> Driver<R> {
         tokio::select! {
             Ok(()) = inputs.orders.changed() => {
                 let orders = inputs.orders.borrow_and_update().clone();
-                self.tell([EngineEvent::Ordered(orders)]);
+                self.send_events([EngineEvent::Ordered(orders)]);
             }
-            () = inputs.stop.cancelled(), if !self.engine.is_stopping() => self.tell([EngineEvent::Stop]),
-            Some(told) = self.answers.next(), if !self.answers.is_empty() => self.told(told),
+            () = inputs.stop.cancelled(), if !self.engine.is_stopping() => self.send_events([EngineEvent::Stop]),
+            Some(finished) = self.answers.next(), if !self.answers.is_empty() => self.on_task_finished(finished),
             Some((session, signal)) = inputs.signals.recv() => {
                 self.signal(session, signal);
                 for _ in 0..AT_ONCE {
@@ -152,45 +152,47 @@ impl<R: Journal> Driver<R> {
                     self.signal(session, signal);
                 }
             }
-            Some((session, said)) = inputs.said.recv() => self.said(session, said),
+            Some((session, classified)) = inputs.classified.recv() => self.on_classified(session, classified),
             opened = self.opening.done() => self.opened(opened)?,
-            () = wake => self.tell([EngineEvent::Tick]),
+            () = wake => self.send_events([EngineEvent::Tick]),
         }
         Ok(())
     }
 
-    fn told(&mut self, told: FinishedTask) {
-        match told {
+    fn on_task_finished(&mut self, finished: FinishedTask) {
+        match finished {
             FinishedTask::OfSession(number, event) => {
                 if self.is_current(number) {
-                    self.tell_of_session(event);
+                    self.send_session_event(event);
                 }
             }
             FinishedTask::Kept(event) => {
                 self.keeping = false;
                 self.keep_next();
-                self.tell([event]);
+                self.send_events([event]);
             }
             FinishedTask::Counted(order, answer) => {
                 self.is_counting = false;
                 let counted = self.counted(answer);
-                self.tell([EngineEvent::ReturnsCounted(order, counted)]);
+                self.send_events([EngineEvent::ReturnsCounted(order, counted)]);
             }
             FinishedTask::Recorded(order, tags, Ok(())) => {
                 for tag in tags {
                     self.contents.remove(&tag);
                 }
-                self.tell([EngineEvent::Recorded(order)]);
+                self.send_events([EngineEvent::Recorded(order)]);
             }
-            FinishedTask::Recorded(order, _, Err(why)) => self.tell([EngineEvent::RecordFailed(order, why)]),
+            FinishedTask::Recorded(order, _, Err(why)) => {
+                self.send_events([EngineEvent::RecordFailed(order, why)])
+            }
         }
     }
 
-    fn tell_of_session(&mut self, event: EngineEvent) {
+    fn send_session_event(&mut self, event: EngineEvent) {
         if matches!(event, EngineEvent::Lost | EngineEvent::Failed(_)) {
             self.lose();
         }
-        self.tell([event]);
+        self.send_events([event]);
     }
 
     fn is_current(&self, number: u32) -> bool {
@@ -202,13 +204,13 @@ impl<R: Journal> Driver<R> {
             return;
         }
         match signal {
-            SessionSignal::Blocked => self.tell([EngineEvent::Blocked]),
-            SessionSignal::Unblocked => self.tell([EngineEvent::Unblocked]),
-            SessionSignal::Lost => self.tell_of_session(EngineEvent::Lost),
-            SessionSignal::Failed(why) => self.tell_of_session(EngineEvent::Failed(why)),
+            SessionSignal::Blocked => self.send_events([EngineEvent::Blocked]),
+            SessionSignal::Unblocked => self.send_events([EngineEvent::Unblocked]),
+            SessionSignal::Lost => self.send_session_event(EngineEvent::Lost),
+            SessionSignal::Failed(why) => self.send_session_event(EngineEvent::Failed(why)),
             SessionSignal::Published(published) => {
                 let events: Vec<_> = published.into_iter().map(|one| self.published(one)).collect();
-                self.tell(events);
+                self.send_events(events);
             }
         }
     }
@@ -217,28 +219,28 @@ impl<R: Journal> Driver<R> {
         match published {
             Published::Confirmed(tag) => EngineEvent::Confirmed(tag),
             Published::Returned(tag) => EngineEvent::Returned(tag),
-            Published::Refused(tag, parcel) => {
+            Published::Refused(tag, outgoing) => {
                 if let Some(content) = self.contents.get_mut(&tag) {
-                    content.parcel = Some(parcel);
+                    content.outgoing = Some(outgoing);
                 }
                 EngineEvent::Refused(tag)
             }
         }
     }
 
-    fn said(&mut self, number: u32, said: JudgeOutput) {
+    fn on_classified(&mut self, number: u32, classified: ClassifierOutput) {
         if !self.is_current(number) {
             return;
         }
-        match said {
-            JudgeOutput::Cancelled => self.tell([EngineEvent::Cancelled]),
-            JudgeOutput::Judged(messages, _memory) => {
+        match classified {
+            ClassifierOutput::Cancelled => self.send_events([EngineEvent::Cancelled]),
+            ClassifierOutput::Classified(messages, _memory) => {
                 let mut events = Vec::with_capacity(messages.len());
-                for JudgedMessage { tag, bytes, verdict, content } in messages {
+                for ClassifiedMessage { tag, bytes, decision, content } in messages {
                     self.contents.extend(content.map(|content| (tag, content)));
-                    events.push(EngineEvent::Read { tag, bytes, verdict });
+                    events.push(EngineEvent::Read { tag, bytes, decision });
                 }
-                self.tell(events);
+                self.send_events(events);
             }
         }
     }
@@ -247,8 +249,8 @@ impl<R: Journal> Driver<R> {
         let (session, ready) = opened?;
         self.session = Some(session);
         // The broker reports again if a new connection is blocked.
-        self.tell([EngineEvent::Unblocked]);
-        self.tell([EngineEvent::Opened { ready }]);
+        self.send_events([EngineEvent::Unblocked]);
+        self.send_events([EngineEvent::Opened { ready }]);
         Ok(())
     }
 
@@ -261,14 +263,14 @@ impl<R: Journal> Driver<R> {
         }
     }
 
-    fn tell(&mut self, events: impl IntoIterator<Item = EngineEvent>) {
+    fn send_events(&mut self, events: impl IntoIterator<Item = EngineEvent>) {
         let commands = self.engine.step(events, self.clock.now());
         for command in commands {
-            self.obey(command);
+            self.handle_command(command);
         }
     }
 
-    fn obey(&mut self, command: EngineCommand) {
+    fn handle_command(&mut self, command: EngineCommand) {
         match command {
             EngineCommand::Open { expected } => self.open(expected),
             EngineCommand::Consume { pass, channel, prefetch } => {
@@ -292,7 +294,7 @@ impl<R: Journal> Driver<R> {
                 self.checkpoints.push_back((order, checkpoint));
                 self.keep_next();
             }
-            EngineCommand::Look(order) => self.look(order),
+            EngineCommand::CheckQueues(order) => self.count_queues(order),
             EngineCommand::CountReturns(order) => self.count_returns(order),
             EngineCommand::Close => self.lose(),
             EngineCommand::End(ended) => self.ended = Some(ended),
@@ -315,15 +317,15 @@ impl<R: Journal> Driver<R> {
     /// Whatever can't be handed on shows that its task is gone.
     fn lost_later(&mut self) {
         if let Some(session) = &self.session {
-            let told = FinishedTask::OfSession(session.number, EngineEvent::Lost);
-            self.answers.push(std::future::ready(told).boxed());
+            let finished = FinishedTask::OfSession(session.number, EngineEvent::Lost);
+            self.answers.push(std::future::ready(finished).boxed());
         }
     }
 
     fn publish(&mut self, tag: Tag) {
         let Some(session) = &self.session else { return };
-        let parcel = self.contents.get_mut(&tag).and_then(|content| content.parcel.take());
-        let handed = parcel.is_some_and(|parcel| session.parcels.try_send((tag, parcel)).is_ok());
+        let outgoing = self.contents.get_mut(&tag).and_then(|content| content.outgoing.take());
+        let handed = outgoing.is_some_and(|outgoing| session.publishes.try_send((tag, outgoing)).is_ok());
         if !handed {
             self.lost_later();
         }

@@ -13,15 +13,15 @@ const PRECONDITION_FAILED: u16 = 406;
 
 /// The limit, shared between those who meet it and the judge's thread.
 #[derive(Clone, Debug)]
-pub(super) struct Largest(Arc<AtomicU64>);
+pub(super) struct MessageSizeLimit(Arc<AtomicU64>);
 
-impl Default for Largest {
+impl Default for MessageSizeLimit {
     fn default() -> Self {
         Self(Arc::new(AtomicU64::new(u64::MAX)))
     }
 }
 
-impl Largest {
+impl MessageSizeLimit {
     /// Whether the broker may take a body of so many bytes.
     pub(super) fn takes(&self, bytes: usize) -> bool {
         bytes as u64 <= self.0.load(Ordering::Relaxed)
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn what_was_not_met_is_taken() {
-        let largest = Largest::default();
+        let largest = MessageSizeLimit::default();
         assert!(largest.takes(usize::MAX));
         largest.0.fetch_min(1_000, Ordering::Relaxed);
         assert!(largest.takes(1_000) && !largest.takes(1_001));

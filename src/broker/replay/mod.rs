@@ -9,19 +9,19 @@
 //! channels; what the broker may send is bounded by the prefetch, and what is kept of a
 //! message that stays is one byte or two.
 
+mod classification;
 mod clock;
 mod confirms;
 pub mod convert;
-mod counting;
 mod driver;
 pub mod examine;
 pub mod exclusive;
-mod judging;
 mod largest;
 mod lock;
 mod opening;
 pub mod preflight;
 mod publisher;
+mod queue_counter;
 mod reader;
 mod return_exchange;
 pub mod returns;
@@ -33,26 +33,26 @@ use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
+use self::classification::ClassifierThread;
 use self::clock::WallClock;
-pub(crate) use self::counting::count_remaining;
 use self::driver::{Driver, Inputs};
-use self::judging::JudgeThread;
-use self::largest::Largest;
+use self::largest::MessageSizeLimit;
 use self::opening::SessionOpening;
+pub(crate) use self::queue_counter::count_remaining;
 use self::return_exchange::ReturnExchange;
 use self::returns::ReturnSearch;
 use self::session::{SessionSenders, SessionSettings};
 use super::{AddressGuard, BrokerError, Endpoint};
+pub use crate::replay::classifier::MessageClassifier;
 use crate::replay::engine::{Engine, Setup};
-pub use crate::replay::judge::MessageJudge;
 use crate::replay::message::Message;
 use crate::replay::outcome::{Activity, Checkpoint, Counts, ReplayOutcome, RunEnd};
-pub use crate::replay::run::Orders;
+pub use crate::replay::run::ReplayControls;
 use crate::replay::run::{Limits, ReplayTarget, RunFence};
 
 /// Where a replay reads.
 #[derive(Clone)]
-pub struct Site {
+pub struct ReplaySource {
     /// The broker and the user.
     pub endpoint: Arc<Endpoint>,
     /// Which addresses may be connected to.
@@ -92,13 +92,13 @@ pub trait Journal: Send + Sync + 'static {
 /// The fixed settings of a run.
 pub struct Assignment<J> {
     /// Where it reads.
-    pub site: Site,
+    pub site: ReplaySource,
     /// Where it publishes.
     pub target: ReplayTarget,
     /// The exchange by which messages for a target queue keep their routing key, if the judge uses one.
     pub return_exchange: Option<String>,
     /// Who judges.
-    pub judge: J,
+    pub classifier: J,
     /// How far it may go.
     pub limits: Limits,
     /// Where an earlier worker of the same run came to; without it the fence is set now.
@@ -146,17 +146,18 @@ const LINGER: Duration = Duration::from_millis(1);
 /// # Errors
 /// Where connecting fails in a way that trying again won't cure, and [`BrokerError::InUse`]
 /// where another replay has the queue's lock.
-pub async fn run<J: MessageJudge, R: Journal>(
+pub async fn run<J: MessageClassifier, R: Journal>(
     assignment: Assignment<J>,
-    orders: watch::Receiver<Orders>,
+    orders: watch::Receiver<ReplayControls>,
     reports: watch::Sender<RunReport>,
     journal: R,
     stop: CancellationToken,
 ) -> Result<RunEnd, BrokerError> {
     let (cases, to_judge) = mpsc::channel(BETWEEN);
-    let (says, said) = mpsc::channel(BETWEEN);
+    let (classified_sender, classified) = mpsc::channel(BETWEEN);
     let (signals, news) = mpsc::channel(BETWEEN);
-    let Assignment { site, target, judge, limits, checkpoint, planned, watched, request, .. } = assignment;
+    let Assignment { site, target, classifier, limits, checkpoint, planned, watched, request, .. } =
+        assignment;
     let return_exchange = ReturnExchange::new(assignment.return_exchange, &target);
     let queue = site.queue.clone();
     let watched = match target {
@@ -164,7 +165,7 @@ pub async fn run<J: MessageJudge, R: Journal>(
         _ => watched,
     };
     let deadline = u64::try_from(limits.deadline.as_millis()).unwrap_or(u64::MAX);
-    let largest = Largest::default();
+    let largest = MessageSizeLimit::default();
     let sets_consumer_timeout = assignment.sets_consumer_timeout;
     let returns = ReturnSearch::new(site.clone(), watched.clone(), request, &limits, sets_consumer_timeout);
     let plan = SessionSettings {
@@ -182,13 +183,14 @@ pub async fn run<J: MessageJudge, R: Journal>(
     let now = orders.borrow().clone();
     let engine = Engine::new(Setup { limits, orders: now, checkpoint, planned }, clock.now());
     let keeps_records = journal.keeps_records();
-    let judging = JudgeThread { judge, keeps_records, largest };
-    let judging = tokio::task::spawn_blocking(move || judging.run(to_judge, &says));
+    let classification = ClassifierThread { classifier, keeps_records, largest };
+    let classification =
+        tokio::task::spawn_blocking(move || classification.run(to_judge, &classified_sender));
     let mut driver = Driver::new(engine, plan, Arc::new(journal), clock, reports, opening);
-    let ended = driver.run(Inputs { orders, said, signals: news, stop }).await;
+    let ended = driver.run(Inputs { orders, classified, signals: news, stop }).await;
     // Without the driver's end of its channels the judge's thread ends.
     drop(driver);
-    let _ = judging.await;
+    let _ = classification.await;
     match ended {
         Err(BrokerError::NotFound { .. }) => {
             Ok(RunEnd::Finished(ReplayOutcome::Failed(format!("the queue {queue:?} does not exist"))))

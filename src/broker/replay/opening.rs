@@ -17,11 +17,11 @@ const LONGEST_WAIT: Duration = Duration::from_secs(15);
 /// heartbeats, which takes up to three intervals of 60 s (`rabbit_heartbeat:start_heartbeat_receiver/4`).
 const LOCK_PATIENCE: Duration = Duration::from_secs(190);
 
-type Future1 = Pin<Box<dyn Future<Output = Result<(Session, u64), BrokerError>> + Send>>;
+type OpenSessionFuture = Pin<Box<dyn Future<Output = Result<(Session, u64), BrokerError>> + Send>>;
 
 /// An opening under way, if there is one.
 pub(super) struct SessionOpening {
-    under_way: Option<Future1>,
+    under_way: Option<OpenSessionFuture>,
     sessions: u32,
     /// A session that must be closed before the next opens, since it has the lock.
     closing: Option<Session>,
@@ -109,7 +109,7 @@ async fn attempt(
         Some(session) => session,
         None => Session::open(number, plan).await?,
     };
-    match session.counting.settled(expected).await {
+    match session.queue_counter.settled(expected).await {
         Ok(ready) => Ok((session, ready)),
         Err(error) => {
             session.close().await;

@@ -17,7 +17,7 @@ use tokio::time::{sleep, timeout};
 use super::LINGER;
 use super::confirms::{Confirms, PendingPublishes, PublishResult, REPLAY_ID};
 use super::convert::{self, TooLong};
-use super::largest::Largest;
+use super::largest::MessageSizeLimit;
 use super::return_exchange::ReturnExchange;
 use super::session::SessionSignal;
 use crate::broker::amqp;
@@ -73,17 +73,17 @@ pub(super) enum Published {
 pub(super) struct Publisher {
     channel: Arc<Channel>,
     confirms: Confirms,
-    fates: PendingPublishes,
-    parcels: HashMap<u64, Sent>,
+    results: PendingPublishes,
+    publishes: HashMap<u64, Sent>,
     last: u64,
-    largest: Largest,
+    largest: MessageSizeLimit,
     return_exchange: Option<ReturnExchange>,
 }
 
 /// A message whose confirm is due.
 struct Sent {
     tag: Tag,
-    parcel: Arc<OutgoingPublish>,
+    outgoing: Arc<OutgoingPublish>,
     /// Whether it went through the return exchange.
     keeps_key: bool,
 }
@@ -91,7 +91,7 @@ struct Sent {
 impl Publisher {
     pub(super) async fn open(
         connection: &Connection,
-        largest: Largest,
+        largest: MessageSizeLimit,
         return_exchange: Option<ReturnExchange>,
     ) -> lapin::Result<Self> {
         let channel = connection.create_channel().await?;
@@ -99,8 +99,8 @@ impl Publisher {
         Ok(Self {
             channel: Arc::new(channel),
             confirms: Confirms::default(),
-            fates: PendingPublishes::default(),
-            parcels: HashMap::new(),
+            results: PendingPublishes::default(),
+            publishes: HashMap::new(),
             last: 0,
             largest,
             return_exchange,
@@ -113,11 +113,11 @@ impl Publisher {
     /// Where the channel or its connection is gone; what was under way may have arrived.
     pub(super) async fn run(
         mut self,
-        parcels: mpsc::Receiver<(Tag, Arc<OutgoingPublish>)>,
+        publishes: mpsc::Receiver<(Tag, Arc<OutgoingPublish>)>,
         session: u32,
         signals: mpsc::Sender<(u32, SessionSignal)>,
     ) -> lapin::Result<()> {
-        let error = match self.work(parcels, session, signals).await {
+        let error = match self.work(publishes, session, signals).await {
             Ok(()) => return Ok(()),
             Err(error) => error,
         };
@@ -134,7 +134,7 @@ impl Publisher {
                 match self.confirms.take() {
                     Err(error) if amqp::reply(&error).is_some() => return Some(error),
                     Err(_) => {}
-                    Ok(_) => self.confirms.come().await,
+                    Ok(_) => self.confirms.wait_for_confirm().await,
                 }
             }
             None
@@ -147,50 +147,50 @@ impl Publisher {
 
     async fn work(
         &mut self,
-        mut parcels: mpsc::Receiver<(Tag, Arc<OutgoingPublish>)>,
+        mut publishes: mpsc::Receiver<(Tag, Arc<OutgoingPublish>)>,
         session: u32,
         signals: mpsc::Sender<(u32, SessionSignal)>,
     ) -> lapin::Result<()> {
         let mut batch = Vec::with_capacity(AT_ONCE);
         loop {
             tokio::select! {
-                () = self.confirms.come() => {}
-                count = parcels.recv_many(&mut batch, AT_ONCE) => {
+                () = self.confirms.wait_for_confirm() => {}
+                count = publishes.recv_many(&mut batch, AT_ONCE) => {
                     if count == 0 {
                         return Ok(());
                     }
                 }
             }
-            while let Some(parcel) = room(&batch).then(|| parcels.try_recv().ok()).flatten() {
-                batch.push(parcel);
+            while let Some(outgoing) = room(&batch).then(|| publishes.try_recv().ok()).flatten() {
+                batch.push(outgoing);
             }
             self.publish(&mut batch);
-            let settled = self.settle()?;
+            let settled = self.handle_confirms()?;
             if !settled.is_empty()
                 && signals.send((session, SessionSignal::Published(settled))).await.is_err()
             {
                 return Ok(());
             }
-            if self.parcels.len() >= MANY {
+            if self.publishes.len() >= MANY {
                 sleep(LINGER).await;
             }
         }
     }
 
-    fn settle(&mut self) -> lapin::Result<Vec<Published>> {
+    fn handle_confirms(&mut self) -> lapin::Result<Vec<Published>> {
         let came = self.confirms.take()?;
-        let fates = if came.is_empty() { Vec::new() } else { self.fates.settle(came) };
-        let settled = fates.into_iter().filter_map(|(number, fate)| {
-            let Sent { tag, parcel, keeps_key } = self.parcels.remove(&number)?;
+        let results = if came.is_empty() { Vec::new() } else { self.results.handle_confirms(came) };
+        let settled = results.into_iter().filter_map(|(number, fate)| {
+            let Sent { tag, outgoing, keeps_key } = self.publishes.remove(&number)?;
             Some(match (fate, &self.return_exchange) {
                 // It leads nowhere: once more, past it.
                 (PublishResult::Returned, Some(exchange)) if keeps_key => {
                     exchange.give_up();
-                    Published::Refused(tag, parcel)
+                    Published::Refused(tag, outgoing)
                 }
                 (PublishResult::Confirmed, _) => Published::Confirmed(tag),
                 (PublishResult::Returned, _) => Published::Returned(tag),
-                (PublishResult::Refused, _) => Published::Refused(tag, parcel),
+                (PublishResult::Refused, _) => Published::Refused(tag, outgoing),
             })
         });
         Ok(settled.collect())
@@ -199,15 +199,15 @@ impl Publisher {
     /// Adds publishes to those under way; the client gets them, in this order, with the next
     /// look at what came.
     fn publish(&mut self, batch: &mut Vec<(Tag, Arc<OutgoingPublish>)>) {
-        for (tag, parcel) in batch.drain(..) {
+        for (tag, outgoing) in batch.drain(..) {
             self.last += 1;
-            self.fates.add(self.last, parcel.id.clone());
+            self.results.add(self.last, outgoing.id.clone());
             let exchange = self.return_exchange.as_ref();
-            let keeps_key = exchange.is_some_and(|exchange| exchange.carries(&parcel.exchange));
-            let detour = exchange.and_then(|exchange| exchange.detour(&parcel.exchange));
-            let address = detour.unwrap_or_else(|| (parcel.exchange.clone(), parcel.routing_key.clone()));
-            self.confirms.add(self.last, publish(Arc::clone(&self.channel), Arc::clone(&parcel), address));
-            self.parcels.insert(self.last, Sent { tag, parcel, keeps_key });
+            let keeps_key = exchange.is_some_and(|exchange| exchange.carries(&outgoing.exchange));
+            let detour = exchange.and_then(|exchange| exchange.detour(&outgoing.exchange));
+            let address = detour.unwrap_or_else(|| (outgoing.exchange.clone(), outgoing.routing_key.clone()));
+            self.confirms.add(self.last, publish(Arc::clone(&self.channel), Arc::clone(&outgoing), address));
+            self.publishes.insert(self.last, Sent { tag, outgoing, keeps_key });
         }
     }
 }
@@ -215,12 +215,12 @@ impl Publisher {
 /// Publishes, and waits for the confirm.
 async fn publish(
     channel: Arc<Channel>,
-    parcel: Arc<OutgoingPublish>,
+    outgoing: Arc<OutgoingPublish>,
     (exchange, routing_key): (ShortString, ShortString),
 ) -> lapin::Result<Confirmation> {
     let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
-    let properties = parcel.properties.clone();
-    channel.basic_publish(exchange, routing_key, options, &parcel.body, properties).await?.await
+    let properties = outgoing.properties.clone();
+    channel.basic_publish(exchange, routing_key, options, &outgoing.body, properties).await?.await
 }
 
 fn room(batch: &[(Tag, Arc<OutgoingPublish>)]) -> bool {

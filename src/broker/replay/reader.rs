@@ -12,7 +12,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::sleep;
 
 use super::LINGER;
-use super::judging::JudgeInput;
+use super::classification::ClassifierInput;
 use crate::broker::ReadingConnection;
 use crate::broker::reading::Deliveries;
 use crate::replay::engine::Tag;
@@ -26,7 +26,7 @@ const CARRIED_OUT: Duration = Duration::from_millis(20);
 const AT_ONCE: usize = 128;
 
 /// Bytes of bodies between the reader and the engine. A larger batch is there alone.
-pub(super) const UNJUDGED_BYTES: u32 = 4 << 20;
+pub(super) const UNCLASSIFIED_BYTES: u32 = 4 << 20;
 
 /// Commands for the reading task.
 #[derive(Debug)]
@@ -128,8 +128,8 @@ pub(super) struct ReaderTask {
     /// Milliseconds that the broker may wait for an acknowledgement, where it can be told.
     pub(super) consumer_timeout: Option<u64>,
     pub(super) session: u32,
-    pub(super) cases: mpsc::Sender<JudgeInput>,
-    /// A permit for each of [`UNJUDGED_BYTES`].
+    pub(super) cases: mpsc::Sender<ClassifierInput>,
+    /// A permit for each of [`UNCLASSIFIED_BYTES`].
     pub(super) memory: Arc<Semaphore>,
 }
 
@@ -154,7 +154,7 @@ impl ActiveConsumer {
     }
 
     /// Takes what is there already, up to what goes to the judge at once.
-    fn take_what_came(&mut self, messages: &mut Vec<(Tag, Delivery)>) {
+    fn drain_deliveries(&mut self, messages: &mut Vec<(Tag, Delivery)>) {
         while messages.len() < AT_ONCE {
             let Some(Ok(Some(delivery))) = self.next().now_or_never() else { return };
             messages.push((self.tag(&delivery), delivery));
@@ -185,7 +185,7 @@ impl ReaderTask {
             let done = tokio::select! {
                 biased;
                 order = orders.recv() => match order {
-                    Some(order) => self.obey(order, &mut active).await,
+                    Some(order) => self.handle_command(order, &mut active).await,
                     None => Err(ReadingEnd::Unwanted),
                 },
                 next = next(&mut active) => match (next, &mut active) {
@@ -200,7 +200,7 @@ impl ReaderTask {
         }
     }
 
-    async fn obey(
+    async fn handle_command(
         &self,
         order: ReaderCommand,
         active: &mut Option<ActiveConsumer>,
@@ -257,10 +257,10 @@ impl ReaderTask {
     async fn bring(&self, first: Delivery, active: &mut ActiveConsumer) -> Result<(), ReadingEnd> {
         let mut messages = Vec::with_capacity(AT_ONCE);
         messages.push((active.tag(&first), first));
-        active.take_what_came(&mut messages);
+        active.drain_deliveries(&mut messages);
         if messages.len() < AT_ONCE {
             sleep(LINGER).await;
-            active.take_what_came(&mut messages);
+            active.drain_deliveries(&mut messages);
         }
         self.send(active.fence, ReaderOutput::Messages(messages)).await
     }
@@ -272,9 +272,9 @@ impl ReaderTask {
             }
             ReaderOutput::Cancelled => 0_usize,
         };
-        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(UNJUDGED_BYTES);
+        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(UNCLASSIFIED_BYTES);
         let memory = self.memory.clone().acquire_many_owned(bytes).await.map_err(|_| ReadingEnd::Unwanted)?;
-        let case = JudgeInput { session: self.session, fence, brought, memory };
+        let case = ClassifierInput { session: self.session, fence, brought, memory };
         self.cases.send(case).await.map_err(|_| ReadingEnd::Unwanted)
     }
 }

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use super::examine::{Examination, ExamineError, HOLD};
-use super::{Site, exclusive};
+use super::{ReplaySource, exclusive};
 use crate::broker::{ReadingConnection, amqp};
-use crate::replay::judge::was_moved_by;
+use crate::replay::classifier::was_moved_by;
 use crate::replay::run::{Limits, RunFence};
 
 /// Where to look for returned messages.
 #[derive(Clone)]
 pub struct ReturnSearch {
     /// The origin queue.
-    pub site: Site,
+    pub site: ReplaySource,
     /// The one queue that the run publishes to, where it is known.
     pub target: Option<String>,
     /// The run as `namespace/name`, which its messages carry in a header.
@@ -27,7 +27,7 @@ impl ReturnSearch {
     /// The search for what a run with these limits has moved.
     #[must_use]
     pub fn new(
-        site: Site,
+        site: ReplaySource,
         target: Option<String>,
         request: String,
         limits: &Limits,
@@ -44,7 +44,7 @@ impl ReturnSearch {
     /// Every error of a connection.
     pub async fn may_have_consumers(&self) -> Result<bool, ExamineError> {
         let Some(target) = &self.target else { return Ok(true) };
-        let Site { endpoint, guard, vhost, .. } = &self.site;
+        let ReplaySource { endpoint, guard, vhost, .. } = &self.site;
         let connection = amqp::connect(endpoint, guard, vhost, "redrive end of a replay").await?;
         let declared = amqp::declared(&connection, endpoint, vhost, target).await?;
         Ok(declared.is_none_or(|declared| declared.consumers > 0))
@@ -55,7 +55,7 @@ impl ReturnSearch {
     /// # Errors
     /// [`ExamineError`].
     pub async fn count(&self, fence: RunFence) -> Result<Option<u64>, ExamineError> {
-        let Site { endpoint, guard, vhost, queue } = &self.site;
+        let ReplaySource { endpoint, guard, vhost, queue } = &self.site;
         let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?;
         exclusive::lock(&connection, endpoint, vhost, queue).await?;
         let returned = self.count_over(&connection, fence).await?;
@@ -72,7 +72,7 @@ impl ReturnSearch {
         connection: &ReadingConnection,
         fence: RunFence,
     ) -> Result<Option<u64>, ExamineError> {
-        let Site { endpoint, vhost, queue, .. } = &self.site;
+        let ReplaySource { endpoint, vhost, queue, .. } = &self.site;
         let ready = amqp::ready_count(connection, endpoint, vhost, queue).await?;
         if ready.is_some_and(|ready| u64::from(ready) > self.scan_limit) {
             return Ok(None);

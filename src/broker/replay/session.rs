@@ -11,15 +11,15 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::counting::Counting;
-use super::judging::JudgeInput;
-use super::largest::Largest;
+use super::classification::ClassifierInput;
+use super::largest::MessageSizeLimit;
 use super::lock::{self, Lock};
 use super::publisher::{OutgoingPublish, Published, Publisher};
-use super::reader::{Channels, ReaderCommand, ReaderTask, ReadingEnd, UNJUDGED_BYTES};
+use super::queue_counter::QueueCounter;
+use super::reader::{Channels, ReaderCommand, ReaderTask, ReadingEnd, UNCLASSIFIED_BYTES};
 use super::return_exchange::ReturnExchange;
 use super::returns::ReturnSearch;
-use super::{Site, convert};
+use super::{ReplaySource, convert};
 use crate::broker::http::REQUEST_TIMEOUT;
 use crate::broker::{BrokerError, ReadingConnection, amqp};
 use crate::replay::engine::Tag;
@@ -34,7 +34,7 @@ const NOT_FOUND: u16 = 404;
 const CRASHES: u32 = 3;
 
 /// More than any window.
-const PARCELS: usize = 16_384;
+const PUBLISHES: usize = 16_384;
 /// Each order to the reader comes after a window that was read.
 const READS: usize = 64;
 
@@ -52,14 +52,14 @@ pub(super) enum SessionSignal {
 /// Where a session's news go.
 #[derive(Clone)]
 pub(super) struct SessionSenders {
-    pub(super) cases: mpsc::Sender<JudgeInput>,
+    pub(super) cases: mpsc::Sender<ClassifierInput>,
     pub(super) signals: mpsc::Sender<(u32, SessionSignal)>,
 }
 
 /// What all sessions of a run have in common.
 #[derive(Clone)]
 pub(super) struct SessionSettings {
-    pub(super) site: Site,
+    pub(super) site: ReplaySource,
     /// The queue whose depth and consumers count.
     pub(super) target: Option<String>,
     /// Counts the messages that came back.
@@ -67,7 +67,7 @@ pub(super) struct SessionSettings {
     /// Milliseconds that the broker may wait for an acknowledgement, where it can be told.
     pub(super) consumer_timeout: Option<u64>,
     pub(super) lines: SessionSenders,
-    pub(super) largest: Largest,
+    pub(super) largest: MessageSizeLimit,
     pub(super) return_exchange: Option<ReturnExchange>,
     /// Reads that the broker has ended with an error of its own.
     pub(super) crashes: Arc<AtomicU32>,
@@ -77,9 +77,9 @@ pub(super) struct SessionSettings {
 pub(super) struct Session {
     pub(super) number: u32,
     pub(super) channels: Channels,
-    pub(super) counting: Arc<Counting>,
+    pub(super) queue_counter: Arc<QueueCounter>,
     pub(super) reads: mpsc::Sender<ReaderCommand>,
-    pub(super) parcels: mpsc::Sender<(Tag, Arc<OutgoingPublish>)>,
+    pub(super) publishes: mpsc::Sender<(Tag, Arc<OutgoingPublish>)>,
     reading: Arc<ReadingConnection>,
     publishing: Connection,
     queue: String,
@@ -94,7 +94,7 @@ impl Session {
     /// connection.
     pub(super) async fn open(number: u32, plan: &SessionSettings) -> Result<Self, BrokerError> {
         let site = &plan.site;
-        let Site { endpoint, guard, vhost, .. } = site;
+        let ReplaySource { endpoint, guard, vhost, .. } = site;
         let reading =
             Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive replay: reads").await?);
         let queue = &site.queue;
@@ -124,7 +124,7 @@ impl Session {
     ) -> Self {
         let channels = Channels::default();
         let (reads, orders) = mpsc::channel(READS);
-        let (parcels, to_publish) = mpsc::channel(PARCELS);
+        let (publishes, to_publish) = mpsc::channel(PUBLISHES);
         let reader = ReaderTask {
             connection: Arc::clone(&reading),
             channels: channels.clone(),
@@ -132,7 +132,7 @@ impl Session {
             consumer_timeout: plan.consumer_timeout,
             session: number,
             cases: plan.lines.cases.clone(),
-            memory: Arc::new(Semaphore::new(UNJUDGED_BYTES as usize)),
+            memory: Arc::new(Semaphore::new(UNCLASSIFIED_BYTES as usize)),
         };
         let mut tasks = JoinSet::new();
         let (signals, connection) = (plan.lines.signals.clone(), Arc::clone(&reading));
@@ -151,9 +151,10 @@ impl Session {
         });
         tasks.spawn(listen(reading.events_listener(), number, plan.clone(), false));
         tasks.spawn(listen(publishing.events_listener(), number, plan.clone(), true));
-        let counting = Arc::new(Counting::new(Arc::clone(&reading), plan.site.clone(), plan.target.clone()));
+        let queue_counter =
+            Arc::new(QueueCounter::new(Arc::clone(&reading), plan.site.clone(), plan.target.clone()));
         let queue = plan.site.queue.clone();
-        Self { number, channels, counting, reads, parcels, reading, publishing, queue, tasks }
+        Self { number, channels, queue_counter, reads, publishes, reading, publishing, queue, tasks }
     }
 
     /// The connection that reads and has the lock.
@@ -179,7 +180,7 @@ impl Session {
 /// # Errors
 /// What the broker answers, or that it does not.
 pub(super) async fn ask<T>(
-    site: &Site,
+    site: &ReplaySource,
     verb: &str,
     call: impl Future<Output = lapin::Result<T>>,
 ) -> Result<T, BrokerError> {

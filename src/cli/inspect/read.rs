@@ -8,7 +8,7 @@ use crate::broker::replay::examine::Examination;
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
 use crate::broker::replay::{convert, exclusive};
 use crate::broker::{AddressGuard, BrokerError, Management, ReadingConnection, amqp, stream};
-use crate::replay::judge::RunJudge;
+use crate::replay::classifier::ReplayClassifier;
 use crate::replay::message::Message;
 use crate::replay::plan::facts::{PreflightFacts, QueueKind};
 use crate::replay::plan::preflight::{PreflightSeverity, RequestedRun, findings};
@@ -49,16 +49,16 @@ pub(super) async fn read(
         }
         _ => error.to_string(),
     })?;
-    let look = PreflightReader {
+    let reader = PreflightReader {
         management: &management,
         connection: &connection,
         endpoint: &source.endpoint,
         vhost: &source.vhost,
     };
     let touched = TouchedObjects { origin: &source.queue, target: &ReplayTarget::Discard, limit_queue: None };
-    let facts = look.facts(&broker.facts, touched).await.map_err(error)?;
+    let facts = reader.facts(&broker.facts, touched).await.map_err(error)?;
     let queue = facts.origin_queue.clone().ok_or_else(|| format!("there is no queue {:?}", source.queue))?;
-    let mut census = Census::new(source, samples)?;
+    let mut census = MessageCounter::new(source, samples)?;
     let ready = if queue.kind == QueueKind::Stream {
         let count = |delivery| census.count(convert::message(delivery));
         stream::read(&connection, &source.queue, None, most, count).await?;
@@ -120,14 +120,14 @@ fn unguarded() -> RunGuard {
 }
 
 /// Counts messages, and keeps the permitted parts of the first ones.
-struct Census<'a> {
+struct MessageCounter<'a> {
     source: &'a InspectedQueue,
     survey: Survey,
     wanted: usize,
     samples: Vec<MessageSample>,
 }
 
-impl<'a> Census<'a> {
+impl<'a> MessageCounter<'a> {
     fn new(source: &'a InspectedQueue, samples: u32) -> Result<Self, String> {
         let selection =
             CompiledSelection::new(Criteria::default(), false).map_err(|error| error.to_string())?;
@@ -142,9 +142,10 @@ impl<'a> Census<'a> {
             replay_limit_queue: None,
         };
         let wire = Wire { frame_max: 0, max_body: None };
-        let judge = RunJudge::new(selection, ReplayTarget::Discard, rewriting, wire, Box::new(now));
+        let classifier =
+            ReplayClassifier::new(selection, ReplayTarget::Discard, rewriting, wire, Box::new(now));
         let fence = RunFence { count: u64::MAX, time: now() };
-        let survey = Survey::new(judge, "", fence, &source.headers);
+        let survey = Survey::new(classifier, "", fence, &source.headers);
         Ok(Self {
             source,
             survey,

@@ -49,11 +49,11 @@ pub(in crate::cli) fn run(arguments: ApplyArguments) -> CommandOutcome {
 }
 
 async fn apply(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<CommandOutcome, String> {
-    let ground = broker::read(endpoint, manifests).await.map_err(|error| error.to_string())?;
+    let broker_state = broker::read(endpoint, manifests).await.map_err(|error| error.to_string())?;
     // What is wrong with one of them is found before anything is written.
     let mut claims = DeclaredNames::default();
     for manifest in manifests {
-        plan(manifest, &ground, &mut claims)?;
+        plan(manifest, &broker_state, &mut claims)?;
     }
     let mut outcome = CommandOutcome::Nothing;
     for manifest in manifests {
@@ -68,18 +68,18 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
     // Queues that were empty in the round before.
     let mut empty = BTreeSet::new();
     for _ in 0..ROUNDS {
-        let ground = broker::read(endpoint, std::slice::from_ref(manifest)).await;
-        let mut ground = ground.map_err(|error| error.to_string())?;
-        let mut planned = plan(manifest, &ground, &mut DeclaredNames::default())?;
+        let broker_state = broker::read(endpoint, std::slice::from_ref(manifest)).await;
+        let mut broker_state = broker_state.map_err(|error| error.to_string())?;
+        let mut planned = plan(manifest, &broker_state, &mut DeclaredNames::default())?;
         if planned.plan.steps.is_empty() {
             let draining: BTreeSet<local::QueueAt> =
                 planned.plan.draining.iter().map(|queue| (vhost.to_owned(), queue.clone())).collect();
-            let still_empty = local::empty_queues(endpoint, &ground, &draining).await?;
-            ground.proven_empty = empty.intersection(&still_empty).cloned().collect();
-            planned = plan(manifest, &ground, &mut DeclaredNames::default())?;
+            let still_empty = local::empty_queues(endpoint, &broker_state, &draining).await?;
+            broker_state.proven_empty = empty.intersection(&still_empty).cloned().collect();
+            planned = plan(manifest, &broker_state, &mut DeclaredNames::default())?;
             if planned.plan.steps.is_empty() {
                 if still_empty.is_subset(&empty) {
-                    return Ok(report(manifest, written, &planned, ground.vhost(vhost)?));
+                    return Ok(report(manifest, written, &planned, broker_state.vhost(vhost)?));
                 }
                 empty = still_empty;
                 tokio::time::sleep(APART).await;
@@ -96,11 +96,11 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
 /// Plans a pipeline, or says what blocks it.
 fn plan(
     manifest: &Manifest,
-    ground: &PlanBroker,
+    broker_state: &PlanBroker,
     claims: &mut DeclaredNames,
 ) -> Result<PlannedPipeline, String> {
     let who = format!("{}/{}", manifest.namespace, manifest.name);
-    let planned = compare::pipeline(manifest, ground, Some(local::CLUSTER), claims);
+    let planned = compare::pipeline(manifest, broker_state, Some(local::CLUSTER), claims);
     let planned = planned.map_err(|problems| format!("{who}: {}", problems.join("; ")))?;
     if planned.recreates || planned.plan.pending.is_some() {
         return Err(format!(

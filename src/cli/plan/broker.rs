@@ -17,7 +17,7 @@ pub(super) fn read_broker(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result
 }
 
 /// Reads one vhost.
-pub(in crate::cli) fn look_at(
+pub(in crate::cli) fn read_vhost(
     endpoint: &Endpoint,
     vhost: &str,
 ) -> Result<(Overview, Observed, BTreeMap<String, u64>), String> {

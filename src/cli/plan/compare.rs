@@ -89,7 +89,7 @@ pub(super) struct DeclaredNames(BTreeMap<(String, ObjectKey), String>);
 
 impl DeclaredNames {
     /// Records the names that a pipeline declares. Returns those that another pipeline declares too.
-    fn stake(&mut self, place: &str, who: &str, diff: &Diff) -> Vec<Blocked> {
+    fn claim_names(&mut self, place: &str, who: &str, diff: &Diff) -> Vec<Blocked> {
         let queues = diff.desired.queues.iter().map(|queue| ObjectKey::Queue(queue.queue.name.clone()));
         let exchanges = diff.desired.exchanges.iter().filter(|exchange| !exchange.shared);
         let exchanges = exchanges.map(|exchange| ObjectKey::Exchange(exchange.exchange.name.clone()));
@@ -109,12 +109,12 @@ impl DeclaredNames {
 /// Plans one pipeline, or returns why its broker does not support it.
 pub(super) fn pipeline(
     manifest: &Manifest,
-    ground: &PlanBroker,
+    broker_state: &PlanBroker,
     cluster_id: Option<&str>,
     claims: &mut DeclaredNames,
 ) -> Result<PlannedPipeline, Vec<String>> {
     let nothing = Observed::default();
-    let observed = match ground.vhosts.get(manifest.spec.vhost()) {
+    let observed = match broker_state.vhosts.get(manifest.spec.vhost()) {
         Some(Err(why)) => return Err(vec![why.clone()]),
         Some(Ok(observed)) => observed,
         None => &nothing,
@@ -123,7 +123,7 @@ pub(super) fn pipeline(
     let pipeline = manifest
         .pipeline(identity)
         .map_err(|problems| problems.iter().map(ToString::to_string).collect::<Vec<_>>())?;
-    let unsupported = validate::check_broker(&pipeline, &ground.facts);
+    let unsupported = validate::check_broker(&pipeline, &broker_state.facts);
     if !unsupported.is_empty() {
         let text = |unsupported| match unsupported {
             Unsupported::Version(text) | Unsupported::Plugin(text) => text,
@@ -131,11 +131,14 @@ pub(super) fn pipeline(
         return Err(unsupported.into_iter().map(text).collect());
     }
 
-    let assumed = ground.address.is_none().then(|| assume(&pipeline));
+    let assumed = broker_state.address.is_none().then(|| assume(&pipeline));
     let observed = assumed.as_ref().unwrap_or(observed);
-    let mut diff = difference(manifest, &pipeline, ground, observed, &inventory);
-    let taken =
-        claims.stake(&ground.place(manifest), &format!("{}/{}", manifest.namespace, manifest.name), &diff);
+    let mut diff = difference(manifest, &pipeline, broker_state, observed, &inventory);
+    let taken = claims.claim_names(
+        &broker_state.place(manifest),
+        &format!("{}/{}", manifest.namespace, manifest.name),
+        &diff,
+    );
     if !taken.is_empty() {
         diff.plan.steps.clear();
         diff.plan.blocked.extend(taken);
@@ -143,12 +146,12 @@ pub(super) fn pipeline(
     let circumstances = NoteContext {
         pipeline: &pipeline,
         spec: &manifest.spec,
-        facts: &ground.facts,
+        facts: &broker_state.facts,
         desired: &diff.desired,
-        observed: ground.address.is_some().then_some(observed),
+        observed: broker_state.address.is_some().then_some(observed),
     };
     let notes = notes::notes(&circumstances);
-    let cost = Cost::new(&diff.plan, ground.address.is_some().then_some(observed));
+    let cost = Cost::new(&diff.plan, broker_state.address.is_some().then_some(observed));
     let mut client_contract = diff::client_contract(&pipeline, &diff.desired, observed);
     // The arguments of an External source are its application's own choice.
     let declared =
@@ -160,7 +163,7 @@ pub(super) fn pipeline(
         namespace: manifest.namespace.clone(),
         name: manifest.name.clone(),
         vhost: manifest.spec.vhost().to_owned(),
-        broker: BrokerReport { version: ground.version.clone(), address: ground.address.clone() },
+        broker: BrokerReport { version: broker_state.version.clone(), address: broker_state.address.clone() },
         pipeline,
         desired: diff.desired,
         plan: diff.plan,
@@ -175,16 +178,16 @@ pub(super) fn pipeline(
 fn difference(
     manifest: &Manifest,
     pipeline: &Pipeline,
-    ground: &PlanBroker,
+    broker_state: &PlanBroker,
     observed: &Observed,
     inventory: &Inventory,
 ) -> Diff {
     let vhost = manifest.spec.vhost();
     let proven_empty =
-        ground.proven_empty.iter().filter(|(of, _)| of == vhost).map(|(_, queue)| queue.clone());
+        broker_state.proven_empty.iter().filter(|(of, _)| of == vhost).map(|(_, queue)| queue.clone());
     diff::diff(&ComparisonInput {
         pipeline,
-        facts: &ground.facts,
+        facts: &broker_state.facts,
         observed,
         policies: &PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref()),
         inventory,

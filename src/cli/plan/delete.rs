@@ -60,10 +60,10 @@ pub(in crate::cli) fn run(arguments: DeleteArguments) -> CommandOutcome {
 }
 
 async fn delete(endpoint: &Endpoint, manifests: &[Manifest], with_messages: bool) -> Result<String, String> {
-    let ground = read(endpoint, manifests).await?;
-    let declared = manifests.iter().map(|manifest| DeclaredPipeline::new(manifest, &ground));
+    let broker_state = read(endpoint, manifests).await?;
+    let declared = manifests.iter().map(|manifest| DeclaredPipeline::new(manifest, &broker_state));
     let declared = declared.collect::<Result<Vec<_>, _>>()?;
-    if !with_messages && refuse_messages(endpoint, &ground, &declared).await? {
+    if !with_messages && refuse_messages(endpoint, &broker_state, &declared).await? {
         let interrupted = async {
             let _ = tokio::signal::ctrl_c().await;
             Err("interrupted".to_owned())
@@ -118,17 +118,17 @@ async fn write(
 /// Fails if a queue that would be deleted may hold messages. Returns whether there are such queues at all.
 async fn refuse_messages(
     endpoint: &Endpoint,
-    ground: &PlanBroker,
+    broker_state: &PlanBroker,
     declared: &[DeclaredPipeline<'_>],
 ) -> Result<bool, String> {
     let mut queues = BTreeSet::new();
     for one in declared {
         let vhost = one.manifest.spec.vhost();
-        let removal = one.removal(ground.vhost(vhost)?);
+        let removal = one.removal(broker_state.vhost(vhost)?);
         queues
             .extend(removal.queues_to_prove().into_iter().map(|queue| (vhost.to_owned(), queue.to_owned())));
     }
-    let empty = local::empty_queues(endpoint, ground, &queues).await?;
+    let empty = local::empty_queues(endpoint, broker_state, &queues).await?;
     let holding: Vec<&str> = queues.difference(&empty).map(|(_, queue)| queue.as_str()).collect();
     match holding.is_empty() {
         true => Ok(!queues.is_empty()),
@@ -140,8 +140,8 @@ async fn refuse_messages(
 }
 
 impl<'a> DeclaredPipeline<'a> {
-    fn new(manifest: &'a Manifest, ground: &PlanBroker) -> Result<Self, String> {
-        let observed = ground.vhost(manifest.spec.vhost())?;
+    fn new(manifest: &'a Manifest, broker_state: &PlanBroker) -> Result<Self, String> {
+        let observed = broker_state.vhost(manifest.spec.vhost())?;
         let (identity, mut inventory) = ownership::read(manifest, Some(local::CLUSTER), observed)?;
         let queue = &manifest.spec.source.queue.name;
         let source = inventory.get(&ObjectKey::Queue(queue.clone())).copied();
@@ -173,8 +173,8 @@ impl<'a> DeclaredPipeline<'a> {
         plan: impl Fn(&Removal<'_>) -> Plan,
     ) -> Result<(usize, Vec<String>), String> {
         let vhost = self.manifest.spec.vhost();
-        let ground = read(endpoint, std::slice::from_ref(self.manifest)).await?;
-        let removal = self.removal(ground.vhost(vhost)?);
+        let broker_state = read(endpoint, std::slice::from_ref(self.manifest)).await?;
+        let removal = self.removal(broker_state.vhost(vhost)?);
         let (plan, left) = (plan(&removal), removal.left_over());
         let steps = plan.steps.len();
         write_plan(endpoint, vhost, plan).await.map_err(|error| error.to_string())?;

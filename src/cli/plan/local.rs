@@ -67,13 +67,14 @@ pub(super) fn source_bindings<'a>(
 /// one answer proves nothing.
 pub(super) async fn empty_queues(
     endpoint: &Endpoint,
-    ground: &PlanBroker,
+    broker_state: &PlanBroker,
     queues: &BTreeSet<QueueAt>,
 ) -> Result<BTreeSet<QueueAt>, String> {
     let mut found = BTreeSet::new();
     let vhosts: BTreeSet<&String> = queues.iter().map(|(vhost, _)| vhost).collect();
     for vhost in vhosts {
-        let names = queues.iter().filter(|(of, name)| of == vhost && ground.has_no_message(vhost, name));
+        let names =
+            queues.iter().filter(|(of, name)| of == vhost && broker_state.has_no_message(vhost, name));
         let names: Vec<String> = names.map(|(_, name)| name.clone()).collect();
         if names.is_empty() {
             continue;

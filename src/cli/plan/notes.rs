@@ -119,7 +119,7 @@ impl<'a> Notes<'a> {
         let quarantine = if categories.is_empty() { "" } else { " or a quarantine queue" };
         let mut text =
             format!("If no retry can help, publish the message to {dlq}{quarantine}, then acknowledge it.");
-        if pipeline.has_chain() {
+        if pipeline.has_routing() {
             text.push_str(
                 " AMQP 1.0: settle as modified with undeliverable-here and the annotation x-opt-redrive: dead.",
             );

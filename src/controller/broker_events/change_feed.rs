@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
-use crate::topology::changes::{BrokerEvent, ChangeAuthors, Concern, OwnWrites, PipelineObjects};
+use crate::topology::changes::{AffectedPipelines, BrokerEvent, ChangeAuthors, OwnWrites, PipelineObjects};
 use crate::topology::plan::Step;
 
 /// How long more changes are awaited after the first: they often come together.
@@ -20,7 +20,7 @@ pub(crate) struct ChangeFeed {
     own: Arc<Mutex<OwnWrites>>,
     began: std::time::Instant,
     state: Mutex<ChangeFeedState>,
-    bell: Notify,
+    notify: Notify,
 }
 
 /// Pipelines to reconcile because of changes.
@@ -52,8 +52,8 @@ struct ChangeFeedState {
 
 impl ChangeFeedState {
     /// Adds the pipelines that a change concerns; `false` if there are none.
-    fn add(&mut self, concern: Concern) -> bool {
-        if concern == Concern::Every {
+    fn add(&mut self, concern: AffectedPipelines) -> bool {
+        if concern == AffectedPipelines::Every {
             self.changed = ChangedPipelines::All;
             return !self.known.is_empty();
         }
@@ -69,7 +69,7 @@ impl ChangeFeedState {
 impl ChangeFeed {
     pub(super) fn new(own: Arc<Mutex<OwnWrites>>, began: std::time::Instant, is_open: bool) -> Self {
         let state = Mutex::new(ChangeFeedState { is_open, ..ChangeFeedState::default() });
-        Self { own, began, state, bell: Notify::new() }
+        Self { own, began, state, notify: Notify::new() }
     }
 
     fn state(&self) -> MutexGuard<'_, ChangeFeedState> {
@@ -83,11 +83,11 @@ impl ChangeFeed {
     /// Adds a change that was made by another client.
     pub(super) fn record_change(&self, news: &BrokerEvent) {
         let mut state = self.state();
-        if state.add(Concern::of(&news.change)) {
+        if state.add(AffectedPipelines::of(&news.change)) {
             state.authors.record(news);
             state.since.get_or_insert_with(Instant::now);
             drop(state);
-            self.bell.notify_one();
+            self.notify.notify_one();
         }
     }
 
@@ -97,7 +97,7 @@ impl ChangeFeed {
         state.changed = ChangedPipelines::All;
         state.since.get_or_insert_with(Instant::now);
         drop(state);
-        self.bell.notify_one();
+        self.notify.notify_one();
     }
 
     /// Events come from now on.
@@ -123,7 +123,7 @@ impl ChangeFeed {
             let since = self.state().since;
             match since {
                 Some(since) => return sleep_until(not_before.max(since + GATHERING)).await,
-                None => self.bell.notified().await,
+                None => self.notify.notified().await,
             }
         }
     }

@@ -40,7 +40,7 @@ impl ReplayConditionUpdate {
     }
 
     /// Adds the condition Approved.
-    pub(super) fn with_consent(
+    pub(super) fn with_approval(
         mut self,
         status: &'static str,
         reason: ReplayReason,
@@ -55,11 +55,11 @@ impl ReplayConditionUpdate {
 pub(super) fn set_conditions(
     status: &mut DlqReplayStatus,
     object: &DlqReplay,
-    verdict: &ReplayConditionUpdate,
+    condition_update: &ReplayConditionUpdate,
 ) {
     let generation = object.metadata.generation;
     status.observed_generation = generation;
-    let ReplayConditionUpdate { phase, reason, message, approved } = verdict;
+    let ReplayConditionUpdate { phase, reason, message, approved } = condition_update;
     let mut set = |condition: ReplayCondition, state: &str, reason: ReplayReason, message: &str| {
         let (kind, reason) = (condition.as_str(), reason.as_str());
         put(&mut status.conditions, kind, state, reason, message.to_owned(), generation);
@@ -144,9 +144,9 @@ mod tests {
         .unwrap()
     }
 
-    fn texts(object: &DlqReplay, verdict: &ReplayConditionUpdate) -> Vec<String> {
+    fn texts(object: &DlqReplay, condition_update: &ReplayConditionUpdate) -> Vec<String> {
         let mut status = DlqReplayStatus::default();
-        set_conditions(&mut status, object, verdict);
+        set_conditions(&mut status, object, condition_update);
         let text = |one: &crate::api::Condition| format!("{} {} {}", one.type_, one.status, one.reason);
         status.conditions.iter().map(text).collect()
     }
@@ -154,8 +154,8 @@ mod tests {
     #[test]
     fn every_condition_is_there_in_every_phase() {
         for phase in [ReplayPhase::Waiting, ReplayPhase::Moving, ReplayPhase::Held, ReplayPhase::Ended] {
-            let verdict = ReplayConditionUpdate::new(phase, ReplayReason::Planning, "text");
-            assert_eq!(texts(&replay(false), &verdict).len(), ReplayCondition::ALL.len());
+            let condition_update = ReplayConditionUpdate::new(phase, ReplayReason::Planning, "text");
+            assert_eq!(texts(&replay(false), &condition_update).len(), ReplayCondition::ALL.len());
         }
     }
 
@@ -173,7 +173,7 @@ mod tests {
     #[test]
     fn what_was_said_about_consent_stays() {
         let mut status = DlqReplayStatus::default();
-        let given = ReplayConditionUpdate::waiting(ReplayReason::Scheduled, "later").with_consent(
+        let given = ReplayConditionUpdate::waiting(ReplayReason::Scheduled, "later").with_approval(
             "True",
             ReplayReason::Approved,
             "approved",

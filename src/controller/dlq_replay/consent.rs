@@ -17,7 +17,7 @@ const BUDGET_WINDOW: Duration = Duration::from_secs(24 * 3_600);
 
 /// Whether a replay is approved.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Consent {
+pub(super) enum ApprovalState {
     /// The replay may move `max_messages`, or any number without a limit.
     Given { by: AdmittedBy, max_messages: Option<i64> },
     /// Another user has to approve.
@@ -61,7 +61,7 @@ pub(super) fn decide(
     left: Option<i64>,
     age: Duration,
     counts_for: Duration,
-) -> Consent {
+) -> ApprovalState {
     // An approval binds even if none was needed, as its author expects.
     if let Some(approval) = &spec.approval {
         return check_approval(approval, plan, age, counts_for);
@@ -69,23 +69,28 @@ pub(super) fn decide(
     let discards = matches!(spec.to(), ReplayTo::Discard {});
     let needed = needed(spec, plan);
     match left {
-        _ if discards => Consent::Missing,
-        None => Consent::Given { by: AdmittedBy::NotRequired, max_messages: None },
+        _ if discards => ApprovalState::Missing,
+        None => ApprovalState::Given { by: AdmittedBy::NotRequired, max_messages: None },
         // The budget must cover the whole replay. Messages that arrive after the plan do not count.
         Some(left) if left > 0 && needed <= left => {
-            Consent::Given { by: AdmittedBy::Budget, max_messages: Some(needed) }
+            ApprovalState::Given { by: AdmittedBy::Budget, max_messages: Some(needed) }
         }
-        Some(_) => Consent::Missing,
+        Some(_) => ApprovalState::Missing,
     }
 }
 
-fn check_approval(approval: &Approval, plan: &ReplayPlan, age: Duration, counts_for: Duration) -> Consent {
+fn check_approval(
+    approval: &Approval,
+    plan: &ReplayPlan,
+    age: Duration,
+    counts_for: Duration,
+) -> ApprovalState {
     if approval.plan_hash != plan.hash {
-        Consent::Mismatch
+        ApprovalState::Mismatch
     } else if age > counts_for {
-        Consent::Expired
+        ApprovalState::Expired
     } else {
-        Consent::Given { by: AdmittedBy::Approval, max_messages: Some(approval.max_messages) }
+        ApprovalState::Given { by: AdmittedBy::Approval, max_messages: Some(approval.max_messages) }
     }
 }
 
@@ -154,7 +159,7 @@ mod tests {
         serde_json::from_value(spec).unwrap()
     }
 
-    fn ask(spec_more: serde_json::Value, matching: i64, left: Option<i64>) -> Consent {
+    fn ask(spec_more: serde_json::Value, matching: i64, left: Option<i64>) -> ApprovalState {
         decide(&spec(spec_more), &plan(matching), left, Duration::ZERO, DAY)
     }
 
@@ -185,26 +190,26 @@ mod tests {
 
     #[test]
     fn what_fits_runs_and_anything_else_waits_whole() {
-        let within = |max| Consent::Given { by: AdmittedBy::Budget, max_messages: Some(max) };
+        let within = |max| ApprovalState::Given { by: AdmittedBy::Budget, max_messages: Some(max) };
         assert_eq!(ask(json!({}), 50, Some(50)), within(50));
-        assert_eq!(ask(json!({}), 51, Some(50)), Consent::Missing);
+        assert_eq!(ask(json!({}), 51, Some(50)), ApprovalState::Missing);
         assert_eq!(ask(json!({"select": {"limit": 50}}), 51, Some(50)), within(50));
-        assert_eq!(ask(json!({}), 1, Some(0)), Consent::Missing);
-        let free = Consent::Given { by: AdmittedBy::NotRequired, max_messages: None };
+        assert_eq!(ask(json!({}), 1, Some(0)), ApprovalState::Missing);
+        let free = ApprovalState::Given { by: AdmittedBy::NotRequired, max_messages: None };
         assert_eq!(ask(json!({}), 1_000_000, None), free);
-        assert_eq!(ask(json!({"to": {"discard": {}}}), 1, None), Consent::Missing);
+        assert_eq!(ask(json!({"to": {"discard": {}}}), 1, None), ApprovalState::Missing);
     }
 
     #[test]
     fn an_approval_counts_for_its_plan_its_maximum_and_a_day() {
         let approval =
             |hash: &str| json!({"approval": {"approvedBy": "b", "maxMessages": 10, "planHash": hash}});
-        let given = Consent::Given { by: AdmittedBy::Approval, max_messages: Some(10) };
+        let given = ApprovalState::Given { by: AdmittedBy::Approval, max_messages: Some(10) };
         assert_eq!(ask(approval("p1"), 500, Some(50)), given);
         assert_eq!(ask(approval("p1"), 5, None), given);
-        assert_eq!(ask(approval("p2"), 5, None), Consent::Mismatch);
+        assert_eq!(ask(approval("p2"), 5, None), ApprovalState::Mismatch);
         let old = decide(&spec(approval("p1")), &plan(5), Some(50), DAY + Duration::from_secs(1), DAY);
-        assert_eq!(old, Consent::Expired);
+        assert_eq!(old, ApprovalState::Expired);
         assert_eq!(decide(&spec(approval("p1")), &plan(5), None, DAY, DAY), given);
     }
 

@@ -6,7 +6,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::runtime::controller::Action;
 
 use super::conditions::{self, ReplayConditionUpdate};
-use super::{ReplayError, Runner, finalizer, history, memory, run, uid, update_status};
+use super::{ReplayError, WorkerLauncher, finalizer, history, memory, run, uid, update_status};
 use crate::api::DlqReplay;
 use crate::api::conditions::ReplayReason;
 use crate::controller::Context;
@@ -87,8 +87,8 @@ pub(super) async fn deleted(object: &DlqReplay, context: &Context) -> Result<Act
     if !finalizer::has(object) {
         return Ok(super::forget(object, context));
     }
-    if let Some(verdict) = run::outcome(object) {
-        update_status::conclude(object, &verdict, context).await?;
+    if let Some(condition_update) = run::outcome(object) {
+        update_status::conclude(object, &condition_update, context).await?;
         return Ok(Action::requeue(Duration::ZERO));
     }
     let since = object.metadata.deletion_timestamp.as_ref().map(|time| time.0);
@@ -101,9 +101,9 @@ pub(super) async fn deleted(object: &DlqReplay, context: &Context) -> Result<Act
     }
     // The worker may have written its outcome since the last read.
     let object = super::latest(object, context).await?;
-    let verdict = run::outcome(&object)
+    let condition_update = run::outcome(&object)
         .unwrap_or_else(|| ReplayConditionUpdate::ended(ReplayReason::Cancelled, "the replay was deleted"));
-    update_status::conclude(&object, &verdict, context).await?;
+    update_status::conclude(&object, &condition_update, context).await?;
     Ok(Action::requeue(Duration::ZERO))
 }
 
@@ -111,7 +111,7 @@ pub(super) async fn deleted(object: &DlqReplay, context: &Context) -> Result<Act
 pub(super) async fn stop(object: &DlqReplay, context: &Context) -> Result<bool, ReplayError> {
     context.replays.plans.forget(&uid(object));
     match &context.replays.runner {
-        Runner::Jobs(jobs) => Ok(jobs.stop(object).await?),
-        Runner::InProcess(tasks) => Ok(tasks.stop(&uid(object))),
+        WorkerLauncher::Jobs(jobs) => Ok(jobs.stop(object).await?),
+        WorkerLauncher::InProcess(tasks) => Ok(tasks.stop(&uid(object))),
     }
 }

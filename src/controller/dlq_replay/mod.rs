@@ -40,7 +40,7 @@ use crate::broker::AddressGuard;
 use crate::ops::metrics::ReconcileResult;
 use crate::replay_worker::{in_process, job};
 
-pub use settings::{AuditStream, ReplaySettings, RunnerKind};
+pub use settings::{AuditStream, ReplaySettings, WorkerMode};
 pub(crate) use wiring::{parts, work};
 
 /// The interval between checks of a replay that waits for another object.
@@ -55,7 +55,7 @@ pub(crate) struct Replays {
     /// Where Jobs and the audit trail's Secret are.
     namespace: String,
     guard: AddressGuard,
-    runner: Runner,
+    runner: WorkerLauncher,
     plans: planning::Plans,
     active: active::ActiveReplays,
     store: Store<GuardedReplay>,
@@ -63,7 +63,7 @@ pub(crate) struct Replays {
 }
 
 /// Where workers run.
-enum Runner {
+enum WorkerLauncher {
     Jobs(job::Jobs),
     InProcess(in_process::InProcessWorkers),
 }
@@ -77,7 +77,7 @@ impl Replays {
     /// Cancels plans and stops workers of this process, so that no message stays unacknowledged.
     pub(crate) async fn finish(&self) {
         self.plans.stop();
-        if let Runner::InProcess(tasks) = &self.runner {
+        if let WorkerLauncher::InProcess(tasks) = &self.runner {
             tasks.finish().await;
         }
     }
@@ -203,7 +203,7 @@ fn forget(object: &DlqReplay, context: &Context) -> Action {
     context.replays.plans.forget(&uid(object));
     context.replays.active.release(object);
     context.backoff.reset(&uid(object));
-    if let Runner::InProcess(tasks) = &context.replays.runner {
+    if let WorkerLauncher::InProcess(tasks) = &context.replays.runner {
         tasks.stop(&uid(object));
     }
     Action::await_change()

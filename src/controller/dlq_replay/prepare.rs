@@ -8,7 +8,7 @@ use kube::ResourceExt;
 use kube::runtime::controller::Action;
 
 use super::conditions::{ReplayConditionUpdate, ReplayPhase};
-use super::consent::{self, Consent};
+use super::consent::{self, ApprovalState};
 use super::{RECHECK, ReplayError, active, finalizer, history, memory, refusal, resolve, uid, update_status};
 use crate::api::conditions::{ReplayCondition, ReplayReason, now};
 use crate::api::{Admission, AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline};
@@ -43,8 +43,8 @@ impl<E: Into<ReplayError>> From<E> for Box<PreparationEnd> {
     }
 }
 
-fn wait<T>(verdict: ReplayConditionUpdate, again: Duration) -> PreparationResult<T> {
-    Err(Box::new(PreparationEnd::At(PreparationStep::Wait(verdict, Some(again)))))
+fn wait<T>(condition_update: ReplayConditionUpdate, again: Duration) -> PreparationResult<T> {
+    Err(Box::new(PreparationEnd::At(PreparationStep::Wait(condition_update, Some(again)))))
 }
 
 fn end<T>((reason, text): (ReplayReason, impl Into<String>)) -> PreparationResult<T> {
@@ -57,13 +57,13 @@ pub(super) async fn step(object: &DlqReplay, context: &Context) -> Result<Action
         Ok(action) => Ok(action),
         Err(stop) => match *stop {
             PreparationEnd::Trouble(trouble) => Err(trouble),
-            PreparationEnd::At(PreparationStep::Wait(verdict, again)) => {
+            PreparationEnd::At(PreparationStep::Wait(condition_update, again)) => {
                 let next = object.status.clone().unwrap_or_default();
-                update_status::save(object, next, &verdict, context).await?;
+                update_status::save(object, next, &condition_update, context).await?;
                 Ok(again.map_or_else(Action::await_change, Action::requeue))
             }
-            PreparationEnd::At(PreparationStep::End(verdict)) => {
-                update_status::conclude(object, &verdict, context).await?;
+            PreparationEnd::At(PreparationStep::End(condition_update)) => {
+                update_status::conclude(object, &condition_update, context).await?;
                 context.replays.active.release(object);
                 Ok(Action::requeue(Duration::ZERO))
             }
@@ -91,18 +91,18 @@ async fn try_step(object: &DlqReplay, context: &Context) -> PreparationResult<Ac
     if plan.matching == 0 && not_yet.is_none() {
         return end((ReplayReason::Completed, "no message is selected, so nothing had to move"));
     }
-    let given = consented(object, &plan, &pipeline, context).await?;
+    let given = check_approval(object, &plan, &pipeline, context).await?;
     if let Some(left) = not_yet {
         let text = "the replay waits until spec.notBefore";
         return wait(given.on(ReplayConditionUpdate::waiting(ReplayReason::Scheduled, text)), left);
     }
     if object.spec.suspend {
-        let verdict = ReplayConditionUpdate::new(
+        let condition_update = ReplayConditionUpdate::new(
             ReplayPhase::Held,
             ReplayReason::Paused,
             "spec.suspend is true; no messages were moved",
         );
-        return Err(Box::new(PreparationEnd::At(PreparationStep::Wait(given.on(verdict), None))));
+        return Err(Box::new(PreparationEnd::At(PreparationStep::Wait(given.on(condition_update), None))));
     }
     if let Err(other) = claim(object, context) {
         return wait(given.on(scheduled(&other)), RECHECK);
@@ -249,19 +249,21 @@ struct GivenApproval {
 
 impl GivenApproval {
     /// Adds the condition Approved to an update of a replay that waits for another reason.
-    fn on(&self, verdict: ReplayConditionUpdate) -> ReplayConditionUpdate {
+    fn on(&self, condition_update: ReplayConditionUpdate) -> ReplayConditionUpdate {
         match self.by {
-            AdmittedBy::Approval => {
-                verdict.with_consent("True", ReplayReason::Approved, "another user has approved the plan")
-            }
-            AdmittedBy::Budget | AdmittedBy::NotRequired => verdict,
+            AdmittedBy::Approval => condition_update.with_approval(
+                "True",
+                ReplayReason::Approved,
+                "another user has approved the plan",
+            ),
+            AdmittedBy::Budget | AdmittedBy::NotRequired => condition_update,
         }
     }
 
     /// Adds the condition Approved to an update of a replay that starts.
-    fn on_start(&self, verdict: ReplayConditionUpdate) -> ReplayConditionUpdate {
+    fn on_start(&self, condition_update: ReplayConditionUpdate) -> ReplayConditionUpdate {
         let (reason, text) = match self.by {
-            AdmittedBy::Approval => return self.on(verdict),
+            AdmittedBy::Approval => return self.on(condition_update),
             AdmittedBy::Budget => (
                 ReplayReason::WithinBudget,
                 "the replay is within the number of messages that may move without approval in 24 hours",
@@ -270,12 +272,12 @@ impl GivenApproval {
                 (ReplayReason::ApprovalNotRequired, "the pipeline requires no approval")
             }
         };
-        verdict.with_consent("True", reason, text)
+        condition_update.with_approval("True", reason, text)
     }
 }
 
 /// The approval or budget of a replay, if it is sufficient.
-async fn consented(
+async fn check_approval(
     object: &DlqReplay,
     plan: &ReplayPlan,
     pipeline: &RetryPipeline,
@@ -289,24 +291,26 @@ async fn consented(
     let left = budget.map(|budget| consent::remaining(budget, &status, running, Timestamp::now()));
     let lasts = context.replays.settings.approval_lasts;
     let consent = consent::decide(&object.spec, plan, left, approval_age(object), lasts);
-    let by_person = matches!(consent, Consent::Given { by: AdmittedBy::Approval, .. } | Consent::Missing);
+    let by_person =
+        matches!(consent, ApprovalState::Given { by: AdmittedBy::Approval, .. } | ApprovalState::Missing);
     if by_person && let Some(why) = resolve::unverifiable(object, context).await? {
         return end((ReplayReason::ApprovalUnverifiable, why));
     }
     match consent {
-        Consent::Given { by, max_messages } => Ok(GivenApproval { by, max_messages }),
-        Consent::Missing => {
+        ApprovalState::Given { by, max_messages } => Ok(GivenApproval { by, max_messages }),
+        ApprovalState::Missing => {
             let text = consent::ask_for_approval(object, plan, budget.zip(left));
-            let verdict = ReplayConditionUpdate::waiting(ReplayReason::AwaitingApproval, text.clone());
+            let condition_update =
+                ReplayConditionUpdate::waiting(ReplayReason::AwaitingApproval, text.clone());
             // The budget may have grown by then.
             let again = Duration::from_secs(60);
-            wait(verdict.with_consent("False", ReplayReason::AwaitingApproval, text), again)
+            wait(condition_update.with_approval("False", ReplayReason::AwaitingApproval, text), again)
         }
-        Consent::Expired => end((
+        ApprovalState::Expired => end((
             ReplayReason::ApprovalExpired,
             "the approval has expired (by default after 24 hours): create a new replay and have it approved",
         )),
-        Consent::Mismatch => end((
+        ApprovalState::Mismatch => end((
             ReplayReason::ApprovalMismatch,
             format!(
                 "spec.approval.planHash differs from the hash of the plan, {}: create a new replay and have it approved",
@@ -337,7 +341,7 @@ fn approved_since(object: &DlqReplay) -> Option<Timestamp> {
 async fn admit(object: &DlqReplay, plan: &ReplayPlan, context: &Context) -> PreparationResult<Action> {
     // The previous replay is recorded by now, and the claim keeps others from starting.
     let given = match resolve::pipeline(object, context).await? {
-        Some(pipeline) => consented(object, plan, &pipeline, context).await,
+        Some(pipeline) => check_approval(object, plan, &pipeline, context).await,
         None => {
             wait(ReplayConditionUpdate::waiting(ReplayReason::Planning, "the pipeline was deleted"), RECHECK)
         }
@@ -352,7 +356,8 @@ async fn admit(object: &DlqReplay, plan: &ReplayPlan, context: &Context) -> Prep
     let object = &finalizer::mark_as_run(&context.client, object).await?;
     let mut next = object.status.clone().unwrap_or_default();
     next.admission = Some(Admission { by: given.by, max_messages: given.max_messages, time: now() });
-    let verdict = ReplayConditionUpdate::new(ReplayPhase::Moving, ReplayReason::Running, "the worker starts");
-    update_status::save(object, next, &given.on_start(verdict), context).await?;
+    let condition_update =
+        ReplayConditionUpdate::new(ReplayPhase::Moving, ReplayReason::Running, "the worker starts");
+    update_status::save(object, next, &given.on_start(condition_update), context).await?;
     Ok(Action::requeue(Duration::ZERO))
 }

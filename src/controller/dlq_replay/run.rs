@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use kube::runtime::controller::Action;
 
 use super::conditions::{ReplayConditionUpdate, ReplayPhase};
-use super::{ReplayError, Runner, end, finalizer, history, resolve, uid, update_status};
+use super::{ReplayError, WorkerLauncher, end, finalizer, history, resolve, uid, update_status};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ProgressState};
 use crate::broker::Endpoint;
@@ -26,8 +26,8 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
         finalizer::mark_as_run(&context.client, object).await?;
         return Ok(Action::requeue(Duration::ZERO));
     }
-    if let Some(verdict) = outcome(object) {
-        update_status::conclude(object, &verdict, context).await?;
+    if let Some(condition_update) = outcome(object) {
+        update_status::conclude(object, &condition_update, context).await?;
         return Ok(Action::requeue(Duration::ZERO));
     }
     if let Some(why) = withdrawn(object, context).await? {
@@ -36,9 +36,9 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
             return Ok(Action::requeue(end::SOON));
         }
         let object = &super::latest(object, context).await?;
-        let verdict =
+        let condition_update =
             outcome(object).unwrap_or_else(|| ReplayConditionUpdate::ended(ReplayReason::Stopped, why));
-        update_status::conclude(object, &verdict, context).await?;
+        update_status::conclude(object, &condition_update, context).await?;
         return Ok(Action::requeue(Duration::ZERO));
     }
     // Renews the claim after a restart of the operator.
@@ -89,7 +89,7 @@ fn starting() -> ReplayConditionUpdate {
 /// Sets the conditions from the state of the worker.
 async fn report(object: &DlqReplay, state: WorkerState, context: &Context) -> Result<Action, ReplayError> {
     let mut next = object.status.clone().unwrap_or_default();
-    let verdict = match state {
+    let condition_update = match state {
         WorkerState::Working => moving(object),
         // No worker could carry it out.
         WorkerState::NotStarted(_) | WorkerState::KilledTwice(_) if object.spec.cancel => cancelled(),
@@ -118,14 +118,14 @@ async fn report(object: &DlqReplay, state: WorkerState, context: &Context) -> Re
         ),
         WorkerState::Failed(why) => ReplayConditionUpdate::ended(ReplayReason::Failed, why),
     };
-    if verdict.phase != ReplayPhase::Ended {
-        update_status::save(object, next, &verdict, context).await?;
+    if condition_update.phase != ReplayPhase::Ended {
+        update_status::save(object, next, &condition_update, context).await?;
         return Ok(Action::requeue(RECHECK));
     }
     // An outcome that the worker reported takes precedence over the state of its Job.
     let object = super::latest(object, context).await?;
-    let verdict = outcome(&object).unwrap_or(verdict);
-    update_status::conclude(&object, &verdict, context).await?;
+    let condition_update = outcome(&object).unwrap_or(condition_update);
+    update_status::conclude(&object, &condition_update, context).await?;
     Ok(Action::requeue(Duration::ZERO))
 }
 
@@ -149,8 +149,8 @@ async fn ensure(object: &DlqReplay, context: &Context) -> Result<WorkerState, Re
         });
     };
     match &context.replays.runner {
-        Runner::Jobs(jobs) => Ok(jobs.ensure(object, &endpoint, stream.as_ref()).await?),
-        Runner::InProcess(tasks) => {
+        WorkerLauncher::Jobs(jobs) => Ok(jobs.ensure(object, &endpoint, stream.as_ref()).await?),
+        WorkerLauncher::InProcess(tasks) => {
             let work = || work(object, context, endpoint, stream);
             Ok(tasks.ensure(&uid(object), work, context.replays.wake(object)).await)
         }
@@ -179,8 +179,8 @@ fn work(
 /// Whether a worker is running that may still report its outcome.
 pub(super) async fn is_at_work(object: &DlqReplay, context: &Context) -> Result<bool, WriteError> {
     match &context.replays.runner {
-        Runner::Jobs(jobs) => Ok(jobs.is_at_work(object).await.unwrap_or(true)),
-        Runner::InProcess(tasks) => Ok(tasks.is_at_work(&uid(object))),
+        WorkerLauncher::Jobs(jobs) => Ok(jobs.is_at_work(object).await.unwrap_or(true)),
+        WorkerLauncher::InProcess(tasks) => Ok(tasks.is_at_work(&uid(object))),
     }
 }
 

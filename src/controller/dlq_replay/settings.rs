@@ -6,7 +6,7 @@ use crate::replay::run::ReadResources;
 
 /// Where workers run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum RunnerKind {
+pub enum WorkerMode {
     /// Each in the pod of a Job.
     #[default]
     Job,
@@ -27,7 +27,7 @@ pub struct AuditStream {
 #[derive(Clone, Debug)]
 pub struct ReplaySettings {
     /// Where workers run.
-    pub runner: RunnerKind,
+    pub runner: WorkerMode,
     /// The namespace of Jobs and the audit trail's Secret; by default the operator's own.
     pub namespace: Option<String>,
     /// The image of workers.
@@ -56,7 +56,7 @@ pub struct ReplaySettings {
 impl Default for ReplaySettings {
     fn default() -> Self {
         Self {
-            runner: RunnerKind::default(),
+            runner: WorkerMode::default(),
             namespace: None,
             image: concat!("ghcr.io/redrive/redrive:", env!("CARGO_PKG_VERSION")).to_owned(),
             service_account: "redrive-replay-worker".to_owned(),

@@ -50,7 +50,7 @@ pub struct Installed {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Verifiability {
     /// All policies are enforced. What is older than they are may not have been checked:
-    /// see [`Verifiability::vouches_for`].
+    /// see [`Verifiability::was_enforced_at`].
     Verified {
         /// The creation of the youngest policy or binding; none where the server gave no times.
         since: Option<Time>,
@@ -120,7 +120,7 @@ impl Verifiability {
 
     /// Whether the policies verified a replay that was created at this moment. An older replay may name any
     /// requester.
-    pub fn vouches_for(&self, created: &Time) -> bool {
+    pub fn was_enforced_at(&self, created: &Time) -> bool {
         let Self::Verified { since: Some(since) } = self else { return false };
         created.0.duration_since(since.0) >= SETTLING
     }

@@ -14,7 +14,7 @@ use kube::{Api, Client, Resource, ResourceExt};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::{GuardedReplay, Replays, Runner, RunnerKind, active, on_error, planning, reconcile};
+use super::{GuardedReplay, Replays, WorkerLauncher, WorkerMode, active, on_error, planning, reconcile};
 use crate::broker::AddressGuard;
 use crate::controller::{Context, OperatorSettings, watching};
 use crate::replay_worker::{in_process, job};
@@ -42,8 +42,8 @@ pub(crate) fn parts(
     let own = || client.default_namespace().to_owned();
     let namespace = settings.replays.namespace.clone().unwrap_or_else(own);
     let runner = match settings.replays.runner {
-        RunnerKind::InProcess => Runner::InProcess(in_process::InProcessWorkers::default()),
-        RunnerKind::Job => Runner::Jobs(job::Jobs::new(
+        WorkerMode::InProcess => WorkerLauncher::InProcess(in_process::InProcessWorkers::default()),
+        WorkerMode::Job => WorkerLauncher::Jobs(job::Jobs::new(
             client.clone(),
             job::JobTemplate {
                 namespace: namespace.clone(),
@@ -78,12 +78,12 @@ pub(crate) async fn work(parts: ReplayWatch, shutdown: &CancellationToken, conte
         .modify(|object| object.meta_mut().managed_fields = None)
         .reflect(writer)
         .applied_objects()
-        .predicate_filter(what_matters, PredicateConfig::default());
+        .predicate_filter(hash_trigger_fields, PredicateConfig::default());
     let due = futures::stream::unfold(due, async |mut due| due.recv().await.map(|object| (object, due)));
     let mut controller = Controller::for_stream(changes, context.replays.store.clone())
         .with_config(kube::runtime::controller::Config::default().concurrency(CONCURRENCY))
         .reconcile_on(due);
-    if matches!(context.replays.runner, Runner::Jobs(_)) {
+    if matches!(context.replays.runner, WorkerLauncher::Jobs(_)) {
         let jobs: Api<Job> = Api::namespaced(context.client.clone(), &context.replays.namespace);
         controller = controller.watches(jobs, watcher::Config::default().labels(job::SELECTOR), replay_of);
     }
@@ -107,7 +107,7 @@ fn replay_of(job: Job) -> Option<ObjectRef<GuardedReplay>> {
 
 /// A hash over all fields that a reconciliation depends on. Of the worker's status it includes the state, but not
 /// the counters.
-fn what_matters(object: &GuardedReplay) -> Option<u64> {
+fn hash_trigger_fields(object: &GuardedReplay) -> Option<u64> {
     let meta = object.meta();
     let mut hasher = DefaultHasher::new();
     meta.generation.hash(&mut hasher);

@@ -74,7 +74,7 @@ impl ClusterMemory {
         self.news
     }
 
-    fn note(&mut self, key: &ClusterName, shown: Option<&ClusterFacts>) -> bool {
+    fn record_facts(&mut self, key: &ClusterName, shown: Option<&ClusterFacts>) -> bool {
         let Some(known) = self.clusters.get_mut(key) else { return false };
         if known.said.as_deref() == shown {
             return false;
@@ -141,8 +141,8 @@ impl Clusters {
 
     /// Records what the watch shows of a cluster. Returns whether a registered cluster has changed, which is
     /// then read again.
-    fn note(&self, key: &ClusterName, shown: Option<&ClusterFacts>) -> bool {
-        self.memory().note(key, shown)
+    fn record_facts(&self, key: &ClusterName, shown: Option<&ClusterFacts>) -> bool {
+        self.memory().record_facts(key, shown)
     }
 
     /// The clusters that pipelines refer to.
@@ -314,11 +314,11 @@ mod tests {
         let (mut memory, key) = asked(Some(one));
         let conditions = json!({"conditions": [{"type": "AllReplicasReady", "status": "False"}]});
         let unrelated = facts(json!({"replicas": 3, "image": "rabbitmq:4.3"}), conditions);
-        assert!(!memory.note(&key, Some(&unrelated)));
+        assert!(!memory.record_facts(&key, Some(&unrelated)));
         assert!(memory.clusters[&key].read.is_some(), "what is known stays known");
-        assert!(memory.note(&key, Some(&facts(json!({"replicas": 0}), json!({})))));
+        assert!(memory.record_facts(&key, Some(&facts(json!({"replicas": 0}), json!({})))));
         assert!(memory.clusters[&key].read.is_none(), "it is read again");
-        assert!(memory.note(&key, None), "it is gone");
+        assert!(memory.record_facts(&key, None), "it is gone");
         assert_eq!(memory.news, 2);
     }
 
@@ -326,9 +326,9 @@ mod tests {
     fn a_cluster_that_comes_is_news_to_whoever_missed_it_and_to_nobody_else() {
         let (mut memory, key) = asked(None);
         let other = ClusterName { name: "other".to_owned(), ..key.clone() };
-        assert!(memory.note(&key, Some(&facts(json!({}), json!({})))));
-        assert!(!memory.note(&key, None), "that it is not there is known");
-        assert!(!memory.note(&other, Some(&facts(json!({}), json!({})))), "nobody has asked for it");
+        assert!(memory.record_facts(&key, Some(&facts(json!({}), json!({})))));
+        assert!(!memory.record_facts(&key, None), "that it is not there is known");
+        assert!(!memory.record_facts(&other, Some(&facts(json!({}), json!({})))), "nobody has asked for it");
     }
 
     #[test]
@@ -336,7 +336,7 @@ mod tests {
         let (mut memory, key) = asked(None);
         memory.clusters.clear();
         let before = memory.begin(&key);
-        assert!(memory.note(&key, Some(&facts(json!({}), json!({})))));
+        assert!(memory.record_facts(&key, Some(&facts(json!({}), json!({})))));
         assert_ne!(memory.news, before, "what was read meanwhile is not kept");
     }
 

@@ -159,14 +159,14 @@ impl ClusterWatch {
             Event::Apply(object) => self.shown(&object).into_iter().collect(),
             Event::Delete(object) => {
                 let key = facts::key_of(&object.metadata);
-                self.clusters.note(&key, None).then_some(key).into_iter().collect()
+                self.clusters.record_facts(&key, None).then_some(key).into_iter().collect()
             }
             Event::InitDone => {
                 let is_watched =
                     |key: &ClusterName| namespace.is_none_or(|namespace| namespace == key.namespace);
                 let known = self.clusters.asked_for().into_iter().filter(is_watched);
                 let gone = known.filter(|key| !listed.contains(key));
-                gone.filter(|key| self.clusters.note(key, None)).collect()
+                gone.filter(|key| self.clusters.record_facts(key, None)).collect()
             }
         }
     }
@@ -174,7 +174,7 @@ impl ClusterWatch {
     fn shown(&self, object: &DynamicObject) -> Option<ClusterName> {
         let key = facts::key_of(&object.metadata);
         match ClusterFacts::read(object) {
-            Ok(facts) => self.clusters.note(&key, Some(&facts)).then_some(key),
+            Ok(facts) => self.clusters.record_facts(&key, Some(&facts)).then_some(key),
             Err(error) => {
                 tracing::warn!(cluster = %key, %error, uid = object.uid(), "a RabbitmqCluster can't be read");
                 None

@@ -30,7 +30,7 @@ pub(crate) fn watch_pipelines(
             }
         })
         .applied_objects()
-        .predicate_filter(what_matters, PredicateConfig::default())
+        .predicate_filter(hash_trigger_fields, PredicateConfig::default())
 }
 
 /// Drops what the operator never reads and what may be as large as the rest.
@@ -43,7 +43,7 @@ fn drop_unused_metadata(object: &mut GuardedPipeline) {
 }
 
 /// The parts of a pipeline that trigger a reconciliation: not the status, which the operator writes itself.
-fn what_matters(object: &GuardedPipeline) -> Option<u64> {
+fn hash_trigger_fields(object: &GuardedPipeline) -> Option<u64> {
     let meta = object.meta();
     let mut hasher = DefaultHasher::new();
     meta.generation.hash(&mut hasher);

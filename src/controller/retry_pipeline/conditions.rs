@@ -24,7 +24,7 @@ pub(super) struct ConditionUpdate {
     pub(super) message: String,
 }
 
-fn verdict(
+fn condition_update(
     condition: PipelineCondition,
     status: &'static str,
     reason: PipelineReason,
@@ -41,17 +41,27 @@ pub(super) fn of_state(state: &PipelineState) -> Vec<ConditionUpdate> {
         !state.unsupported.is_empty() || state.blocked.iter().any(|blocked| !blocked.by.may_recover());
     let migrating = state.migrates();
     vec![
-        verdict(Ready, ready, reason, message.clone()),
+        condition_update(Ready, ready, reason, message.clone()),
         at_least_once(state),
         drifted(state),
-        verdict(Suspended, "False", PipelineReason::Reconciled, "spec.suspend is false"),
+        condition_update(Suspended, "False", PipelineReason::Reconciled, "spec.suspend is false"),
         match stalled {
-            true => verdict(Stalled, "True", reason, message),
-            false => verdict(Stalled, "False", PipelineReason::Reconciled, "no change by a user is needed"),
+            true => condition_update(Stalled, "True", reason, message),
+            false => condition_update(
+                Stalled,
+                "False",
+                PipelineReason::Reconciled,
+                "no change by a user is needed",
+            ),
         },
         match migrating {
-            true => verdict(Reconciling, "True", PipelineReason::Migrating, draining_text(state)),
-            false => verdict(Reconciling, "False", PipelineReason::Reconciled, "no changes are in progress"),
+            true => condition_update(Reconciling, "True", PipelineReason::Migrating, draining_text(state)),
+            false => condition_update(
+                Reconciling,
+                "False",
+                PipelineReason::Reconciled,
+                "no changes are in progress",
+            ),
         },
     ]
 }
@@ -60,7 +70,7 @@ pub(super) fn of_state(state: &PipelineState) -> Vec<ConditionUpdate> {
 pub(super) fn consumers(queue: &str, mistake: Option<ConsumerMistake>) -> ConditionUpdate {
     let condition = PipelineCondition::ConsumersHealthy;
     let Some(mistake) = mistake else {
-        return verdict(
+        return condition_update(
             condition,
             "True",
             PipelineReason::Healthy,
@@ -68,7 +78,7 @@ pub(super) fn consumers(queue: &str, mistake: Option<ConsumerMistake>) -> Condit
         );
     };
     let reason = reason_of_mistake(mistake);
-    verdict(condition, "False", reason, mistake.describe(queue))
+    condition_update(condition, "False", reason, mistake.describe(queue))
 }
 
 fn reason_of_mistake(mistake: ConsumerMistake) -> PipelineReason {
@@ -157,10 +167,10 @@ fn at_least_once(state: &PipelineState) -> ConditionUpdate {
     let classic = &state.at_most_once;
     if classic.is_empty() {
         let text = "all queues are quorum queues, which dead-letter at least once";
-        return verdict(PipelineCondition::AtLeastOnce, "True", PipelineReason::Reconciled, text);
+        return condition_update(PipelineCondition::AtLeastOnce, "True", PipelineReason::Reconciled, text);
     }
     let text = format!("classic queues lose messages when a node fails: {}", listed(classic.clone()));
-    verdict(PipelineCondition::AtLeastOnce, "False", PipelineReason::ClassicQueue, text)
+    condition_update(PipelineCondition::AtLeastOnce, "False", PipelineReason::ClassicQueue, text)
 }
 
 fn drifted(state: &PipelineState) -> ConditionUpdate {
@@ -177,13 +187,18 @@ fn drifted(state: &PipelineState) -> ConditionUpdate {
     let others: Vec<String> = open.iter().filter(|text| !texts.contains(text)).cloned().collect();
     texts.extend(others);
     if !texts.is_empty() {
-        return verdict(PipelineCondition::Drifted, "True", reason, listed(texts));
+        return condition_update(PipelineCondition::Drifted, "True", reason, listed(texts));
     }
     if !state.keeps_applied && state.blocked.iter().any(|blocked| blocked.by.refuses_edit()) {
         let text = "while an edit is refused, Redrive detects only missing objects";
-        return verdict(PipelineCondition::Drifted, "Unknown", PipelineReason::NotSupportedYet, text);
+        return condition_update(
+            PipelineCondition::Drifted,
+            "Unknown",
+            PipelineReason::NotSupportedYet,
+            text,
+        );
     }
-    verdict(PipelineCondition::Drifted, "False", PipelineReason::InSync, "no difference was found")
+    condition_update(PipelineCondition::Drifted, "False", PipelineReason::InSync, "no difference was found")
 }
 
 /// Drift that still exists.
@@ -215,17 +230,22 @@ pub(super) fn of_obstacle(
     let (reason, message) = explain(object, obstacle);
     let unknown = "not checked yet";
     vec![
-        verdict(Ready, "False", reason, message.clone()),
-        verdict(AtLeastOnce, "Unknown", PipelineReason::Progressing, unknown),
-        verdict(Drifted, "Unknown", PipelineReason::Progressing, unknown),
-        verdict(Suspended, "False", PipelineReason::Progressing, "spec.suspend is false"),
+        condition_update(Ready, "False", reason, message.clone()),
+        condition_update(AtLeastOnce, "Unknown", PipelineReason::Progressing, unknown),
+        condition_update(Drifted, "Unknown", PipelineReason::Progressing, unknown),
+        condition_update(Suspended, "False", PipelineReason::Progressing, "spec.suspend is false"),
         match permanent {
-            true => verdict(Stalled, "True", reason, message.clone()),
-            false => verdict(Stalled, "False", PipelineReason::Progressing, "Redrive retries automatically"),
+            true => condition_update(Stalled, "True", reason, message.clone()),
+            false => condition_update(
+                Stalled,
+                "False",
+                PipelineReason::Progressing,
+                "Redrive retries automatically",
+            ),
         },
         match permanent {
-            true => verdict(Reconciling, "False", reason, "a change by a user is needed"),
-            false => verdict(Reconciling, "True", reason, message),
+            true => condition_update(Reconciling, "False", reason, "a change by a user is needed"),
+            false => condition_update(Reconciling, "True", reason, message),
         },
     ]
 }
@@ -236,12 +256,17 @@ pub(super) fn of_suspended() -> Vec<ConditionUpdate> {
     let reason = PipelineReason::Suspended;
     let unknown = "not checked: spec.suspend has been true since the pipeline was created";
     vec![
-        verdict(Ready, "Unknown", reason, unknown),
-        verdict(AtLeastOnce, "Unknown", reason, unknown),
-        verdict(Drifted, "Unknown", reason, unknown),
-        verdict(Suspended, "True", reason, "spec.suspend is true: Redrive changes nothing on the broker"),
-        verdict(Stalled, "False", reason, "no changes are in progress"),
-        verdict(Reconciling, "False", reason, "no changes are in progress"),
+        condition_update(Ready, "Unknown", reason, unknown),
+        condition_update(AtLeastOnce, "Unknown", reason, unknown),
+        condition_update(Drifted, "Unknown", reason, unknown),
+        condition_update(
+            Suspended,
+            "True",
+            reason,
+            "spec.suspend is true: Redrive changes nothing on the broker",
+        ),
+        condition_update(Stalled, "False", reason, "no changes are in progress"),
+        condition_update(Reconciling, "False", reason, "no changes are in progress"),
     ]
 }
 
@@ -250,11 +275,11 @@ pub(super) fn of_rebuilding(reason: PipelineReason, message: &str) -> Vec<Condit
     use PipelineCondition::{AtLeastOnce, Drifted, Ready, Reconciling, Stalled};
     let unknown = "not checked yet";
     vec![
-        verdict(Ready, "False", reason, message),
-        verdict(AtLeastOnce, "Unknown", reason, unknown),
-        verdict(Drifted, "Unknown", reason, unknown),
-        verdict(Stalled, "False", reason, "Redrive declares the topology"),
-        verdict(Reconciling, "True", reason, message),
+        condition_update(Ready, "False", reason, message),
+        condition_update(AtLeastOnce, "Unknown", reason, unknown),
+        condition_update(Drifted, "Unknown", reason, unknown),
+        condition_update(Stalled, "False", reason, "Redrive declares the topology"),
+        condition_update(Reconciling, "True", reason, message),
     ]
 }
 
@@ -263,9 +288,9 @@ pub(super) fn of_rebuilding(reason: PipelineReason, message: &str) -> Vec<Condit
 pub(super) fn of_deletion(reason: PipelineReason, message: &str) -> Vec<ConditionUpdate> {
     use PipelineCondition::{Ready, Reconciling, Stalled};
     vec![
-        verdict(Ready, "False", reason, message),
-        verdict(Stalled, "False", reason, "the deletion continues automatically"),
-        verdict(Reconciling, "True", reason, message),
+        condition_update(Ready, "False", reason, message),
+        condition_update(Stalled, "False", reason, "the deletion continues automatically"),
+        condition_update(Reconciling, "True", reason, message),
     ]
 }
 
@@ -307,8 +332,12 @@ fn connection_source(object: &RetryPipeline) -> String {
 }
 
 /// Replaces a condition; its transition time moves only with its status.
-pub(super) fn set(conditions: &mut Vec<Condition>, verdict: ConditionUpdate, generation: Option<i64>) {
-    let ConditionUpdate { condition, status, reason, message } = verdict;
+pub(super) fn set(
+    conditions: &mut Vec<Condition>,
+    condition_update: ConditionUpdate,
+    generation: Option<i64>,
+) {
+    let ConditionUpdate { condition, status, reason, message } = condition_update;
     put(conditions, condition.as_str(), status, reason.as_str(), message, generation);
 }
 
@@ -331,7 +360,7 @@ mod tests {
     #[test]
     fn the_transition_time_moves_only_with_the_status() {
         let mut conditions = Vec::new();
-        let ready = |status, reason| verdict(PipelineCondition::Ready, status, reason, "text");
+        let ready = |status, reason| condition_update(PipelineCondition::Ready, status, reason, "text");
         set(&mut conditions, ready("True", PipelineReason::Reconciled), Some(1));
         let before = Time(Timestamp::from_second(1).unwrap());
         conditions[0].last_transition_time = before.clone();

@@ -18,7 +18,7 @@ use crate::topology::plan::Blocked;
 use crate::topology::validate::Pipeline;
 
 /// No more findings wait for the API server; the next look finds again what is not repaired.
-const MOST_OWED: usize = 256;
+const MOST_UNREPORTED: usize = 256;
 
 /// What was reported of each pipeline, by UID.
 #[derive(Debug, Default)]
@@ -30,7 +30,7 @@ struct ReportedDrift {
     /// a start.
     open: Option<BTreeSet<String>>,
     /// News that the API server would not take: once repaired, no look finds it again.
-    owed: Vec<DetectedDrift>,
+    unreported: Vec<DetectedDrift>,
     /// How many were repaired since the start.
     repaired: i64,
 }
@@ -56,33 +56,33 @@ impl Reported {
     }
 
     /// The findings that are news, given what status said before.
-    fn news(
+    fn new_drift(
         &self,
         object: &RetryPipeline,
         findings: &[DetectedDrift],
-        verdicts: &[ConditionUpdate],
+        condition_updates: &[ConditionUpdate],
     ) -> Vec<DetectedDrift> {
         let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let memory = reported.entry(uid(object)).or_default();
         let open: BTreeSet<String> =
             findings.iter().filter(|finding| finding.is_open()).map(ToString::to_string).collect();
         // After a start the status is the only memory.
-        let in_status = |text: &&String| is_in_status(object, text, verdicts);
+        let in_status = |text: &&String| is_in_status(object, text, condition_updates);
         let known = memory.open.take().unwrap_or_else(|| open.iter().filter(in_status).cloned().collect());
         memory.open = Some(open);
         let is_new = |finding: &&DetectedDrift| !finding.is_open() || !known.contains(&finding.to_string());
         let repaired = findings.iter().filter(|finding| finding.action == DriftAction::Repaired).count();
         memory.repaired += i64::try_from(repaired).unwrap_or_default();
-        let mut news = std::mem::take(&mut memory.owed);
-        news.extend(findings.iter().filter(is_new).cloned());
-        news
+        let mut new_drift = std::mem::take(&mut memory.unreported);
+        new_drift.extend(findings.iter().filter(is_new).cloned());
+        new_drift
     }
 
     /// Keeps news for the next time.
-    fn keep_for_later(&self, object: &RetryPipeline, mut news: Vec<DetectedDrift>) {
-        news.truncate(MOST_OWED);
+    fn keep_for_later(&self, object: &RetryPipeline, mut new_drift: Vec<DetectedDrift>) {
+        new_drift.truncate(MOST_UNREPORTED);
         let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        reported.entry(uid(object)).or_default().owed = news;
+        reported.entry(uid(object)).or_default().unreported = new_drift;
     }
 
     /// Forgets a pipeline that is gone.
@@ -93,10 +93,10 @@ impl Reported {
 
 /// Whether the condition Drifted says so already: by name, or whole, where it
 /// could not name all.
-fn is_in_status(object: &RetryPipeline, finding: &str, verdicts: &[ConditionUpdate]) -> bool {
+fn is_in_status(object: &RetryPipeline, finding: &str, condition_updates: &[ConditionUpdate]) -> bool {
     let drifted = |kind: &str| kind == PipelineCondition::Drifted.as_str();
     let said = object.status.iter().flat_map(|status| &status.conditions);
-    let now = verdicts.iter().find(|verdict| drifted(verdict.condition.as_str()));
+    let now = condition_updates.iter().find(|condition_update| drifted(condition_update.condition.as_str()));
     said.filter(|condition| drifted(&condition.type_)).any(|condition| {
         condition.message.contains(finding) || now.is_some_and(|now| now.message == condition.message)
     })
@@ -110,13 +110,13 @@ pub(super) async fn report_state(
     context: &Context,
 ) -> Result<(), WriteError> {
     let mut next = update_status::status_after(object, pipeline, found);
-    let news = context.reported.news(object, &found.drift, &conditions::of_state(found));
-    next.drift = update_status::drift(next.drift, &news);
+    let new_drift = context.reported.new_drift(object, &found.drift, &conditions::of_state(found));
+    next.drift = update_status::drift(next.drift, &new_drift);
     if let Err(error) = write(object, &next, context, !is_told_by_findings(found)).await {
-        context.reported.keep_for_later(object, news);
+        context.reported.keep_for_later(object, new_drift);
         return Err(error);
     }
-    for finding in &news {
+    for finding in &new_drift {
         publish_finding(object, finding, context).await;
     }
     Ok(())
@@ -176,13 +176,15 @@ pub(super) async fn report_obstacle(
 /// Reports a pipeline that is to be left alone; Ready stays as it was.
 pub(super) async fn report_suspended(object: &RetryPipeline, context: &Context) -> Result<(), WriteError> {
     let mut next = object.status.clone().unwrap_or_default();
-    let mut verdicts = conditions::of_suspended();
-    let known = |verdict: &ConditionUpdate| {
-        let kind = verdict.condition.as_str();
+    let mut condition_updates = conditions::of_suspended();
+    let known = |condition_update: &ConditionUpdate| {
+        let kind = condition_update.condition.as_str();
         next.conditions.iter().any(|condition| condition.type_ == kind)
     };
-    verdicts.retain(|verdict| verdict.condition == PipelineCondition::Suspended || !known(verdict));
-    update_status::set_conditions(&mut next, object, verdicts);
+    condition_updates.retain(|condition_update| {
+        condition_update.condition == PipelineCondition::Suspended || !known(condition_update)
+    });
+    update_status::set_conditions(&mut next, object, condition_updates);
     context.backoff.reset(&uid(object));
     super::leave_vhost(&uid(object), context);
     save(object, &next, context).await

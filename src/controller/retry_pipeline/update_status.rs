@@ -85,10 +85,10 @@ fn pending_plan(pending: &PendingEdit) -> PendingPlan {
 pub(super) fn set_conditions(
     status: &mut RetryPipelineStatus,
     object: &RetryPipeline,
-    verdicts: Vec<ConditionUpdate>,
+    condition_updates: Vec<ConditionUpdate>,
 ) {
-    for verdict in verdicts {
-        conditions::set(&mut status.conditions, verdict, object.metadata.generation);
+    for condition_update in condition_updates {
+        conditions::set(&mut status.conditions, condition_update, object.metadata.generation);
     }
 }
 

@@ -114,7 +114,7 @@ impl VhostWorker {
     }
 
     fn takes_more(&self, batch: &Batch) -> bool {
-        let is_stopping = self.shared.surroundings.settings.shutdown.is_cancelled();
+        let is_stopping = self.shared.worker_context.settings.shutdown.is_cancelled();
         !is_stopping && batch.started.elapsed() < JOINING && batch.served.len() < BATCH
     }
 
@@ -192,10 +192,10 @@ impl VhostWorker {
     }
 
     async fn prove(&mut self, requests: Vec<ProofRequest>, state: &VhostState) {
-        let surroundings = &self.shared.surroundings;
+        let worker_context = &self.shared.worker_context;
         self.proofs.forget_missing(&state.observed);
         let queues = requests.iter().flat_map(|request| &request.queues).cloned().collect();
-        let (endpoint, guard) = (&self.endpoint, &surroundings.guard);
+        let (endpoint, guard) = (&self.endpoint, &worker_context.guard);
         let found = self.proofs.check(&queues, state, endpoint, guard, &self.key.vhost).await;
         let moves = requests.iter().flat_map(|request| {
             let stop = self.shared.move_stop(&request.uid);
@@ -203,7 +203,7 @@ impl VhostWorker {
         });
         // A move from an empty queue would consume from it while it is deleted.
         let moves = moves.filter(|(moved, _)| found.holding.contains_key(&moved.from));
-        self.moves.start(moves.collect(), &self.endpoint, &surroundings.guard, &self.key.vhost);
+        self.moves.start(moves.collect(), &self.endpoint, &worker_context.guard, &self.key.vhost);
         let found = Arc::new(found);
         for request in requests {
             let moves = self.moves.report(&request.moves);
@@ -212,7 +212,7 @@ impl VhostWorker {
     }
 
     fn writer(&self) -> Writer {
-        let (endpoint, guard) = (self.endpoint.clone(), self.shared.surroundings.guard.clone());
+        let (endpoint, guard) = (self.endpoint.clone(), self.shared.worker_context.guard.clone());
         Writer::new(self.management.clone(), endpoint, guard, self.key.vhost.clone(), self.changes.clone())
     }
 
@@ -253,7 +253,7 @@ impl VhostWorker {
     fn is_deletion_near(&self, batch: &Batch) -> bool {
         let others = self.shared.members_of(&self.key).into_iter();
         let mut others = others.filter(|(uid, _)| !batch.served.contains(uid));
-        others.any(|(_, name)| self.shared.surroundings.pipelines.deletes_soon(&name))
+        others.any(|(_, name)| self.shared.worker_context.pipelines.deletes_soon(&name))
     }
 
     /// Writes what is left of all plans but the removal of policies, which it returns.

@@ -95,7 +95,7 @@ pub(crate) struct WorkerSettings {
 }
 
 /// What workers use.
-pub(crate) struct Surroundings {
+pub(crate) struct VhostWorkerContext {
     pub(crate) guard: AddressGuard,
     pub(crate) broker_events: Arc<BrokerEvents>,
     pub(crate) supervision: WriteSupervision,
@@ -114,16 +114,16 @@ struct WorkerKey {
 }
 
 /// A pipeline and its worker.
-struct Member {
+struct PipelineRegistration {
     name: PipelineName,
     worker: WorkerKey,
 }
 
 /// What all workers share.
 struct SharedByWorkers {
-    surroundings: Surroundings,
+    worker_context: VhostWorkerContext,
     /// By UID.
-    members: Mutex<HashMap<String, Member>>,
+    members: Mutex<HashMap<String, PipelineRegistration>>,
     /// One client for each credentials, however many vhosts.
     clients: Mutex<HashMap<String, Management>>,
     /// What ends the moves of a pipeline that is suspended, by UID.
@@ -141,9 +141,9 @@ pub(crate) struct VhostWorkers {
 }
 
 impl VhostWorkers {
-    pub(crate) fn new(surroundings: Surroundings) -> Self {
+    pub(crate) fn new(worker_context: VhostWorkerContext) -> Self {
         let shared = SharedByWorkers {
-            surroundings,
+            worker_context,
             members: Mutex::default(),
             clients: Mutex::default(),
             moving: Mutex::default(),
@@ -161,7 +161,7 @@ impl VhostWorkers {
         reader: VhostReader,
     ) -> Result<Observation, VhostError> {
         let key = WorkerKey { endpoint: endpoint.fingerprint(), vhost: vhost.to_owned() };
-        let member = Member { name: reader.name.clone(), worker: key.clone() };
+        let member = PipelineRegistration { name: reader.name.clone(), worker: key.clone() };
         lock(&self.shared.members).insert(reader.uid.clone(), member);
         if !reader.deletes && !reader.is_settled {
             self.shared.arrivals.record();
@@ -188,7 +188,7 @@ impl VhostWorkers {
         if let Some(moves) = lock(&self.shared.moving).remove(uid) {
             moves.cancel();
         }
-        self.shared.surroundings.claims.remove(uid);
+        self.shared.worker_context.claims.remove(uid);
         lock(&self.shared.members).remove(uid);
     }
 
@@ -232,7 +232,7 @@ impl SharedByWorkers {
         if let Some(client) = clients.get(&fingerprint) {
             return Ok(client.clone());
         }
-        let Surroundings { guard, supervision, .. } = &self.surroundings;
+        let VhostWorkerContext { guard, supervision, .. } = &self.worker_context;
         let client = Management::supervised(endpoint, guard.clone(), supervision.clone())?;
         clients.insert(fingerprint, client.clone());
         Ok(client)

@@ -71,7 +71,7 @@ pub(crate) struct VhostState {
 pub(crate) struct Observation {
     // Dropped before the turn, so that the worker can go on with it.
     pub(crate) state: Arc<VhostState>,
-    turn: Turn,
+    turn: WritePermit,
 }
 
 impl Observation {
@@ -152,14 +152,14 @@ pub(super) enum Decision {
 }
 
 /// A reconciliation's turn: it ends with a plan, or when it is dropped.
-struct Turn {
+struct WritePermit {
     uid: String,
     management: Management,
     vhost: String,
     decisions: Option<mpsc::UnboundedSender<Decision>>,
 }
 
-impl Turn {
+impl WritePermit {
     fn send(&self, decision: Decision) {
         if let Some(decisions) = &self.decisions {
             // Fails if the worker has ended, and then the answer says so.
@@ -174,7 +174,7 @@ impl Turn {
     }
 }
 
-impl Drop for Turn {
+impl Drop for WritePermit {
     fn drop(&mut self) {
         self.send(Decision::Done);
     }
@@ -189,7 +189,7 @@ impl ObserveRequest {
         decisions: mpsc::UnboundedSender<Decision>,
     ) {
         let (uid, management, vhost) = (self.reader.uid, management.clone(), vhost.to_owned());
-        let turn = Turn { uid, management, vhost, decisions: Some(decisions) };
+        let turn = WritePermit { uid, management, vhost, decisions: Some(decisions) };
         // A reconciliation that was cancelled does not wait any more, and its turn ends here.
         let _ = self.reply.send(Ok(Observation { state, turn }));
     }

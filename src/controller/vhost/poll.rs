@@ -82,7 +82,7 @@ impl VhostWorker {
                 return members;
             }
         };
-        let detection = self.shared.surroundings.broker_events.detection(&self.endpoint.base_url(), true);
+        let detection = self.shared.worker_context.broker_events.detection(&self.endpoint.base_url(), true);
         let seen = PolledVhost::new(&state, format!("{detection:?}"));
         let due = match &before {
             Some(before) if before.state == seen.state => self.due(members, &before.changed_queues(&state)),
@@ -95,7 +95,7 @@ impl VhostWorker {
 
     fn due(&self, mut members: Vec<(String, PipelineName)>, changed: &[&str]) -> Vec<(String, PipelineName)> {
         if changed.len() <= MANY_CHANGES {
-            let pipelines = &self.shared.surroundings.pipelines;
+            let pipelines = &self.shared.worker_context.pipelines;
             members.retain(|(uid, name)| {
                 !pipelines.is_at_rest(name) || self.changes.concerns_queue_of(uid, changed)
             });

@@ -124,7 +124,7 @@ impl ActivityWatch {
     }
 
     /// Whether consumers make mistakes that were not reported yet.
-    pub(super) fn has_news(&self) -> bool {
+    pub(super) fn has_new_mistakes(&self) -> bool {
         self.consumer_history.mistakes() != self.current.seen.mistakes
     }
 }
@@ -140,7 +140,7 @@ pub(super) struct ActivityReading {
 impl VhostWorker {
     fn watched_queues(&self) -> Vec<WatchedQueues> {
         let members = self.shared.members_of(&self.key).into_iter();
-        members.filter_map(|(_, name)| self.shared.surroundings.pipelines.watched_queues(&name)).collect()
+        members.filter_map(|(_, name)| self.shared.worker_context.pipelines.watched_queues(&name)).collect()
     }
 
     /// Reads who consumes, and how much.
@@ -180,7 +180,7 @@ impl VhostWorker {
         if self.activity.is_new() {
             let members = self.shared.members_of(&self.key).into_iter();
             let reported =
-                members.filter_map(|(_, name)| self.shared.surroundings.pipelines.reported_problems(&name));
+                members.filter_map(|(_, name)| self.shared.worker_context.pipelines.reported_problems(&name));
             reported.for_each(|reported| self.activity.restore(&reported));
         }
         if let Some(counts) = counts {
@@ -189,7 +189,7 @@ impl VhostWorker {
         let now = self.activity.began.elapsed();
         let seen = QueueFindings {
             consumers: consumers.users,
-            stuck: self.activity.waiting.stuck(now, self.shared.surroundings.settings.stuck_after),
+            stuck: self.activity.waiting.stuck(now, self.shared.worker_context.settings.stuck_after),
             unavailable: self.activity.unavailable.longer_than(now, REPORT_UNAVAILABLE_AFTER),
             mistakes: self.activity.consumer_history.mistakes(),
         };

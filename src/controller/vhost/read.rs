@@ -74,7 +74,7 @@ impl VhostWorker {
             self.changes.set_pipeline_objects(&reader.uid, reader.known.clone());
             if let Some((claim, queues)) = &reader.claim {
                 let id = broker.id.as_deref().unwrap_or(&self.key.endpoint);
-                self.shared.surroundings.claims.set(claim, id, &self.key.vhost, queues.iter().cloned());
+                self.shared.worker_context.claims.set(claim, id, &self.key.vhost, queues.iter().cloned());
             }
         }
         if let Some(read) = polled.and_then(PolledRead::recent) {
@@ -118,7 +118,7 @@ impl VhostWorker {
             policies: PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref()),
             observed,
             activity: self.activity.current(),
-            existing_pipelines: self.shared.surroundings.pipelines.existing(),
+            existing_pipelines: self.shared.worker_context.pipelines.existing(),
             changes: self.changes.clone(),
             only,
             read,
@@ -147,8 +147,8 @@ impl VhostWorker {
 
     /// Which broker answers; asked again once per poll interval.
     async fn known_broker(&mut self) -> Result<KnownBroker, BrokerError> {
-        let SharedByWorkers { surroundings, .. } = &*self.shared;
-        let is_fresh = |known: &&KnownBroker| known.read.elapsed() < surroundings.settings.poll_interval;
+        let SharedByWorkers { worker_context, .. } = &*self.shared;
+        let is_fresh = |known: &&KnownBroker| known.read.elapsed() < worker_context.settings.poll_interval;
         if let Some(known) = self.broker.as_ref().filter(is_fresh) {
             return Ok(known.clone());
         }

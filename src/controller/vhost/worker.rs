@@ -13,7 +13,7 @@ use super::poll::{PolledRead, PolledVhost};
 use super::proof::Proofs;
 use super::queue_activity::ActivityWatch;
 use super::read::KnownBroker;
-use super::{SharedByWorkers, Surroundings, WorkerKey};
+use super::{SharedByWorkers, VhostWorkerContext, WorkerKey};
 use crate::broker::{Endpoint, Management};
 use crate::controller::backoff::jittered;
 use crate::controller::broker_events::{ChangeFeed, ChangedPipelines};
@@ -55,8 +55,8 @@ impl VhostWorker {
         endpoint: Arc<Endpoint>,
         management: Management,
     ) -> Self {
-        let moves = Moves::new(&shared.surroundings.settings.shutdown);
-        let changes = shared.surroundings.broker_events.change_feed(&endpoint.base_url(), &key.vhost);
+        let moves = Moves::new(&shared.worker_context.settings.shutdown);
+        let changes = shared.worker_context.broker_events.change_feed(&endpoint.base_url(), &key.vhost);
         Self {
             shared,
             key,
@@ -80,7 +80,7 @@ impl VhostWorker {
     }
 
     pub(super) async fn run(mut self, mut requests: mpsc::Receiver<ObserveRequest>) {
-        let settings = self.shared.surroundings.settings.clone();
+        let settings = self.shared.worker_context.settings.clone();
         let interval = settings.poll_interval;
         let mut next_poll = Instant::now() + jittered(interval);
         let mut next_check = next_poll;
@@ -115,7 +115,7 @@ impl VhostWorker {
                 () = sleep_until(next_check), if self.activity.is_waiting() => {
                     next_check = Instant::now() + interval / CHECKS;
                     self.recheck_activity().await;
-                    if self.activity.has_news() {
+                    if self.activity.has_new_mistakes() {
                         next_poll = Instant::now();
                     }
                 }
@@ -144,7 +144,7 @@ impl VhostWorker {
 
     async fn trigger(&mut self, members: Vec<(String, PipelineName)>) {
         self.triggered = members.iter().map(|(uid, _)| uid.clone()).collect();
-        let Surroundings { triggers, settings, .. } = &self.shared.surroundings;
+        let VhostWorkerContext { triggers, settings, .. } = &self.shared.worker_context;
         for (_, name) in members {
             tokio::select! {
                 // Only fails when the operator stops.

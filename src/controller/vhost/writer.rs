@@ -8,7 +8,7 @@ use tokio::sync::{OnceCell, Semaphore};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::broker::management::IN_FLIGHT;
-use crate::broker::{AddressGuard, BrokerError, Declared, Endpoint, Management, QueueClient};
+use crate::broker::{AddressGuard, BrokerError, Declared, Endpoint, Management, TopologyClient};
 use crate::topology::model::{Binding, Destination, Exchange, Queue, QueueType};
 use crate::topology::names::OWNER_EXCHANGE;
 use crate::topology::plan::{Plan, PlannedStep, Stage, Step};
@@ -25,23 +25,23 @@ const STEPS: usize = PLANS;
 type Declaration = Result<Declared, VhostError>;
 
 /// An AMQP connection that is opened at its first use.
-struct LazyQueueClient {
+struct LazyTopologyClient {
     endpoint: Arc<Endpoint>,
     guard: AddressGuard,
     /// `None` if it can't be opened: the management API is used instead.
-    client: OnceCell<Option<QueueClient>>,
+    client: OnceCell<Option<TopologyClient>>,
 }
 
-impl LazyQueueClient {
-    async fn open(&self, vhost: &str) -> Option<&QueueClient> {
+impl LazyTopologyClient {
+    async fn open(&self, vhost: &str) -> Option<&TopologyClient> {
         let open = || async {
-            let opened = Box::pin(QueueClient::open(&self.endpoint, &self.guard, vhost)).await;
+            let opened = Box::pin(TopologyClient::open(&self.endpoint, &self.guard, vhost)).await;
             opened.inspect_err(|error| tracing::debug!(%error, "using HTTP instead of AMQP")).ok()
         };
         self.client.get_or_init(open).await.as_ref()
     }
 
-    fn if_open(&self) -> Option<&QueueClient> {
+    fn if_open(&self) -> Option<&TopologyClient> {
         self.client.get()?.as_ref()
     }
 }
@@ -54,7 +54,7 @@ pub(super) struct Writer {
     changes: Arc<ChangeFeed>,
     /// An exchange that several plans declare is declared once.
     exchanges: Mutex<BTreeMap<String, Arc<OnceCell<Declaration>>>>,
-    amqp: Arc<LazyQueueClient>,
+    amqp: Arc<LazyTopologyClient>,
     /// Places for steps: one under way takes kilobytes, one that waits next to nothing.
     places: Semaphore,
 }
@@ -67,7 +67,7 @@ impl Writer {
         vhost: String,
         changes: Arc<ChangeFeed>,
     ) -> Self {
-        let amqp = Arc::new(LazyQueueClient { endpoint, guard, client: OnceCell::new() });
+        let amqp = Arc::new(LazyTopologyClient { endpoint, guard, client: OnceCell::new() });
         Self { management, vhost, changes, exchanges: Mutex::default(), amqp, places: Semaphore::new(STEPS) }
     }
 

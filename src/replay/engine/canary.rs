@@ -6,7 +6,7 @@ use super::Engine;
 use super::event::{CommandNumber, EngineCommand};
 use super::phase::AfterPass;
 use super::queue_checks::QueueChecks;
-use super::returns::{Suspicion, WatchedTest};
+use super::returns::{ReturnEstimate, WatchedTest};
 use crate::replay::breaker::{OriginQueueCheck, exceeds, returned};
 use crate::replay::outcome::ReplayOutcome;
 
@@ -19,7 +19,7 @@ pub(super) enum CanaryTest {
     /// Messages move, and no test is needed.
     None,
     /// Nothing moves until the returned messages are counted; asked for by this order, at this time.
-    Checking { suspicion: Suspicion, asked: Option<(CommandNumber, Duration)> },
+    Checking { suspicion: ReturnEstimate, asked: Option<(CommandNumber, Duration)> },
     /// Nothing moves until then.
     Waiting { until: Duration, failed: u32, why: String },
     /// The test's messages move.
@@ -41,24 +41,24 @@ impl CanaryTest {
 
 impl Engine {
     /// The next step of a run that rests without being held: open, or watch, or wait.
-    pub(super) fn resume_trial(&mut self, now: Duration) -> bool {
-        match self.trial {
+    pub(super) fn resume_canary(&mut self, now: Duration) -> bool {
+        match self.canary {
             CanaryTest::None | CanaryTest::Sending { .. } => true,
             CanaryTest::Waiting { until, failed, .. } if until <= now => {
                 self.failed_tests = failed;
-                self.trial = CanaryTest::Sending { left: self.orders.guard.canary.messages.max(1) };
+                self.canary = CanaryTest::Sending { left: self.orders.guard.canary.messages.max(1) };
                 true
             }
             CanaryTest::Checking { asked: None, suspicion } => {
                 let order = self.next_order();
-                self.trial = CanaryTest::Checking { suspicion, asked: Some((order, now)) };
+                self.canary = CanaryTest::Checking { suspicion, asked: Some((order, now)) };
                 self.out.push(EngineCommand::CountReturns(order));
                 false
             }
             CanaryTest::Checking { .. } => false,
             CanaryTest::Watching(WatchedTest { until, .. }) if until <= now => {
                 self.failed_tests = 0;
-                self.trial = CanaryTest::None;
+                self.canary = CanaryTest::None;
                 self.forget_returns();
                 true
             }
@@ -68,18 +68,18 @@ impl Engine {
             }
             CanaryTest::Watching(WatchedTest { until, .. }) => {
                 self.wake_at(until);
-                self.look_while_resting(now);
+                self.check_queues_while_resting(now);
                 false
             }
         }
     }
 
     /// What follows for the test once a pass is settled.
-    pub(super) fn trial_rests(&mut self, now: Duration) {
-        if let CanaryTest::Sending { left } = self.trial {
-            self.looks = QueueChecks::default();
+    pub(super) fn pause_canary(&mut self, now: Duration) {
+        if let CanaryTest::Sending { left } = self.canary {
+            self.queue_checks = QueueChecks::default();
             let canary = &self.orders.guard.canary;
-            self.trial = if left == 0 {
+            self.canary = if left == 0 {
                 CanaryTest::Watching(WatchedTest { until: now + canary.after.min(WATCH), others: 0, own: 0 })
             } else {
                 // Held or cut off in the midst of it: it begins again.
@@ -90,13 +90,13 @@ impl Engine {
     }
 
     /// Judges a test by what came back since its pass began.
-    pub(super) fn judge_trial(&mut self, look: OriginQueueCheck, now: Duration) {
-        let CanaryTest::Watching(watch) = self.trial else { return };
+    pub(super) fn evaluate_canary(&mut self, check: OriginQueueCheck, now: Duration) {
+        let CanaryTest::Watching(watch) = self.canary else { return };
         let since = now.saturating_sub(self.pass.began);
-        let arrived = look.ready.saturating_sub(look.expected);
+        let arrived = check.ready.saturating_sub(check.expected);
         let back = returned(arrived, self.breaker.usual(), since).saturating_sub(watch.others);
         if self.fails_test(back) {
-            self.trial = CanaryTest::Checking { suspicion: Suspicion::Test(back, watch), asked: None };
+            self.canary = CanaryTest::Checking { suspicion: ReturnEstimate::Test(back, watch), asked: None };
         }
     }
 
@@ -111,16 +111,16 @@ impl Engine {
         if failed >= guard.canary.tries {
             let tests = if failed == 1 { "1 test".to_owned() } else { format!("{failed} tests") };
             let stopped = format!("{why}, after {tests}: repair the consumers, then create a new replay");
-            self.trial = CanaryTest::None;
+            self.canary = CanaryTest::None;
             self.end(AfterPass::End(ReplayOutcome::Stopped(stopped)));
         } else {
-            self.trial = CanaryTest::Waiting { until: now + guard.canary.after, failed, why };
+            self.canary = CanaryTest::Waiting { until: now + guard.canary.after, failed, why };
         }
     }
 
     /// Opens the origin queue.
     pub(super) fn open(&mut self) {
-        let expected = self.fringe.surely(self.left());
+        let expected = self.fence_estimate.surely(self.left());
         self.out.push(EngineCommand::Open { expected });
     }
 }

@@ -120,12 +120,12 @@ impl Engine {
         let below_limit = self.limits.messages.unwrap_or(u64::MAX).saturating_sub(self.moved());
         let allowed = allowed.min(self.left()).min(below_limit);
         let mut counts = self.counts.clone();
-        counts.beyond_fence += self.fringe.among(allowed);
+        counts.beyond_fence += self.fence_estimate.among(allowed);
         Some(Checkpoint {
             fence: self.fence?,
             counts,
             started: self.started,
-            under_way: self.fringe.may_have_moved(allowed),
+            under_way: self.fence_estimate.may_have_moved(allowed),
             in_flight: window.min(allowed),
         })
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::super::outcome::{Checkpoint, RunEnd};
-use super::super::run::{KeptReason, Limits, Orders, RunFence};
+use super::super::run::{KeptReason, Limits, ReplayControls, RunFence};
 
 /// A message that was read, until it is settled or returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -46,7 +46,7 @@ pub struct Setup {
     /// How far the run may go.
     pub limits: Limits,
     /// Pace, guard and holds at the start.
-    pub orders: Orders,
+    pub orders: ReplayControls,
     /// Where an earlier worker came to.
     pub checkpoint: Option<Checkpoint>,
     /// What was ready when the run was planned: with the fence it tells how many messages
@@ -69,7 +69,7 @@ pub enum EngineEvent {
         /// How much it takes on the wire, about.
         bytes: u64,
         /// What is to become of it.
-        verdict: PublishOutcome,
+        decision: PublishOutcome,
     },
     /// The consumer is cancelled, and whatever it still brought was reported.
     Cancelled,
@@ -90,13 +90,13 @@ pub enum EngineEvent {
     /// It is not, with the reason in words.
     CheckpointFailed(CommandNumber, String),
     /// What a look showed.
-    Looked {
+    QueuesChecked {
         /// Which look.
         order: CommandNumber,
         /// Messages ready in the origin queue.
         ready: u64,
         /// The target, where it is one queue.
-        target: Option<TargetLook>,
+        target: Option<TargetQueueState>,
     },
     /// The messages of this run that are in the origin queue again are counted.
     ReturnsCounted(CommandNumber, Counted),
@@ -111,7 +111,7 @@ pub enum EngineEvent {
     /// with the reason in words.
     Failed(String),
     /// Pace, guard or holds changed.
-    Ordered(Orders),
+    Ordered(ReplayControls),
     /// The worker is to stop: settle, and leave the rest to another.
     Stop,
     /// Time has passed.
@@ -131,7 +131,7 @@ pub enum Counted {
 
 /// What a passive declaration shows of the target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct TargetLook {
+pub struct TargetQueueState {
     /// Messages ready there.
     pub ready: u64,
     /// Its consumers.
@@ -186,7 +186,7 @@ pub enum EngineCommand {
     /// Keep this, after those ordered before.
     Checkpoint(CommandNumber, Checkpoint),
     /// Look at the origin queue and the target.
-    Look(CommandNumber),
+    CheckQueues(CommandNumber),
     /// Count the messages of this run that are in the origin queue again.
     CountReturns(CommandNumber),
     /// Close both connections at once, whatever is under way.

@@ -21,7 +21,7 @@ pub(super) struct Flow {
     pub(super) waiting: VecDeque<Tag>,
     /// Published and not surely settled.
     pub(super) open: u64,
-    flying: VecDeque<(Duration, Tag)>,
+    in_flight: VecDeque<(Duration, Tag)>,
     /// Confirms count from here at the earliest: publishers were blocked before.
     patient_from: Duration,
     pub(super) blocked: bool,
@@ -61,7 +61,7 @@ impl Engine {
         }
         let retries = [&flow.refused, &flow.unrecorded, &self.checkpoints.failing];
         let failing = retries.into_iter().find(|retry| retry.why.is_some() && retry.at > now);
-        failing.and_then(|retry| retry.why.clone()).or_else(|| self.looks.obstacle.clone())
+        failing.and_then(|retry| retry.why.clone()).or_else(|| self.queue_checks.obstacle.clone())
     }
 
     pub(super) fn publish(&mut self, now: Duration) {
@@ -69,7 +69,7 @@ impl Engine {
             self.wake_at(until);
             return;
         }
-        if self.flow.blocked || self.looks.obstacle.is_some() {
+        if self.flow.blocked || self.queue_checks.obstacle.is_some() {
             return;
         }
         while self.has_next() {
@@ -90,7 +90,7 @@ impl Engine {
         !self.flow.waiting.is_empty()
             && self.flow.open < self.window()
             && !self.is_limit_sent()
-            && self.trial != CanaryTest::Sending { left: 0 }
+            && self.canary != CanaryTest::Sending { left: 0 }
     }
 
     /// Whether as many are on their way or moved as may be. If more are selected than that, those count too that
@@ -98,7 +98,7 @@ impl Engine {
     pub(super) fn is_limit_sent(&self) -> bool {
         let Some(most) = self.limits.messages else { return false };
         let selected = self.fence.map_or(0, |fence| fence.count).saturating_sub(self.limits.unselected);
-        let uncounted = if selected > most { self.fringe.may_have_moved(0) } else { 0 };
+        let uncounted = if selected > most { self.fence_estimate.may_have_moved(0) } else { 0 };
         self.moved() + self.flow.open + uncounted >= most
     }
 
@@ -111,7 +111,7 @@ impl Engine {
                 self.wake_at(due);
                 return false;
             }
-            if !self.look_before_batch(now) || !self.checkpoint_before_batch(now) {
+            if !self.check_queues_before_batch(now) || !self.checkpoint_before_batch(now) {
                 return false;
             }
             if self.rate.open_batch(now) {
@@ -134,14 +134,14 @@ impl Engine {
             slot.state = MessageState::Confirmed;
             self.flow.confirmed.push(tag);
         } else {
-            slot.state = MessageState::Flying;
-            self.flow.flying.push_back((now, tag));
+            slot.state = MessageState::InFlight;
+            self.flow.in_flight.push_back((now, tag));
             self.out.push(EngineCommand::Publish(tag));
         }
         self.flow.open += 1;
         self.checkpoints.use_one();
         self.started.get_or_insert_with(|| millis(now));
-        if let CanaryTest::Sending { left } = &mut self.trial {
+        if let CanaryTest::Sending { left } = &mut self.canary {
             *left -= 1;
         }
         // Discards need no answer to go on.
@@ -171,10 +171,10 @@ impl Engine {
             return;
         }
         self.flow.open -= 1;
-        self.flow.flying.retain(|(_, flying)| *flying != tag);
+        self.flow.in_flight.retain(|(_, in_flight)| *in_flight != tag);
         self.flow.waiting.push_front(tag);
         if self.phase != super::phase::EnginePhase::Moving {
-            self.hold_what_waits();
+            self.defer_publishes();
         }
         self.counts.nacked += 1;
         if self.flow.refused.at <= now {
@@ -188,7 +188,7 @@ impl Engine {
             return false;
         }
         match self.ledger.slot(tag) {
-            Some(slot) if slot.state == MessageState::Flying => {
+            Some(slot) if slot.state == MessageState::InFlight => {
                 slot.state = state;
                 true
             }
@@ -202,25 +202,25 @@ impl Engine {
     }
 
     /// Everything on the way that needs no permission: timeouts, records, acknowledgements.
-    pub(super) fn settle_what_can_be(&mut self, now: Duration) {
+    pub(super) fn advance_in_flight(&mut self, now: Duration) {
         self.time_out(now);
         self.record(now);
         self.acknowledge(now);
     }
 
     fn time_out(&mut self, now: Duration) {
-        while let Some((sent, tag)) = self.flow.flying.front().copied() {
-            let flies = self.ledger.slot(tag).is_some_and(|slot| slot.state == MessageState::Flying);
+        while let Some((sent, tag)) = self.flow.in_flight.front().copied() {
+            let is_in_flight = self.ledger.slot(tag).is_some_and(|slot| slot.state == MessageState::InFlight);
             let until = sent.max(self.flow.patient_from) + PATIENCE;
-            if flies && self.flow.blocked {
+            if is_in_flight && self.flow.blocked {
                 return;
             }
-            if flies && until > now {
+            if is_in_flight && until > now {
                 self.wake_at(until);
                 return;
             }
-            self.flow.flying.pop_front();
-            if flies && self.conclude(tag, MessageState::Held) {
+            self.flow.in_flight.pop_front();
+            if is_in_flight && self.conclude(tag, MessageState::Held) {
                 self.flow.open -= 1;
                 self.pass.held += 1;
                 self.pass.timed_out += 1;
@@ -300,11 +300,11 @@ impl Engine {
         self.flow.open -= sure.total();
         self.counts.replayed += sure.replayed;
         self.counts.quarantined += sure.quarantined;
-        self.counts.beyond_fence += self.fringe.moved(sure.beyond);
+        self.counts.beyond_fence += self.fence_estimate.moved(sure.beyond);
     }
 
     /// What waits to be published waits for the next pass.
-    pub(super) fn hold_what_waits(&mut self) {
+    pub(super) fn defer_publishes(&mut self) {
         for tag in std::mem::take(&mut self.flow.waiting) {
             if let Some(slot) = self.ledger.slot(tag) {
                 slot.state = MessageState::Held;
@@ -326,7 +326,7 @@ impl Engine {
         if self.flow.open > 0 {
             return;
         }
-        if self.trial == (CanaryTest::Sending { left: 0 }) {
+        if self.canary == (CanaryTest::Sending { left: 0 }) {
             return self.begin_settling(AfterPass::Rest, now);
         }
         let over = self.pass.reading == ReadingState::Off || self.pass.read >= self.pass.limit;

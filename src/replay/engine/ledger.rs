@@ -14,7 +14,7 @@ pub(super) enum MessageState {
     /// Selected, and not published yet.
     Waiting,
     /// Published, and not confirmed yet.
-    Flying,
+    InFlight,
     /// Confirmed, or to be discarded, and not recorded yet.
     Confirmed,
     /// Recorded, and not acknowledged yet.

@@ -28,7 +28,9 @@ mod queue_checks;
 mod retry;
 mod returns;
 
-pub use event::{CommandNumber, Counted, EngineCommand, EngineEvent, PublishOutcome, Setup, Tag, TargetLook};
+pub use event::{
+    CommandNumber, Counted, EngineCommand, EngineEvent, PublishOutcome, Setup, Tag, TargetQueueState,
+};
 
 use std::time::Duration;
 
@@ -41,10 +43,10 @@ use self::pass::Pass;
 use self::phase::EnginePhase;
 use self::queue_checks::QueueChecks;
 use self::returns::Returns;
-use super::breaker::Breaker;
+use super::breaker::CircuitBreaker;
 use super::outcome::{Activity, Checkpoint, Counts};
 use super::rate::{RateLimit, RateMeter};
-use super::run::{Limits, Orders, RunFence};
+use super::run::{Limits, ReplayControls, RunFence};
 
 /// How long a confirm may take, and how long a pass may take to settle.
 pub const PATIENCE: Duration = Duration::from_secs(30);
@@ -53,7 +55,7 @@ pub const PATIENCE: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub struct Engine {
     limits: Limits,
-    orders: Orders,
+    orders: ReplayControls,
     planned: Option<RunFence>,
     fence: Option<RunFence>,
     counts: Counts,
@@ -61,7 +63,7 @@ pub struct Engine {
     started: Option<u64>,
     /// When this worker began.
     began: Duration,
-    fringe: FenceEstimate,
+    fence_estimate: FenceEstimate,
     /// Messages that the pass before returned: they are served first.
     back: u64,
     phase: EnginePhase,
@@ -76,9 +78,9 @@ pub struct Engine {
     checkpoints: Checkpoints,
     rate: RateLimit,
     meter: RateMeter,
-    breaker: Breaker,
-    looks: QueueChecks,
-    trial: CanaryTest,
+    breaker: CircuitBreaker,
+    queue_checks: QueueChecks,
+    canary: CanaryTest,
     /// Tests that failed in a row.
     failed_tests: u32,
     returns: Returns,
@@ -100,7 +102,7 @@ impl Engine {
             counts: Counts::default(),
             started: None,
             began: now,
-            fringe: FenceEstimate::default(),
+            fence_estimate: FenceEstimate::default(),
             back: 0,
             phase: EnginePhase::Closed { opening: false },
             stop: false,
@@ -112,9 +114,9 @@ impl Engine {
             checkpoints: Checkpoints::default(),
             rate,
             meter: RateMeter::default(),
-            breaker: Breaker::new(0.0),
-            looks: QueueChecks::default(),
-            trial: CanaryTest::None,
+            breaker: CircuitBreaker::new(0.0),
+            queue_checks: QueueChecks::default(),
+            canary: CanaryTest::None,
             failed_tests: 0,
             returns: Returns::default(),
             orders_given: 0,
@@ -133,13 +135,13 @@ impl Engine {
         self.back = self.counts.examined.saturating_sub(self.moved());
         self.counts.duplicates_possible += checkpoint.in_flight;
         self.started = checkpoint.started;
-        self.fringe = FenceEstimate::after_crash(checkpoint.under_way);
+        self.fence_estimate = FenceEstimate::after_crash(checkpoint.under_way);
     }
 
     fn set_fence(&mut self, fence: RunFence) {
         self.fence = Some(fence);
         let usual = self.planned.map_or(0.0, |planned| arrivals_per_second(planned, fence));
-        self.breaker = Breaker::new(usual);
+        self.breaker = CircuitBreaker::new(usual);
     }
 
     /// Takes events that came together, and says what to do about them. `now` never goes back.
@@ -167,7 +169,7 @@ impl Engine {
         if let Some(why) = &self.orders.hold {
             return Activity::Paused(why.clone());
         }
-        if let Some(why) = self.trial.pause() {
+        if let Some(why) = self.canary.pause() {
             return Activity::Paused(why.to_owned());
         }
         if let Some(why) = self.obstacle(now) {
@@ -176,7 +178,7 @@ impl Engine {
         if self.reconnects {
             return Activity::Paused("the connection to the broker was lost: connecting again".to_owned());
         }
-        if self.trial == CanaryTest::None { Activity::Running } else { Activity::Canary }
+        if self.canary == CanaryTest::None { Activity::Running } else { Activity::Canary }
     }
 
     /// Whether the worker was ordered to stop.
@@ -211,7 +213,7 @@ impl Engine {
     fn apply(&mut self, event: EngineEvent, now: Duration) {
         match event {
             EngineEvent::Opened { ready } => self.opened(ready, now),
-            EngineEvent::Read { tag, bytes, verdict } => self.read(tag, bytes, verdict, now),
+            EngineEvent::Read { tag, bytes, decision } => self.read(tag, bytes, decision, now),
             EngineEvent::Cancelled => self.pass.cancelled(),
             EngineEvent::Confirmed(tag) => self.confirmed(tag),
             EngineEvent::Returned(tag) => self.returned(tag),
@@ -221,7 +223,9 @@ impl Engine {
             EngineEvent::Flushed(order) => self.flushed(order, now),
             EngineEvent::Checkpointed(order) => self.checkpointed(order),
             EngineEvent::CheckpointFailed(order, why) => self.checkpoint_failed(order, &why, now),
-            EngineEvent::Looked { order, ready, target } => self.looked(order, ready, target, now),
+            EngineEvent::QueuesChecked { order, ready, target } => {
+                self.on_queues_checked(order, ready, target, now)
+            }
             EngineEvent::ReturnsCounted(order, returned) => self.returns_counted(order, returned, now),
             EngineEvent::Blocked => self.flow.blocked = true,
             EngineEvent::Unblocked => self.unblocked(now),
@@ -240,18 +244,18 @@ impl Engine {
         match self.phase {
             EnginePhase::Closed { .. } | EnginePhase::Resting => self.rest_or_open(now),
             EnginePhase::Moving => {
-                self.look_each_second(now);
-                self.settle_what_can_be(now);
+                self.check_queues_each_second(now);
+                self.advance_in_flight(now);
                 self.publish(now);
                 self.read_on();
                 self.end_pass(now);
             }
-            EnginePhase::Settling(..) => self.settle(now),
+            EnginePhase::Settling(..) => self.finish_in_flight(now),
             EnginePhase::Returning(..) | EnginePhase::Parting(..) | EnginePhase::Over => {}
         }
     }
 
-    fn ordered(&mut self, orders: Orders, now: Duration) {
+    fn ordered(&mut self, orders: ReplayControls, now: Duration) {
         if orders.pace != self.orders.pace {
             self.rate.edit(orders.pace.clone(), now);
         }

@@ -103,12 +103,12 @@ impl Engine {
             scan_limited: scan < reach,
             ..Pass::default()
         };
-        self.fringe.begin_pass(ready, left);
-        self.counts.uncounted = left.saturating_sub(ready).min(self.fringe.may_have_moved(0));
+        self.fence_estimate.begin_pass(ready, left);
+        self.counts.uncounted = left.saturating_sub(ready).min(self.fence_estimate.may_have_moved(0));
         self.ledger = Ledger::default();
         self.flow.begin_pass();
         self.checkpoints.begin_pass();
-        self.looks.begin_pass();
+        self.queue_checks.begin_pass();
         self.breaker.begin_pass(moved, now);
         if !std::mem::take(&mut self.renews) {
             self.rate.restart(now);
@@ -125,7 +125,7 @@ impl Engine {
         self.fence.map_or(0, |fence| fence.count.saturating_sub(self.moved()))
     }
 
-    pub(super) fn read(&mut self, tag: Tag, bytes: u64, verdict: PublishOutcome, now: Duration) {
+    pub(super) fn read(&mut self, tag: Tag, bytes: u64, decision: PublishOutcome, now: Duration) {
         if tag.pass != self.pass.number {
             return;
         }
@@ -133,7 +133,7 @@ impl Engine {
         self.pass.bytes = self.pass.bytes.saturating_add(bytes);
         self.pass.last_read = now;
         let is_wanted = self.pass.read < self.pass.limit && self.phase == EnginePhase::Moving;
-        let is_selected = !matches!(verdict, PublishOutcome::Leave { .. });
+        let is_selected = !matches!(decision, PublishOutcome::Leave { .. });
         if !is_wanted || (is_selected && !self.reserve_memory(tag, bytes)) {
             self.forget_content(tag);
             self.pass.held += 1;
@@ -141,7 +141,7 @@ impl Engine {
             return;
         }
         self.pass.read += 1;
-        let slot = match verdict {
+        let slot = match decision {
             PublishOutcome::Publish { over_limit } => {
                 LedgerSlot { over_limit, ..LedgerSlot::new(MessageState::Waiting) }
             }
@@ -151,7 +151,7 @@ impl Engine {
                 LedgerSlot::new(MessageState::Held)
             }
         };
-        let beyond = self.fringe.may_hold(self.pass.read);
+        let beyond = self.fence_estimate.may_hold(self.pass.read);
         self.ledger.insert(tag, LedgerSlot { beyond, ..slot });
         if slot.state == MessageState::Waiting {
             self.pass.selected += 1;

@@ -103,7 +103,7 @@ impl Engine {
         if self.orders.hold.is_some() || self.phase == (EnginePhase::Closed { opening: true }) {
             return;
         }
-        if self.phase == (EnginePhase::Closed { opening: false }) || self.resume_trial(now) {
+        if self.phase == (EnginePhase::Closed { opening: false }) || self.resume_canary(now) {
             self.phase = EnginePhase::Closed { opening: true };
             self.open();
         }
@@ -114,17 +114,17 @@ impl Engine {
             return;
         }
         self.phase = EnginePhase::Settling(next, now + PATIENCE);
-        self.hold_what_waits();
-        self.settle(now);
+        self.defer_publishes();
+        self.finish_in_flight(now);
     }
 
     /// Waits for what is under way, but not for ever: then the connections are closed, which
     /// returns everything, and what was under way may be there twice.
-    pub(super) fn settle(&mut self, now: Duration) {
-        self.settle_what_can_be(now);
+    pub(super) fn finish_in_flight(&mut self, now: Duration) {
+        self.advance_in_flight(now);
         self.read_on();
         if self.pass.reading == ReadingState::On {
-            self.look_each_second(now);
+            self.check_queues_each_second(now);
         }
         let EnginePhase::Settling(next, until) = &self.phase else { return };
         let (next, until) = (next.clone(), (*until).max(self.pass.last_read + PATIENCE));
@@ -158,10 +158,10 @@ impl Engine {
 
     fn after_pass(&mut self, next: AfterPass, now: Duration) {
         self.back = self.ledger.unacked();
-        self.fringe.returned(&self.pass);
+        self.fence_estimate.returned(&self.pass);
         self.ledger = Ledger::default();
         if next == AfterPass::Rest {
-            self.trial_rests(now);
+            self.pause_canary(now);
             self.phase = EnginePhase::Resting;
             self.keep_settled();
             self.rest_or_open(now);
@@ -181,15 +181,15 @@ impl Engine {
         self.counts.duplicates_possible += self.flow.open;
         self.checkpoints.use_up();
         let doubtful = self.flow.in_doubt();
-        self.counts.beyond_fence += self.fringe.moved(doubtful.beyond);
-        self.fringe.cut_off(&self.pass, self.back, doubtful.total());
+        self.counts.beyond_fence += self.fence_estimate.moved(doubtful.beyond);
+        self.fence_estimate.cut_off(&self.pass, self.back, doubtful.total());
         self.flow.begin_pass();
         self.checkpoints.begin_pass();
         self.back = self.back.saturating_sub(self.pass.taken) + self.ledger.unacked();
         self.ledger = Ledger::default();
         self.pass.reading = ReadingState::Off;
-        self.looks = super::queue_checks::QueueChecks::default();
-        self.trial_rests(now);
+        self.queue_checks = super::queue_checks::QueueChecks::default();
+        self.pause_canary(now);
         let phase = std::mem::replace(&mut self.phase, EnginePhase::Closed { opening: false });
         match phase {
             EnginePhase::Returning(AfterPass::Finish, _) => self.end(AfterPass::Finish),
@@ -264,7 +264,7 @@ impl Engine {
             return 0;
         }
         let at_start = self.fence.map_or(0, |fence| fence.count);
-        let expected = self.fringe.surely(at_start.saturating_sub(self.pass.base));
+        let expected = self.fence_estimate.surely(at_start.saturating_sub(self.pass.base));
         expected.saturating_sub(self.pass.read)
     }
 }

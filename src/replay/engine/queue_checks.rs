@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use super::Engine;
 use super::canary::CanaryTest;
-use super::event::{CommandNumber, EngineCommand, TargetLook};
+use super::event::{CommandNumber, EngineCommand, TargetQueueState};
 use super::pass::ReadingState;
 use super::phase::{AfterPass, EnginePhase};
-use super::returns::Suspicion;
+use super::returns::ReturnEstimate;
 use crate::replay::breaker::OriginQueueCheck;
 
 /// How often it looks at least.
@@ -38,7 +38,7 @@ pub(super) struct QueueChecks {
 struct PendingCheck {
     order: CommandNumber,
     /// What we held when the broker was asked.
-    look: OriginQueueCheck,
+    check: OriginQueueCheck,
     /// Whether that was after the last batch.
     between: bool,
 }
@@ -50,13 +50,13 @@ impl QueueChecks {
 }
 
 impl Engine {
-    fn look(&mut self, now: Duration) {
-        if self.looks.asked.is_some() {
+    fn check(&mut self, now: Duration) {
+        if self.queue_checks.asked.is_some() {
             return;
         }
-        self.looks.last = Some(now);
+        self.queue_checks.last = Some(now);
         let order = self.next_order();
-        let look = OriginQueueCheck {
+        let check = OriginQueueCheck {
             ready: 0,
             held: self.ledger.unacked(),
             expected: self.pass.ready.saturating_sub(self.pass.acked),
@@ -64,16 +64,16 @@ impl Engine {
             time: now,
         };
         let between = self.rate.between_batches();
-        self.looks.asked = Some(PendingCheck { order, look, between });
-        self.out.push(EngineCommand::Look(order));
+        self.queue_checks.asked = Some(PendingCheck { order, check, between });
+        self.out.push(EngineCommand::CheckQueues(order));
     }
 
-    pub(super) fn look_each_second(&mut self, now: Duration) {
-        let next = self.looks.last.map_or(now, |last| last + EACH);
+    pub(super) fn check_queues_each_second(&mut self, now: Duration) {
+        let next = self.queue_checks.last.map_or(now, |last| last + EACH);
         if next <= now {
-            self.look(now);
+            self.check(now);
         }
-        if self.looks.asked.is_none() {
+        if self.queue_checks.asked.is_none() {
             self.wake_at(next.max(now));
         }
     }
@@ -81,53 +81,53 @@ impl Engine {
     /// Looks before a batch. A batch that lasts longer than a look waits for what it shows: else
     /// a breaker would trip a batch too late. The answer for a shorter one may come while it is
     /// under way, so that it costs no time; but a batch later it must be there.
-    pub(super) fn look_before_batch(&mut self, now: Duration) -> bool {
-        if self.looks.seen_between {
+    pub(super) fn check_queues_before_batch(&mut self, now: Duration) -> bool {
+        if self.queue_checks.seen_between {
             return true;
         }
-        if self.looks.asked.is_some() {
+        if self.queue_checks.asked.is_some() {
             return false;
         }
-        if self.looks.last.is_none_or(|last| last + AT_MOST_EACH <= now) {
-            self.look(now);
-            return self.looks.seen && self.rate.batch_lasts(now) < AT_MOST_EACH;
+        if self.queue_checks.last.is_none_or(|last| last + AT_MOST_EACH <= now) {
+            self.check(now);
+            return self.queue_checks.seen && self.rate.batch_lasts(now) < AT_MOST_EACH;
         }
-        self.looks.seen
+        self.queue_checks.seen
     }
 
     /// What is seen from now on may lack what this batch does.
     pub(super) fn batch_begins(&mut self) {
-        self.looks.seen_between = false;
-        if let Some(asked) = &mut self.looks.asked {
+        self.queue_checks.seen_between = false;
+        if let Some(asked) = &mut self.queue_checks.asked {
             asked.between = false;
         }
     }
 
-    pub(super) fn looked(
+    pub(super) fn on_queues_checked(
         &mut self,
         order: CommandNumber,
         ready: u64,
-        target: Option<TargetLook>,
+        target: Option<TargetQueueState>,
         now: Duration,
     ) {
-        let Some(asked) = self.looks.asked.take_if(|asked| asked.order == order) else { return };
-        let look = OriginQueueCheck { ready, ..asked.look };
-        self.looks.seen = true;
-        self.looks.seen_between |= asked.between;
+        let Some(asked) = self.queue_checks.asked.take_if(|asked| asked.order == order) else { return };
+        let check = OriginQueueCheck { ready, ..asked.check };
+        self.queue_checks.seen = true;
+        self.queue_checks.seen_between |= asked.between;
         match self.phase {
             EnginePhase::Moving => {
-                self.looks.obstacle = target.and_then(|target| self.target_obstacle(target));
+                self.queue_checks.obstacle = target.and_then(|target| self.target_obstacle(target));
                 self.notice_the_end(ready, now);
-                self.breaker.note(look);
-                self.judge_returns(now);
+                self.breaker.record_check(check);
+                self.evaluate_returns(now);
             }
             EnginePhase::Settling(..) => self.notice_the_end(ready, now),
-            EnginePhase::Resting => self.judge_trial(look, now),
+            EnginePhase::Resting => self.evaluate_canary(check, now),
             _ => {}
         }
     }
 
-    fn target_obstacle(&self, target: TargetLook) -> Option<String> {
+    fn target_obstacle(&self, target: TargetQueueState) -> Option<String> {
         let guard = &self.orders.guard;
         if guard.require_consumers && target.consumers == 0 {
             return Some("the target has no consumer (one that polls is not counted): start one, or use --without-consumers (guard.requireConsumers: false)".to_owned());
@@ -140,34 +140,34 @@ impl Engine {
     /// they expired. Two checks with nothing read between them, ten seconds apart, prove it.
     fn notice_the_end(&mut self, ready: u64, now: Duration) {
         if ready > 0 || self.pass.reading != ReadingState::On {
-            self.looks.empty_at = None;
+            self.queue_checks.empty_at = None;
             return;
         }
-        match self.looks.empty_at {
+        match self.queue_checks.empty_at {
             Some((since, taken)) if taken == self.pass.taken => {
                 if since + SILENCE <= now {
                     self.stop_reading();
                 }
             }
-            _ => self.looks.empty_at = Some((now, self.pass.taken)),
+            _ => self.queue_checks.empty_at = Some((now, self.pass.taken)),
         }
     }
 
-    fn judge_returns(&mut self, now: Duration) {
-        if self.trial != CanaryTest::None {
+    fn evaluate_returns(&mut self, now: Duration) {
+        if self.canary != CanaryTest::None {
             return;
         }
         if now < self.returns.trusted_until {
             return;
         }
         if let Some(returns) = self.breaker.trips(&self.orders.guard) {
-            self.trial = CanaryTest::Checking { suspicion: Suspicion::Sample(returns), asked: None };
+            self.canary = CanaryTest::Checking { suspicion: ReturnEstimate::Sample(returns), asked: None };
             self.begin_settling(AfterPass::Rest, now);
         }
     }
 
     /// Looks again while a test is watched.
-    pub(super) fn look_while_resting(&mut self, now: Duration) {
-        self.look_each_second(now);
+    pub(super) fn check_queues_while_resting(&mut self, now: Duration) {
+        self.check_queues_each_second(now);
     }
 }

@@ -25,7 +25,7 @@ pub(super) struct WatchedTest {
 
 /// What the number of arrivals suggests, until the messages are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Suspicion {
+pub(super) enum ReturnEstimate {
     /// So many of the last sample came back.
     Sample(u64),
     /// So many messages of a test came back.
@@ -68,7 +68,7 @@ impl Engine {
 
     /// The messages that came back are counted.
     pub(super) fn returns_counted(&mut self, order: CommandNumber, counted: Counted, now: Duration) {
-        let CanaryTest::Checking { suspicion, asked: Some((asked, since)) } = self.trial else { return };
+        let CanaryTest::Checking { suspicion, asked: Some((asked, since)) } = self.canary else { return };
         if asked != order || self.phase != EnginePhase::Resting {
             return;
         }
@@ -78,16 +78,16 @@ impl Engine {
             Counted::Lost => return self.count_again(suspicion, now),
         };
         match suspicion {
-            Suspicion::Sample(arrived) => {
+            ReturnEstimate::Sample(arrived) => {
                 let new = new.map_or(arrived, |new| new.min(arrived));
-                self.judge_sample(new, now, now.saturating_sub(since));
+                self.evaluate_sample(new, now, now.saturating_sub(since));
             }
-            Suspicion::Test(back, watch) => {
+            ReturnEstimate::Test(back, watch) => {
                 let own = new.map_or(back, |new| back.min(watch.own + new));
                 if self.fails_test(own) {
                     self.test_failed(own, now);
                 } else {
-                    self.trial =
+                    self.canary =
                         CanaryTest::Watching(WatchedTest { others: watch.others + back - own, own, ..watch });
                 }
             }
@@ -95,10 +95,10 @@ impl Engine {
     }
 
     /// The connection was lost. Over the next one the same arrivals lead here again, or the test begins again.
-    fn count_again(&mut self, suspicion: Suspicion, now: Duration) {
-        self.trial = match suspicion {
-            Suspicion::Sample(_) => CanaryTest::None,
-            Suspicion::Test(..) => {
+    fn count_again(&mut self, suspicion: ReturnEstimate, now: Duration) {
+        self.canary = match suspicion {
+            ReturnEstimate::Sample(_) => CanaryTest::None,
+            ReturnEstimate::Test(..) => {
                 let why = "the test of a few messages was interrupted".to_owned();
                 CanaryTest::Waiting { until: now, failed: self.failed_tests, why }
             }
@@ -106,15 +106,15 @@ impl Engine {
     }
 
     /// `took` is how long counting took. If others fail all the time, it takes half of the time at most.
-    fn judge_sample(&mut self, new: u64, now: Duration, took: Duration) {
+    fn evaluate_sample(&mut self, new: u64, now: Duration, took: Duration) {
         let (guard, moved) = (&self.orders.guard, self.counts.replayed + self.counts.quarantined);
         let returns = self.returns.add(moved, new, guard.sample);
         if are_too_many(returns, guard) {
             let (sample, percent) = (guard.sample, guard.stop_on_return_percent);
             let why = format!("{returns} of the last {sample} messages came back, the limit is {percent} %");
-            self.trial = CanaryTest::Waiting { until: now + guard.canary.after, failed: 0, why };
+            self.canary = CanaryTest::Waiting { until: now + guard.canary.after, failed: 0, why };
         } else {
-            self.trial = CanaryTest::None;
+            self.canary = CanaryTest::None;
             self.breaker.forget();
             self.returns.trusted_until = now + took;
             self.renews = true;

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, HashSet};
 
 use super::sketch::{TopValues, ValueSketch};
+use crate::replay::classifier::{Failures, MessageClassifier, ReplayClassifier};
 use crate::replay::death::{self, Class};
 use crate::replay::id::short_id;
-use crate::replay::judge::{Failures, MessageJudge, RunJudge};
 use crate::replay::message::{HeaderValue, Message};
 use crate::replay::origin;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
@@ -93,7 +93,7 @@ pub struct Summary {
 
 /// Counts messages one by one; none is kept.
 pub struct Survey {
-    judge: RunJudge,
+    classifier: ReplayClassifier,
     failures: Failures,
     run: String,
     fence: RunFence,
@@ -125,10 +125,10 @@ impl Survey {
     /// A survey for a run, whose judge decides what matches; `headers` are those that may be
     /// shown.
     #[must_use]
-    pub fn new(judge: RunJudge, run: &str, fence: RunFence, headers: &[String]) -> Self {
+    pub fn new(classifier: ReplayClassifier, run: &str, fence: RunFence, headers: &[String]) -> Self {
         Self {
-            failures: judge.failures(),
-            judge,
+            failures: classifier.failures(),
+            classifier,
             run: run.to_owned(),
             fence,
             summary: Summary::default(),
@@ -147,7 +147,7 @@ impl Survey {
     pub fn observe(&mut self, message: Message) {
         let traits = self.traits(&message);
         self.summary.examined += 1;
-        let left = match self.judge.judge(message, self.fence) {
+        let left = match self.classifier.classify(message, self.fence) {
             MessageDecision::Publish { over_limit, .. } => {
                 self.summary.over_limit += u64::from(over_limit);
                 None

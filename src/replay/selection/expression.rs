@@ -19,7 +19,7 @@ use cel::extractors::This;
 use cel::{Context, Env, Program, Value as Cel};
 
 use super::super::message::Message;
-use check::{ExpressionProblem, Where};
+use check::{ExpressionPosition, ExpressionProblem};
 
 /// The longest expression, in bytes.
 pub const MAX_BYTES: usize = 1_024;
@@ -77,7 +77,7 @@ impl Expression {
                 "the expression has {} bytes: at most {MAX_BYTES} are allowed, so shorten it",
                 source.len()
             );
-            return Err(error_at(source, Where { line: 1, column: 1 }, message));
+            return Err(error_at(source, ExpressionPosition { line: 1, column: 1 }, message));
         }
         let env = Env::stdlib().with_optional_support(false);
         let program = env.compile(source).map_err(|errors| syntax(source, &errors))?;
@@ -127,17 +127,21 @@ impl Expression {
 /// The first error of the parser; the others mostly follow from it.
 fn syntax(source: &str, errors: &cel::ParseErrors) -> ExpressionError {
     let Some(first) = errors.errors.first() else {
-        return error_at(source, Where { line: 1, column: 1 }, "the expression can't be read".to_owned());
+        return error_at(
+            source,
+            ExpressionPosition { line: 1, column: 1 },
+            "the expression can't be read".to_owned(),
+        );
     };
     let number = |number: isize| usize::try_from(number).unwrap_or(1).max(1);
-    let place = Where { line: number(first.pos.0), column: number(first.pos.1) };
+    let place = ExpressionPosition { line: number(first.pos.0), column: number(first.pos.1) };
     // The parser lists all that could stand here; the first line says what does.
     let words = first.msg.lines().next().unwrap_or_default();
     let words = words.split(" expecting ").next().unwrap_or_default();
     error_at(source, place, format!("the expression is no CEL: {words}"))
 }
 
-fn error_at(source: &str, place: Where, message: String) -> ExpressionError {
+fn error_at(source: &str, place: ExpressionPosition, message: String) -> ExpressionError {
     let text = source.lines().nth(place.line - 1).unwrap_or_default().to_owned();
     ExpressionError { message, line: place.line, column: place.column, text }
 }

@@ -6,8 +6,8 @@ use crate::replay::outcome::{Counts, ReplayOutcome};
 use crate::replay_worker::orders::OrderedEnd;
 
 /// The outcome of a run that was ended by an order.
-pub(super) fn ordered_outcome(verdict: &OrderedEnd) -> ProgressOutcome {
-    outcome(verdict.reason, &verdict.why)
+pub(super) fn ordered_outcome(requested_end: &OrderedEnd) -> ProgressOutcome {
+    outcome(requested_end.reason, &requested_end.why)
 }
 
 pub(super) fn outcome(reason: ReplayReason, message: &str) -> ProgressOutcome {
@@ -17,7 +17,7 @@ pub(super) fn outcome(reason: ReplayReason, message: &str) -> ProgressOutcome {
 /// The outcome of a run that has ended by itself.
 pub(super) fn outcome_of(
     ended: ReplayOutcome,
-    verdict: Option<OrderedEnd>,
+    requested_end: Option<OrderedEnd>,
     replay: &DlqReplay,
 ) -> ProgressOutcome {
     match ended {
@@ -34,7 +34,7 @@ pub(super) fn outcome_of(
             ReplayReason::CompletedWithFailures,
             "the replay has ended, but some messages stayed in the queue or disappeared from it: status.progress counts them",
         ),
-        ReplayOutcome::Cancelled => verdict.map_or_else(
+        ReplayOutcome::Cancelled => requested_end.map_or_else(
             || outcome(ReplayReason::Cancelled, "the replay was cancelled"),
             |one| ordered_outcome(&one),
         ),

@@ -15,14 +15,14 @@ pub struct PipelineObjects(HashSet<u64>);
 
 /// Which pipelines a change may matter to, worked out once for all of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Concern {
+pub enum AffectedPipelines {
     /// To every pipeline of the vhost.
     Every,
     /// To those that have one of these objects.
     Objects([u64; 2]),
 }
 
-impl Concern {
+impl AffectedPipelines {
     /// A policy may matter, whatever it is called: what it applies to, and what it applied to before, is in its
     /// patterns.
     #[must_use]
@@ -99,15 +99,15 @@ impl PipelineObjects {
     /// Whether a change may matter to the pipeline.
     #[must_use]
     pub fn concerns(&self, change: &BrokerChange) -> bool {
-        self.has(Concern::of(change))
+        self.has(AffectedPipelines::of(change))
     }
 
     /// As [`Self::concerns`].
     #[must_use]
-    pub fn has(&self, concern: Concern) -> bool {
+    pub fn has(&self, concern: AffectedPipelines) -> bool {
         match concern {
-            Concern::Every => true,
-            Concern::Objects(objects) => objects.iter().any(|object| self.0.contains(object)),
+            AffectedPipelines::Every => true,
+            AffectedPipelines::Objects(objects) => objects.iter().any(|object| self.0.contains(object)),
         }
     }
 }

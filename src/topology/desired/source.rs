@@ -73,7 +73,7 @@ impl Builder<'_> {
     /// Where the source's dead letters go, as policy keys.
     fn dead_letter_way(&self) -> Args {
         let mut way = Args::new();
-        if self.pipeline.has_chain() {
+        if self.pipeline.has_routing() {
             way.insert("dead-letter-exchange".into(), self.pipeline.names().head().as_str().into());
         } else {
             way.insert("dead-letter-exchange".into(), "".into());

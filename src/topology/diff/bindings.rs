@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::super::desired::{Desired, DesiredExchange, DesiredQueue, QueuePurpose, Slots};
-use super::super::generations::is_chain_stage;
+use super::super::generations::is_routing_stage;
 use super::super::model::{Args, Binding, Destination, ObjectKey};
 use super::super::names::OWNER_EXCHANGE;
-use super::super::ownership::{RecordState, standing};
+use super::super::ownership::{RecordState, marker_ownership};
 use super::super::plan::{BlockedBy, Plan, Stage, Step};
 use super::super::spec::Mode;
 use super::super::uses;
@@ -185,7 +185,7 @@ impl DiffBuilder<'_> {
             }
             _ => None,
         });
-        let before = before.filter(|object| standing(observed, object, &pipeline.identity).is_ours());
+        let before = before.filter(|object| marker_ownership(observed, object, &pipeline.identity).is_ours());
         // In mode Application clients publish to the tiers.
         let is_tier = |queue: &&DesiredQueue| {
             pipeline.spec.mode == Mode::Broker && matches!(queue.role, QueuePurpose::Retry { .. })
@@ -210,7 +210,7 @@ impl DiffBuilder<'_> {
 
 /// A chain must be clean before it comes into use.
 fn extra_stage(exchange: &DesiredExchange) -> Stage {
-    if is_chain_stage(exchange.stage) { Stage::Slot } else { Stage::Unbind }
+    if is_routing_stage(exchange.stage) { Stage::Slot } else { Stage::Unbind }
 }
 
 fn unbind(plan: &mut Plan, stage: Stage, bindings: Vec<Binding>) {

@@ -8,7 +8,7 @@
 use super::super::desired::{Desired, QueuePurpose};
 use super::super::model::{Arg, Destination, ObjectKey};
 use super::super::names;
-use super::super::ownership::{policy_name, standing};
+use super::super::ownership::{marker_ownership, policy_name};
 use super::super::spec::{Mode, SettingsSpec, SourceOwnership};
 use super::super::validate::{MAX_NUMBER_FROM, MAX_TIERS};
 use super::DiffBuilder;
@@ -64,7 +64,7 @@ impl<'a> DiffBuilder<'a> {
             | "deadLetter.groupSize"
             | "deadLetter.retention"
             | "deadLetter.maxLength"
-                if self.context.pipeline.has_chain() =>
+                if self.context.pipeline.has_routing() =>
             {
                 ANOTHER_DLQ
             }
@@ -169,7 +169,7 @@ impl<'a> DiffBuilder<'a> {
                         EditedField::new("retry.mode", "Application", mode)
                     }
                     // In this mode categories alone decide whether there is a chain.
-                    Some(_) if pipeline.has_chain() => {
+                    Some(_) if pipeline.has_routing() => {
                         EditedField::new("deadLetter.quarantine", "no category", "some")
                     }
                     Some(_) if self.has_client_queues() => {
@@ -208,7 +208,9 @@ impl<'a> DiffBuilder<'a> {
                 _ => return None,
             };
             let object = Destination::Queue(name.clone());
-            standing(context.observed, &object, &context.pipeline.identity).is_ours().then_some((key, way))
+            marker_ownership(context.observed, &object, &context.pipeline.identity)
+                .is_ours()
+                .then_some((key, way))
         })
     }
 

@@ -4,7 +4,7 @@ use super::super::desired::{Desired, DesiredExchange, DesiredQueue, QueuePurpose
 use super::super::model::{Arg, Args, Destination, ObjectKey, Queue, QueueType};
 use super::super::names::OWNER_EXCHANGE;
 use super::super::observed::ObservedQueue;
-use super::super::ownership::{self, RecordState, Standing, describe, markers_of, standing};
+use super::super::ownership::{self, MarkerOwnership, RecordState, describe, marker_ownership, markers_of};
 use super::super::plan::{BlockedBy, Stage, Step};
 use super::DiffBuilder;
 use super::mismatch::{
@@ -16,7 +16,7 @@ const NO_RESPONSE: &str = "does not respond after its declaration: too few of it
     failed meanwhile. Redrive routes no messages to it until it responds";
 
 /// An object that exists, and what is known about it.
-struct Existing<'a> {
+struct ExistingObject<'a> {
     key: ObjectKey,
     object: Destination,
     mismatches: &'a [SettingMismatch],
@@ -85,7 +85,7 @@ impl DiffBuilder<'_> {
         };
         let mismatches = exchange_mismatches(exchange, found);
         let untouched = self.is_unbound(&exchange.name);
-        self.existing(&Existing {
+        self.existing(&ExistingObject {
             key,
             object,
             mismatches: &mismatches,
@@ -129,7 +129,7 @@ impl DiffBuilder<'_> {
             _ => queue_mismatches(queue, found),
         };
         let bindings = self.context.observed.bindings_to(&object).count();
-        self.existing(&Existing {
+        self.existing(&ExistingObject {
             key,
             object,
             mismatches: &mismatches,
@@ -160,15 +160,15 @@ impl DiffBuilder<'_> {
     }
 
     /// Judges an object that exists, and marks it where the marker is missing.
-    fn existing(&mut self, existing: &Existing<'_>) {
-        let Existing { key, object, mismatches, generation, .. } = existing;
+    fn existing(&mut self, existing: &ExistingObject<'_>) {
+        let ExistingObject { key, object, mismatches, generation, .. } = existing;
         let is_marked =
             self.known(key).is_some_and(|state| self.markers.are_on(object, state, self.context.observed));
         if existing.shared && mismatches.is_empty() && is_marked {
             self.usable.insert(object.clone());
             return;
         }
-        let state = match self.whose(existing) {
+        let state = match self.find_owner(existing) {
             ObjectOwner::Conflict(why) => return self.block(BlockedBy::Conflict, key, why),
             ObjectOwner::NotResponding => return self.block(BlockedBy::Unavailable, key, NO_RESPONSE),
             ObjectOwner::Unequal => {
@@ -185,8 +185,8 @@ impl DiffBuilder<'_> {
         let observed = self.context.observed;
         let us = &self.context.pipeline.identity;
         let wanted = self.markers.of(object.clone(), state);
-        let mut stale = match standing(observed, object, us) {
-            Standing::Inherited { stale, .. } => stale,
+        let mut stale = match marker_ownership(observed, object, us) {
+            MarkerOwnership::Inherited { stale, .. } => stale,
             _ => Vec::new(),
         };
         stale.extend(markers_of(observed, object, us).filter(|found| **found != wanted).cloned());
@@ -200,41 +200,41 @@ impl DiffBuilder<'_> {
         self.usable.insert(object.clone());
     }
 
-    fn whose(&self, existing: &Existing<'_>) -> ObjectOwner {
+    fn find_owner(&self, existing: &ExistingObject<'_>) -> ObjectOwner {
         let equal = existing.mismatches.is_empty();
         let known = self.known(&existing.key);
         let recorded = matches!(known, Some(RecordState::Created | RecordState::Adopted));
         let ours = |adopted: bool| {
             ObjectOwner::Ours(if adopted { RecordState::Adopted } else { RecordState::Created })
         };
-        match standing(self.context.observed, &existing.object, &self.context.pipeline.identity) {
+        match marker_ownership(self.context.observed, &existing.object, &self.context.pipeline.identity) {
             // Two operators were equally fast: who has recorded it keeps it.
-            Standing::Ours { others, .. } | Standing::Inherited { others, .. }
+            MarkerOwnership::Ours { others, .. } | MarkerOwnership::Inherited { others, .. }
                 if !others.is_empty() && !existing.shared && !recorded =>
             {
                 self.conflict_with(&others)
             }
-            Standing::Ours { adopted, .. } => ours(adopted || known == Some(RecordState::Adopted)),
-            Standing::Inherited { adopted, .. } => ours(adopted),
+            MarkerOwnership::Ours { adopted, .. } => ours(adopted || known == Some(RecordState::Adopted)),
+            MarkerOwnership::Inherited { adopted, .. } => ours(adopted),
             // Equal exchanges may have several owners; the last one deletes it,
             // unless it was there before the first.
-            Standing::Foreign { adopted, .. } if existing.shared && equal => ours(adopted),
-            Standing::Foreign { owners, .. } if existing.shared => ObjectOwner::Conflict(format!(
+            MarkerOwnership::Foreign { adopted, .. } if existing.shared && equal => ours(adopted),
+            MarkerOwnership::Foreign { owners, .. } if existing.shared => ObjectOwner::Conflict(format!(
                 "belongs to {} as well, and {}",
                 describe(&owners),
                 describe_mismatches(existing.mismatches)
             )),
-            Standing::Foreign { owners, .. } => self.conflict_with(&owners),
-            Standing::Unmarked if known == Some(RecordState::Intended) && !existing.responds => {
+            MarkerOwnership::Foreign { owners, .. } => self.conflict_with(&owners),
+            MarkerOwnership::Unmarked if known == Some(RecordState::Intended) && !existing.responds => {
                 ObjectOwner::NotResponding
             }
-            Standing::Unmarked if !equal => ObjectOwner::Unequal,
+            MarkerOwnership::Unmarked if !equal => ObjectOwner::Unequal,
             // Declared by us a moment ago, and killed before the marker was written.
-            Standing::Unmarked if known == Some(RecordState::Intended) && existing.untouched => ours(false),
+            MarkerOwnership::Unmarked if known == Some(RecordState::Intended) && existing.untouched => ours(false),
             // Somebody deleted and declared it again, or took the marker away: it
             // is used, but nothing that we can't prove to be ours is deleted.
-            Standing::Unmarked if recorded || self.context.adopt || existing.by_application => ours(true),
-            Standing::Unmarked => ObjectOwner::Conflict(
+            MarkerOwnership::Unmarked if recorded || self.context.adopt || existing.by_application => ours(true),
+            MarkerOwnership::Unmarked => ObjectOwner::Conflict(
                 "exists already and belongs to no pipeline: set adopt: true to take it over, or use another name"
                     .to_owned(),
             ),

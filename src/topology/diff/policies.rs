@@ -7,7 +7,7 @@ use super::super::effective::Subject;
 use super::super::model::{Destination, ObjectKey, Policy};
 use super::super::ownership::{RecordState, is_policy_of};
 use super::super::plan::{BlockedBy, Stage, Step};
-use super::super::policy_check::{self, Danger};
+use super::super::policy_check::{self, UnsafePolicyKey};
 use super::{ComparisonInput, DiffBuilder};
 
 /// Puts a policy on which dead letters depend above all others, with what they say besides.
@@ -28,14 +28,14 @@ impl DiffBuilder<'_> {
     pub(super) fn check_policies(&mut self, desired: &Desired) {
         let owner = &self.context.pipeline.identity;
         // A wildcard is one cause, however many queues it meets.
-        let mut queues: BTreeMap<Danger, Vec<&str>> = BTreeMap::new();
+        let mut queues: BTreeMap<UnsafePolicyKey, Vec<&str>> = BTreeMap::new();
         for queue in &desired.queues {
             let ours = desired.policy_of(&queue.queue.name);
             for danger in policy_check::dangers(owner, queue, ours, self.context.policies) {
                 queues.entry(danger).or_default().push(&queue.queue.name);
             }
         }
-        let mut exchanges: BTreeMap<Danger, Vec<&str>> = BTreeMap::new();
+        let mut exchanges: BTreeMap<UnsafePolicyKey, Vec<&str>> = BTreeMap::new();
         let without_alternate = desired
             .exchanges
             .iter()
@@ -133,7 +133,7 @@ impl DiffBuilder<'_> {
         let mut whys: Vec<String> =
             dangers.filter(|danger| ours(&danger.key).is_none()).map(|danger| danger.to_string()).collect();
         if let Some(keys) = (!differing.is_empty()).then(|| differing.join(", ")) {
-            let way_out = if keys.contains("dead-letter-") {
+            let move_from = if keys.contains("dead-letter-") {
                 // Without these keys alone, the queue would delete its dead letters until ours is written.
                 format!(
                     "stop the consumers, change the pattern of {:?} so that it does not match the queue, and start \
@@ -146,7 +146,7 @@ impl DiffBuilder<'_> {
                 "remove these keys from it".to_owned()
             };
             let why = format!(
-                "policy {:?} sets {keys}, and the policy of Redrive must differ: {way_out}",
+                "policy {:?} sets {keys}, and the policy of Redrive must differ: {move_from}",
                 other.name
             );
             whys.insert(0, why);

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use super::super::model::{Destination, ObjectKey};
 use super::super::observed::Observed;
 use super::super::ownership::{
-    ExistingPipelines, Inventory, PipelineMarkers, RecordState, Standing, describe, markers, markers_of,
-    owner_of, standing,
+    ExistingPipelines, Inventory, MarkerOwnership, PipelineMarkers, RecordState, describe, marker_ownership,
+    markers, markers_of, owner_of,
 };
 use super::super::plan::BlockedBy;
 use super::super::spec::Identity;
@@ -72,8 +72,8 @@ fn find_new_owner(recorded: &Inventory, observed: &Observed, owner: &Identity) -
     });
     let markers = PipelineMarkers::new(owner);
     let mut objects = objects.filter(|object| !markers.are_on(object, RecordState::Created, observed));
-    objects.find_map(|object| match standing(observed, &object, owner) {
-        Standing::Inherited { stale, .. } if markers_of(observed, &object, owner).next().is_none() => {
+    objects.find_map(|object| match marker_ownership(observed, &object, owner) {
+        MarkerOwnership::Inherited { stale, .. } if markers_of(observed, &object, owner).next().is_none() => {
             let has_same_name = |found: &Identity| found.all_names().next() == owner.all_names().next();
             stale.iter().filter_map(owner_of).find(has_same_name)
         }

@@ -30,16 +30,16 @@ impl<'a> QueueGraph<'a> {
     /// What could describe a work queue, or why nothing can and what to do.
     pub(super) fn read(
         &self,
-        look: &ImportInput<'_>,
+        input: &ImportInput<'_>,
         queue: &str,
     ) -> Result<Vec<PipelineGuess>, (String, String)> {
-        self.guess(look, queue).map(|guess| vec![guess]).map_err(|refusal| refusal.sentences(queue))
+        self.guess(input, queue).map(|guess| vec![guess]).map_err(|refusal| refusal.sentences(queue))
     }
 
-    fn guess(&self, look: &ImportInput<'_>, name: &str) -> Result<PipelineGuess, UnfitReason> {
+    fn guess(&self, input: &ImportInput<'_>, name: &str) -> Result<PipelineGuess, UnfitReason> {
         let queue = self.observed.queues.get(name).ok_or(UnfitReason::Gone)?;
-        if let Some(what) = fleeting(queue) {
-            return Err(UnfitReason::Fleeting(what));
+        if let Some(what) = transient_reason(queue) {
+            return Err(UnfitReason::Transient(what));
         }
         if let Some(other) = self.unclear.get(name) {
             return Err(UnfitReason::Unclear((*other).to_owned()));
@@ -48,26 +48,32 @@ impl<'a> QueueGraph<'a> {
         if !untimed.is_empty() {
             return Err(UnfitReason::Untimed(ladder::shown(&untimed)));
         }
-        let way = self.ways.get(name);
+        let route = self.dead_letter_routes.get(name);
         let error_queue = self.error_queue(name);
-        let dlq = way.map(|way| self.dlq(name, way)).transpose()?.or(error_queue);
-        if let Some(retries) = self.roundabout.get(name) {
-            return Err(UnfitReason::roundabout(
+        let dlq = route.map(|route| self.dlq(name, route)).transpose()?.or(error_queue);
+        if let Some(retries) = self.returns_via_exchange.get(name) {
+            return Err(UnfitReason::returns_via_exchange(
                 retries,
-                retries.first().and_then(|one| self.ways.get(one)).map_or("", |way| way.exchange),
+                retries
+                    .first()
+                    .and_then(|one| self.dead_letter_routes.get(one))
+                    .map_or("", |route| route.exchange),
             ));
         }
         let tiers = self.tiers.get(name).into_iter().flatten().copied();
-        let ladder = ladder::of_application(look, name, tiers).map_err(UnfitReason::Names)?;
+        let ladder = ladder::of_application(input, name, tiers).map_err(UnfitReason::Names)?;
         let ladder = ladder
             .into_iter()
             .next()
             .unwrap_or_else(|| ladder::FoundRetries::without_tiers(Mode::Application));
         let holding = dlq.and_then(|dlq| self.observed.queues.get(dlq));
-        let policy = way.and_then(|way| way.policy);
-        let managed = way.is_some() && policy.is_none();
-        let mut spec =
-            if managed { managed_spec(look, name, queue, holding) } else { external_spec(look, name, queue) };
+        let policy = route.and_then(|route| route.policy);
+        let managed = route.is_some() && policy.is_none();
+        let mut spec = if managed {
+            managed_spec(input, name, queue, holding)
+        } else {
+            external_spec(input, name, queue)
+        };
         let is_retried_by_client = error_queue.is_some() && ladder.delays.is_empty();
         spec.mode = if is_retried_by_client { Mode::None } else { Mode::Application };
         spec.dead_letter.template =
@@ -80,20 +86,20 @@ impl<'a> QueueGraph<'a> {
             (spec.retry_template, spec.number_from) = (naming.template, naming.number_from);
         }
         let mut remarks = reasons::remarks(name, managed, dlq.is_some(), policy);
-        if way.is_none() {
-            remarks.extend(reasons::drops(look, name, queue));
+        if route.is_none() {
+            remarks.extend(reasons::drops(input, name, queue));
             remarks.extend(error_queue.map(reasons::moved_by_client));
         }
-        remarks.extend(self.read_source_side(look, name, &mut spec.source));
+        remarks.extend(self.read_source_side(input, name, &mut spec.source));
         Ok(PipelineGuess { spec, remarks })
     }
 
     /// The queue that a work queue dead-letters to, if it does so straight.
-    fn dlq(&self, queue: &str, way: &DeadLetterRoute<'a>) -> Result<&'a str, UnfitReason> {
-        if !way.exchange.is_empty() {
-            return Err(UnfitReason::exchange(way.exchange, way.key, &self.targets(way), way.policy));
+    fn dlq(&self, queue: &str, route: &DeadLetterRoute<'a>) -> Result<&'a str, UnfitReason> {
+        if !route.exchange.is_empty() {
+            return Err(UnfitReason::exchange(route.exchange, route.key, &self.targets(route), route.policy));
         }
-        let key = way.key.ok_or(UnfitReason::OwnKey)?;
+        let key = route.key.ok_or(UnfitReason::OwnKey)?;
         if key == queue {
             return Err(UnfitReason::ToItself);
         }
@@ -104,8 +110,8 @@ impl<'a> QueueGraph<'a> {
     }
 
     /// Exchange and bindings of a work queue.
-    fn read_source_side(&self, look: &ImportInput<'_>, queue: &str, source: &mut SourceSpec) -> Vec<String> {
-        let mut remarks = read_bindings(look, queue, source);
+    fn read_source_side(&self, input: &ImportInput<'_>, queue: &str, source: &mut SourceSpec) -> Vec<String> {
+        let mut remarks = read_bindings(input, queue, source);
         let to_source = Destination::Queue(queue.to_owned());
         let bound: BTreeSet<&str> =
             self.observed.bindings_to(&to_source).map(|binding| binding.source.as_str()).collect();
@@ -139,26 +145,26 @@ impl<'a> QueueGraph<'a> {
         if self.marked.contains(name) {
             return Some(UnfitReason::Marked.sentences(name));
         }
-        let way = self.ways.get(name)?;
-        if let (Some(time), None, "") = (self.lifetime(name), way.key, way.exchange) {
+        let route = self.dead_letter_routes.get(name)?;
+        if let (Some(time), None, "") = (self.lifetime(name), route.key, route.exchange) {
             return Some(UnfitReason::SharedWait(time).sentences(name));
         }
         let is_its_tier = |work: &&str| self.tiers.get(work).is_some_and(|tiers| tiers.contains(&name));
-        if let Some(work) = self.targets(way).into_iter().find(|target| is_its_tier(target)) {
+        if let Some(work) = self.targets(route).into_iter().find(|target| is_its_tier(target)) {
             return Some(UnfitReason::Stray(work.to_owned()).sentences(name));
         }
-        let to = match (way.exchange, way.key) {
+        let to = match (route.exchange, route.key) {
             ("", Some(key)) => format!("the queue {key}"),
             ("", None) => "the queue of each message's own routing key".to_owned(),
             (exchange, _) => format!("the exchange {exchange}"),
         };
-        let exists = !self.targets(way).is_empty();
+        let exists = !self.targets(route).is_empty();
         Some(UnfitReason::Unclaimed { to, exists }.sentences(name))
     }
 }
 
 /// What keeps a queue from ever being a pipeline's source.
-fn fleeting(queue: &ObservedQueue) -> Option<&'static str> {
+fn transient_reason(queue: &ObservedQueue) -> Option<&'static str> {
     let found = [
         (queue.kind == QueueType::Stream, "is a stream"),
         (!queue.durable, "is not durable"),
@@ -170,7 +176,7 @@ fn fleeting(queue: &ObservedQueue) -> Option<&'static str> {
 
 /// A source that is declared with just these arguments.
 fn managed_spec(
-    look: &ImportInput<'_>,
+    input: &ImportInput<'_>,
     name: &str,
     queue: &ObservedQueue,
     holding: Option<&ObservedQueue>,
@@ -181,7 +187,7 @@ fn managed_spec(
     source.group_size = numbers::group_size(queue);
     source.single_active_consumer = queue.arguments.get("x-single-active-consumer") == Some(&true.into());
     source.delivery_limit =
-        numbers::delivery_limit(queue.kind, Mode::Application, 0, look.facts, numbers.get("delivery-limit"));
+        numbers::delivery_limit(queue.kind, Mode::Application, 0, input.facts, numbers.get("delivery-limit"));
     PipelineSpec {
         source,
         settings: numbers::settings(&[], &[Some(queue), holding]),
@@ -190,9 +196,9 @@ fn managed_spec(
 }
 
 /// A source whose arguments are its application's, and whose way a policy says.
-fn external_spec(look: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> PipelineSpec {
+fn external_spec(input: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> PipelineSpec {
     let source = SourceSpec { ownership: SourceOwnership::External, ..bare_source(name, queue.kind) };
-    let other = look.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
+    let other = input.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
     // Ours must be above the one that is there.
     let priority = other.map_or(10, |policy| (policy.priority + 1).clamp(10, MAX_PRIORITY));
     PipelineSpec {

@@ -97,15 +97,15 @@ struct PipelineGuess {
 /// Reads pipelines whose source queue is `wanted` back from a vhost. Takes time and memory in
 /// proportion to what the vhost holds.
 #[must_use]
-pub fn import(look: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> ImportResult {
+pub fn import(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> ImportResult {
     let mut found = ImportState {
-        look,
+        input,
         taken: TakenNames::default(),
         names: BTreeSet::new(),
         result: ImportResult::default(),
     };
     found.own(wanted);
-    let foreign = foreign::QueueGraph::new(look);
+    let foreign = foreign::QueueGraph::new(input);
     found.foreign(&foreign, wanted);
     found.rest(&foreign, wanted);
     found.finish()
@@ -121,7 +121,7 @@ struct TakenNames {
 }
 
 struct ImportState<'a> {
-    look: &'a ImportInput<'a>,
+    input: &'a ImportInput<'a>,
     taken: TakenNames,
     names: BTreeSet<(String, String)>,
     result: ImportResult,
@@ -129,8 +129,8 @@ struct ImportState<'a> {
 
 impl ImportState<'_> {
     fn own(&mut self, wanted: &dyn Fn(&str) -> bool) {
-        for (owner, objects) in own::owners(self.look) {
-            let queue = own::source(self.look, &owner, &objects);
+        for (owner, objects) in own::owners(self.input) {
+            let queue = own::source(self.input, &owner, &objects);
             let any = objects.queues.first().copied().unwrap_or_default();
             let known = queue.as_deref().unwrap_or(any);
             let asked_for = wanted(known);
@@ -141,7 +141,7 @@ impl ImportState<'_> {
                 continue;
             }
             let guesses = match queue.as_deref() {
-                Some(queue) => own::read(self.look, &owner, &objects, queue),
+                Some(queue) => own::read(self.input, &owner, &objects, queue),
                 None => Err("its ownership markers name no work queue".to_owned()),
             };
             let judged = guesses
@@ -174,7 +174,7 @@ impl ImportState<'_> {
             }
             let related = graph.related(queue);
             let owner = self.fresh(queue);
-            let judged = match graph.read(self.look, queue) {
+            let judged = match graph.read(self.input, queue) {
                 Ok(guesses) => {
                     self.best(&owner, guesses).map_err(|refused| (refused.why, refused.instead.to_owned()))
                 }
@@ -197,7 +197,7 @@ impl ImportState<'_> {
     /// An unused name for a pipeline, made from the name of its work queue.
     fn fresh(&self, queue: &str) -> Identity {
         let base = resource_name(queue);
-        let taken = |name: &String| self.names.contains(&(self.look.namespace.to_owned(), name.clone()));
+        let taken = |name: &String| self.names.contains(&(self.input.namespace.to_owned(), name.clone()));
         let numbered = (2_u32..).map(|number| {
             let number = format!("-{number}");
             let room = base.len().min(63 - number.len());
@@ -205,7 +205,7 @@ impl ImportState<'_> {
         });
         let name =
             std::iter::once(base.clone()).chain(numbered).find(|name| !taken(name)).unwrap_or(base.clone());
-        verify::newcomer(self.look, name)
+        verify::newcomer(self.input, name)
     }
 
     /// The guess that changes least, or why none holds.
@@ -213,7 +213,7 @@ impl ImportState<'_> {
         let mut best: Option<ImportedPipeline> = None;
         let mut refused = None;
         for PipelineGuess { spec, remarks } in guesses {
-            match verify::verify(self.look, owner, spec, &self.taken.objects) {
+            match verify::verify(self.input, owner, spec, &self.taken.objects) {
                 Ok((pipeline, effect)) => {
                     let better = best.as_ref().is_none_or(|best| effect.size() < best.effect.size());
                     let done = effect == AdoptionEffect::Nothing;
@@ -237,7 +237,7 @@ impl ImportState<'_> {
     fn describe(&mut self, described: ImportedPipeline) {
         let identity = &described.pipeline.identity;
         let who = format!("{}/{}", identity.namespace, identity.name);
-        for object in verify::objects(self.look, &described.pipeline) {
+        for object in verify::objects(self.input, &described.pipeline) {
             if let verify::Object::Queue(name) = &object {
                 self.taken.told.insert(name.clone());
             }
@@ -256,7 +256,7 @@ impl ImportState<'_> {
                 self.result.unfit.push(entry);
             }
         }
-        for name in self.look.observed.queues.keys() {
+        for name in self.input.observed.queues.keys() {
             if self.taken.told.contains(name) || !wanted(name) {
                 continue;
             }

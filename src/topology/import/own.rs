@@ -36,9 +36,9 @@ pub(super) struct OwnedObjects<'a> {
 }
 
 /// Who has markers here, and on what. Resources of the same name that came after each other are one.
-pub(super) fn owners<'a>(look: &ImportInput<'a>) -> BTreeMap<Identity, OwnedObjects<'a>> {
+pub(super) fn owners<'a>(input: &ImportInput<'a>) -> BTreeMap<Identity, OwnedObjects<'a>> {
     let mut found: BTreeMap<Identity, OwnedObjects<'a>> = BTreeMap::new();
-    for marker in look.observed.bindings_from(OWNER_EXCHANGE) {
+    for marker in input.observed.bindings_from(OWNER_EXCHANGE) {
         let Some(owner) = owner_of(marker) else { continue };
         let objects = found.entry(Identity { uid: String::new(), ..owner }).or_default();
         match &marker.destination {
@@ -51,18 +51,22 @@ pub(super) fn owners<'a>(look: &ImportInput<'a>) -> BTreeMap<Identity, OwnedObje
 
 /// The source queue: the one that the chain is named after, that a policy makes dead-letter, or that
 /// the retry queues lead to.
-pub(super) fn source(look: &ImportInput<'_>, owner: &Identity, objects: &OwnedObjects<'_>) -> Option<String> {
+pub(super) fn source(
+    input: &ImportInput<'_>,
+    owner: &Identity,
+    objects: &OwnedObjects<'_>,
+) -> Option<String> {
     let by_chain = objects.exchanges.iter().find_map(|exchange| exchange.strip_suffix(".dlx.fallback"));
     if let Some(queue) = by_chain {
         return Some(queue.to_owned());
     }
-    if let Some(policy) = look.policies.named(&policy_name(owner, "source")) {
+    if let Some(policy) = input.policies.named(&policy_name(owner, "source")) {
         return exact_name(&policy.pattern);
     }
-    let queue = |name: &&str| look.observed.queues.get(*name);
+    let queue = |name: &&str| input.observed.queues.get(*name);
     // A source may have a TTL as well; unlike a DLQ it dead-letters itself.
     let dead_letters = |name: &&str| {
-        let queue = look.observed.queues.get(*name);
+        let queue = input.observed.queues.get(*name);
         queue.is_some_and(|queue| queue.arguments.contains_key("x-dead-letter-exchange"))
     };
     let tiers = objects.queues.iter().filter_map(queue).filter(|queue| numbers::ttl(queue).is_some());
@@ -74,7 +78,7 @@ pub(super) fn source(look: &ImportInput<'_>, owner: &Identity, objects: &OwnedOb
 
 /// Everything that is read of one pipeline.
 struct OwnedPipelineReader<'a> {
-    look: &'a ImportInput<'a>,
+    input: &'a ImportInput<'a>,
     owner: &'a Identity,
     objects: &'a OwnedObjects<'a>,
     queue: &'a str,
@@ -84,17 +88,17 @@ struct OwnedPipelineReader<'a> {
 
 /// Guesses what the pipeline around a source queue asks for.
 pub(super) fn read(
-    look: &ImportInput<'_>,
+    input: &ImportInput<'_>,
     owner: &Identity,
     objects: &OwnedObjects<'_>,
     queue: &str,
 ) -> Result<Vec<PipelineGuess>, String> {
-    let source = look
+    let source = input
         .observed
         .queues
         .get(queue)
         .ok_or_else(|| format!("its work queue {queue} does not exist any more"))?;
-    let has_dead_letter_policy = look.policies.named(&policy_name(owner, "source")).is_some_and(|policy| {
+    let has_dead_letter_policy = input.policies.named(&policy_name(owner, "source")).is_some_and(|policy| {
         policy.definition.contains_key("dead-letter-exchange")
             && !source.arguments.contains_key("x-dead-letter-exchange")
     });
@@ -103,19 +107,19 @@ pub(super) fn read(
         (true, true) => SourceOwnership::Shared,
         (true, false) => SourceOwnership::Managed,
     };
-    OwnedPipelineReader { look, owner, objects, queue, source, ownership }.guesses()
+    OwnedPipelineReader { input, owner, objects, queue, source, ownership }.guesses()
 }
 
 impl OwnedPipelineReader<'_> {
     fn guesses(&self) -> Result<Vec<PipelineGuess>, String> {
-        let chain = FoundRouting::read(self.look, self.queue, self.objects)?;
-        let own = self.look.policies.named(&policy_name(self.owner, "source"));
+        let chain = FoundRouting::read(self.input, self.queue, self.objects)?;
+        let own = self.input.policies.named(&policy_name(self.owner, "source"));
         let dlq = match &chain {
             Some(chain) => chain.dlq.clone(),
             None => self.straight(own)?,
         };
-        let holding = self.look.observed.queues.get(&dlq);
-        let dlq_policy = self.look.policies.named(&policy_name(self.owner, "dlq"));
+        let holding = self.input.observed.queues.get(&dlq);
+        let dlq_policy = self.input.policies.named(&policy_name(self.owner, "dlq"));
         let other = if self.ownership == SourceOwnership::External { self.other_policy() } else { None };
         let ladder = self.ladder(chain.as_ref(), &dlq)?;
         let mut spec = self.base(&dlq, holding, dlq_policy);
@@ -167,7 +171,7 @@ impl OwnedPipelineReader<'_> {
             spec.source.kind,
             ladder.mode,
             ladder.delays.len(),
-            self.look.facts,
+            self.input.facts,
             limit,
         );
         if ladder.mode.has_tiers() {
@@ -219,20 +223,20 @@ impl OwnedPipelineReader<'_> {
 
     /// The policy of an External source whose keys were merged into ours.
     fn other_policy(&self) -> Option<&Policy> {
-        let matching = self.look.policies.user(self.queue, Subject::Queue(self.source.kind));
+        let matching = self.input.policies.user(self.queue, Subject::Queue(self.source.kind));
         matching.into_iter().find(|policy| !is_policy_of(self.owner, policy))
     }
 
     fn ladder(&self, chain: Option<&FoundRouting>, dlq: &str) -> Result<Vec<FoundRetries>, String> {
         if let Some(chain) = chain.filter(|chain| chain.has_ladder()) {
-            return chain.walk(self.look, self.queue, dlq);
+            return chain.walk(self.input, self.queue, dlq);
         }
-        let own = self.look.policies.named(&policy_name(self.owner, "source"));
+        let own = self.input.policies.named(&policy_name(self.owner, "source"));
         let numbers = SettingsPlace::new(self.by_arguments(), own);
         if let (Some(min), Some(max)) = (numbers.get("delayed-retry-min"), numbers.get("delayed-retry-max")) {
             return Ok(vec![FoundRetries::without_tiers(Mode::Native { min, max, attempts: 0 })]);
         }
-        let tiers = ladder::of_application(self.look, self.queue, self.objects.queues.iter().copied())?;
+        let tiers = ladder::of_application(self.input, self.queue, self.objects.queues.iter().copied())?;
         if tiers.is_empty() {
             let mode = if chain.is_some() { Mode::None } else { Mode::Application };
             return Ok(vec![FoundRetries::without_tiers(mode)]);
@@ -244,28 +248,28 @@ impl OwnedPipelineReader<'_> {
     fn read_bindings(&self, source: &mut SourceSpec) -> Vec<String> {
         let names = PipelineNames::new(self.queue, "");
         let known = |name: &&&str| {
-            let found = self.look.observed.exchanges.get(**name);
+            let found = self.input.observed.exchanges.get(**name);
             found.is_some_and(|exchange| !exchange.internal) && !names.is_reserved(name)
         };
         let exchanges: Vec<&str> = self.objects.exchanges.iter().filter(known).copied().collect();
         let to_source = Destination::Queue(self.queue.to_owned());
         let bound = |name: &&&str| {
-            self.look.observed.bindings_to(&to_source).any(|binding| binding.source == ***name)
+            self.input.observed.bindings_to(&to_source).any(|binding| binding.source == ***name)
         };
         let exchange = exchanges.iter().find(bound).or_else(|| exchanges.first());
         source.exchange = exchange.and_then(|name| {
-            let kind = self.look.observed.exchanges.get(*name)?.kind.clone();
+            let kind = self.input.observed.exchanges.get(*name)?.kind.clone();
             Some(ExchangeSpec { name: (*name).to_owned(), kind })
         });
-        read_bindings(self.look, self.queue, source)
+        read_bindings(self.input, self.queue, source)
     }
 }
 
 /// Lists what is bound to a source; says what is left out.
-pub(super) fn read_bindings(look: &ImportInput<'_>, queue: &str, source: &mut SourceSpec) -> Vec<String> {
+pub(super) fn read_bindings(input: &ImportInput<'_>, queue: &str, source: &mut SourceSpec) -> Vec<String> {
     let names = PipelineNames::new(queue, "");
     let to_source = Destination::Queue(queue.to_owned());
-    let of_users = look
+    let of_users = input
         .observed
         .bindings_to(&to_source)
         .filter(|binding| binding.source != OWNER_EXCHANGE && !names.is_return(&binding.source));

@@ -18,7 +18,7 @@ const REFUSED: &str = "the arguments of a queue can't be changed: stop the clien
      it as it is";
 
 /// What to do where a work queue can't stay as it is.
-pub(super) const ANEW: &str = "let the application declare a new quorum queue without x-dead-letter arguments, create a \
+pub(super) const NEW_WORK_QUEUE: &str = "let the application declare a new quorum queue without x-dead-letter arguments, create a \
      RetryPipeline for it with source.ownership External, and once that is Ready, bind the new queue before you \
      unbind the old one. Consume from both until the old one is empty; messages that come while both are bound are in \
      both";
@@ -60,10 +60,10 @@ pub(super) enum Object {
 }
 
 /// A resource that is still to be created.
-pub(super) fn newcomer(look: &ImportInput<'_>, name: String) -> Identity {
+pub(super) fn newcomer(input: &ImportInput<'_>, name: String) -> Identity {
     Identity {
-        cluster: look.cluster.to_owned(),
-        namespace: look.namespace.to_owned(),
+        cluster: input.cluster.to_owned(),
+        namespace: input.namespace.to_owned(),
         name,
         uid: NEWCOMER.to_owned(),
         previous_owners: Vec::new(),
@@ -86,7 +86,7 @@ impl Refused {
 
 /// What applying would do, or why it would be refused.
 pub(super) fn verify(
-    look: &ImportInput<'_>,
+    input: &ImportInput<'_>,
     owner: &Identity,
     spec: PipelineSpec,
     taken: &BTreeMap<Object, String>,
@@ -95,16 +95,16 @@ pub(super) fn verify(
     let identity = Identity { uid: NEWCOMER.to_owned(), ..owner.clone() };
     let pipeline = validate::validate(identity, spec)
         .map_err(|problems| Refused::new(sentence(problems.iter()), BY_HAND))?;
-    let unsupported = validate::check_broker(&pipeline, look.facts);
+    let unsupported = validate::check_broker(&pipeline, input.facts);
     if let Some(Unsupported::Version(text) | Unsupported::Plugin(text)) = unsupported.into_iter().next() {
         return Err(Refused::new(text, BY_HAND));
     }
-    let Diff { desired, plan, .. } = difference(look, &pipeline);
+    let Diff { desired, plan, .. } = difference(input, &pipeline);
     let others = owned(&desired).find_map(|object| Some((taken.get(&object)?.clone(), object)));
     if let Some((who, Object::Queue(name) | Object::Exchange(name))) = others {
         return Err(Refused::new(
             format!("{name} also belongs to {who}, and only one RetryPipeline can have it"),
-            ANEW,
+            NEW_WORK_QUEUE,
         ));
     }
     if !plan.blocked.is_empty() {
@@ -114,12 +114,12 @@ pub(super) fn verify(
     Ok((pipeline, effect))
 }
 
-fn difference(look: &ImportInput<'_>, pipeline: &Pipeline) -> Diff {
+fn difference(input: &ImportInput<'_>, pipeline: &Pipeline) -> Diff {
     diff::diff(&ComparisonInput {
         pipeline,
-        facts: look.facts,
-        observed: look.observed,
-        policies: look.policies,
+        facts: input.facts,
+        observed: input.observed,
+        policies: input.policies,
         inventory: &Inventory::new(),
         adopt: true,
         proven_empty: &BTreeSet::new(),
@@ -151,8 +151,8 @@ fn effect(plan: &Plan, pipeline: &Pipeline) -> AdoptionEffect {
 }
 
 /// What a pipeline declares and no other one may.
-pub(super) fn objects(look: &ImportInput<'_>, pipeline: &Pipeline) -> Vec<Object> {
-    owned(&generations::wanted(pipeline, look.facts, look.observed, &Inventory::new(), false)).collect()
+pub(super) fn objects(input: &ImportInput<'_>, pipeline: &Pipeline) -> Vec<Object> {
+    owned(&generations::wanted(pipeline, input.facts, input.observed, &Inventory::new(), false)).collect()
 }
 
 fn owned(desired: &Desired) -> impl Iterator<Item = Object> {

@@ -9,7 +9,7 @@ use super::super::model::{Arg, Args, Binding, Destination, ObjectKey, Policy};
 use super::super::names::{OWNER_EXCHANGE, exact_pattern};
 use super::super::observed::{Observed, ObservedQueue};
 use super::super::ownership::{
-    Inventory, RecordState, Standing, adopted_marker, marker, markers_of, standing,
+    Inventory, MarkerOwnership, RecordState, adopted_marker, marker, marker_ownership, markers_of,
 };
 use super::super::plan::{Move, Plan, Stage, Step};
 use super::super::temporary_queues;
@@ -55,7 +55,7 @@ impl Obsolete<'_> {
             .collect();
         let held = self.held_exchanges(&obsolete);
         for (key, state) in obsolete {
-            match self.verdict(key, state, &held) {
+            match self.removal_decision(key, state, &held) {
                 ObsoleteDecision::Keep => {}
                 ObsoleteDecision::Drain(name) => {
                     plan.moves.extend(self.destination(&name));
@@ -104,22 +104,27 @@ impl Obsolete<'_> {
         going.held().into_iter().map(str::to_owned).collect()
     }
 
-    fn verdict(&self, key: &ObjectKey, state: RecordState, held: &BTreeSet<String>) -> ObsoleteDecision {
+    fn removal_decision(
+        &self,
+        key: &ObjectKey,
+        state: RecordState,
+        held: &BTreeSet<String>,
+    ) -> ObsoleteDecision {
         match key {
-            ObjectKey::Queue(name) => self.queue_verdict(name, state),
+            ObjectKey::Queue(name) => self.decide_queue_removal(name, state),
             ObjectKey::Exchange(name) if !self.context.observed.exchanges.contains_key(name) => {
                 ObsoleteDecision::Forget
             }
             ObjectKey::Exchange(name) => match self.claim(&Destination::Exchange(name.clone()), state) {
-                Err(verdict) => verdict,
+                Err(removal_decision) => removal_decision,
                 Ok(()) if held.contains(name) => ObsoleteDecision::Keep,
                 Ok(()) => {
                     ObsoleteDecision::Remove(Stage::RemoveExchange, vec![Step::DeleteExchange(name.clone())])
                 }
             },
-            ObjectKey::Policy(name) => self.policy_verdict(name),
+            ObjectKey::Policy(name) => self.decide_policy_removal(name),
             ObjectKey::Binding { exchange, routing_key } => {
-                self.binding_verdict(exchange, routing_key, state)
+                self.decide_binding_removal(exchange, routing_key, state)
             }
         }
     }
@@ -127,27 +132,29 @@ impl Obsolete<'_> {
     /// Whether an object is ours to remove, or what to do instead.
     fn claim(&self, object: &Destination, state: RecordState) -> Result<(), ObsoleteDecision> {
         let us = &self.context.pipeline.identity;
-        match standing(self.context.observed, object, us) {
-            Standing::Ours { adopted: false, others }
+        match marker_ownership(self.context.observed, object, us) {
+            MarkerOwnership::Ours { adopted: false, others }
                 if others.is_empty() && state != RecordState::Adopted =>
             {
                 Ok(())
             }
             // A queue of which only its marker was lost, as far as anybody can tell: it may hold messages.
-            Standing::Unmarked if state == RecordState::Created && self.is_declared_like_ours(object) => {
+            MarkerOwnership::Unmarked
+                if state == RecordState::Created && self.is_declared_like_ours(object) =>
+            {
                 Err(ObsoleteDecision::Mark(marker(us, object.clone()), Vec::new()))
             }
-            Standing::Inherited { stale, others, adopted } if others.is_empty() => {
+            MarkerOwnership::Inherited { stale, others, adopted } if others.is_empty() => {
                 let wanted = if adopted { adopted_marker } else { marker };
                 Err(ObsoleteDecision::Mark(wanted(us, object.clone()), stale))
             }
             // Adopted, or owned by others as well: only our marker goes.
-            Standing::Ours { .. } => {
+            MarkerOwnership::Ours { .. } => {
                 let markers = markers_of(self.context.observed, object, us);
                 let steps = markers.map(|marker| Step::Unmark(marker.clone())).collect();
                 Err(ObsoleteDecision::Remove(Stage::Unbind, steps))
             }
-            Standing::Unmarked if state == RecordState::Intended && self.is_half_made(object) => {
+            MarkerOwnership::Unmarked if state == RecordState::Intended && self.is_half_made(object) => {
                 Err(ObsoleteDecision::Mark(marker(us, object.clone()), Vec::new()))
             }
             _ => Err(ObsoleteDecision::Forget),
@@ -188,7 +195,7 @@ impl Obsolete<'_> {
         unbound && ours
     }
 
-    fn queue_verdict(&self, name: &str, state: RecordState) -> ObsoleteDecision {
+    fn decide_queue_removal(&self, name: &str, state: RecordState) -> ObsoleteDecision {
         let observed = self.context.observed;
         let object = Destination::Queue(name.to_owned());
         if !observed.queues.contains_key(name) {
@@ -200,12 +207,12 @@ impl Obsolete<'_> {
         }
         // An adopted queue is let go, and stays; but its messages go to the one in its place first.
         let let_go = match self.claim(&object, state) {
-            Err(verdict @ ObsoleteDecision::Remove(..))
-                if temporary_queues::has_heir(&self.desired.queues, observed, name) =>
+            Err(removal_decision @ ObsoleteDecision::Remove(..))
+                if temporary_queues::has_replacement_queue(&self.desired.queues, observed, name) =>
             {
-                Some(verdict)
+                Some(removal_decision)
             }
-            Err(verdict) => return verdict,
+            Err(removal_decision) => return removal_decision,
             Ok(()) => None,
         };
         let bound = observed.bindings_to(&object).any(|binding| binding.source != OWNER_EXCHANGE);
@@ -224,7 +231,7 @@ impl Obsolete<'_> {
     }
 
     /// A policy stays as long as its queue is not what is wanted instead.
-    fn policy_verdict(&self, name: &str) -> ObsoleteDecision {
+    fn decide_policy_removal(&self, name: &str) -> ObsoleteDecision {
         let Some(policy) = self.context.policies.named(name) else { return ObsoleteDecision::Forget };
         let is_for = |queue: &String| exact_pattern(queue) == policy.pattern;
         if self.unequal.iter().any(is_for) {
@@ -233,7 +240,12 @@ impl Obsolete<'_> {
         ObsoleteDecision::Remove(Stage::RemovePolicy, vec![Step::ClearPolicy(name.to_owned())])
     }
 
-    fn binding_verdict(&self, exchange: &str, routing_key: &str, state: RecordState) -> ObsoleteDecision {
+    fn decide_binding_removal(
+        &self,
+        exchange: &str,
+        routing_key: &str,
+        state: RecordState,
+    ) -> ObsoleteDecision {
         let binding = user_binding(&self.context.pipeline.spec.source.queue, exchange, routing_key);
         // What was bound before us goes its own way again.
         if state == RecordState::Adopted || !self.context.observed.has_binding(&binding) {

@@ -1,21 +1,21 @@
 use super::*;
 
-fn reach(text: &str, vhost: &str) -> Option<Reach> {
+fn reach(text: &str, vhost: &str) -> Option<GrantScope> {
     Grants::parse(text).unwrap().reach("shop", vhost).cloned()
 }
 
-fn prefixes(names: &[&str]) -> Option<Reach> {
-    Some(Reach::Prefixes(names.iter().map(|name| (*name).to_owned()).collect()))
+fn prefixes(names: &[&str]) -> Option<GrantScope> {
+    Some(GrantScope::Prefixes(names.iter().map(|name| (*name).to_owned()).collect()))
 }
 
 #[test]
 fn the_example_reads_as_it_says() {
     let text = "shop=/shop:orders.+carts.,/shop-eu; billing=/billing";
     assert_eq!(reach(text, "/shop"), prefixes(&["carts.", "orders."]));
-    assert_eq!(reach(text, "/shop-eu"), Some(Reach::Whole));
+    assert_eq!(reach(text, "/shop-eu"), Some(GrantScope::Whole));
     assert_eq!(reach(text, "/billing"), None);
     assert_eq!(reach(text, "/"), None);
-    assert_eq!(Grants::parse(text).unwrap().reach("billing", "/billing"), Some(&Reach::Whole));
+    assert_eq!(Grants::parse(text).unwrap().reach("billing", "/billing"), Some(&GrantScope::Whole));
 }
 
 #[test]
@@ -24,15 +24,15 @@ fn blanks_around_names_and_empty_entries_do_not_count() {
         reach(" ; shop = /shop : orders. + carts. , /eu ;", "/shop"),
         prefixes(&["carts.", "orders."])
     );
-    assert_eq!(reach(" ; shop = /shop : orders. + carts. , /eu ;", "/eu"), Some(Reach::Whole));
+    assert_eq!(reach(" ; shop = /shop : orders. + carts. , /eu ;", "/eu"), Some(GrantScope::Whole));
     assert_eq!(Grants::parse(" "), Ok(Grants::default()));
 }
 
 #[test]
 fn several_entries_of_a_namespace_add_up() {
     assert_eq!(reach("shop=/s:a; shop=/s:b", "/s"), prefixes(&["a", "b"]));
-    assert_eq!(reach("shop=/s:a,/s", "/s"), Some(Reach::Whole));
-    assert_eq!(reach("shop=/s,/s:a", "/s"), Some(Reach::Whole));
+    assert_eq!(reach("shop=/s:a,/s", "/s"), Some(GrantScope::Whole));
+    assert_eq!(reach("shop=/s,/s:a", "/s"), Some(GrantScope::Whole));
 }
 
 #[test]

@@ -25,7 +25,7 @@ impl Policies {
         for_all("apply");
         eventually("the policies are in effect", async || {
             let verdict = verify(client).await.map_err(|error| error.to_string())?;
-            let is_in_effect = verdict.vouches_for(&Time(Timestamp::now()));
+            let is_in_effect = verdict.was_enforced_at(&Time(Timestamp::now()));
             if is_in_effect { Ok(()) } else { Err(verdict.to_string()) }
         })
         .await;

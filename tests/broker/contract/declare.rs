@@ -1,7 +1,7 @@
 //! What declaring, binding and deleting answer.
 
 use redrive::broker::{
-    AddressGuard, BrokerError, BrokerMeter, Declared, Management, QueueClient, Removed, WriteSupervision,
+    AddressGuard, BrokerError, BrokerMeter, Declared, Management, Removed, TopologyClient, WriteSupervision,
 };
 use redrive::ops::term::Term;
 use redrive::topology::model::{Arg, Binding, Destination, Exchange, Queue, QueueType};
@@ -60,7 +60,7 @@ async fn declaring_tells_created_existing_and_different_apart(#[values(V43, V40)
 async fn a_queue_answers_a_read_and_a_missing_one_disturbs_no_other(#[values(V43, V40)] version: Version) {
     in_vhost(version, "proof", async |v| {
         v.management.put_queue(&v.name, &queue("q", QueueType::Quorum, [])).await.unwrap();
-        let reader = QueueClient::open(&version.endpoint(), &guard(), &v.name).await.unwrap();
+        let reader = TopologyClient::open(&version.endpoint(), &guard(), &v.name).await.unwrap();
         for (name, answers) in [("q", true), ("missing", false), ("q", true)] {
             assert_eq!(reader.is_answered_by(name).await, answers, "{name}");
         }

@@ -6,7 +6,7 @@ use lapin::options::BasicPublishOptions;
 use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation};
 use redrive::broker::replay::convert;
-use redrive::replay::judge::RunJudge;
+use redrive::replay::classifier::ReplayClassifier;
 use redrive::replay::message::Message;
 use redrive::replay::rewrite::Wire;
 use redrive::replay::run::{FailureHandling, ReplayTarget, Rewriting};
@@ -47,10 +47,10 @@ impl Asked {
     }
 
     /// The judge of its run.
-    pub(crate) fn judge(&self) -> RunJudge {
+    pub(crate) fn classifier(&self) -> ReplayClassifier {
         let selection = CompiledSelection::new(self.criteria.clone(), true).unwrap();
         let wire = Wire { frame_max: 131_072, max_body: None };
-        RunJudge::new(selection, self.target.clone(), self.rewriting.clone(), wire, Box::new(now))
+        ReplayClassifier::new(selection, self.target.clone(), self.rewriting.clone(), wire, Box::new(now))
     }
 
     /// Runs it with guards that never trip, however many messages find no queue.
@@ -61,7 +61,7 @@ impl Asked {
     }
 
     pub(crate) fn go_as(self, start: Start, vhost: &Vhost) -> Worker {
-        start.go_by(vhost, self.judge(), self.target)
+        start.go_by(vhost, self.classifier(), self.target)
     }
 }
 

@@ -10,7 +10,7 @@ use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions};
 use lapin::types::FieldTable;
 use redrive::broker::replay::{
-    Assignment, Journal, MessageJudge, MovedMessage, Orders, RunReport, Site, run,
+    Assignment, Journal, MessageClassifier, MovedMessage, ReplayControls, ReplaySource, RunReport, run,
 };
 use redrive::broker::{BrokerError, amqp};
 use redrive::replay::message::{HeaderValue, Message, Outgoing};
@@ -98,8 +98,8 @@ struct ByNumber {
     to: (String, String),
 }
 
-impl MessageJudge for ByNumber {
-    fn judge(&mut self, message: Message, fence: RunFence) -> MessageDecision {
+impl MessageClassifier for ByNumber {
+    fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision {
         let id = message.properties.message_id.clone().unwrap();
         let number: usize = id.parse().unwrap();
         let wanted = match self.pick {
@@ -160,7 +160,7 @@ impl Memory {
 pub(crate) struct Start {
     pub(crate) pick: Pick,
     pub(crate) to: (String, String),
-    pub(crate) orders: Orders,
+    pub(crate) orders: ReplayControls,
     pub(crate) limits: Limits,
     pub(crate) memory: Memory,
     pub(crate) watched: Option<String>,
@@ -173,7 +173,7 @@ impl Start {
         Self {
             pick: Pick::All,
             to: (String::new(), WORK.to_owned()),
-            orders: Orders {
+            orders: ReplayControls {
                 pace: RunPace {
                     per_second: 100_000,
                     batch: 100_000,
@@ -221,17 +221,22 @@ impl Start {
 
     pub(crate) fn go(self, vhost: &Vhost) -> Worker {
         let (exchange, routing_key) = self.to.clone();
-        let judge = ByNumber { pick: self.pick, to: self.to.clone() };
+        let classifier = ByNumber { pick: self.pick, to: self.to.clone() };
         let target = if exchange.is_empty() {
             ReplayTarget::Queue(routing_key)
         } else {
             ReplayTarget::Exchange { name: exchange, routing_key }
         };
-        self.go_by(vhost, judge, target)
+        self.go_by(vhost, classifier, target)
     }
 
     /// With another judge, who says where messages go.
-    pub(crate) fn go_by(self, vhost: &Vhost, judge: impl MessageJudge, target: ReplayTarget) -> Worker {
+    pub(crate) fn go_by(
+        self,
+        vhost: &Vhost,
+        classifier: impl MessageClassifier,
+        target: ReplayTarget,
+    ) -> Worker {
         let (orders, ordered) = watch::channel(self.orders.clone());
         let (reports, reported) = watch::channel(RunReport {
             activity: redrive::replay::outcome::Activity::Running,
@@ -242,14 +247,14 @@ impl Start {
         let stop = CancellationToken::new();
         let assignment = Assignment {
             return_exchange: None,
-            site: Site {
+            site: ReplaySource {
                 endpoint: Arc::new(vhost.version.endpoint()),
                 guard: guard(),
                 vhost: vhost.name.clone(),
                 queue: DLQ.to_owned(),
             },
             target,
-            judge,
+            classifier,
             limits: self.limits,
             checkpoint: self.memory.last(),
             planned: None,
@@ -264,7 +269,7 @@ impl Start {
 
 /// A worker at work.
 pub(crate) struct Worker {
-    pub(crate) orders: watch::Sender<Orders>,
+    pub(crate) orders: watch::Sender<ReplayControls>,
     pub(crate) reports: watch::Receiver<RunReport>,
     pub(crate) stop: CancellationToken,
     pub(crate) task: JoinHandle<Result<RunEnd, BrokerError>>,

@@ -6,9 +6,9 @@ use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, BasicRejectOptions, ConfirmSelectOptions};
 use lapin::types::FieldTable;
 use redrive::broker::amqp;
-use redrive::broker::replay::{MessageJudge, convert};
+use redrive::broker::replay::{MessageClassifier, convert};
+use redrive::replay::classifier::ReplayClassifier;
 use redrive::replay::death::deaths;
-use redrive::replay::judge::RunJudge;
 use redrive::replay::message::{HeaderValue, Message, Properties};
 use redrive::replay::origin;
 use redrive::replay::outcome::ReplayOutcome;
@@ -222,9 +222,9 @@ async fn the_third_replay_of_a_message_leads_aside_although_it_died_once_by_the_
             asked.rewriting.max_replays = 2;
             asked.rewriting.replay_limit_queue = Some("aside".to_owned());
             asked.rewriting.request = format!("shop/run-{round}");
-            let (judge, target) = (Watched::new(asked.judge()), asked.target.clone());
-            let seen = judge.deaths.clone();
-            let (outcome, counts) = Start::all(50).go_by(&vhost, judge, target).finishes().await;
+            let (classifier, target) = (Watched::new(asked.classifier()), asked.target.clone());
+            let seen = classifier.deaths.clone();
+            let (outcome, counts) = Start::all(50).go_by(&vhost, classifier, target).finishes().await;
             assert_eq!(outcome, ReplayOutcome::Completed);
             assert_eq!(*seen.lock().unwrap(), [1], "the broker's count in round {round}");
             let expected = if round < 3 { (1, 0) } else { (0, 1) };
@@ -239,18 +239,18 @@ async fn the_third_replay_of_a_message_leads_aside_although_it_died_once_by_the_
 
 /// A judge who notes what the broker's `x-death` counts in all.
 struct Watched {
-    judge: RunJudge,
+    classifier: ReplayClassifier,
     deaths: std::sync::Arc<std::sync::Mutex<Vec<u64>>>,
 }
 
 impl Watched {
-    fn new(judge: RunJudge) -> Self {
-        Self { judge, deaths: std::sync::Arc::default() }
+    fn new(classifier: ReplayClassifier) -> Self {
+        Self { classifier, deaths: std::sync::Arc::default() }
     }
 }
 
-impl MessageJudge for Watched {
-    fn judge(&mut self, message: Message, fence: RunFence) -> MessageDecision {
+impl MessageClassifier for Watched {
+    fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision {
         assert_eq!(deaths(&message).first.and_then(|first| first.queue).as_deref(), Some(WORK));
         let Some(HeaderValue::Array(entries)) = message.properties.header("x-death") else {
             panic!("{message:?}")
@@ -260,19 +260,19 @@ impl MessageJudge for Watched {
             other => panic!("{other:?}"),
         };
         self.deaths.lock().unwrap().push(entries.iter().map(count).sum());
-        self.judge.judge(message, fence)
+        self.classifier.classify(message, fence)
     }
 }
 
 /// A judge before whom somebody edits one message.
-struct Edited(RunJudge);
+struct Edited(ReplayClassifier);
 
-impl MessageJudge for Edited {
-    fn judge(&mut self, mut message: Message, fence: RunFence) -> MessageDecision {
+impl MessageClassifier for Edited {
+    fn classify(&mut self, mut message: Message, fence: RunFence) -> MessageDecision {
         if message.properties.message_id.as_deref() == Some("1") {
             message.properties.reply_to = Some("amq.rabbitmq.reply-to".to_owned());
         }
-        self.0.judge(message, fence)
+        self.0.classify(message, fence)
     }
 }
 
@@ -288,7 +288,7 @@ async fn who_wants_an_answer_on_the_publishing_channel_stays() {
         let refusal = refused_with(&vhost, numbered(1).with_reply_to("amq.rabbitmq.reply-to".into())).await;
         assert!(refusal.contains("fast reply consumer does not exist"), "{refusal}");
         let asked = Asked::all();
-        let worker = Start::all(50).go_by(&vhost, Edited(asked.judge()), asked.target);
+        let worker = Start::all(50).go_by(&vhost, Edited(asked.classifier()), asked.target);
         let (outcome, counts) = worker.finishes().await;
         assert_eq!(outcome, ReplayOutcome::CompletedWithFailures);
         // A publish that closed the channel would leave others in doubt.

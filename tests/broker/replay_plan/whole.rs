@@ -3,7 +3,7 @@
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation};
-use redrive::replay::judge::RunJudge;
+use redrive::replay::classifier::ReplayClassifier;
 use redrive::replay::plan::preflight::{PreflightSeverity, RequestedRun};
 use redrive::replay::plan::sketch::ValueCount;
 use redrive::replay::plan::survey::Survey;
@@ -29,7 +29,7 @@ fn from_shop() -> ReplayTarget {
     ReplayTarget::Origin { exchanges: vec!["shop".into()] }
 }
 
-fn judge(criteria: Criteria, target: &ReplayTarget, keep_expiration: bool) -> RunJudge {
+fn classifier(criteria: Criteria, target: &ReplayTarget, keep_expiration: bool) -> ReplayClassifier {
     let rewriting = Rewriting {
         request: "shop/run".into(),
         run: "uid".into(),
@@ -40,7 +40,7 @@ fn judge(criteria: Criteria, target: &ReplayTarget, keep_expiration: bool) -> Ru
         replay_limit_queue: None,
     };
     let wire = Wire { frame_max: 131_072, max_body: None };
-    RunJudge::new(
+    ReplayClassifier::new(
         CompiledSelection::new(criteria, false).unwrap(),
         target.clone(),
         rewriting,
@@ -61,7 +61,7 @@ async fn plan_to(
 ) -> PlannedReplay {
     let fence = RunFence { count: u64::from(v.ready("dlq").await), time: now() + 1_000 };
     let mut survey =
-        Survey::new(judge(criteria, target, keep_expiration), "uid", fence, &["x-tenant-id".into()]);
+        Survey::new(classifier(criteria, target, keep_expiration), "uid", fence, &["x-tenant-id".into()]);
     examine(v, "dlq", 1_000, |message| survey.observe(message)).await.unwrap();
     let facts = observe(v, "dlq", target).await;
     let pace = RunPace { per_second: 10, batch: 5, pause: Duration::from_secs(1), ramp: None, window: 500 };

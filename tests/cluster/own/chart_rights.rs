@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::authorization::v1::SubjectAccessReview;
 use kube::Api;
 use kube::api::PostParams;
-use redrive::controller::RunnerKind;
+use redrive::controller::WorkerMode;
 use serde_json::{Value, json};
 
 use crate::own::replay_job::{IMAGE, make_image, until_nothing_is_left};
@@ -143,7 +143,7 @@ async fn replay_in_a_pod(world: &World) {
 
 async fn replay_in_process(world: &mut World) {
     world.stop().await;
-    world.settings.replays.runner = RunnerKind::InProcess;
+    world.settings.replays.runner = WorkerMode::InProcess;
     world.start();
     world.broker.fill(&world.vhost, DLQ, 40).await;
     world.replay("in-process", json!({"pace": {"messagesPerSecond": 5, "batch": 5}})).await;
@@ -183,7 +183,7 @@ async fn work_with(mut world: World, owner: Owner, values: &[String]) -> Vec<Str
     let client = kubernetes::client_of_account(&world.client, &world.namespace, &account).await;
     world.operators_client = Some(client);
     let replays = &mut world.settings.replays;
-    replays.runner = RunnerKind::Job;
+    replays.runner = WorkerMode::Job;
     replays.image = IMAGE.to_owned();
     replays.host_network = true;
     replays.allow_unverified_approval = false;

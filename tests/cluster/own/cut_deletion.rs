@@ -1,6 +1,6 @@
 //! A client dies while RabbitMQ deletes a quorum queue for it. Only over AMQP does the broker finish the deletion.
 
-use redrive::broker::{AddressGuard, Management, QueueClient};
+use redrive::broker::{AddressGuard, Management, TopologyClient};
 use redrive::topology::model::Destination;
 use reqwest::Method;
 use rstest::rstest;
@@ -21,7 +21,7 @@ async fn a_deletion_over_amqp_outlasts_its_connection(#[values("43", "40")] vers
     let tunnel = Tunnel::start(vec![world.broker.amqp.replace("amqp://", "")]).await;
     world.broker.amqp = format!("amqp://{}", tunnel.address);
     let (endpoint, guard) = (endpoint(&world), AddressGuard::new(true, []));
-    let client = QueueClient::open(&endpoint, &guard, &world.vhost).await.unwrap();
+    let client = TopologyClient::open(&endpoint, &guard, &world.vhost).await.unwrap();
     let management = Management::new(&endpoint, guard).unwrap();
 
     let leader = format!("'{}_q'", world.vhost);

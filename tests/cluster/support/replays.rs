@@ -3,7 +3,7 @@
 use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use redrive::api::DlqReplay;
-use redrive::controller::{ReplaySettings, RunnerKind};
+use redrive::controller::{ReplaySettings, WorkerMode};
 use serde_json::{Value, json};
 
 use super::broker::Broker;
@@ -31,7 +31,7 @@ impl World {
     pub(crate) async fn for_replays_at(broker: Broker, purpose: &str) -> Self {
         let mut world = Self::at(broker, purpose).await;
         world.settings.replays = ReplaySettings {
-            runner: RunnerKind::InProcess,
+            runner: WorkerMode::InProcess,
             namespace: Some(world.namespace.clone()),
             allow_unverified_approval: true,
             print_records: false,

@@ -11,7 +11,7 @@ use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt};
 use redrive::api::DlqReplay;
-use redrive::controller::RunnerKind;
+use redrive::controller::WorkerMode;
 use serde_json::Value;
 
 use super::world::World;
@@ -30,7 +30,7 @@ pub(crate) struct Run {
 impl Run {
     /// Has the operator of a world make Jobs, and no controller make pods of them.
     pub(crate) fn without_pods(world: &mut World) {
-        world.settings.replays.runner = RunnerKind::Job;
+        world.settings.replays.runner = WorkerMode::Job;
         // Nobody made this account, so no pod is ever made.
         world.settings.replays.service_account = "nobody".to_owned();
     }

@@ -38,8 +38,8 @@ fn credits_within(resources: ReadResources, messages: u64, bytes: u64) -> Vec<u6
         let (pass, channel, number) = reading.as_mut().expect("a consumer reads");
         *number += 1;
         let tag = Tag { pass: *pass, channel: *channel, number: *number };
-        let verdict = PublishOutcome::Leave { why: KeptReason::NotSelected, name: None };
-        commands = engine.step([EngineEvent::Read { tag, bytes, verdict }], Duration::ZERO);
+        let decision = PublishOutcome::Leave { why: KeptReason::NotSelected, name: None };
+        commands = engine.step([EngineEvent::Read { tag, bytes, decision }], Duration::ZERO);
     }
     credits
 }

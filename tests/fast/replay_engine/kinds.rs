@@ -21,7 +21,7 @@ fn one_in(id: u32, many: u32, rest: u32) -> bool {
 }
 
 impl Kinds {
-    pub(crate) fn verdict(&self, id: u32) -> PublishOutcome {
+    pub(crate) fn decision(&self, id: u32) -> PublishOutcome {
         if self.is_unselected(id) {
             PublishOutcome::Leave { why: KeptReason::NotSelected, name: None }
         } else if one_in(id, self.discarded, 2) {

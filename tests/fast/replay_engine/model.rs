@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use redrive::replay::engine::{
-    CommandNumber, Counted, EngineCommand, EngineEvent, PublishOutcome, Tag, TargetLook,
+    CommandNumber, Counted, EngineCommand, EngineEvent, PublishOutcome, Tag, TargetQueueState,
 };
 use redrive::replay::outcome::{Checkpoint, RunEnd};
 
@@ -108,7 +108,7 @@ impl Broker {
     /// Whether a message is where it may be: in the origin queue, in the target, or recorded
     /// as deleted.
     pub(crate) fn has(&self, id: u32, origin: &BTreeSet<u32>) -> bool {
-        let deleted = self.kinds.verdict(id) == PublishOutcome::Discard && self.recorded.contains(&id);
+        let deleted = self.kinds.decision(id) == PublishOutcome::Discard && self.recorded.contains(&id);
         origin.contains(&id) || self.target.contains_key(&id) || deleted
     }
 
@@ -174,10 +174,10 @@ impl Broker {
                 EngineCommand::Checkpoint(order, checkpoint) => {
                     self.checkpoints.push_back((order, checkpoint))
                 }
-                EngineCommand::Look(order) => {
+                EngineCommand::CheckQueues(order) => {
                     let ready = (self.returned.len() + self.ready.len()) as u64;
-                    let target = Some(TargetLook { ready: 0, consumers: 1 });
-                    self.answers.push_back(EngineEvent::Looked { order, ready, target });
+                    let target = Some(TargetQueueState { ready: 0, consumers: 1 });
+                    self.answers.push_back(EngineEvent::QueuesChecked { order, ready, target });
                 }
                 EngineCommand::CountReturns(order) => {
                     self.answers
@@ -198,7 +198,7 @@ impl Broker {
 
     fn publish(&mut self, tag: Tag) {
         let id = self.tags[&tag];
-        let stays = matches!(self.kinds.verdict(id), PublishOutcome::Discard | PublishOutcome::Leave { .. });
+        let stays = matches!(self.kinds.decision(id), PublishOutcome::Discard | PublishOutcome::Leave { .. });
         assert!(!stays, "it is not to be published");
         let kept = self.durable.as_ref().and_then(|checkpoint| checkpoint.started);
         assert!(kept.is_some(), "after a crash nobody would know when it began");
@@ -245,11 +245,11 @@ impl Broker {
             covered.into_iter().filter(|(key, _)| !self.acks.contains(key)).map(|(k, v)| (*k, *v)).collect();
         assert!(fresh.iter().any(|(key, _)| *key == (channel, number)), "acknowledged twice, or never read");
         for (key, id) in fresh {
-            let verdict = self.kinds.verdict(id);
-            assert!(!matches!(verdict, PublishOutcome::Leave { .. }), "{id} was not selected");
+            let decision = self.kinds.decision(id);
+            assert!(!matches!(decision, PublishOutcome::Leave { .. }), "{id} was not selected");
             assert!(self.recorded.contains(&id), "{id} was acknowledged before its record");
             assert!(
-                verdict == PublishOutcome::Discard || self.confirmed.contains(&id),
+                decision == PublishOutcome::Discard || self.confirmed.contains(&id),
                 "{id} was acknowledged before its confirm"
             );
             self.acks.push_back(key);
@@ -313,13 +313,13 @@ impl Broker {
         let tag = Tag { pass, channel, number: *number };
         self.unacked.insert((channel, tag.number), id);
         self.tags.insert(tag, id);
-        Some(EngineEvent::Read { tag, bytes: BYTES, verdict: self.kinds.verdict(id) })
+        Some(EngineEvent::Read { tag, bytes: BYTES, decision: self.kinds.decision(id) })
     }
 
     /// The looks under way find nothing ready: the rest is on its way to the consumer.
     pub(crate) fn shows_nothing_ready(&mut self) {
         for answer in &mut self.answers {
-            if let EngineEvent::Looked { ready, .. } = answer {
+            if let EngineEvent::QueuesChecked { ready, .. } = answer {
                 self.misled = true;
                 *ready = 0;
             }
@@ -366,7 +366,7 @@ impl Broker {
 
     /// Whether the next answer is one to a look.
     pub(crate) fn next_is_look(&self) -> bool {
-        matches!(self.answers.front(), Some(EngineEvent::Looked { .. }))
+        matches!(self.answers.front(), Some(EngineEvent::QueuesChecked { .. }))
     }
 
     /// Messages that were published so far.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use proptest::prelude::*;
 use redrive::replay::engine::{Engine, EngineCommand, EngineEvent, Setup};
 use redrive::replay::outcome::{ReplayOutcome, RunEnd};
-use redrive::replay::run::{Limits, Orders, RunCanary, RunGuard, RunPace};
+use redrive::replay::run::{Limits, ReplayControls, RunCanary, RunGuard, RunPace};
 
 use crate::replay_engine::kinds::Kinds;
 use crate::replay_engine::model::Broker;
@@ -69,8 +69,8 @@ fn kinds() -> impl Strategy<Value = Kinds> {
     })
 }
 
-pub(crate) fn orders(per_second: u32, batch: u32, window: u32) -> Orders {
-    Orders {
+pub(crate) fn orders(per_second: u32, batch: u32, window: u32) -> ReplayControls {
+    ReplayControls {
         pace: RunPace { per_second, batch, pause: Duration::ZERO, ramp: None, window },
         guard: RunGuard {
             stop_on_return_percent: 100,
@@ -92,7 +92,7 @@ pub(crate) struct Run {
     pub(crate) broker: Broker,
     pub(crate) engine: Engine,
     pub(crate) now: Duration,
-    pub(crate) orders: Orders,
+    pub(crate) orders: ReplayControls,
     count: u32,
     /// The widest window, and the most that one crash may leave uncounted.
     widest: u32,
@@ -116,12 +116,12 @@ pub(crate) fn unlimited(hold: Option<Duration>) -> Limits {
     }
 }
 
-fn setup(orders: &Orders, limits: &Limits) -> Setup {
+fn setup(orders: &ReplayControls, limits: &Limits) -> Setup {
     Setup { limits: limits.clone(), orders: orders.clone(), checkpoint: None, planned: None }
 }
 
 impl Run {
-    pub(crate) fn new(count: u32, kinds: Kinds, orders: Orders, limits: Limits) -> Self {
+    pub(crate) fn new(count: u32, kinds: Kinds, orders: ReplayControls, limits: Limits) -> Self {
         let now = Duration::from_secs(1_800_000_000);
         let mut run = Self {
             broker: Broker::new(count, kinds),
@@ -170,7 +170,7 @@ impl Run {
         }
     }
 
-    fn change(&mut self, change: impl FnOnce(&mut Orders)) {
+    fn change(&mut self, change: impl FnOnce(&mut ReplayControls)) {
         change(&mut self.orders);
         self.widest = self.widest.max(self.orders.pace.window);
         self.batch = self.batch.max(self.orders.pace.batch.max(2 * self.orders.pace.per_second));

@@ -9,7 +9,7 @@ use redrive::topology::spec::{Delays, Identity, PipelineSpec};
 use redrive::topology::validate::{Pipeline, validate};
 
 use super::bench::Bench;
-use super::recreations::{EDITS, STAND_INS};
+use super::recreations::{EDITS, TEMPORARY_QUEUES};
 use crate::lab::{checked, identity, orders};
 use crate::routing::Fate;
 use crate::topology_edits::{Change, with};
@@ -36,7 +36,7 @@ fn assert_nothing_stranded(bench: &Bench, pipeline: &Pipeline, what: &str) {
 
 #[test]
 fn a_pipeline_that_is_created_again_on_the_way_strands_no_message() {
-    for (name, before, edit) in EDITS.into_iter().chain(STAND_INS) {
+    for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
         for rounds in 0..12 {
@@ -67,7 +67,7 @@ fn a_pipeline_that_is_created_again_knows_its_objects_though_all_markers_are_los
 
 #[test]
 fn lost_ownership_markers_strand_no_message() {
-    for (name, before, edit) in EDITS.into_iter().chain(STAND_INS) {
+    for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
         for rounds in 0..12 {
@@ -129,7 +129,7 @@ fn assert_repaired(bench: &Bench, pipeline: &Pipeline, when: &str) {
 
 #[test]
 fn damage_on_the_way_is_repaired() {
-    for (name, before, edit) in EDITS.into_iter().chain(STAND_INS) {
+    for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
         for rounds in 1..8 {
@@ -143,7 +143,7 @@ fn damage_on_the_way_is_repaired() {
 /// manifest shows the same.
 #[test]
 fn damage_is_repaired_after_the_pipeline_was_created_again_on_the_way() {
-    for (number, (name, before, edit)) in EDITS.into_iter().chain(STAND_INS).enumerate() {
+    for (number, (name, before, edit)) in EDITS.into_iter().chain(TEMPORARY_QUEUES).enumerate() {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
         for rounds in 1..8 {
@@ -192,7 +192,7 @@ fn deletions_of_an_operator_that_was_killed_are_no_drift() {
     let other_delays: (&str, Change, Change) =
         ("other delays", |_| {}, |spec| spec.delays = Delays::List(vec![7_000]));
     let mut deletions = 0;
-    for (name, before, edit) in EDITS.into_iter().chain(STAND_INS).chain([other_delays]) {
+    for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES).chain([other_delays]) {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
         for rounds in 0..12 {
@@ -243,7 +243,7 @@ fn a_queue_that_was_about_to_be_deleted_is_not_forgotten_with_its_marker() {
 
 #[test]
 fn a_category_that_is_removed_while_its_queue_is_recreated_is_reported_with_its_messages() {
-    let (_, before, edit) = STAND_INS[0];
+    let (_, before, edit) = TEMPORARY_QUEUES[0];
     let before = with(&orders(), before);
     let after = checked(&with(&before, edit));
     let without = checked(&with(&after.spec, |spec| spec.dead_letter.quarantine.clear()));

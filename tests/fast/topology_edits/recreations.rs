@@ -39,7 +39,7 @@ pub(super) const EDITS: [(&str, Change, Change); 15] = [
 ];
 
 /// What takes no consent: no client is led elsewhere.
-pub(super) const STAND_INS: [(&str, Change, Change); 3] = [
+pub(super) const TEMPORARY_QUEUES: [(&str, Change, Change); 3] = [
     ("DLQ type", with_graves, |spec| spec.dead_letter.kind = QueueType::Classic),
     ("DLQ size", with_graves, |spec| spec.dead_letter.group_size = Some(3)),
     ("DLQ numbers in arguments", arguments, |spec| spec.dead_letter.retention = Some(604_800_000)),
@@ -120,7 +120,7 @@ fn an_operator_that_dies_at_any_write_goes_on_with_one_way_for_each_message() {
 
 #[test]
 fn queues_that_end_the_line_are_recreated_whenever_the_operator_dies() {
-    for (name, before, edit) in STAND_INS {
+    for (name, before, edit) in TEMPORARY_QUEUES {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
         for seed in 0..12 {

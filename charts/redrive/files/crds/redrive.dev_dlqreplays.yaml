@@ -638,6 +638,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              killedGeneration:
+                description: The generation of the spec whose worker was killed twice for the same reason. The replay is paused until the spec changes.
+                format: int64
+                type: integer
               observedGeneration:
                 description: The generation of the spec that this status describes.
                 format: int64
@@ -821,6 +825,10 @@ spec:
                     description: Messages that match the selection.
                     format: int64
                     type: integer
+                  matchingBytes:
+                    description: Their size in bytes, with headers.
+                    format: int64
+                    type: integer
                   routeCount:
                     description: How many queues the target reaches.
                     format: int64
@@ -977,6 +985,10 @@ spec:
                     description: Messages that moved although the audit stream took no record of them.
                     format: int64
                     type: integer
+                  uncounted:
+                    description: Messages that left the queue while a worker was killed or had lost its connection. It has moved them, unless the queue was purged or consumed at that time.
+                    format: int64
+                    type: integer
                   underWay:
                     description: The most messages that may have moved since the last checkpoint without being counted. A worker that continues the replay needs this number.
                     format: int64
@@ -1061,7 +1073,7 @@ spec:
                     format: int64
                     type: integer
                   selected:
-                    description: 'Messages that the replay was for: the sum of replayed, quarantined, stayed and disappeared. Absent if it never began to read.'
+                    description: 'Messages that the replay was for: the sum of replayed, quarantined, stayed, disappeared and uncounted. Absent if it never began to read.'
                     format: int64
                     type: integer
                   skipped:
@@ -1079,6 +1091,10 @@ spec:
                     type: integer
                   unaudited:
                     description: Messages that moved although the audit stream took no record of them.
+                    format: int64
+                    type: integer
+                  uncounted:
+                    description: Messages that left the queue while a worker was killed or had lost its connection. It has moved them, unless the queue was purged or consumed at that time.
                     format: int64
                     type: integer
                 required:

@@ -6,7 +6,7 @@ use futures::FutureExt;
 
 use super::super::{Journal, MovedMessage};
 use super::{Driver, FinishedTask};
-use crate::broker::replay::judging::MessageContent;
+use crate::broker::replay::classification::MessageContent;
 use crate::replay::engine::{CommandNumber, EngineEvent, Tag};
 
 impl<R: Journal> Driver<R> {
@@ -28,11 +28,11 @@ impl<R: Journal> Driver<R> {
         let returns = std::mem::take(&mut self.returns);
         let Some(session) = &self.session else { return };
         let number = session.number;
-        let (channels, counting) = (session.channels.clone(), Arc::clone(&session.counting));
+        let (channels, queue_counter) = (session.channels.clone(), Arc::clone(&session.queue_counter));
         self.answers.push(
             async move {
                 let flushed = channels.flush().await.is_ok();
-                let settled = flushed && counting.give_back(&channels, returns).await.is_ok();
+                let settled = flushed && queue_counter.give_back(&channels, returns).await.is_ok();
                 FinishedTask::OfSession(
                     number,
                     if settled { EngineEvent::Flushed(order) } else { EngineEvent::Lost },
@@ -42,13 +42,13 @@ impl<R: Journal> Driver<R> {
         );
     }
 
-    pub(super) fn look(&mut self, order: CommandNumber) {
+    pub(super) fn count_queues(&mut self, order: CommandNumber) {
         let Some(session) = &self.session else { return };
-        let (number, counting) = (session.number, Arc::clone(&session.counting));
+        let (number, queue_counter) = (session.number, Arc::clone(&session.queue_counter));
         self.answers.push(
             async move {
-                let event = match counting.look().await {
-                    Ok((ready, target)) => EngineEvent::Looked { order, ready, target },
+                let event = match queue_counter.count_queues().await {
+                    Ok((ready, target)) => EngineEvent::QueuesChecked { order, ready, target },
                     Err(_) => EngineEvent::Lost,
                 };
                 FinishedTask::OfSession(number, event)

@@ -84,20 +84,23 @@ fn it_is_verified_since_the_youngest_policy_or_binding() {
 fn it_vouches_for_what_is_younger_than_the_policies() {
     let time = |text: &str| Time(text.parse().unwrap());
     let verified = Verifiability::Verified { since: Some(time("2026-11-29T22:00:00Z")) };
-    assert!(verified.vouches_for(&time("2026-11-29T22:00:05Z")));
-    assert!(!verified.vouches_for(&time("2026-11-29T22:00:04Z")), "the policies may not have been in effect");
-    assert!(!verified.vouches_for(&time("2026-11-29T21:00:00Z")));
+    assert!(verified.was_enforced_at(&time("2026-11-29T22:00:05Z")));
+    assert!(
+        !verified.was_enforced_at(&time("2026-11-29T22:00:04Z")),
+        "the policies may not have been in effect"
+    );
+    assert!(!verified.was_enforced_at(&time("2026-11-29T21:00:00Z")));
     let late = time("2026-11-30T22:00:00Z");
-    assert!(!Verifiability::Verified { since: None }.vouches_for(&late), "nobody knows since when");
-    assert!(!check_policies(&ours(), &[]).vouches_for(&late));
+    assert!(!Verifiability::Verified { since: None }.was_enforced_at(&late), "nobody knows since when");
+    assert!(!check_policies(&ours(), &[]).was_enforced_at(&late));
 }
 
 #[test]
 fn a_cluster_with_nothing_names_every_policy() {
-    let verdict = check_policies(&ours(), &[]);
-    assert!(!verdict.is_verified());
+    let condition_update = check_policies(&ours(), &[]);
+    assert!(!condition_update.is_verified());
     assert_eq!(
-        verdict.to_string(),
+        condition_update.to_string(),
         "the approver can't be verified: the policy replay-identity.redrive.dev is missing, the policy \
          replay-after-approval.redrive.dev is missing, the policy replay-worker-status.redrive.dev is \
          missing, the policy pipeline-floor.redrive.dev is missing; apply the manifests in admission/ of \

@@ -58,7 +58,7 @@ impl Deletion<'_> {
             }
             RemovalResult::Unprovable(error) => self.put_back_unproven(&error).await,
             RemovalResult::Deleted { .. } => Ok(CleanupNext::Release),
-            _ => self.look_again(CleanupStage::Proving).await,
+            _ => self.schedule_recheck(CleanupStage::Proving).await,
         }
     }
 
@@ -84,12 +84,12 @@ impl Deletion<'_> {
             }
             RemovalResult::Unprovable(error) => self.put_back_unproven(&error).await,
             RemovalResult::Deleted { .. } => Ok(CleanupNext::Release),
-            _ => self.look_again(CleanupStage::ProvingAgain).await,
+            _ => self.schedule_recheck(CleanupStage::ProvingAgain).await,
         }
     }
 
     /// Records the stage while the second check has to wait.
-    async fn look_again(&self, stage: CleanupStage) -> Result<CleanupNext, CleanupStop> {
+    async fn schedule_recheck(&self, stage: CleanupStage) -> Result<CleanupNext, CleanupStop> {
         let looked = Instant::now();
         self.record(stage, None).await?;
         let wait = APART + Duration::from_millis(200);
@@ -120,11 +120,11 @@ impl Deletion<'_> {
         if !same {
             next.cleanup = Some(Cleanup { stage, since: now() });
         }
-        let verdicts = match obstacle {
+        let condition_updates = match obstacle {
             Some((reason, message)) => conditions::of_deletion(reason, &message),
             None => conditions::of_deletion(PipelineReason::Progressing, under_way(stage)),
         };
-        update_status::set_conditions(&mut next, self.object, verdicts);
+        update_status::set_conditions(&mut next, self.object, condition_updates);
         report::save(self.object, &next, self.context).await
     }
 }

@@ -52,7 +52,7 @@ const PATTERN_BYTES: usize = 20 << 20;
 
 /// A place in the text, both from 1 on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Where {
+pub(super) struct ExpressionPosition {
     /// The line.
     pub(super) line: usize,
     /// The column in characters.
@@ -61,7 +61,7 @@ pub(super) struct Where {
 
 /// What is wrong, and where.
 pub(super) struct ExpressionProblem {
-    pub(super) place: Where,
+    pub(super) place: ExpressionPosition,
     pub(super) message: String,
 }
 
@@ -263,14 +263,14 @@ impl<'a> ExpressionCheck<'a> {
     }
 
     /// The first character of the node or of what it consists of.
-    fn place(&self, node: &IdedExpr) -> Where {
+    fn place(&self, node: &IdedExpr) -> ExpressionPosition {
         let info = self.program.source_info();
         let start = info.offset_for(node.id).map_or(0, |(start, _)| start as usize);
         // In bytes, between two characters.
         let before = info.source.get(..start).unwrap_or_default();
         let line = before.matches('\n').count() + 1;
         let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
-        Where { line, column }
+        ExpressionPosition { line, column }
     }
 }
 

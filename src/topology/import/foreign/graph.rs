@@ -27,11 +27,11 @@ pub(super) struct DeadLetterRoute<'a> {
 pub(in super::super) struct QueueGraph<'a> {
     pub(super) observed: &'a Observed,
     pub(super) marked: BTreeSet<&'a str>,
-    pub(super) ways: BTreeMap<&'a str, DeadLetterRoute<'a>>,
+    pub(super) dead_letter_routes: BTreeMap<&'a str, DeadLetterRoute<'a>>,
     /// By the work queue that they return messages to: queues that hold them for a time.
     pub(super) tiers: BTreeMap<&'a str, Vec<&'a str>>,
     /// The same, of those that return them through an exchange.
-    pub(super) roundabout: BTreeMap<&'a str, Vec<&'a str>>,
+    pub(super) returns_via_exchange: BTreeMap<&'a str, Vec<&'a str>>,
     /// Queues that dead-letter to another one, where either may be the work queue.
     pub(super) unclear: BTreeMap<&'a str, &'a str>,
     /// How long messages stay in a queue, by its argument or a policy.
@@ -43,8 +43,8 @@ pub(in super::super) struct QueueGraph<'a> {
 }
 
 impl<'a> QueueGraph<'a> {
-    pub(in super::super) fn new(look: &ImportInput<'a>) -> Self {
-        let observed = look.observed;
+    pub(in super::super) fn new(input: &ImportInput<'a>) -> Self {
+        let observed = input.observed;
         let marked =
             observed.bindings_from(names::OWNER_EXCHANGE).filter_map(|marker| queue_of(&marker.destination));
         let mut keys: HashMap<(&str, &str), Vec<&str>> = HashMap::new();
@@ -56,20 +56,22 @@ impl<'a> QueueGraph<'a> {
         let mut graph = Self {
             observed,
             marked: marked.collect(),
-            ways: BTreeMap::new(),
+            dead_letter_routes: BTreeMap::new(),
             tiers: BTreeMap::new(),
-            roundabout: BTreeMap::new(),
+            returns_via_exchange: BTreeMap::new(),
             unclear: BTreeMap::new(),
             lifetimes: HashMap::new(),
             delays: Vec::new(),
             keys,
         };
-        graph.ways =
-            graph.unmarked().filter_map(|(name, queue)| Some((name, way(look, name, queue)?))).collect();
-        graph.lifetimes =
-            graph.unmarked().filter_map(|(name, queue)| Some((name, lifetime(look, name, queue)?))).collect();
-        graph.set_delay_queues_apart(look);
-        let evidence = Evidence::new(look, graph.ways.values().map(|way| way.exchange));
+        graph.dead_letter_routes =
+            graph.unmarked().filter_map(|(name, queue)| Some((name, route(input, name, queue)?))).collect();
+        graph.lifetimes = graph
+            .unmarked()
+            .filter_map(|(name, queue)| Some((name, lifetime(input, name, queue)?)))
+            .collect();
+        graph.set_delay_queues_apart(input);
+        let evidence = Evidence::new(input, graph.dead_letter_routes.values().map(|route| route.exchange));
         graph.find_tiers(&evidence);
         graph
     }
@@ -80,34 +82,35 @@ impl<'a> QueueGraph<'a> {
     }
 
     /// What a library uses to delay any message is no retry queue of a work queue.
-    fn set_delay_queues_apart(&mut self, look: &ImportInput<'_>) {
+    fn set_delay_queues_apart(&mut self, input: &ImportInput<'_>) {
         let levels: Vec<(&str, Vec<&str>)> = self
-            .ways
+            .dead_letter_routes
             .iter()
-            .filter(|(name, way)| self.lifetimes.contains_key(*name) && !way.exchange.is_empty())
-            .filter(|(name, _)| !is_consumed(look, name))
-            .map(|(name, way)| (*name, self.targets(way)))
+            .filter(|(name, route)| self.lifetimes.contains_key(*name) && !route.exchange.is_empty())
+            .filter(|(name, _)| !is_consumed(input, name))
+            .map(|(name, route)| (*name, self.targets(route)))
             .collect();
-        self.delays = libraries::delay_queues(self.ways.keys().copied(), &levels);
+        self.delays = libraries::delay_queues(self.dead_letter_routes.keys().copied(), &levels);
         for name in self.delays.iter().flat_map(|delays| &delays.queues) {
-            self.ways.remove(name);
+            self.dead_letter_routes.remove(name);
         }
     }
 
     fn find_tiers(&mut self, evidence: &Evidence<'a>) {
-        for (name, way) in &self.ways {
-            let is_straight = way.exchange.is_empty();
-            for target in self.targets(way).into_iter().filter(|target| target != name) {
+        for (name, route) in &self.dead_letter_routes {
+            let is_straight = route.exchange.is_empty();
+            for target in self.targets(route).into_iter().filter(|target| target != name) {
                 // Any work queue dead-letters to an exchange; one that only holds messages has a time for them, or they
                 // come from where they return to, by another exchange: work queues may share one.
-                let returns = self.ways.get(target).is_some_and(|back| back.exchange != way.exchange)
-                    && self.leads_to(target, name);
+                let returns =
+                    self.dead_letter_routes.get(target).is_some_and(|back| back.exchange != route.exchange)
+                        && self.leads_to(target, name);
                 if !is_straight && self.lifetime(name).is_none() && !returns {
                     continue;
                 }
                 match self.role(evidence, name, target) {
                     QueueRelation::Waiting if is_straight => self.tiers.entry(target).or_default().push(name),
-                    QueueRelation::Waiting => self.roundabout.entry(target).or_default().push(name),
+                    QueueRelation::Waiting => self.returns_via_exchange.entry(target).or_default().push(name),
                     QueueRelation::Unclear if is_straight => {
                         self.unclear.insert(name, target);
                     }
@@ -124,14 +127,14 @@ impl<'a> QueueGraph<'a> {
             (Some(_), None) if self.leads_to(target, name) => Some(QueueRelation::Waiting),
             (None, Some(_)) if self.leads_to(target, name) => Some(QueueRelation::Work),
             // A DLQ seldom dead-letters itself.
-            (Some(_), _) if self.ways.contains_key(target) => Some(QueueRelation::Waiting),
+            (Some(_), _) if self.dead_letter_routes.contains_key(target) => Some(QueueRelation::Waiting),
             _ => None,
         };
         evidence.role(name, target, structure)
     }
 
     fn leads_to(&self, from: &str, to: &str) -> bool {
-        self.ways.get(from).is_some_and(|way| self.targets(way).contains(&to))
+        self.dead_letter_routes.get(from).is_some_and(|route| self.targets(route).contains(&to))
     }
 
     /// How long messages stay in a queue before they go on.
@@ -147,17 +150,17 @@ impl<'a> QueueGraph<'a> {
     }
 
     /// The queues that a way leads to, as far as that can be told without a message.
-    pub(super) fn targets(&self, way: &DeadLetterRoute<'a>) -> Vec<&'a str> {
-        if way.exchange.is_empty() {
-            let named = way.key.and_then(|key| self.observed.queues.get_key_value(key));
+    pub(super) fn targets(&self, route: &DeadLetterRoute<'a>) -> Vec<&'a str> {
+        if route.exchange.is_empty() {
+            let named = route.key.and_then(|key| self.observed.queues.get_key_value(key));
             return named.map(|(name, _)| name.as_str()).into_iter().collect();
         }
-        let kind = self.observed.exchanges.get(way.exchange).map(|exchange| exchange.kind.as_str());
-        if let (Some("direct"), Some(key)) = (kind, way.key) {
-            let bound = self.keys.get(&(way.exchange, key)).into_iter().flatten();
+        let kind = self.observed.exchanges.get(route.exchange).map(|exchange| exchange.kind.as_str());
+        if let (Some("direct"), Some(key)) = (kind, route.key) {
+            let bound = self.keys.get(&(route.exchange, key)).into_iter().flatten();
             return bound.take(FOLLOWED).copied().collect();
         }
-        self.behind(way.exchange)
+        self.behind(route.exchange)
     }
 
     /// The queues behind an exchange, also through other exchanges.
@@ -185,12 +188,15 @@ impl<'a> QueueGraph<'a> {
     /// Work queues: those that dead-letter and are no retry queues, and those that retry queues lead to.
     pub(in super::super) fn sources(&self) -> BTreeSet<&'a str> {
         let retries: BTreeSet<&str> =
-            self.tiers.values().chain(self.roundabout.values()).flatten().copied().collect();
+            self.tiers.values().chain(self.returns_via_exchange.values()).flatten().copied().collect();
         let dead_lettering =
-            self.ways.keys().filter(|name| !retries.contains(*name) && !self.is_orphan(name));
+            self.dead_letter_routes.keys().filter(|name| !retries.contains(*name) && !self.is_orphan(name));
         let dead_lettering = dead_lettering.filter(|name| !self.is_end(name));
-        let led_to =
-            self.tiers.keys().chain(self.roundabout.keys()).filter(|name| !self.marked.contains(*name));
+        let led_to = self
+            .tiers
+            .keys()
+            .chain(self.returns_via_exchange.keys())
+            .filter(|name| !self.marked.contains(*name));
         let moved_by_client = self.unmarked().map(|(name, _)| name);
         let moved_by_client = moved_by_client.filter(|name| self.error_queue(name).is_some());
         dead_lettering.chain(led_to).copied().chain(moved_by_client).collect()
@@ -199,15 +205,18 @@ impl<'a> QueueGraph<'a> {
     /// Whether a queue holds messages for another one that is not there.
     fn is_orphan(&self, name: &str) -> bool {
         self.lifetime(name).is_some()
-            && self.ways.get(name).is_some_and(|way| way.exchange.is_empty() && self.targets(way).is_empty())
+            && self
+                .dead_letter_routes
+                .get(name)
+                .is_some_and(|route| route.exchange.is_empty() && self.targets(route).is_empty())
             && !self.tiers.contains_key(name)
     }
 
     /// Whether other queues dead-letter here, and this one only to itself: a DLQ under a policy for all queues.
     fn is_end(&self, name: &str) -> bool {
-        let ends = |way: &DeadLetterRoute<'a>| !way.exchange.is_empty() && self.targets(way) == [name];
-        self.ways.get(name).is_some_and(ends)
-            && self.ways.keys().any(|other| *other != name && self.leads_to(other, name))
+        let ends = |route: &DeadLetterRoute<'a>| !route.exchange.is_empty() && self.targets(route) == [name];
+        self.dead_letter_routes.get(name).is_some_and(ends)
+            && self.dead_letter_routes.keys().any(|other| *other != name && self.leads_to(other, name))
     }
 
     /// The queue to which MassTransit moves failed messages by itself. It has an exchange of the same name.
@@ -215,17 +224,18 @@ impl<'a> QueueGraph<'a> {
         let (name, _) = self.observed.queues.get_key_value(&format!("{queue}_error"))?;
         let is_bound =
             self.observed.bindings_from(name).any(|binding| queue_of(&binding.destination) == Some(name));
-        let dead_letters = self.ways.contains_key(queue) || self.ways.contains_key(name.as_str());
+        let dead_letters = self.dead_letter_routes.contains_key(queue)
+            || self.dead_letter_routes.contains_key(name.as_str());
         (is_bound && !dead_letters && !self.marked.contains(name.as_str())).then_some(name)
     }
 
     /// The queues around a work queue.
     pub(in super::super) fn related(&self, queue: &str) -> Vec<String> {
         let retries = self.retries(queue);
-        let dead = self.ways.get(queue).into_iter().flat_map(|way| self.targets(way));
+        let dead = self.dead_letter_routes.get(queue).into_iter().flat_map(|route| self.targets(route));
         // What dead-letters itself has its own line, unless it only holds messages for a time.
         let dead = dead.filter(|name| {
-            !self.ways.contains_key(name) || self.lifetime(name).is_some() || self.is_end(name)
+            !self.dead_letter_routes.contains_key(name) || self.lifetime(name).is_some() || self.is_end(name)
         });
         let all: BTreeSet<&str> = retries
             .chain(dead)
@@ -236,7 +246,7 @@ impl<'a> QueueGraph<'a> {
     }
 
     fn retries(&self, queue: &str) -> impl Iterator<Item = &'a str> {
-        let lists = [self.tiers.get(queue), self.roundabout.get(queue)];
+        let lists = [self.tiers.get(queue), self.returns_via_exchange.get(queue)];
         lists.into_iter().flatten().flatten().copied().collect::<Vec<_>>().into_iter()
     }
 
@@ -255,8 +265,8 @@ pub(super) fn queue_of(destination: &Destination) -> Option<&str> {
 }
 
 /// An argument counts before a policy, each for itself.
-fn way<'a>(look: &ImportInput<'a>, name: &str, queue: &'a ObservedQueue) -> Option<DeadLetterRoute<'a>> {
-    let policy = look.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
+fn route<'a>(input: &ImportInput<'a>, name: &str, queue: &'a ObservedQueue) -> Option<DeadLetterRoute<'a>> {
+    let policy = input.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
     let by_policy = |key: &str| policy.and_then(|policy| numbers::text(&policy.definition, key));
     let exchange = numbers::text(&queue.arguments, "x-dead-letter-exchange");
     let key = numbers::text(&queue.arguments, "x-dead-letter-routing-key");
@@ -268,8 +278,8 @@ fn way<'a>(look: &ImportInput<'a>, name: &str, queue: &'a ObservedQueue) -> Opti
 }
 
 /// An argument and a policy both count; the shorter time wins.
-fn lifetime(look: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> Option<i64> {
-    let policy = look.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
+fn lifetime(input: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> Option<i64> {
+    let policy = input.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
     let by_policy = policy.and_then(|policy| numbers::integer(policy.definition.get("message-ttl")?));
     numbers::ttl(queue).into_iter().chain(by_policy).min()
 }

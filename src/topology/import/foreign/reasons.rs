@@ -6,7 +6,7 @@ use super::super::super::names;
 use super::super::super::observed::ObservedQueue;
 use super::super::ImportInput;
 use super::super::own::ladder::shown;
-use super::super::verify::ANEW;
+use super::super::verify::NEW_WORK_QUEUE;
 
 const SWITCH: &str = "let the application publish to them, and delete the old ones once they are empty";
 
@@ -14,7 +14,7 @@ const SWITCH: &str = "let the application publish to them, and delete the old on
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum UnfitReason {
     Gone,
-    Fleeting(&'static str),
+    Transient(&'static str),
     /// It dead-letters to an exchange; by a policy, if that is named.
     Exchange {
         exchange: String,
@@ -28,7 +28,7 @@ pub(super) enum UnfitReason {
         through: String,
         after: Option<i64>,
     },
-    Roundabout {
+    ReturnsViaExchange {
         retries: String,
         exchange: String,
     },
@@ -55,8 +55,8 @@ impl UnfitReason {
         Self::Exchange { exchange: exchange.to_owned(), key: key.map(str::to_owned), to, policy }
     }
 
-    pub(super) fn roundabout(retries: &[&str], exchange: &str) -> Self {
-        Self::Roundabout { retries: shown(retries), exchange: exchange.to_owned() }
+    pub(super) fn returns_via_exchange(retries: &[&str], exchange: &str) -> Self {
+        Self::ReturnsViaExchange { retries: shown(retries), exchange: exchange.to_owned() }
     }
 
     /// Why, and what to do.
@@ -68,7 +68,7 @@ impl UnfitReason {
     fn why(&self) -> String {
         match self {
             Self::Gone => "retry queues dead-letter to it, but it does not exist".to_owned(),
-            Self::Fleeting(what) => format!("{what}, and messages of such a queue are lost with it"),
+            Self::Transient(what) => format!("{what}, and messages of such a queue are lost with it"),
             Self::Exchange { exchange, key, to, policy } => {
                 through_exchange(exchange, key.as_deref(), to, policy.as_deref())
             }
@@ -87,7 +87,7 @@ impl UnfitReason {
                      application acknowledges them, and there is no DLQ"
                 )
             }
-            Self::Roundabout { retries, exchange } => format!(
+            Self::ReturnsViaExchange { retries, exchange } => format!(
                 "its retry queues ({retries}) lead back through the exchange {exchange:?}, from which other queues may \
                  get the same message again; those of a RetryPipeline dead-letter straight to the work queue"
             ),
@@ -141,16 +141,16 @@ impl UnfitReason {
             }
             Self::Untimed(_) => format!(
                 "if {queue} has no x-dead-letter arguments, create a RetryPipeline for it with source.ownership \
-                 External; otherwise {ANEW}. Let the application reject failed messages, and delete the old retry \
+                 External; otherwise {NEW_WORK_QUEUE}. Let the application reject failed messages, and delete the old retry \
                  queues once they are empty"
             ),
             Self::SharedWait(_) => {
                 "keep it while applications publish to it; the retry queues of a RetryPipeline serve one work queue each"
                     .to_owned()
             }
-            Self::Fleeting(_) | Self::Exchange { .. } | Self::OwnKey | Self::ToItself => ANEW.to_owned(),
-            Self::Loop { .. } => format!("{ANEW}. In mode Broker the DLQ gets a message after its last attempt"),
-            Self::Roundabout { .. } => format!(
+            Self::Transient(_) | Self::Exchange { .. } | Self::OwnKey | Self::ToItself => NEW_WORK_QUEUE.to_owned(),
+            Self::Loop { .. } => format!("{NEW_WORK_QUEUE}. In mode Broker the DLQ gets a message after its last attempt"),
+            Self::ReturnsViaExchange { .. } => format!(
                 "declare retry queues with x-dead-letter-exchange \"\" and x-dead-letter-routing-key {queue:?}, {SWITCH}"
             ),
             Self::Names(_) => {
@@ -197,9 +197,9 @@ pub(super) fn moved_by_client(error_queue: &str) -> String {
 }
 
 /// What a limit of the queue deletes as long as the queue has no dead-lettering.
-pub(super) fn drops(look: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> Option<String> {
+pub(super) fn drops(input: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> Option<String> {
     const LIMITS: [&str; 3] = ["max-length", "max-length-bytes", "message-ttl"];
-    let policy = look.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
+    let policy = input.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
     let has = |key: &&&str| {
         queue.arguments.contains_key(&format!("x-{key}"))
             || policy.is_some_and(|policy| policy.definition.contains_key(**key))

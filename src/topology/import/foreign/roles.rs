@@ -45,27 +45,27 @@ pub(super) enum QueueRelation {
 
 /// What speaks for a work queue, beside its own dead-lettering.
 pub(super) struct Evidence<'a> {
-    look: ImportInput<'a>,
+    input: ImportInput<'a>,
     /// Queues that an application routes messages to by an exchange.
     bound: BTreeSet<&'a str>,
 }
 
 impl<'a> Evidence<'a> {
     /// An exchange that queues dead-letter to is none of an application's.
-    pub(super) fn new(look: &ImportInput<'a>, dead_letter_exchanges: impl Iterator<Item = &'a str>) -> Self {
+    pub(super) fn new(input: &ImportInput<'a>, dead_letter_exchanges: impl Iterator<Item = &'a str>) -> Self {
         let dead: BTreeSet<&str> = dead_letter_exchanges.chain([OWNER_EXCHANGE]).collect();
         let routes =
-            look.observed.bindings().iter().filter(|binding| !dead.contains(binding.source.as_str()));
-        Self { look: *look, bound: routes.filter_map(|binding| queue_of(&binding.destination)).collect() }
+            input.observed.bindings().iter().filter(|binding| !dead.contains(binding.source.as_str()));
+        Self { input: *input, bound: routes.filter_map(|binding| queue_of(&binding.destination)).collect() }
     }
 
     /// The user's word counts most. Consumers, bindings, `structure` and names must not contradict each other.
     pub(super) fn role(&self, from: &str, to: &str, structure: Option<QueueRelation>) -> QueueRelation {
-        let is_named = |queue: &str| self.look.work_queues.contains(queue);
+        let is_named = |queue: &str| self.input.work_queues.contains(queue);
         if let Some(role) = one_of(is_named(from), is_named(to)) {
             return role;
         }
-        let has_consumers = |queue: &str| has_consumers(&self.look, queue);
+        let has_consumers = |queue: &str| has_consumers(&self.input, queue);
         let clients = one_of(has_consumers(from), has_consumers(to));
         let bindings = one_of(self.bound.contains(from), self.bound.contains(to));
         let mut said = [clients, bindings, structure, by_names(from, to)].into_iter().flatten();
@@ -81,12 +81,12 @@ impl<'a> Evidence<'a> {
 }
 
 /// Whether the user has named the queue as a work queue, or it has consumers.
-pub(super) fn is_consumed(look: &ImportInput<'_>, queue: &str) -> bool {
-    look.work_queues.contains(queue) || has_consumers(look, queue)
+pub(super) fn is_consumed(input: &ImportInput<'_>, queue: &str) -> bool {
+    input.work_queues.contains(queue) || has_consumers(input, queue)
 }
 
-fn has_consumers(look: &ImportInput<'_>, queue: &str) -> bool {
-    look.consumers.get(queue).is_some_and(|count| *count > 0)
+fn has_consumers(input: &ImportInput<'_>, queue: &str) -> bool {
+    input.consumers.get(queue).is_some_and(|count| *count > 0)
 }
 
 /// The role if something holds for one of the two queues alone, as it does for work queues.

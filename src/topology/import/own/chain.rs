@@ -29,7 +29,7 @@ pub(super) struct FoundRouting {
 impl FoundRouting {
     /// Reads the chain in use; `None` where the pipeline has none.
     pub(super) fn read(
-        look: &ImportInput<'_>,
+        input: &ImportInput<'_>,
         queue: &str,
         objects: &OwnedObjects<'_>,
     ) -> Result<Option<Self>, String> {
@@ -39,7 +39,7 @@ impl FoundRouting {
         }
         let broken =
             |what: &str| format!("its dead-letter routing around {} is incomplete: {what}", names.head());
-        let entry = entry(look, &names).ok_or_else(|| broken("no exchange leads into it"))?;
+        let entry = entry(input, &names).ok_or_else(|| broken("no exchange leads into it"))?;
         let generation = names.chain_generation(&entry).unwrap_or(1);
         let suffix = if generation > 1 { format!(".g{generation}") } else { String::new() };
         let mut chain = Self { dlq: String::new(), categories: Vec::new(), ladder: None, first: None };
@@ -52,15 +52,15 @@ impl FoundRouting {
             match part {
                 Some("ladder") => chain.ladder = Some(exchange.clone()),
                 Some("first") => chain.first = Some(exchange.clone()),
-                Some("rest") => chain.dlq = only_queue(look, &exchange).unwrap_or_default(),
+                Some("rest") => chain.dlq = only_queue(input, &exchange).unwrap_or_default(),
                 Some(part) => {
                     if let Some(name) = part.strip_prefix("category.") {
-                        chain.categories.push(category(look, &exchange, name));
+                        chain.categories.push(category(input, &exchange, name));
                     }
                 }
                 None => return Err(broken(&format!("it leads to the unknown exchange {exchange}"))),
             }
-            let found = look
+            let found = input
                 .observed
                 .exchanges
                 .get(&exchange)
@@ -81,7 +81,7 @@ impl FoundRouting {
     /// Follows a message that always fails.
     pub(super) fn walk(
         &self,
-        look: &ImportInput<'_>,
+        input: &ImportInput<'_>,
         queue: &str,
         dlq: &str,
     ) -> Result<Vec<FoundRetries>, String> {
@@ -92,17 +92,17 @@ impl FoundRouting {
         let end = Destination::Queue(dlq.to_owned());
         let rejected = |binding: &&Binding| numbers::text(&binding.arguments, REASON) == Some("rejected");
         let mut next =
-            look.observed.bindings_from(first).find(rejected).map(|binding| binding.destination.clone());
+            input.observed.bindings_from(first).find(rejected).map(|binding| binding.destination.clone());
         let mut steps = Vec::new();
         while let Some(target) = next.filter(|target| *target != end) {
             if steps.len() == MAX_TIERS {
                 return Err("its retry queues lead back to each other without end".to_owned());
             }
-            let step = FoundTier::at(look, &names, &target)?;
+            let step = FoundTier::at(input, &names, &target)?;
             let back = names.returns(step.number);
             let comes_from =
                 |binding: &&Binding| numbers::text(&binding.arguments, LAST_EXCHANGE) == Some(&back);
-            next = look
+            next = input
                 .observed
                 .bindings_from(ladder)
                 .find(comes_from)
@@ -116,27 +116,27 @@ impl FoundRouting {
     }
 }
 
-fn entry(look: &ImportInput<'_>, names: &PipelineNames<'_>) -> Option<String> {
+fn entry(input: &ImportInput<'_>, names: &PipelineNames<'_>) -> Option<String> {
     [names.head(), names.alternate()].iter().find_map(|slot| {
-        look.observed.bindings_from(slot).find_map(|binding| match &binding.destination {
+        input.observed.bindings_from(slot).find_map(|binding| match &binding.destination {
             Destination::Exchange(name) if names.chain_generation(name).is_some() => Some(name.clone()),
             _ => None,
         })
     })
 }
 
-fn only_queue(look: &ImportInput<'_>, exchange: &str) -> Option<String> {
-    look.observed.bindings_from(exchange).find_map(|binding| match &binding.destination {
+fn only_queue(input: &ImportInput<'_>, exchange: &str) -> Option<String> {
+    input.observed.bindings_from(exchange).find_map(|binding| match &binding.destination {
         Destination::Queue(name) => Some(name.clone()),
         Destination::Exchange(_) => None,
     })
 }
 
 /// One binding for each reason, all with the same headers.
-fn category(look: &ImportInput<'_>, exchange: &str, name: &str) -> QuarantineSpec {
+fn category(input: &ImportInput<'_>, exchange: &str, name: &str) -> QuarantineSpec {
     let mut reasons = Vec::new();
     let mut headers = Args::new();
-    for binding in look.observed.bindings_from(exchange) {
+    for binding in input.observed.bindings_from(exchange) {
         for (key, value) in &binding.arguments {
             match (key.as_str(), value) {
                 (MATCH, _) => {}

@@ -102,7 +102,7 @@ pub(in super::super) fn shown(names: &[&str]) -> String {
 impl FoundTier {
     /// The tier that a rule of the ladder leads to.
     pub(super) fn at(
-        look: &ImportInput<'_>,
+        input: &ImportInput<'_>,
         names: &PipelineNames<'_>,
         target: &Destination,
     ) -> Result<Self, String> {
@@ -111,7 +111,7 @@ impl FoundTier {
             Destination::Exchange(exchange) => {
                 let name = exchange.strip_suffix(".shards").unwrap_or(exchange).to_owned();
                 let shards =
-                    look.observed.bindings_from(exchange).filter_map(|binding| match &binding.destination {
+                    input.observed.bindings_from(exchange).filter_map(|binding| match &binding.destination {
                         Destination::Queue(name) => Some(name),
                         Destination::Exchange(_) => None,
                     });
@@ -121,7 +121,7 @@ impl FoundTier {
         let missing = || format!("its retry queue {name} does not exist");
         let found: Vec<&ObservedQueue> = queues
             .iter()
-            .map(|queue| look.observed.queues.get(*queue))
+            .map(|queue| input.observed.queues.get(*queue))
             .collect::<Option<_>>()
             .ok_or_else(missing)?;
         let one = found.first().ok_or_else(missing)?;
@@ -148,12 +148,12 @@ impl FoundTier {
 
 /// The ladders that the queues of mode Application may be, those of the same shards together.
 pub(in super::super) fn of_application<'a>(
-    look: &ImportInput<'_>,
+    input: &ImportInput<'_>,
     source: &str,
     queues: impl Iterator<Item = &'a str>,
 ) -> Result<Vec<FoundRetries>, String> {
     let tiers: Vec<(&str, &ObservedQueue)> = queues
-        .filter_map(|name| Some((name, look.observed.queues.get(name)?)))
+        .filter_map(|name| Some((name, input.observed.queues.get(name)?)))
         .filter(|(name, queue)| *name != source && numbers::ttl(queue).is_some() && queue.leads_to(source))
         .collect();
     if tiers.is_empty() {

@@ -12,9 +12,9 @@ use super::selection::{CompiledSelection, SelectionAnswer};
 use crate::topology::names::MAX_NAME_BYTES;
 
 /// Says what becomes of each message: selection, limits for each message and rewriting in one.
-pub trait MessageJudge: Send + 'static {
+pub trait MessageClassifier: Send + 'static {
     /// Judges a message. Called off the task that does the IO.
-    fn judge(&mut self, message: Message, fence: RunFence) -> MessageDecision;
+    fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision;
 }
 
 /// Whether a run has moved this message before. An earlier run may have had the same name: what that one
@@ -47,7 +47,7 @@ impl Failures {
 /// In this order: what this run moved before and what died after the fence stays; then the
 /// selection decides; then how often the message was replayed; then where it goes; then
 /// whether it can be published at all.
-pub struct RunJudge {
+pub struct ReplayClassifier {
     selection: CompiledSelection,
     target: ReplayTarget,
     rewriting: Rewriting,
@@ -57,7 +57,7 @@ pub struct RunJudge {
     return_exchange: Option<String>,
 }
 
-impl RunJudge {
+impl ReplayClassifier {
     /// A judge for one run, whose messages go over `wire`.
     #[must_use]
     pub fn new(
@@ -151,8 +151,8 @@ fn first_routing_key(message: &Message) -> Option<String> {
     first.filter(|key| key.len() <= MAX_NAME_BYTES).or(read_with)
 }
 
-impl MessageJudge for RunJudge {
-    fn judge(&mut self, message: Message, fence: RunFence) -> MessageDecision {
+impl MessageClassifier for ReplayClassifier {
+    fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision {
         if let Some(left) = self.stands_behind(&message, fence) {
             return MessageDecision::Leave(left);
         }
@@ -178,7 +178,7 @@ mod tests {
     const FENCE: RunFence = RunFence { count: 5, time: 500_500 };
     const WIRE: Wire = Wire { frame_max: 131_072, max_body: Some(100) };
 
-    fn judge(target: ReplayTarget, criteria: Criteria, limit_queue: Option<&str>) -> RunJudge {
+    fn classifier(target: ReplayTarget, criteria: Criteria, limit_queue: Option<&str>) -> ReplayClassifier {
         let rewriting = Rewriting {
             request: "shop/run".to_owned(),
             run: "uid".to_owned(),
@@ -189,7 +189,7 @@ mod tests {
             replay_limit_queue: limit_queue.map(str::to_owned),
         };
         let selection = CompiledSelection::new(criteria, false).unwrap();
-        RunJudge::new(selection, target, rewriting, WIRE, Box::new(|| 777_000))
+        ReplayClassifier::new(selection, target, rewriting, WIRE, Box::new(|| 777_000))
     }
 
     fn with(headers: impl IntoIterator<Item = (&'static str, HeaderValue)>) -> Message {
@@ -222,19 +222,21 @@ mod tests {
 
     #[test]
     fn a_selected_message_goes_to_the_target_and_is_stamped() {
-        let (message, over) = published(judge(queue(), Criteria::default(), None).judge(with([]), FENCE));
+        let (message, over) =
+            published(classifier(queue(), Criteria::default(), None).classify(with([]), FENCE));
         assert_eq!((message.exchange.as_str(), message.routing_key.as_str(), over), ("", "orders", false));
         assert_eq!(message.properties.header(header::AT), Some(&HeaderValue::I64(777_000)));
         let named = ReplayTarget::Exchange { name: "shop".to_owned(), routing_key: "k".to_owned() };
-        let (message, _) = published(judge(named, Criteria::default(), None).judge(with([]), FENCE));
+        let (message, _) = published(classifier(named, Criteria::default(), None).classify(with([]), FENCE));
         assert_eq!((message.exchange.as_str(), message.routing_key.as_str()), ("shop", "k"));
     }
 
     #[test]
     fn messages_keep_the_routing_key_that_they_were_first_published_with() {
-        let through = || judge(queue(), Criteria::default(), Some("limit")).through(Some("back".to_owned()));
+        let through =
+            || classifier(queue(), Criteria::default(), Some("limit")).through(Some("back".to_owned()));
         let went = |message: Message| {
-            let (message, _) = published(through().judge(message, FENCE));
+            let (message, _) = published(through().classify(message, FENCE));
             (message.exchange, message.routing_key)
         };
         let to = |exchange: &str, key: &str| (exchange.to_owned(), key.to_owned());
@@ -253,77 +255,77 @@ mod tests {
         let back = |request: &str, at: i64| {
             with([(header::REQUEST, HeaderValue::from(request)), (header::AT, HeaderValue::I64(at))])
         };
-        let mut judge = judge(queue(), Criteria::default(), None);
+        let mut classifier = classifier(queue(), Criteria::default(), None);
         assert_eq!(
-            judge.judge(back("shop/run", 500_500), FENCE),
+            classifier.classify(back("shop/run", 500_500), FENCE),
             MessageDecision::Leave(KeptReason::Returned)
         );
-        published(judge.judge(back("shop/run", 500_499), FENCE));
-        published(judge.judge(back("shop/other", 900_000), FENCE));
-        published(judge.judge(with([(header::REQUEST, HeaderValue::from("shop/run"))]), FENCE));
+        published(classifier.classify(back("shop/run", 500_499), FENCE));
+        published(classifier.classify(back("shop/other", 900_000), FENCE));
+        published(classifier.classify(with([(header::REQUEST, HeaderValue::from("shop/run"))]), FENCE));
     }
 
     #[test]
     fn what_died_after_the_fence_stands_behind_it() {
-        let mut judge = judge(queue(), Criteria::default(), None);
+        let mut classifier = classifier(queue(), Criteria::default(), None);
         assert_eq!(
-            judge.judge(with([died_at("shop", 501)]), FENCE),
+            classifier.classify(with([died_at("shop", 501)]), FENCE),
             MessageDecision::Leave(KeptReason::BehindFence)
         );
-        published(judge.judge(with([died_at("shop", 500)]), FENCE));
+        published(classifier.classify(with([died_at("shop", 500)]), FENCE));
     }
 
     #[test]
     fn replays_are_counted_and_the_limit_leads_aside() {
         let often = || with([(header::COUNT, HeaderValue::I64(2))]);
-        let mut without = judge(queue(), Criteria::default(), None);
-        assert_eq!(without.judge(often(), FENCE), MessageDecision::Leave(KeptReason::TooManyReplays));
-        let mut with_queue = judge(queue(), Criteria::default(), Some("dlq.quarantine.replay-limit"));
-        let (message, over) = published(with_queue.judge(often(), FENCE));
+        let mut without = classifier(queue(), Criteria::default(), None);
+        assert_eq!(without.classify(often(), FENCE), MessageDecision::Leave(KeptReason::TooManyReplays));
+        let mut with_queue = classifier(queue(), Criteria::default(), Some("dlq.quarantine.replay-limit"));
+        let (message, over) = published(with_queue.classify(often(), FENCE));
         assert_eq!((message.routing_key.as_str(), over), ("dlq.quarantine.replay-limit", true));
-        let (_, over) = published(with_queue.judge(with([(header::COUNT, HeaderValue::I64(1))]), FENCE));
+        let (_, over) = published(with_queue.classify(with([(header::COUNT, HeaderValue::I64(1))]), FENCE));
         assert!(!over);
     }
 
     #[test]
     fn an_origin_must_be_known_and_allowed() {
         let target = ReplayTarget::Origin { exchanges: vec!["shop".to_owned()] };
-        let mut judge = judge(target, Criteria::default(), None);
-        let (message, _) = published(judge.judge(with([died_at("shop", 1)]), FENCE));
+        let mut classifier = classifier(target, Criteria::default(), None);
+        let (message, _) = published(classifier.classify(with([died_at("shop", 1)]), FENCE));
         assert_eq!((message.exchange.as_str(), message.routing_key.as_str()), ("shop", "orders.created"));
         for stays in [with([died_at("amq.topic", 1)]), with([]), with([died_at("", 1)])] {
-            assert_eq!(judge.judge(stays, FENCE), MessageDecision::Leave(KeptReason::UnknownOrigin));
+            assert_eq!(classifier.classify(stays, FENCE), MessageDecision::Leave(KeptReason::UnknownOrigin));
         }
     }
 
     #[test]
     fn discarding_needs_nothing_but_the_selection() {
         let only = Criteria { message_ids: ["m".to_owned()].into(), ..Criteria::default() };
-        let mut judge = judge(ReplayTarget::Discard, only, None);
-        assert_eq!(judge.judge(with([]), FENCE), MessageDecision::Leave(KeptReason::NotSelected));
+        let mut classifier = classifier(ReplayTarget::Discard, only, None);
+        assert_eq!(classifier.classify(with([]), FENCE), MessageDecision::Leave(KeptReason::NotSelected));
         let mut chosen = with([(header::COUNT, HeaderValue::I64(9))]);
         chosen.properties.message_id = Some("m".to_owned());
-        assert_eq!(judge.judge(chosen, FENCE), MessageDecision::Discard);
+        assert_eq!(classifier.classify(chosen, FENCE), MessageDecision::Discard);
     }
 
     #[test]
     fn what_can_not_be_published_stays() {
-        let mut judge = judge(queue(), Criteria::default(), None);
+        let mut classifier = classifier(queue(), Criteria::default(), None);
         let large = Message { body: vec![0; 101], ..Message::default() };
-        assert_eq!(judge.judge(large, FENCE), MessageDecision::Leave(KeptReason::Unmovable));
+        assert_eq!(classifier.classify(large, FENCE), MessageDecision::Leave(KeptReason::Unmovable));
     }
 
     #[test]
     fn failing_expressions_are_counted_and_match_nothing() {
         let criteria = Criteria { expression: Some("headers.a == 1".to_owned()), ..Criteria::default() };
-        let mut judge = judge(queue(), criteria, None);
-        let failures = judge.failures();
-        assert_eq!(judge.judge(with([]), FENCE), MessageDecision::Leave(KeptReason::NotSelected));
+        let mut classifier = classifier(queue(), criteria, None);
+        let failures = classifier.failures();
+        assert_eq!(classifier.classify(with([]), FENCE), MessageDecision::Leave(KeptReason::NotSelected));
         assert_eq!(
-            judge.judge(with([("a", HeaderValue::I32(2))]), FENCE),
+            classifier.classify(with([("a", HeaderValue::I32(2))]), FENCE),
             MessageDecision::Leave(KeptReason::NotSelected)
         );
-        published(judge.judge(with([("a", HeaderValue::I32(1))]), FENCE));
+        published(classifier.classify(with([("a", HeaderValue::I32(1))]), FENCE));
         assert_eq!(failures.count(), 1);
     }
 }

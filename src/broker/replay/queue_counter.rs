@@ -10,10 +10,10 @@ use tokio::time::{Instant, sleep};
 
 use super::reader::Channels;
 use super::session::ask;
-use super::{Site, convert, exclusive};
+use super::{ReplaySource, convert, exclusive};
 use crate::broker::amqp::{self, PassiveDeclaration};
 use crate::broker::{BrokerError, Management, ReadingConnection};
-use crate::replay::engine::TargetLook;
+use crate::replay::engine::TargetQueueState;
 
 /// How long the broker may take to put back what a lost connection held.
 const PUT_BACK: Duration = Duration::from_secs(10);
@@ -21,12 +21,12 @@ const PUT_BACK: Duration = Duration::from_secs(10);
 const ASK_EACH: Duration = Duration::from_millis(10);
 
 /// How many messages a queue that no replay reads has ready; 0 if it was deleted. Waits some seconds for `expected` ones.
-pub(crate) async fn count_remaining(site: &Site, expected: u64) -> Result<u64, BrokerError> {
-    let Site { endpoint, guard, vhost, queue } = site;
+pub(crate) async fn count_remaining(site: &ReplaySource, expected: u64) -> Result<u64, BrokerError> {
+    let ReplaySource { endpoint, guard, vhost, queue } = site;
     let connection =
         Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?);
     exclusive::lock(&connection, endpoint, vhost, queue).await?;
-    let counted = Counting::new(connection.clone(), site.clone(), None).proven(expected).await;
+    let counted = QueueCounter::new(connection.clone(), site.clone(), None).proven(expected).await;
     exclusive::unlock(&connection, queue).await;
     match counted {
         Err(BrokerError::NotFound { .. }) => Ok(0),
@@ -35,17 +35,21 @@ pub(crate) async fn count_remaining(site: &Site, expected: u64) -> Result<u64, B
 }
 
 /// Counts by passive declarations, on a channel of its own: a missing queue closes it.
-pub(super) struct Counting {
+pub(super) struct QueueCounter {
     connection: Arc<ReadingConnection>,
     channel: Mutex<Option<Channel>>,
-    site: Site,
+    site: ReplaySource,
     target: Option<String>,
     /// Counts the target once the broker has refused its passive declaration.
     management: OnceLock<Management>,
 }
 
-impl Counting {
-    pub(super) fn new(connection: Arc<ReadingConnection>, site: Site, target: Option<String>) -> Self {
+impl QueueCounter {
+    pub(super) fn new(
+        connection: Arc<ReadingConnection>,
+        site: ReplaySource,
+        target: Option<String>,
+    ) -> Self {
         Self { connection, channel: Mutex::new(None), site, target, management: OnceLock::new() }
     }
 
@@ -108,11 +112,11 @@ impl Counting {
     ///
     /// # Errors
     /// As above.
-    pub(super) async fn look(&self) -> Result<(u64, Option<TargetLook>), BrokerError> {
+    pub(super) async fn count_queues(&self) -> Result<(u64, Option<TargetQueueState>), BrokerError> {
         let ready = self.origin().await?;
         let Some(target) = &self.target else { return Ok((ready, None)) };
         let (ready_there, consumers) = self.count_target(target).await?;
-        Ok((ready, Some(TargetLook { ready: ready_there, consumers })))
+        Ok((ready, Some(TargetQueueState { ready: ready_there, consumers })))
     }
 
     async fn count_target(&self, target: &str) -> Result<(u64, u64), BrokerError> {

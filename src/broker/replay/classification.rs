@@ -5,10 +5,10 @@ use std::sync::Arc;
 use lapin::message::Delivery;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
-use super::largest::Largest;
+use super::largest::MessageSizeLimit;
 use super::publisher::OutgoingPublish;
 use super::reader::ReaderOutput;
-use super::{MessageJudge, convert};
+use super::{MessageClassifier, convert};
 use crate::replay::engine::{PublishOutcome, Tag};
 use crate::replay::message::Message;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
@@ -18,7 +18,7 @@ use crate::replay::size;
 #[derive(Debug)]
 pub(super) struct MessageContent {
     /// What is to be published; nothing for a discard, and while it is under way.
-    pub(super) parcel: Option<Arc<OutgoingPublish>>,
+    pub(super) outgoing: Option<Arc<OutgoingPublish>>,
     /// What was read, without its body, where records are kept.
     pub(super) original: Option<Arc<Message>>,
     /// Where it goes.
@@ -28,24 +28,24 @@ pub(super) struct MessageContent {
 
 /// A judged message. What stays has no content any more.
 #[derive(Debug)]
-pub(super) struct JudgedMessage {
+pub(super) struct ClassifiedMessage {
     pub(super) tag: Tag,
     pub(super) bytes: u64,
-    pub(super) verdict: PublishOutcome,
+    pub(super) decision: PublishOutcome,
     pub(super) content: Option<MessageContent>,
 }
 
 /// What comes out of the judge's thread, in the order in which it went in.
 #[derive(Debug)]
-pub(super) enum JudgeOutput {
+pub(super) enum ClassifierOutput {
     /// With the memory that the reader has reserved for them.
-    Judged(Vec<JudgedMessage>, OwnedSemaphorePermit),
+    Classified(Vec<ClassifiedMessage>, OwnedSemaphorePermit),
     Cancelled,
 }
 
 /// Something on its way through, with its session and the fence of that time.
 #[derive(Debug)]
-pub(super) struct JudgeInput {
+pub(super) struct ClassifierInput {
     pub(super) session: u32,
     pub(super) fence: RunFence,
     pub(super) brought: ReaderOutput,
@@ -53,59 +53,60 @@ pub(super) struct JudgeInput {
 }
 
 /// The judge with what it needs.
-pub(super) struct JudgeThread<J> {
-    pub(super) judge: J,
+pub(super) struct ClassifierThread<J> {
+    pub(super) classifier: J,
     pub(super) keeps_records: bool,
-    pub(super) largest: Largest,
+    pub(super) largest: MessageSizeLimit,
 }
 
-impl<J: MessageJudge> JudgeThread<J> {
+impl<J: MessageClassifier> ClassifierThread<J> {
     /// Judges until no more cases can come, or nobody listens. Blocks its thread.
     pub(super) fn run(
         mut self,
-        mut cases: mpsc::Receiver<JudgeInput>,
-        said: &mpsc::Sender<(u32, JudgeOutput)>,
+        mut cases: mpsc::Receiver<ClassifierInput>,
+        classified: &mpsc::Sender<(u32, ClassifierOutput)>,
     ) {
-        while let Some(JudgeInput { session, fence, brought, memory }) = cases.blocking_recv() {
+        while let Some(ClassifierInput { session, fence, brought, memory }) = cases.blocking_recv() {
             let what = match brought {
-                ReaderOutput::Cancelled => JudgeOutput::Cancelled,
+                ReaderOutput::Cancelled => ClassifierOutput::Cancelled,
                 ReaderOutput::Messages(messages) => {
-                    let judged = messages.into_iter().map(|(tag, delivery)| self.one(tag, delivery, fence));
-                    JudgeOutput::Judged(judged.collect(), memory)
+                    let classified =
+                        messages.into_iter().map(|(tag, delivery)| self.one(tag, delivery, fence));
+                    ClassifierOutput::Classified(classified.collect(), memory)
                 }
             };
-            if said.blocking_send((session, what)).is_err() {
+            if classified.blocking_send((session, what)).is_err() {
                 return;
             }
         }
     }
 
-    fn one(&mut self, tag: Tag, delivery: Delivery, fence: RunFence) -> JudgedMessage {
+    fn one(&mut self, tag: Tag, delivery: Delivery, fence: RunFence) -> ClassifiedMessage {
         let message = convert::message(delivery);
         let size = size::header_frame(&message.properties).saturating_add(message.body.len());
-        let judged = |verdict, content| JudgedMessage { tag, bytes: size as u64, verdict, content };
+        let classified = |decision, content| ClassifiedMessage { tag, bytes: size as u64, decision, content };
         let name = message.properties.message_id.clone();
         let original = self.keeps_records.then(|| Arc::new(without_body(&message)));
-        match self.judge.judge(message, fence) {
+        match self.classifier.classify(message, fence) {
             MessageDecision::Publish { message, over_limit } => {
                 let went = Some((message.exchange.clone(), message.routing_key.clone()));
                 let fits = self.largest.takes(message.body.len());
-                let Some(parcel) = fits.then(|| OutgoingPublish::pack(*message).ok()).flatten() else {
-                    let verdict = PublishOutcome::Leave { why: KeptReason::Unmovable, name };
-                    return judged(verdict, None);
+                let Some(outgoing) = fits.then(|| OutgoingPublish::pack(*message).ok()).flatten() else {
+                    let decision = PublishOutcome::Leave { why: KeptReason::Unmovable, name };
+                    return classified(decision, None);
                 };
-                let replay_id = Some(parcel.id.clone());
-                let parcel = Some(Arc::new(parcel));
-                let content = Some(MessageContent { parcel, original, went, replay_id });
-                judged(PublishOutcome::Publish { over_limit }, content)
+                let replay_id = Some(outgoing.id.clone());
+                let outgoing = Some(Arc::new(outgoing));
+                let content = Some(MessageContent { outgoing, original, went, replay_id });
+                classified(PublishOutcome::Publish { over_limit }, content)
             }
             MessageDecision::Discard => {
-                let content = Some(MessageContent { parcel: None, original, went: None, replay_id: None });
-                judged(PublishOutcome::Discard, content)
+                let content = Some(MessageContent { outgoing: None, original, went: None, replay_id: None });
+                classified(PublishOutcome::Discard, content)
             }
             MessageDecision::Leave(why) => {
                 let name = if why == KeptReason::Unmovable { name } else { None };
-                judged(PublishOutcome::Leave { why, name }, None)
+                classified(PublishOutcome::Leave { why, name }, None)
             }
         }
     }

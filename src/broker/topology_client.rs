@@ -21,7 +21,7 @@ use crate::topology::model::Destination;
 const ANSWER: Duration = Duration::from_secs(5);
 
 /// An open connection.
-pub struct QueueClient {
+pub struct TopologyClient {
     connection: Connection,
     endpoint: Endpoint,
     vhost: String,
@@ -29,7 +29,7 @@ pub struct QueueClient {
     idle: Mutex<Vec<Channel>>,
 }
 
-impl QueueClient {
+impl TopologyClient {
     /// Connects to a vhost.
     ///
     /// # Errors

@@ -20,7 +20,8 @@ async fn under_way(purpose: &str) -> World {
 /// The summary, whose parts must add up to all dead letters.
 async fn summary(world: &World, phase: &str) -> ReplaySummary {
     let summary = world.until_phase("r", phase).await.status.unwrap().summary.unwrap();
-    let sum = summary.replayed + summary.stayed.unwrap() + summary.disappeared.unwrap_or_default();
+    let missing = summary.disappeared.unwrap_or_default() + summary.uncounted.unwrap_or_default();
+    let sum = summary.replayed + summary.stayed.unwrap() + missing;
     assert_eq!((summary.selected, sum), (Some(LETTERS.into()), LETTERS.into()), "{summary:?}");
     summary
 }

@@ -28,7 +28,7 @@ const FORBIDDEN: [(&str, &str); 17] = [
 /// The pure modules, each with the crates that it may use.
 const ALLOWED: [(&str, &[&str]); 2] = [
     ("topology", &["std", "serde", "serde_json", "sha2", "fancy_regex", "litemap"]),
-    ("replay", &["std", "serde", "serde_json", "sha2", "cel"]),
+    ("replay", &["std", "serde", "serde_json", "sha2", "cel", "regex"]),
 ];
 
 fn sources(folder: &Path) -> Vec<PathBuf> {

@@ -228,6 +228,12 @@ async fn listen(events: impl Stream<Item = Happened>, session: u32, plan: Sessio
         let signal = match event {
             Happened::ConnectionBlocked(_) if publishes => SessionSignal::Blocked,
             Happened::ConnectionUnblocked if publishes => SessionSignal::Unblocked,
+            // Closes one channel, whose user handles it: the counter turns to the management API.
+            Happened::Error(error)
+                if !publishes && matches!(amqp::reply(&error), Some((ACCESS_REFUSED, _))) =>
+            {
+                continue;
+            }
             Happened::Error(error) => {
                 plan.largest.learn(&error);
                 let return_exchange = plan.return_exchange.as_ref();

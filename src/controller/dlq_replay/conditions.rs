@@ -55,11 +55,11 @@ impl ReplayConditionUpdate {
 pub(super) fn set_conditions(
     status: &mut DlqReplayStatus,
     object: &DlqReplay,
-    condition_update: &ReplayConditionUpdate,
+    update: &ReplayConditionUpdate,
 ) {
     let generation = object.metadata.generation;
     status.observed_generation = generation;
-    let ReplayConditionUpdate { phase, reason, message, approved } = condition_update;
+    let ReplayConditionUpdate { phase, reason, message, approved } = update;
     let mut set = |condition: ReplayCondition, state: &str, reason: ReplayReason, message: &str| {
         let (kind, reason) = (condition.as_str(), reason.as_str());
         put(&mut status.conditions, kind, state, reason, message.to_owned(), generation);
@@ -144,9 +144,9 @@ mod tests {
         .unwrap()
     }
 
-    fn texts(object: &DlqReplay, condition_update: &ReplayConditionUpdate) -> Vec<String> {
+    fn texts(object: &DlqReplay, update: &ReplayConditionUpdate) -> Vec<String> {
         let mut status = DlqReplayStatus::default();
-        set_conditions(&mut status, object, condition_update);
+        set_conditions(&mut status, object, update);
         let text = |one: &crate::api::Condition| format!("{} {} {}", one.type_, one.status, one.reason);
         status.conditions.iter().map(text).collect()
     }
@@ -154,8 +154,8 @@ mod tests {
     #[test]
     fn every_condition_is_there_in_every_phase() {
         for phase in [ReplayPhase::Waiting, ReplayPhase::Moving, ReplayPhase::Held, ReplayPhase::Ended] {
-            let condition_update = ReplayConditionUpdate::new(phase, ReplayReason::Planning, "text");
-            assert_eq!(texts(&replay(false), &condition_update).len(), ReplayCondition::ALL.len());
+            let update = ReplayConditionUpdate::new(phase, ReplayReason::Planning, "text");
+            assert_eq!(texts(&replay(false), &update).len(), ReplayCondition::ALL.len());
         }
     }
 

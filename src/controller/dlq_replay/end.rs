@@ -87,8 +87,8 @@ pub(super) async fn deleted(object: &DlqReplay, context: &Context) -> Result<Act
     if !finalizer::has(object) {
         return Ok(super::forget(object, context));
     }
-    if let Some(condition_update) = run::outcome(object) {
-        update_status::conclude(object, &condition_update, context).await?;
+    if let Some(outcome) = run::outcome(object) {
+        update_status::conclude(object, &outcome, context).await?;
         return Ok(Action::requeue(Duration::ZERO));
     }
     let since = object.metadata.deletion_timestamp.as_ref().map(|time| time.0);
@@ -101,9 +101,9 @@ pub(super) async fn deleted(object: &DlqReplay, context: &Context) -> Result<Act
     }
     // The worker may have written its outcome since the last read.
     let object = super::latest(object, context).await?;
-    let condition_update = run::outcome(&object)
+    let outcome = run::outcome(&object)
         .unwrap_or_else(|| ReplayConditionUpdate::ended(ReplayReason::Cancelled, "the replay was deleted"));
-    update_status::conclude(&object, &condition_update, context).await?;
+    update_status::conclude(&object, &outcome, context).await?;
     Ok(Action::requeue(Duration::ZERO))
 }
 

@@ -43,8 +43,8 @@ impl<E: Into<ReplayError>> From<E> for Box<PreparationEnd> {
     }
 }
 
-fn wait<T>(condition_update: ReplayConditionUpdate, again: Duration) -> PreparationResult<T> {
-    Err(Box::new(PreparationEnd::At(PreparationStep::Wait(condition_update, Some(again)))))
+fn wait<T>(update: ReplayConditionUpdate, again: Duration) -> PreparationResult<T> {
+    Err(Box::new(PreparationEnd::At(PreparationStep::Wait(update, Some(again)))))
 }
 
 fn end<T>((reason, text): (ReplayReason, impl Into<String>)) -> PreparationResult<T> {
@@ -57,13 +57,13 @@ pub(super) async fn step(object: &DlqReplay, context: &Context) -> Result<Action
         Ok(action) => Ok(action),
         Err(stop) => match *stop {
             PreparationEnd::Trouble(trouble) => Err(trouble),
-            PreparationEnd::At(PreparationStep::Wait(condition_update, again)) => {
+            PreparationEnd::At(PreparationStep::Wait(update, again)) => {
                 let next = object.status.clone().unwrap_or_default();
-                update_status::save(object, next, &condition_update, context).await?;
+                update_status::save(object, next, &update, context).await?;
                 Ok(again.map_or_else(Action::await_change, Action::requeue))
             }
-            PreparationEnd::At(PreparationStep::End(condition_update)) => {
-                update_status::conclude(object, &condition_update, context).await?;
+            PreparationEnd::At(PreparationStep::End(update)) => {
+                update_status::conclude(object, &update, context).await?;
                 context.replays.active.release(object);
                 Ok(Action::requeue(Duration::ZERO))
             }
@@ -97,12 +97,12 @@ async fn try_step(object: &DlqReplay, context: &Context) -> PreparationResult<Ac
         return wait(given.on(ReplayConditionUpdate::waiting(ReplayReason::Scheduled, text)), left);
     }
     if object.spec.suspend {
-        let condition_update = ReplayConditionUpdate::new(
+        let update = ReplayConditionUpdate::new(
             ReplayPhase::Held,
             ReplayReason::Paused,
             "spec.suspend is true; no messages were moved",
         );
-        return Err(Box::new(PreparationEnd::At(PreparationStep::Wait(given.on(condition_update), None))));
+        return Err(Box::new(PreparationEnd::At(PreparationStep::Wait(given.on(update), None))));
     }
     if let Err(other) = claim(object, context) {
         return wait(given.on(scheduled(&other)), RECHECK);
@@ -249,21 +249,19 @@ struct GivenApproval {
 
 impl GivenApproval {
     /// Adds the condition Approved to an update of a replay that waits for another reason.
-    fn on(&self, condition_update: ReplayConditionUpdate) -> ReplayConditionUpdate {
+    fn on(&self, update: ReplayConditionUpdate) -> ReplayConditionUpdate {
         match self.by {
-            AdmittedBy::Approval => condition_update.with_approval(
-                "True",
-                ReplayReason::Approved,
-                "another user has approved the plan",
-            ),
-            AdmittedBy::Budget | AdmittedBy::NotRequired => condition_update,
+            AdmittedBy::Approval => {
+                update.with_approval("True", ReplayReason::Approved, "another user has approved the plan")
+            }
+            AdmittedBy::Budget | AdmittedBy::NotRequired => update,
         }
     }
 
     /// Adds the condition Approved to an update of a replay that starts.
-    fn on_start(&self, condition_update: ReplayConditionUpdate) -> ReplayConditionUpdate {
+    fn on_start(&self, update: ReplayConditionUpdate) -> ReplayConditionUpdate {
         let (reason, text) = match self.by {
-            AdmittedBy::Approval => return self.on(condition_update),
+            AdmittedBy::Approval => return self.on(update),
             AdmittedBy::Budget => (
                 ReplayReason::WithinBudget,
                 "the replay is within the number of messages that may move without approval in 24 hours",
@@ -272,7 +270,7 @@ impl GivenApproval {
                 (ReplayReason::ApprovalNotRequired, "the pipeline requires no approval")
             }
         };
-        condition_update.with_approval("True", reason, text)
+        update.with_approval("True", reason, text)
     }
 }
 
@@ -300,11 +298,10 @@ async fn check_approval(
         ApprovalState::Given { by, max_messages } => Ok(GivenApproval { by, max_messages }),
         ApprovalState::Missing => {
             let text = consent::ask_for_approval(object, plan, budget.zip(left));
-            let condition_update =
-                ReplayConditionUpdate::waiting(ReplayReason::AwaitingApproval, text.clone());
+            let update = ReplayConditionUpdate::waiting(ReplayReason::AwaitingApproval, text.clone());
             // The budget may have grown by then.
             let again = Duration::from_secs(60);
-            wait(condition_update.with_approval("False", ReplayReason::AwaitingApproval, text), again)
+            wait(update.with_approval("False", ReplayReason::AwaitingApproval, text), again)
         }
         ApprovalState::Expired => end((
             ReplayReason::ApprovalExpired,
@@ -356,8 +353,7 @@ async fn admit(object: &DlqReplay, plan: &ReplayPlan, context: &Context) -> Prep
     let object = &finalizer::mark_as_run(&context.client, object).await?;
     let mut next = object.status.clone().unwrap_or_default();
     next.admission = Some(Admission { by: given.by, max_messages: given.max_messages, time: now() });
-    let condition_update =
-        ReplayConditionUpdate::new(ReplayPhase::Moving, ReplayReason::Running, "the worker starts");
-    update_status::save(object, next, &given.on_start(condition_update), context).await?;
+    let update = ReplayConditionUpdate::new(ReplayPhase::Moving, ReplayReason::Running, "the worker starts");
+    update_status::save(object, next, &given.on_start(update), context).await?;
     Ok(Action::requeue(Duration::ZERO))
 }

@@ -102,16 +102,16 @@ pub(super) async fn unverifiable(
     if context.replays.settings.allow_unverified_approval {
         return Ok(None);
     }
-    let condition_update = verifiability::verify(&context.client).await?;
-    Ok(doubt(&condition_update, object.creation_timestamp().as_ref()))
+    let policies = verifiability::verify(&context.client).await?;
+    Ok(doubt(&policies, object.creation_timestamp().as_ref()))
 }
 
 /// Why requester and approver of a replay that was created at this moment can't be verified.
-fn doubt(condition_update: &Verifiability, created: Option<&Time>) -> Option<String> {
-    if !condition_update.is_verified() {
-        return Some(condition_update.to_string());
+fn doubt(policies: &Verifiability, created: Option<&Time>) -> Option<String> {
+    if !policies.is_verified() {
+        return Some(policies.to_string());
     }
-    let is_vouched_for = created.is_some_and(|created| condition_update.was_enforced_at(created));
+    let is_vouched_for = created.is_some_and(|created| policies.was_enforced_at(created));
     let older = "the replay was created before the admission policies, or less than five seconds after them, so its \
                  requester can't be verified: create it again";
     (!is_vouched_for).then(|| older.to_owned())

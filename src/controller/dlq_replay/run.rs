@@ -26,8 +26,8 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
         finalizer::mark_as_run(&context.client, object).await?;
         return Ok(Action::requeue(Duration::ZERO));
     }
-    if let Some(condition_update) = outcome(object) {
-        update_status::conclude(object, &condition_update, context).await?;
+    if let Some(update) = outcome(object) {
+        update_status::conclude(object, &update, context).await?;
         return Ok(Action::requeue(Duration::ZERO));
     }
     if let Some(why) = withdrawn(object, context).await? {
@@ -36,9 +36,9 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
             return Ok(Action::requeue(end::SOON));
         }
         let object = &super::latest(object, context).await?;
-        let condition_update =
+        let update =
             outcome(object).unwrap_or_else(|| ReplayConditionUpdate::ended(ReplayReason::Stopped, why));
-        update_status::conclude(object, &condition_update, context).await?;
+        update_status::conclude(object, &update, context).await?;
         return Ok(Action::requeue(Duration::ZERO));
     }
     // Renews the claim after a restart of the operator.
@@ -89,7 +89,7 @@ fn starting() -> ReplayConditionUpdate {
 /// Sets the conditions from the state of the worker.
 async fn report(object: &DlqReplay, state: WorkerState, context: &Context) -> Result<Action, ReplayError> {
     let mut next = object.status.clone().unwrap_or_default();
-    let condition_update = match state {
+    let update = match state {
         WorkerState::Working => moving(object),
         // No worker could carry it out.
         WorkerState::NotStarted(_) | WorkerState::KilledTwice(_) if object.spec.cancel => cancelled(),
@@ -118,14 +118,14 @@ async fn report(object: &DlqReplay, state: WorkerState, context: &Context) -> Re
         ),
         WorkerState::Failed(why) => ReplayConditionUpdate::ended(ReplayReason::Failed, why),
     };
-    if condition_update.phase != ReplayPhase::Ended {
-        update_status::save(object, next, &condition_update, context).await?;
+    if update.phase != ReplayPhase::Ended {
+        update_status::save(object, next, &update, context).await?;
         return Ok(Action::requeue(RECHECK));
     }
     // An outcome that the worker reported takes precedence over the state of its Job.
     let object = super::latest(object, context).await?;
-    let condition_update = outcome(&object).unwrap_or(condition_update);
-    update_status::conclude(&object, &condition_update, context).await?;
+    let update = outcome(&object).unwrap_or(update);
+    update_status::conclude(&object, &update, context).await?;
     Ok(Action::requeue(Duration::ZERO))
 }
 

@@ -19,11 +19,11 @@ const OF_THE_WORKER: [&str; 1] = ["progress"];
 pub(super) async fn save(
     object: &DlqReplay,
     mut next: DlqReplayStatus,
-    condition_update: &ReplayConditionUpdate,
+    update: &ReplayConditionUpdate,
     context: &Context,
 ) -> Result<DlqReplay, WriteError> {
     changes::record(object, &mut next, &now());
-    conditions::set_conditions(&mut next, object, condition_update);
+    conditions::set_conditions(&mut next, object, update);
     let before = object.status.clone().unwrap_or_default();
     let steps = steps(&before, &next, &OF_THE_WORKER);
     if steps.is_empty() {
@@ -35,15 +35,11 @@ pub(super) async fn save(
         let reason = ReplayReason::AuditStreamUnavailable.as_str();
         context.events.publish(object, EventKind::Warning, reason, "Replay", why).await;
     }
-    if conditions::reason(object) != Some(condition_update.reason) {
-        let bad = condition_update.phase == ReplayPhase::Ended
-            && condition_update.reason != ReplayReason::Completed;
-        let warns = bad || matches!(condition_update.reason, ReplayReason::Paused) && !object.spec.suspend;
+    if conditions::reason(object) != Some(update.reason) {
+        let bad = update.phase == ReplayPhase::Ended && update.reason != ReplayReason::Completed;
+        let warns = bad || matches!(update.reason, ReplayReason::Paused) && !object.spec.suspend;
         let kind = if warns { EventKind::Warning } else { EventKind::Normal };
-        context
-            .events
-            .publish(object, kind, condition_update.reason.as_str(), "Replay", &condition_update.message)
-            .await;
+        context.events.publish(object, kind, update.reason.as_str(), "Replay", &update.message).await;
     }
     Ok(written)
 }
@@ -51,30 +47,26 @@ pub(super) async fn save(
 /// Ends a replay for good.
 pub(super) async fn conclude(
     object: &DlqReplay,
-    condition_update: &ReplayConditionUpdate,
+    update: &ReplayConditionUpdate,
     context: &Context,
 ) -> Result<DlqReplay, WriteError> {
     let mut next = object.status.clone().unwrap_or_default();
     let progress = next.progress.clone().unwrap_or_default();
-    next.summary = Some(summary(condition_update, &progress, object.stayed(condition_update.reason)));
+    next.summary = Some(summary(update, &progress, object.stayed(update.reason)));
     tracing::info!(
         namespace = object.namespace(),
         name = object.name_any(),
-        result = condition_update.reason.as_str(),
+        result = update.reason.as_str(),
         replayed = progress.replayed,
         "a replay has ended"
     );
-    save(object, next, condition_update, context).await
+    save(object, next, update, context).await
 }
 
-fn summary(
-    condition_update: &ReplayConditionUpdate,
-    progress: &ReplayProgress,
-    stayed: Option<i64>,
-) -> ReplaySummary {
+fn summary(update: &ReplayConditionUpdate, progress: &ReplayProgress, stayed: Option<i64>) -> ReplaySummary {
     ReplaySummary {
-        result: condition_update.reason,
-        message: condition_update.message.clone(),
+        result: update.reason,
+        message: update.message.clone(),
         started: progress.started.clone(),
         finished: progress.outcome.as_ref().map_or_else(now, |outcome| outcome.finished.clone()),
         selected: stayed.map(|stayed| progress.gone() + stayed),

@@ -24,7 +24,7 @@ pub(super) struct ConditionUpdate {
     pub(super) message: String,
 }
 
-fn condition_update(
+fn update(
     condition: PipelineCondition,
     status: &'static str,
     reason: PipelineReason,
@@ -41,27 +41,17 @@ pub(super) fn of_state(state: &PipelineState) -> Vec<ConditionUpdate> {
         !state.unsupported.is_empty() || state.blocked.iter().any(|blocked| !blocked.by.may_recover());
     let migrating = state.migrates();
     vec![
-        condition_update(Ready, ready, reason, message.clone()),
+        update(Ready, ready, reason, message.clone()),
         at_least_once(state),
         drifted(state),
-        condition_update(Suspended, "False", PipelineReason::Reconciled, "spec.suspend is false"),
+        update(Suspended, "False", PipelineReason::Reconciled, "spec.suspend is false"),
         match stalled {
-            true => condition_update(Stalled, "True", reason, message),
-            false => condition_update(
-                Stalled,
-                "False",
-                PipelineReason::Reconciled,
-                "no change by a user is needed",
-            ),
+            true => update(Stalled, "True", reason, message),
+            false => update(Stalled, "False", PipelineReason::Reconciled, "no change by a user is needed"),
         },
         match migrating {
-            true => condition_update(Reconciling, "True", PipelineReason::Migrating, draining_text(state)),
-            false => condition_update(
-                Reconciling,
-                "False",
-                PipelineReason::Reconciled,
-                "no changes are in progress",
-            ),
+            true => update(Reconciling, "True", PipelineReason::Migrating, draining_text(state)),
+            false => update(Reconciling, "False", PipelineReason::Reconciled, "no changes are in progress"),
         },
     ]
 }
@@ -70,7 +60,7 @@ pub(super) fn of_state(state: &PipelineState) -> Vec<ConditionUpdate> {
 pub(super) fn consumers(queue: &str, mistake: Option<ConsumerMistake>) -> ConditionUpdate {
     let condition = PipelineCondition::ConsumersHealthy;
     let Some(mistake) = mistake else {
-        return condition_update(
+        return update(
             condition,
             "True",
             PipelineReason::Healthy,
@@ -78,7 +68,7 @@ pub(super) fn consumers(queue: &str, mistake: Option<ConsumerMistake>) -> Condit
         );
     };
     let reason = reason_of_mistake(mistake);
-    condition_update(condition, "False", reason, mistake.describe(queue))
+    update(condition, "False", reason, mistake.describe(queue))
 }
 
 fn reason_of_mistake(mistake: ConsumerMistake) -> PipelineReason {
@@ -167,10 +157,10 @@ fn at_least_once(state: &PipelineState) -> ConditionUpdate {
     let classic = &state.at_most_once;
     if classic.is_empty() {
         let text = "all queues are quorum queues, which dead-letter at least once";
-        return condition_update(PipelineCondition::AtLeastOnce, "True", PipelineReason::Reconciled, text);
+        return update(PipelineCondition::AtLeastOnce, "True", PipelineReason::Reconciled, text);
     }
     let text = format!("classic queues lose messages when a node fails: {}", listed(classic.clone()));
-    condition_update(PipelineCondition::AtLeastOnce, "False", PipelineReason::ClassicQueue, text)
+    update(PipelineCondition::AtLeastOnce, "False", PipelineReason::ClassicQueue, text)
 }
 
 fn drifted(state: &PipelineState) -> ConditionUpdate {
@@ -187,18 +177,13 @@ fn drifted(state: &PipelineState) -> ConditionUpdate {
     let others: Vec<String> = open.iter().filter(|text| !texts.contains(text)).cloned().collect();
     texts.extend(others);
     if !texts.is_empty() {
-        return condition_update(PipelineCondition::Drifted, "True", reason, listed(texts));
+        return update(PipelineCondition::Drifted, "True", reason, listed(texts));
     }
     if !state.keeps_applied && state.blocked.iter().any(|blocked| blocked.by.refuses_edit()) {
         let text = "while an edit is refused, Redrive detects only missing objects";
-        return condition_update(
-            PipelineCondition::Drifted,
-            "Unknown",
-            PipelineReason::NotSupportedYet,
-            text,
-        );
+        return update(PipelineCondition::Drifted, "Unknown", PipelineReason::NotSupportedYet, text);
     }
-    condition_update(PipelineCondition::Drifted, "False", PipelineReason::InSync, "no difference was found")
+    update(PipelineCondition::Drifted, "False", PipelineReason::InSync, "no difference was found")
 }
 
 /// Drift that still exists.
@@ -230,22 +215,17 @@ pub(super) fn of_obstacle(
     let (reason, message) = explain(object, obstacle);
     let unknown = "not checked yet";
     vec![
-        condition_update(Ready, "False", reason, message.clone()),
-        condition_update(AtLeastOnce, "Unknown", PipelineReason::Progressing, unknown),
-        condition_update(Drifted, "Unknown", PipelineReason::Progressing, unknown),
-        condition_update(Suspended, "False", PipelineReason::Progressing, "spec.suspend is false"),
+        update(Ready, "False", reason, message.clone()),
+        update(AtLeastOnce, "Unknown", PipelineReason::Progressing, unknown),
+        update(Drifted, "Unknown", PipelineReason::Progressing, unknown),
+        update(Suspended, "False", PipelineReason::Progressing, "spec.suspend is false"),
         match permanent {
-            true => condition_update(Stalled, "True", reason, message.clone()),
-            false => condition_update(
-                Stalled,
-                "False",
-                PipelineReason::Progressing,
-                "Redrive retries automatically",
-            ),
+            true => update(Stalled, "True", reason, message.clone()),
+            false => update(Stalled, "False", PipelineReason::Progressing, "Redrive retries automatically"),
         },
         match permanent {
-            true => condition_update(Reconciling, "False", reason, "a change by a user is needed"),
-            false => condition_update(Reconciling, "True", reason, message),
+            true => update(Reconciling, "False", reason, "a change by a user is needed"),
+            false => update(Reconciling, "True", reason, message),
         },
     ]
 }
@@ -256,17 +236,12 @@ pub(super) fn of_suspended() -> Vec<ConditionUpdate> {
     let reason = PipelineReason::Suspended;
     let unknown = "not checked: spec.suspend has been true since the pipeline was created";
     vec![
-        condition_update(Ready, "Unknown", reason, unknown),
-        condition_update(AtLeastOnce, "Unknown", reason, unknown),
-        condition_update(Drifted, "Unknown", reason, unknown),
-        condition_update(
-            Suspended,
-            "True",
-            reason,
-            "spec.suspend is true: Redrive changes nothing on the broker",
-        ),
-        condition_update(Stalled, "False", reason, "no changes are in progress"),
-        condition_update(Reconciling, "False", reason, "no changes are in progress"),
+        update(Ready, "Unknown", reason, unknown),
+        update(AtLeastOnce, "Unknown", reason, unknown),
+        update(Drifted, "Unknown", reason, unknown),
+        update(Suspended, "True", reason, "spec.suspend is true: Redrive changes nothing on the broker"),
+        update(Stalled, "False", reason, "no changes are in progress"),
+        update(Reconciling, "False", reason, "no changes are in progress"),
     ]
 }
 
@@ -275,11 +250,11 @@ pub(super) fn of_rebuilding(reason: PipelineReason, message: &str) -> Vec<Condit
     use PipelineCondition::{AtLeastOnce, Drifted, Ready, Reconciling, Stalled};
     let unknown = "not checked yet";
     vec![
-        condition_update(Ready, "False", reason, message),
-        condition_update(AtLeastOnce, "Unknown", reason, unknown),
-        condition_update(Drifted, "Unknown", reason, unknown),
-        condition_update(Stalled, "False", reason, "Redrive declares the topology"),
-        condition_update(Reconciling, "True", reason, message),
+        update(Ready, "False", reason, message),
+        update(AtLeastOnce, "Unknown", reason, unknown),
+        update(Drifted, "Unknown", reason, unknown),
+        update(Stalled, "False", reason, "Redrive declares the topology"),
+        update(Reconciling, "True", reason, message),
     ]
 }
 
@@ -288,9 +263,9 @@ pub(super) fn of_rebuilding(reason: PipelineReason, message: &str) -> Vec<Condit
 pub(super) fn of_deletion(reason: PipelineReason, message: &str) -> Vec<ConditionUpdate> {
     use PipelineCondition::{Ready, Reconciling, Stalled};
     vec![
-        condition_update(Ready, "False", reason, message),
-        condition_update(Stalled, "False", reason, "the deletion continues automatically"),
-        condition_update(Reconciling, "True", reason, message),
+        update(Ready, "False", reason, message),
+        update(Stalled, "False", reason, "the deletion continues automatically"),
+        update(Reconciling, "True", reason, message),
     ]
 }
 
@@ -332,12 +307,8 @@ fn connection_source(object: &RetryPipeline) -> String {
 }
 
 /// Replaces a condition; its transition time moves only with its status.
-pub(super) fn set(
-    conditions: &mut Vec<Condition>,
-    condition_update: ConditionUpdate,
-    generation: Option<i64>,
-) {
-    let ConditionUpdate { condition, status, reason, message } = condition_update;
+pub(super) fn set(conditions: &mut Vec<Condition>, update: ConditionUpdate, generation: Option<i64>) {
+    let ConditionUpdate { condition, status, reason, message } = update;
     put(conditions, condition.as_str(), status, reason.as_str(), message, generation);
 }
 
@@ -360,7 +331,7 @@ mod tests {
     #[test]
     fn the_transition_time_moves_only_with_the_status() {
         let mut conditions = Vec::new();
-        let ready = |status, reason| condition_update(PipelineCondition::Ready, status, reason, "text");
+        let ready = |status, reason| update(PipelineCondition::Ready, status, reason, "text");
         set(&mut conditions, ready("True", PipelineReason::Reconciled), Some(1));
         let before = Time(Timestamp::from_second(1).unwrap());
         conditions[0].last_transition_time = before.clone();

@@ -96,7 +96,7 @@ impl Reported {
 fn is_in_status(object: &RetryPipeline, finding: &str, condition_updates: &[ConditionUpdate]) -> bool {
     let drifted = |kind: &str| kind == PipelineCondition::Drifted.as_str();
     let said = object.status.iter().flat_map(|status| &status.conditions);
-    let now = condition_updates.iter().find(|condition_update| drifted(condition_update.condition.as_str()));
+    let now = condition_updates.iter().find(|update| drifted(update.condition.as_str()));
     said.filter(|condition| drifted(&condition.type_)).any(|condition| {
         condition.message.contains(finding) || now.is_some_and(|now| now.message == condition.message)
     })
@@ -177,13 +177,11 @@ pub(super) async fn report_obstacle(
 pub(super) async fn report_suspended(object: &RetryPipeline, context: &Context) -> Result<(), WriteError> {
     let mut next = object.status.clone().unwrap_or_default();
     let mut condition_updates = conditions::of_suspended();
-    let known = |condition_update: &ConditionUpdate| {
-        let kind = condition_update.condition.as_str();
+    let known = |update: &ConditionUpdate| {
+        let kind = update.condition.as_str();
         next.conditions.iter().any(|condition| condition.type_ == kind)
     };
-    condition_updates.retain(|condition_update| {
-        condition_update.condition == PipelineCondition::Suspended || !known(condition_update)
-    });
+    condition_updates.retain(|update| update.condition == PipelineCondition::Suspended || !known(update));
     update_status::set_conditions(&mut next, object, condition_updates);
     context.backoff.reset(&uid(object));
     super::leave_vhost(&uid(object), context);

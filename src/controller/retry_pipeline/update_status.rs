@@ -87,8 +87,8 @@ pub(super) fn set_conditions(
     object: &RetryPipeline,
     condition_updates: Vec<ConditionUpdate>,
 ) {
-    for condition_update in condition_updates {
-        conditions::set(&mut status.conditions, condition_update, object.metadata.generation);
+    for update in condition_updates {
+        conditions::set(&mut status.conditions, update, object.metadata.generation);
     }
 }
 

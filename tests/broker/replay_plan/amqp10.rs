@@ -82,7 +82,6 @@ async fn one_that_the_broker_can_not_convert_is_explained(#[values(V43, V40)] ve
         v.wait_ready("dlq", 15).await;
         let mut read = 0;
         let error = examine(&v, "dlq", 100, |_| read += 1).await.unwrap_err();
-        println!("READ {read}");
         assert!(
             (10..=13).contains(&read)
                 && error.to_string().contains(&format!("after its first {read} messages")),

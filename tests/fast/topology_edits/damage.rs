@@ -257,7 +257,8 @@ fn a_category_that_is_removed_while_its_queue_is_recreated_is_reported_with_its_
         for _ in 0..12 {
             bench.round(&without, usize::MAX);
         }
-        assert_eq!(stranded(&bench, &without), 10, "{rounds} rounds");
+        // Ten of the category, and ten of `replay-limit`, which goes with the last category.
+        assert_eq!(stranded(&bench, &without), 20, "{rounds} rounds");
         bench.finish(&after);
         assert_nothing_stranded(&bench, &after, "the category is added again");
     }

@@ -97,14 +97,14 @@ fn it_vouches_for_what_is_younger_than_the_policies() {
 
 #[test]
 fn a_cluster_with_nothing_names_every_policy() {
-    let condition_update = check_policies(&ours(), &[]);
-    assert!(!condition_update.is_verified());
+    let verifiability = check_policies(&ours(), &[]);
+    assert!(!verifiability.is_verified());
     assert_eq!(
-        condition_update.to_string(),
+        verifiability.to_string(),
         "the approver can't be verified: the policy replay-identity.redrive.dev is missing, the policy \
          replay-after-approval.redrive.dev is missing, the policy replay-worker-status.redrive.dev is \
          missing, the policy pipeline-floor.redrive.dev is missing; apply the manifests in admission/ of \
-         this version"
+         this version, or set the chart value admission.mode to Deny"
     );
 }
 

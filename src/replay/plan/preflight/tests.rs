@@ -136,9 +136,9 @@ fn the_deadline_is_compared_with_the_consumers_timeout() {
     };
     assert_eq!(found(&old(3_601)), []);
     assert_eq!(found(&old(3_600)), [(PreflightSeverity::Info, "ConsumerTimeout")]);
-    // A classic queue takes no timeout from its consumer, whatever the broker.
+    // A classic queue has no consumer timeout on 4.3.
     let classic = |queue: &mut QueueFacts| (queue.kind, queue.delivery_limit) = (QueueKind::Classic, None);
-    assert_eq!(found(&with_origin(classic)), [(PreflightSeverity::Info, "ConsumerTimeout")]);
+    assert_eq!(found(&with_origin(classic)), []);
 }
 
 #[test]

@@ -104,10 +104,15 @@ impl Lab {
 
     /// Empties both queues, and puts so many dead letters into the origin queue.
     pub(crate) async fn fill(&self, count: u64) -> Result<()> {
+        self.fill_with(count, BODY).await
+    }
+
+    /// As [`Self::fill`], with bodies of `size` bytes.
+    pub(crate) async fn fill_with(&self, count: u64, size: usize) -> Result<()> {
         for queue in [ORIGIN, TARGET] {
             self.channel.queue_purge(queue.into(), QueuePurgeOptions::default()).await?;
         }
-        let body = vec![b'x'; BODY];
+        let body = vec![b'x'; size];
         let mut confirms = Vec::with_capacity(PORTION);
         for number in 0..count {
             let options = BasicPublishOptions::default();
@@ -116,7 +121,7 @@ impl Lab {
                 .basic_publish("".into(), ORIGIN.into(), options, &body, dead_letter(number))
                 .await?;
             confirms.push(published);
-            if confirms.len() == PORTION || number + 1 == count {
+            if confirms.len() * size >= PORTION * BODY || number + 1 == count {
                 for confirm in confirms.drain(..) {
                     confirm.await?;
                 }

@@ -20,6 +20,7 @@ use std::time::Duration;
 use lab::{Lab, Link};
 use meter::Meter;
 use mover::Order;
+use redrive::replay::run::ReadResources;
 use table::{Figure, Verdict};
 
 /// As a worker: the system's allocator keeps what was needed for a moment.
@@ -30,7 +31,7 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
-const USAGE: &str = "figures: shovel memory rate; none means all";
+const USAGE: &str = "figures: shovel memory sizes rate; none means all";
 
 /// Messages of a comparison.
 const MANY: u64 = 100_000;
@@ -71,7 +72,7 @@ fn main() -> ExitCode {
 /// Measures what is asked for, prints it, and says whether nothing is broken.
 async fn measure(wanted: &[String]) -> Result<bool> {
     if let Some(unknown) =
-        wanted.iter().find(|figure| !["shovel", "memory", "rate"].contains(&figure.as_str()))
+        wanted.iter().find(|figure| !["shovel", "memory", "sizes", "rate"].contains(&figure.as_str()))
     {
         return Err(format!("there is no figure {unknown:?}\n{USAGE}").into());
     }
@@ -85,6 +86,9 @@ async fn measure(wanted: &[String]) -> Result<bool> {
     }
     if wants("memory") {
         memory(&lab, &mut figures).await?;
+    }
+    if wants("sizes") {
+        sizes(&lab, &mut figures).await?;
     }
     if wants("rate") {
         for per_second in [1, 20, 200, 2_000] {
@@ -184,6 +188,23 @@ async fn memory(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
                 }
             }
         }
+    }
+    Ok(())
+}
+
+/// Without a plan, so that the worker knows nothing about the sizes in advance.
+async fn sizes(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
+    for (count, size) in [(20_000, 1_024), (600, 1_000_000), (50, 14_000_000)] {
+        lab.fill_with(count, size).await?;
+        let moved = Order::fast(500).send().await?;
+        whole(lab, count, &moved).await?;
+        let what = format!("peak with {count} messages of {size} bytes");
+        figures.push(Figure::quantity(
+            what,
+            moved.peak / 1024.0,
+            "MiB",
+            Some(ReadResources::DEFAULT_MEMORY.into()),
+        ));
     }
     Ok(())
 }

@@ -75,7 +75,7 @@ replays:
   runner: job
   # The full name of the replay workers' image. Empty: the operator's image.
   image: ""
-  # The memory limit of a replay worker, in `Mi` or `Gi` and at least `64Mi`. Empty: `256Mi`, which is enough for messages of up to 16 MiB.
+  # The memory limit of a replay worker, in `Mi` or `Gi` and at least `64Mi`. Empty: `256Mi`.
   memory: ""
   # Run replay workers on the node's network, for clusters without a pod network.
   hostNetwork: false

@@ -281,7 +281,7 @@ fn build_connector(endpoint: &Endpoint) -> std::io::Result<RustlsConnector> {
     let certificates =
         |pem: &[u8]| CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>().map_err(invalid);
     let config = match &endpoint.ca {
-        // Only these: the default configuration trusts nobody.
+        // Only these: the default configuration trusts no authority.
         Some(ca) => RustlsConnectorConfig::default().with_parsable_certificates(certificates(ca)?),
         None => RustlsConnectorConfig::new_with_native_certs()?,
     };

@@ -209,7 +209,7 @@ impl BrokerError {
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
-            // NotFound: an object went away between the look and the call.
+            // NotFound: an object went away between the check and the call.
             Self::Unreachable { .. }
             | Self::Timeout { .. }
             | Self::ServerError { .. }

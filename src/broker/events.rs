@@ -5,7 +5,7 @@
 //! under way. Where events may have been dropped, [`ReceivedEvents::complete`] says so.
 //!
 //! Left out: what an event means for whom (`topology::changes`), and all events but those of
-//! queues, exchanges, bindings, policies and vhosts. The exchange shows all vhosts to whoever may
+//! queues, exchanges, bindings, policies and vhosts. The exchange shows all vhosts to each user who may
 //! read it, so that whose credentials these are is for the caller to see to.
 
 use std::time::Duration;
@@ -52,7 +52,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 const FIRST_EVENT: Duration = Duration::from_secs(10);
 
 /// Who did what the broker did by itself.
-const NOBODY: &str = "rmq-internal";
+const INTERNAL_USER: &str = "rmq-internal";
 
 /// Why no events can be consumed from a broker.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -187,7 +187,7 @@ impl EventConsumer {
     }
 
     /// Makes sure that events still come: where the plugin was disabled the exchange is gone, and
-    /// with it our bindings, and nobody says so.
+    /// with it our bindings, without a notification.
     ///
     /// # Errors
     /// [`EventsError`], where none come any more.
@@ -262,7 +262,7 @@ fn read(delivery: &Delivery) -> Option<BrokerEvent> {
     news(delivery.routing_key.as_str(), headers)
 }
 
-/// What an event says; nothing where it says what nobody asked for.
+/// The change that an event reports; `None` for other kinds of events.
 fn news(key: &str, headers: &FieldTable) -> Option<BrokerEvent> {
     let change = match key {
         "queue.created" => BrokerChange::Declared(Destination::Queue(text(headers, "name")?)),
@@ -277,7 +277,7 @@ fn news(key: &str, headers: &FieldTable) -> Option<BrokerEvent> {
         _ => return None,
     };
     let place = if change == BrokerChange::Vhost { "name" } else { "vhost" };
-    let by = text(headers, "user_who_performed_action").filter(|user| user != NOBODY);
+    let by = text(headers, "user_who_performed_action").filter(|user| user != INTERNAL_USER);
     Some(BrokerEvent { vhost: text(headers, place)?, change, by })
 }
 
@@ -336,7 +336,7 @@ mod tests {
 
     #[test]
     fn a_vhost_is_told_by_its_name_and_the_broker_itself_is_nobody() {
-        let fields = headers(&[("name", "shop"), ("user_who_performed_action", NOBODY)]);
+        let fields = headers(&[("name", "shop"), ("user_who_performed_action", INTERNAL_USER)]);
         let told = news("vhost.down", &fields).unwrap();
         assert_eq!(told, BrokerEvent { vhost: "shop".to_owned(), change: BrokerChange::Vhost, by: None });
     }

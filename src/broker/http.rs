@@ -302,7 +302,7 @@ fn client(endpoint: &Endpoint, guard: AddressGuard) -> reqwest::Result<Client> {
     if let Some(ca) = &endpoint.ca {
         builder = builder.tls_certs_only(reqwest::Certificate::from_pem_bundle(ca)?);
     } else if !endpoint.management.tls {
-        // The system's certificates may be missing where nobody needs them.
+        // The system's certificates may be missing where they are not needed.
         builder = builder.tls_certs_only(std::iter::empty());
     }
     if let Some(identity) = &endpoint.identity {

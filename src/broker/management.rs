@@ -81,7 +81,7 @@ impl QueueTotals {
     /// empty. The two counts from the statistics can veto, but where they are
     /// missing `messages` stands in for them, since it is their sum.
     ///
-    /// One look proves nothing, for it can be 5 seconds old: two, 10 seconds
+    /// One check proves nothing, for it can be 5 seconds old: two, 10 seconds
     /// apart, with a ready count of zero over AMQP at the second.
     #[must_use]
     pub fn says_empty(&self) -> bool {

@@ -25,7 +25,7 @@ pub struct TopologyClient {
     connection: Connection,
     endpoint: Endpoint,
     vhost: String,
-    /// Channels that nobody uses at present.
+    /// Idle channels.
     idle: Mutex<Vec<Channel>>,
 }
 

@@ -30,7 +30,7 @@ pub struct VhostConsumers {
 }
 
 impl Management {
-    /// Who consumes from each queue of a vhost. Nobody where the broker keeps no statistics.
+    /// The consumers of each queue of a vhost. Empty if the broker keeps no statistics.
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] for a missing vhost, and every error of a connection.

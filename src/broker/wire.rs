@@ -138,7 +138,7 @@ impl Row for ExchangeRow {
 }
 
 impl ExchangeRow {
-    /// Name and exchange; nothing for the default exchange, which is nobody's.
+    /// Name and exchange; nothing for the default exchange, which has no owner.
     pub(crate) fn into_exchange(self) -> Option<(String, ObservedExchange)> {
         let name = self.name.filter(|name| !name.is_empty())?;
         let exchange = ObservedExchange {

@@ -58,9 +58,9 @@ impl SchemaCheck {
         self.found.push(SchemaMismatch { path: self.path.clone(), message: message.into() });
     }
 
-    fn inside(&mut self, segment: Segment, look: impl FnOnce(&mut Self)) {
+    fn inside(&mut self, segment: Segment, check: impl FnOnce(&mut Self)) {
         self.path.push(segment);
-        look(self);
+        check(self);
         self.path.pop();
     }
 

@@ -40,7 +40,7 @@ pub struct CircuitBreaker {
     usual: f64,
     /// Arrivals of earlier passes.
     before: u64,
-    /// Arrivals of this pass, the most that a look showed.
+    /// Arrivals of this pass, the most that a check showed.
     arrived: u64,
     marks: VecDeque<ReturnSample>,
 }
@@ -71,14 +71,14 @@ impl CircuitBreaker {
         self.marks.clear();
     }
 
-    /// Notes a look.
-    pub fn record_check(&mut self, look: OriginQueueCheck) {
-        let arrived = (look.ready + look.held).saturating_sub(look.expected);
+    /// Records a check.
+    pub fn record_check(&mut self, check: OriginQueueCheck) {
+        let arrived = (check.ready + check.held).saturating_sub(check.expected);
         self.arrived = self.arrived.max(arrived);
         self.marks.push_back(ReturnSample {
-            moved: look.moved,
+            moved: check.moved,
             arrived: self.before + self.arrived,
-            time: look.time,
+            time: check.time,
         });
     }
 

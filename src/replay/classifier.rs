@@ -13,7 +13,7 @@ use crate::topology::names::MAX_NAME_BYTES;
 
 /// Says what becomes of each message: selection, limits for each message and rewriting in one.
 pub trait MessageClassifier: Send + 'static {
-    /// Judges a message. Called off the task that does the IO.
+    /// Classifies a message. Called off the task that does the IO.
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision;
 }
 
@@ -30,7 +30,7 @@ pub fn was_moved_by(message: &Message, request: &str, fence: RunFence) -> bool {
 /// A clock in milliseconds since 1970, as the pure core has none.
 pub type TimeSource = Box<dyn Fn() -> u64 + Send>;
 
-/// How often the expression failed on a message; it goes on counting while the judge works.
+/// How often the expression failed on a message; it goes on counting while the classifier works.
 #[derive(Clone, Debug, Default)]
 pub struct Failures(Arc<AtomicU64>);
 
@@ -42,7 +42,7 @@ impl Failures {
     }
 }
 
-/// Judges the messages of one run.
+/// Classifies the messages of one run.
 ///
 /// In this order: what this run moved before and what died after the fence stays; then the
 /// selection decides; then how often the message was replayed; then where it goes; then
@@ -58,7 +58,7 @@ pub struct ReplayClassifier {
 }
 
 impl ReplayClassifier {
-    /// A judge for one run, whose messages go over `wire`.
+    /// A classifier for one run, whose messages go over `wire`.
     #[must_use]
     pub fn new(
         selection: CompiledSelection,
@@ -83,7 +83,7 @@ impl ReplayClassifier {
         self.failures.clone()
     }
 
-    /// Why a message stays although nobody asked about it yet.
+    /// Why a message stays before the selection is evaluated.
     fn stands_behind(&self, message: &Message, fence: RunFence) -> Option<KeptReason> {
         if was_moved_by(message, &self.rewriting.request, fence) {
             return Some(KeptReason::Returned);
@@ -213,8 +213,8 @@ mod tests {
         ReplayTarget::Queue("orders".to_owned())
     }
 
-    fn published(fate: MessageDecision) -> (Outgoing, bool) {
-        match fate {
+    fn published(decision: MessageDecision) -> (Outgoing, bool) {
+        match decision {
             MessageDecision::Publish { message, over_limit } => (*message, over_limit),
             other => panic!("not published: {other:?}"),
         }

@@ -58,7 +58,7 @@ pub const RETRY_COUNTERS: [&str; 7] = [
     "NServiceBus.FLRetries",
 ];
 
-/// The name that stands for "answer on this channel", which nobody else's channel can do.
+/// The name that stands for "answer on this channel", which no other channel can do.
 pub(super) const DIRECT_REPLY: &str = "amq.rabbitmq.reply-to";
 
 /// The longest time to live that the broker takes, in milliseconds.

@@ -79,7 +79,7 @@ pub(super) fn task(
 }
 
 impl ReplayTask {
-    /// Looks once more at what the run touches; a danger is what keeps it from starting. A run that
+    /// Checks once more what the run touches; a danger is what keeps it from starting. A run that
     /// has started goes on, and guards itself.
     ///
     /// # Errors

@@ -245,7 +245,7 @@ fn survey(run: &ReplayRun, facts: &PreflightFacts) -> Result<Survey, PlanFailure
     Ok(Survey::new(classifier, &run.rewriting.run, fence, &run.audit_headers))
 }
 
-/// Who judges the messages of a run.
+/// The classifier of a run.
 pub(super) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<ReplayClassifier, String> {
     let selection =
         CompiledSelection::new(run.criteria.clone(), run.allow_body).map_err(|error| error.to_string())?;

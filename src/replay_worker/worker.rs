@@ -26,7 +26,7 @@ use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
 use crate::replay::outcome::{Activity, Counts, ReplayOutcome, RunEnd};
 
 /// The interval between reads of a run's report.
-const LOOK: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// How long to wait between two attempts at something that failed.
 const AGAIN: Duration = Duration::from_secs(2);
@@ -35,7 +35,7 @@ const AGAIN: Duration = Duration::from_secs(2);
 const CREDENTIALS_AGAIN: Duration = Duration::from_secs(10);
 
 /// Reads of a pipeline that was just edited, until the worker fails.
-const LOOKS: usize = 5;
+const READ_ATTEMPTS: usize = 5;
 
 /// How long a worker that has to stop tries to write its outcome.
 const LAST_WORDS: Duration = Duration::from_secs(15);
@@ -146,7 +146,7 @@ impl WorkerInput {
     /// The pipeline, once the operator has looked at it as it is.
     async fn pipeline(&self, replay: &DlqReplay) -> Result<Option<Arc<RetryPipeline>>, WorkerError> {
         let api: Api<RetryPipeline> = Api::namespaced(self.client.clone(), &self.namespace);
-        for _ in 0..LOOKS {
+        for _ in 0..READ_ATTEMPTS {
             match read("RetryPipeline", api.get_opt(&replay.spec.pipeline_ref.name)).await? {
                 Some(edited) if !is_checked_by_operator(&edited) => tokio::time::sleep(AGAIN).await,
                 found => return Ok(found.map(Arc::new)),
@@ -281,7 +281,7 @@ impl Worker<'_> {
             if let Err(why) = self.progress.write_if_changed().await {
                 tracing::warn!(why, "trying again");
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -336,7 +336,7 @@ impl Worker<'_> {
             if let Err(why) = self.progress.write_if_changed().await {
                 tracing::warn!(why, "trying again");
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }

@@ -1,7 +1,7 @@
-//! What a broker tells of its changes, and which of them are worth a look.
+//! What a broker tells of its changes, and which of them are worth a read.
 //!
-//! A change says when to look and who did it, and never what there is: whatever is told here,
-//! a look at the vhost decides. So it does no harm to take one change too many for important,
+//! A change says when to read and who did it, and never what there is: whatever is told here,
+//! a read of the vhost decides. So it does no harm to take one change too many for important,
 //! and one that is passed over is found by the next poll.
 //!
 //! Two questions are answered: whether a change is our own, by what is being written ([`OwnWrites`]),

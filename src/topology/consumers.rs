@@ -139,7 +139,7 @@ impl ConsumerHistory {
         self.recalled.insert(queue.to_owned(), mistake);
     }
 
-    /// The queues whose consumers must be known to judge them, those first that waited longest.
+    /// The queues whose consumers must be known to evaluate them, those first that waited longest.
     #[must_use]
     pub fn suspects(&self, queues: &BTreeMap<String, WorkQueue>) -> Vec<String> {
         let is_suspect = |(name, queue): &(&String, &WorkQueue)| match self.queues.get(*name) {

@@ -25,8 +25,8 @@
 //! can't do that itself, since it routes to *every* binding that matches. The end
 //! of the chain is part of the generation, so that another DLQ is such a change too.
 
-mod chain;
 mod queues;
+mod routing;
 mod source;
 
 use super::generations::Generations;
@@ -317,7 +317,7 @@ impl Builder<'_> {
         self.bind(Stage::Return, &name, source, Args::new());
     }
 
-    /// Numbers of the ladder, and of tiers that were removed but whose messages
+    /// Numbers of the tiers, also of those that were removed but whose messages
     /// may still be on their way.
     fn return_numbers(&self) -> Vec<u32> {
         let mut numbers: Vec<u32> = self.generations.retired.iter().copied().collect();

@@ -77,9 +77,9 @@ pub struct Diff {
     /// The inventory once the plan is applied.
     pub inventory: Inventory,
     /// Objects to take off the inventory without touching them: they are gone, or
-    /// somebody else's by now.
+    /// another owner's by now.
     pub forgotten: Vec<ObjectKey>,
-    /// Objects that we had, that are still needed, and that somebody took away.
+    /// Objects that we had, that are still needed, and that another user has deleted.
     /// A chain that lost an exchange is rebuilt beside the old one, so the
     /// steps alone do not tell such damage from an edit.
     pub missing: Vec<ObjectKey>,
@@ -284,7 +284,7 @@ impl<'a> DiffBuilder<'a> {
         Recreation { context: self.context, going: self.going.clone(), tiers: tiers.collect() }
     }
 
-    /// Withholds everything where the edit is refused, or where somebody else's rights
+    /// Withholds everything where the edit is refused, or where another user's rights
     /// or a dangerous policy stand against the first write.
     fn finish(mut self, desired: Desired) -> Diff {
         let edit_refused = !self.refusals.is_empty();

@@ -26,7 +26,7 @@ fn backoff_delay(initial: i64, factor: f64, max: i64, step: i32) -> i64 {
     exact.min(max as f64).round() as i64
 }
 
-/// The ladder that the delays make.
+/// The tiers for the delays.
 pub(super) fn tiers(spec: &PipelineSpec, delays: &[i64], jitter: Option<JitterSpec>) -> Vec<Tier> {
     let numbers = (0_u32..).map(|index| spec.number_from.saturating_add(index));
     numbers

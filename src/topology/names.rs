@@ -27,7 +27,7 @@ pub fn generation_of(base: &str, name: &str) -> Option<u32> {
     }
     let digits = rest.strip_prefix(".g")?;
     let number: u32 = digits.parse().ok()?;
-    // "g02" or "g1" is never written, so it is somebody else's name.
+    // "g02" or "g1" is never written, so it is not a name of Redrive.
     (number > 1 && number.to_string() == digits).then_some(number)
 }
 

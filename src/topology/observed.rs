@@ -160,7 +160,7 @@ pub struct Observed {
 
 impl Observed {
     /// Adds the vhost's bindings; those of the default exchange are left out,
-    /// since every queue has one and nobody can change it.
+    /// since every queue has one and it can't be changed.
     pub fn set_bindings(&mut self, bindings: impl IntoIterator<Item = Binding>) {
         self.bindings = bindings.into_iter().filter(|binding| !binding.source.is_empty()).collect();
         self.bindings.sort_by(by_destination);

@@ -57,7 +57,7 @@ pub fn after_deletions<'a>(recorded: &'a Inventory, observed: &Observed) -> Cow<
 }
 
 /// The exchange that markers hang on. Of type headers, since its bindings never
-/// have to be matched: it is internal and nobody publishes to it.
+/// have to be matched: it is internal and no client publishes to it.
 #[must_use]
 pub fn owner_exchange() -> Exchange {
     Exchange {
@@ -238,7 +238,7 @@ pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity)
 /// What the markers of an object say.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MarkerOwnership {
-    /// Nobody marked it.
+    /// It has no marker.
     Unmarked,
     /// It is ours, and of `others` as well.
     Ours {
@@ -256,7 +256,7 @@ pub enum MarkerOwnership {
         /// Further owners.
         others: Vec<Identity>,
     },
-    /// It is somebody else's.
+    /// It has another owner.
     Foreign {
         /// Whether it was there before one of them.
         adopted: bool,
@@ -276,7 +276,7 @@ impl MarkerOwnership {
         }
     }
 
-    /// Whether it was declared by us, or by an earlier resource with our name, and nobody else has
+    /// Whether it was declared by us, or by an earlier resource with our name, and no other pipeline has
     /// marked it.
     #[must_use]
     pub fn is_ours_alone(&self) -> bool {
@@ -310,7 +310,7 @@ pub fn marker_ownership(observed: &Observed, object: &Destination, us: &Identity
             Some(owner) => {
                 others.insert(owner);
             }
-            // A marker that can't be read is somebody's.
+            // A marker that can't be read counts as another owner's.
             None => {
                 others.insert(["unknown"; 4]);
             }
@@ -356,7 +356,7 @@ impl ExistingPipelines {
     }
 }
 
-/// A pipeline's claim on a name that nobody owns yet.
+/// A pipeline's claim on a name without an owner.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct QueueClaim {
     /// When the resource was created, in seconds since 1970.

@@ -18,7 +18,7 @@ pub struct Shard {
     pub ttl: i64,
 }
 
-/// One step of the ladder.
+/// One delay, with its retry queues.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tier {
     /// The number in names; the first tier has the specification's `number_from`.
@@ -43,7 +43,7 @@ impl Tier {
     }
 
     /// The exchange that spreads messages over the queues of a generation. It has
-    /// their name, so that no two ladders ever share one.
+    /// their name, so that no two generations ever share one.
     #[must_use]
     pub fn spreader(&self, generation: u32) -> String {
         format!("{}.shards", names::generation(&self.name, generation))
@@ -57,7 +57,7 @@ pub struct Pipeline {
     pub identity: Identity,
     /// What it asks for.
     pub spec: PipelineSpec,
-    /// The ladder, first step first; empty in the modes Native and None.
+    /// The tiers in order; empty in the modes Native and None.
     pub tiers: Vec<Tier>,
     /// The name of the DLQ.
     pub dlq: String,
@@ -160,7 +160,7 @@ impl PipelineNames<'_> {
         format!("{}.dlx.ladder", self.queue)
     }
 
-    /// Keeps what the ladder did not take from starting over.
+    /// Keeps what `Q.dlx.ladder` did not take from starting over.
     #[must_use]
     pub fn guard(&self) -> String {
         format!("{}.dlx.guard", self.queue)

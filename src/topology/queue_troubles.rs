@@ -281,17 +281,17 @@ mod tests {
     #[test]
     fn a_queue_is_reported_once_it_has_been_unavailable_for_a_while() {
         let mut down = UnavailableQueues::default();
-        let look = |down: &mut UnavailableQueues, second, names: &[&str]| {
+        let check = |down: &mut UnavailableQueues, second, names: &[&str]| {
             down.update(at(second), names.iter().map(|name| (*name).to_owned()));
             down.longer_than(at(second), at(30)).into_iter().collect::<Vec<_>>()
         };
-        assert!(look(&mut down, 0, &["a", "b"]).is_empty());
-        assert!(look(&mut down, 25, &["b"]).is_empty());
-        assert_eq!(look(&mut down, 30, &["a", "b"]), ["b"]);
-        assert_eq!(look(&mut down, 60, &["a"]), ["a"]);
-        assert!(look(&mut down, 70, &["b"]).is_empty());
+        assert!(check(&mut down, 0, &["a", "b"]).is_empty());
+        assert!(check(&mut down, 25, &["b"]).is_empty());
+        assert_eq!(check(&mut down, 30, &["a", "b"]), ["b"]);
+        assert_eq!(check(&mut down, 60, &["a"]), ["a"]);
+        assert!(check(&mut down, 70, &["b"]).is_empty());
         down.restore(|name| ["a", "b"].contains(&name));
-        assert_eq!(look(&mut down, 71, &["a", "b"]), ["b"], "before a restart");
+        assert_eq!(check(&mut down, 71, &["a", "b"]), ["b"], "before a restart");
     }
 
     #[test]

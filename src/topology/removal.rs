@@ -92,7 +92,7 @@ impl Removal<'_> {
         }
     }
 
-    /// Whether somebody else has the queues by now: bindings and policies are theirs as well.
+    /// Whether another owner has the queues by now, and with them the bindings and policies.
     fn is_taken_over(&self) -> bool {
         self.inventory.keys().any(|key| match key {
             ObjectKey::Queue(name) => {

@@ -40,9 +40,9 @@ impl Identity {
 pub struct PipelineSpec {
     /// The work queue and what leads to it.
     pub source: SourceSpec,
-    /// Who walks the retry ladder.
+    /// Whether the broker or the application sends messages to the retry queues.
     pub mode: Mode,
-    /// The delays of the ladder; ignored in the modes Native and None.
+    /// The retry delays; ignored in the modes Native and None.
     pub delays: Delays,
     /// Spreads each delay over several queues.
     pub jitter: Option<JitterSpec>,
@@ -67,7 +67,7 @@ pub struct PipelineSpec {
 pub enum SourceOwnership {
     /// Redrive declares it.
     Managed,
-    /// Redrive or the application, whoever comes first.
+    /// Redrive or the application, whichever comes first.
     Shared,
     /// The application does; it must exist.
     External,
@@ -135,7 +135,7 @@ pub struct BindingSpec {
     pub routing_key: String,
 }
 
-/// Who walks the retry ladder.
+/// Whether the broker or the application sends messages to the retry queues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
     /// The broker; consumers only reject.
@@ -151,7 +151,7 @@ pub enum Mode {
         /// Failed deliveries before a message is dead-lettered.
         attempts: i64,
     },
-    /// Nobody.
+    /// No retries.
     None,
 }
 
@@ -163,7 +163,7 @@ impl Mode {
     }
 }
 
-/// The delays of the ladder, in milliseconds.
+/// The retry delays, in milliseconds.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Delays {
     /// One by one.

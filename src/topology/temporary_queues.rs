@@ -80,7 +80,7 @@ fn asks_for_another(mismatches: &[SettingMismatch]) -> bool {
     mismatches.iter().any(|found| found.key == "x-queue-type") || (!mismatches.is_empty() && of_fields())
 }
 
-/// Whether a queue exists that we declared, and that nobody else owns.
+/// Whether a queue exists that we declared, and that no other pipeline owns.
 fn is_deletable(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory, queue: &str) -> bool {
     let recorded = inventory.get(&ObjectKey::Queue(queue.to_owned()));
     let object = Destination::Queue(queue.to_owned());

@@ -22,7 +22,7 @@ use super::uses;
 /// The longest time that the broker takes as a TTL: ten years, in milliseconds.
 pub const MAX_TTL: i64 = 315_360_000_000;
 
-/// Most tiers of a ladder.
+/// Most tiers of a pipeline.
 pub const MAX_TIERS: usize = 32;
 
 /// Most retry queues of a pipeline: tiers × shards.

@@ -220,7 +220,7 @@ impl DlqReplaySpec {
             messages: limit.into_iter().chain(approved).min(),
             scan: numbers::positive(problems, "select.scanLimit", scan),
             deadline,
-            // The broker's, which a look at it tells.
+            // The broker's, known after the preflight.
             hold: None,
             unselected: 0,
             resources: replay::ReadResources::default(),

@@ -1,4 +1,4 @@
-//! The judge's own thread: expressions and rewriting keep no IO waiting.
+//! The classifier's own thread: expressions and rewriting keep no IO waiting.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub(super) struct MessageContent {
     pub(super) replay_id: Option<String>,
 }
 
-/// A judged message. What stays has no content any more.
+/// A classified message. What stays has no content any more.
 #[derive(Debug)]
 pub(super) struct ClassifiedMessage {
     pub(super) tag: Tag,
@@ -35,7 +35,7 @@ pub(super) struct ClassifiedMessage {
     pub(super) content: Option<MessageContent>,
 }
 
-/// What comes out of the judge's thread, in the order in which it went in.
+/// What comes out of the classifier's thread, in the order in which it went in.
 #[derive(Debug)]
 pub(super) enum ClassifierOutput {
     /// With the memory that the reader has reserved for them.
@@ -52,7 +52,7 @@ pub(super) struct ClassifierInput {
     pub(super) memory: OwnedSemaphorePermit,
 }
 
-/// The judge with what it needs.
+/// The classifier with what it needs.
 pub(super) struct ClassifierThread<J> {
     pub(super) classifier: J,
     pub(super) keeps_records: bool,
@@ -60,7 +60,7 @@ pub(super) struct ClassifierThread<J> {
 }
 
 impl<J: MessageClassifier> ClassifierThread<J> {
-    /// Judges until no more cases can come, or nobody listens. Blocks its thread.
+    /// Classifies until one of its channels is closed. Blocks its thread.
     pub(super) fn run(
         mut self,
         mut cases: mpsc::Receiver<ClassifierInput>,

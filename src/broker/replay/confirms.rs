@@ -48,7 +48,7 @@ struct PendingPublish {
     returned: bool,
 }
 
-/// Publishes whose fate is open, by number, and the rules above.
+/// Publishes whose result is open, by number, and the rules above.
 #[derive(Debug, Default)]
 pub(super) struct PendingPublishes {
     pending: HashMap<u64, PendingPublish>,
@@ -100,12 +100,12 @@ impl PendingPublishes {
         results: &mut Vec<(u64, PublishResult)>,
     ) -> bool {
         let Some(pending) = self.pending.get(&number) else { return true };
-        let fate = if pending.returned { Some(PublishResult::Returned) } else { clean };
-        if let Some(fate) = fate {
+        let result = if pending.returned { Some(PublishResult::Returned) } else { clean };
+        if let Some(result) = result {
             self.pending.remove(&number);
-            results.push((number, fate));
+            results.push((number, result));
         }
-        fate.is_some()
+        result.is_some()
     }
 
     /// Two messages of one id are the same in everything that counts: either may be meant.
@@ -190,7 +190,7 @@ impl Confirms {
             let confirmation = result?;
             let acked = confirmation.is_ack();
             let carried = confirmation.take_message();
-            // Without an id it is nobody's, and still says that another may wait.
+            // Without an id it matches no publish, and still shows that another may wait.
             let carries = carried.map(|message| id_of(&message).unwrap_or_default());
             came.push(ReceivedConfirm { number, acked, carries });
         }

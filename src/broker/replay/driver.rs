@@ -1,7 +1,7 @@
 //! The loop around the engine: reports events to it, and carries out its commands.
 //!
 //! It never waits for anything but the next event: whatever takes time runs as a future of
-//! its own, and its end is an event. Content is kept here by tag, from the judge's word until
+//! its own, and its end is an event. Content is kept here by tag, from its classification until
 //! the message is settled or stays.
 
 mod returns;

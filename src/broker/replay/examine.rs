@@ -236,7 +236,7 @@ impl Examination<'_> {
         Ok(())
     }
 
-    /// Waits until returned messages count as ready again, as far as nobody else takes them.
+    /// Waits until returned messages count as ready again, as far as no other client takes them.
     async fn wait_until_ready(&self, before: u32) -> Result<(), ExamineError> {
         let start = Instant::now();
         while self.ready().await? < before && start.elapsed() < RETURN {

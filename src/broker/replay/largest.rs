@@ -11,7 +11,7 @@ use crate::broker::amqp;
 
 const PRECONDITION_FAILED: u16 = 406;
 
-/// The limit, shared between those who meet it and the judge's thread.
+/// The limit, shared between those who meet it and the classifier's thread.
 #[derive(Clone, Debug)]
 pub(super) struct MessageSizeLimit(Arc<AtomicU64>);
 
@@ -27,7 +27,7 @@ impl MessageSizeLimit {
         bytes as u64 <= self.0.load(Ordering::Relaxed)
     }
 
-    /// Learns from what closed a channel. Whoever says that a connection is lost calls this
+    /// Learns from what closed a channel. Code that reports a lost connection calls this
     /// first, so that the next one has learnt it.
     pub(super) fn learn(&self, error: &lapin::Error) {
         if let Some((PRECONDITION_FAILED, text)) = amqp::reply(error)

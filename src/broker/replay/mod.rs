@@ -5,7 +5,7 @@
 //! driver opens both again where one is lost.
 //!
 //! One loop (`driver`) talks to the engine and never waits. Beside it: a task that reads, one
-//! that publishes and takes confirms, and the judge's thread. Between them are bounded
+//! that publishes and takes confirms, and the classifier's thread. Between them are bounded
 //! channels; what the broker may send is bounded by the prefetch, and what is kept of a
 //! message that stays is one byte or two.
 
@@ -95,9 +95,9 @@ pub struct Assignment<J> {
     pub site: ReplaySource,
     /// Where it publishes.
     pub target: ReplayTarget,
-    /// The exchange by which messages for a target queue keep their routing key, if the judge uses one.
+    /// The exchange by which messages for a target queue keep their routing key, if the classifier uses one.
     pub return_exchange: Option<String>,
-    /// Who judges.
+    /// Selects and rewrites the messages.
     pub classifier: J,
     /// How far it may go.
     pub limits: Limits,
@@ -188,7 +188,7 @@ pub async fn run<J: MessageClassifier, R: Journal>(
         tokio::task::spawn_blocking(move || classification.run(to_judge, &classified_sender));
     let mut driver = Driver::new(engine, plan, Arc::new(journal), clock, reports, opening);
     let ended = driver.run(Inputs { orders, classified, signals: news, stop }).await;
-    // Without the driver's end of its channels the judge's thread ends.
+    // Without the driver's end of its channels the classifier's thread ends.
     drop(driver);
     let _ = classification.await;
     match ended {

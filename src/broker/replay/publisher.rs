@@ -1,6 +1,6 @@
 //! The publishing connection: mandatory, confirmed, many under way at once.
 //!
-//! One task publishes and takes confirms, in turns: a confirm is judged only while every
+//! One task publishes and takes confirms, in turns: a confirm is evaluated only while every
 //! publish before it is known (see `confirms`). What a blocked connection does not take waits
 //! in the client.
 
@@ -32,7 +32,7 @@ const AT_ONCE: usize = 256;
 /// With so many under way, one confirm more or less waits for others.
 const MANY: usize = 64;
 
-/// A message as it goes over the wire, kept until its fate is known.
+/// A message as it goes over the wire, kept until its result is known.
 #[derive(Debug)]
 pub(super) struct OutgoingPublish {
     exchange: ShortString,
@@ -180,9 +180,9 @@ impl Publisher {
     fn handle_confirms(&mut self) -> lapin::Result<Vec<Published>> {
         let came = self.confirms.take()?;
         let results = if came.is_empty() { Vec::new() } else { self.results.handle_confirms(came) };
-        let settled = results.into_iter().filter_map(|(number, fate)| {
+        let settled = results.into_iter().filter_map(|(number, result)| {
             let Sent { tag, outgoing, keeps_key } = self.publishes.remove(&number)?;
-            Some(match (fate, &self.return_exchange) {
+            Some(match (result, &self.return_exchange) {
                 // It leads nowhere: once more, past it.
                 (PublishResult::Returned, Some(exchange)) if keeps_key => {
                     exchange.give_up();

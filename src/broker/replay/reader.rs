@@ -22,7 +22,7 @@ use crate::replay::run::RunFence;
 /// before that is so, and keeps what is above its limit of commands until then.
 const CARRIED_OUT: Duration = Duration::from_millis(20);
 
-/// Deliveries that go to the judge at once.
+/// Deliveries that go to the classifier at once.
 const AT_ONCE: usize = 128;
 
 /// Bytes of bodies between the reader and the engine. A larger batch is there alone.
@@ -153,7 +153,7 @@ impl ActiveConsumer {
         Tag { pass: self.pass, channel: self.channel, number: delivery.delivery_tag }
     }
 
-    /// Takes what is there already, up to what goes to the judge at once.
+    /// Takes what is there already, up to what goes to the classifier at once.
     fn drain_deliveries(&mut self, messages: &mut Vec<(Tag, Delivery)>) {
         while messages.len() < AT_ONCE {
             let Some(Ok(Some(delivery))) = self.next().now_or_never() else { return };
@@ -253,7 +253,7 @@ impl ReaderTask {
         Ok(self.connection.consume(&channel, self.queue.clone(), tag.into(), arguments).await?)
     }
 
-    /// Brings a delivery, and what else comes within a moment: nobody is woken for each.
+    /// Brings a delivery, and what else comes within a moment: one wake-up for all.
     async fn bring(&self, first: Delivery, active: &mut ActiveConsumer) -> Result<(), ReadingEnd> {
         let mut messages = Vec::with_capacity(AT_ONCE);
         messages.push((active.tag(&first), first));

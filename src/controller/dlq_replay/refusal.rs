@@ -145,7 +145,7 @@ mod tests {
         let slow = orders(json!({"maxRate": 9}), "True");
         let ten = replay(json!({"pace": {"messagesPerSecond": 10}}));
         assert!(policy(&ten, &slow, false).is_some());
-        // The rate that nobody named gives way to the pipeline's.
+        // The default rate gives way to the pipeline's.
         assert_eq!(policy(&replay(json!({})), &slow, false), None);
     }
 

@@ -5,7 +5,7 @@
 //! with the manifests that this operator was built with.
 //!
 //! Guarantees: a policy counts only if it matches the same requests, under the same conditions,
-//! with every one of our rules, refuses what it can't judge, and is bound everywhere with `Deny`.
+//! with every one of our rules, refuses what it can't evaluate, and is bound everywhere with `Deny`.
 //! Stricter is fine: further rules, and other wording of messages.
 //!
 //! Limits: a user who may change these policies can weaken and restore them unnoticed, and cluster administrators
@@ -161,7 +161,7 @@ impl fmt::Display for PolicyProblem {
     }
 }
 
-/// Asks the API server for our policies and judges them: eight small reads by name, at once.
+/// Asks the API server for our policies and evaluates them: eight small reads by name, at once.
 ///
 /// What the operator may not read counts as not enforced.
 ///
@@ -181,8 +181,8 @@ pub async fn verify_against(
     client: &Client,
     wanted: &[ValidatingAdmissionPolicy],
 ) -> Result<Verifiability, VerifiabilityError> {
-    let looks = wanted.iter().map(|wanted| read_installed(client, name_of(wanted)));
-    match try_join_all(looks).await {
+    let reads = wanted.iter().map(|wanted| read_installed(client, name_of(wanted)));
+    match try_join_all(reads).await {
         Ok(found) => Ok(check_policies(wanted, &found)),
         Err(kube::Error::Api(status)) if status.code == 403 => Ok(unreadable(wanted, &status.message)),
         Err(error) => Err(VerifiabilityError::Kubernetes(Box::new(error))),

@@ -38,7 +38,7 @@ impl PreparedPipeline {
         Ok(Self { object, pipeline, applied, inventory, inventory_is_own, settled })
     }
 
-    /// The pipeline's claim on names that nobody owns yet.
+    /// The pipeline's claim on names without an owner.
     pub(super) fn claim(&self) -> QueueClaim {
         let Identity { namespace, name, uid, .. } = &self.pipeline.identity;
         QueueClaim {

@@ -17,7 +17,7 @@ use crate::topology::ownership::Inventory;
 use crate::topology::plan::Blocked;
 use crate::topology::validate::Pipeline;
 
-/// No more findings wait for the API server; the next look finds again what is not repaired.
+/// No more findings wait for the API server; the next check finds again what is not repaired.
 const MOST_UNREPORTED: usize = 256;
 
 /// What was reported of each pipeline, by UID.
@@ -26,10 +26,10 @@ pub(crate) struct Reported(Mutex<HashMap<String, ReportedDrift>>);
 
 #[derive(Debug, Default)]
 struct ReportedDrift {
-    /// What it differs in: found again at every look, it is news only once. Unknown after
+    /// What it differs in: found again at every check, it is news only once. Unknown after
     /// a start.
     open: Option<BTreeSet<String>>,
-    /// News that the API server would not take: once repaired, no look finds it again.
+    /// News that the API server would not take: once repaired, no check finds it again.
     unreported: Vec<DetectedDrift>,
     /// How many were repaired since the start.
     repaired: i64,

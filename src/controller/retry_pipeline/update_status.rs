@@ -34,7 +34,7 @@ const MAX_QUEUES: usize = 112;
 /// The longest name of a broker's user, or list of them, in bytes.
 pub(super) const MAX_USER: usize = 255;
 
-/// The status after a look at the broker.
+/// The status after a read of the vhost.
 pub(super) fn status_after(
     object: &RetryPipeline,
     pipeline: &Pipeline,

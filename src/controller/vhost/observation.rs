@@ -67,7 +67,7 @@ pub(crate) struct VhostState {
 /// A state of the vhost, and the turn to write to it.
 ///
 /// A worker declares the first queue of a batch when every reconciliation has used or dropped its observation. So
-/// nobody keeps one for longer than it takes to compare and to record, or asks for another one meanwhile.
+/// no caller keeps one for longer than it takes to compare and to record, or asks for another one meanwhile.
 pub(crate) struct Observation {
     // Dropped before the turn, so that the worker can go on with it.
     pub(crate) state: Arc<VhostState>,
@@ -122,7 +122,7 @@ pub(super) type WriteResult = Result<Option<Arc<VhostState>>, VhostError>;
 pub(super) struct WriteRequest {
     pub(super) uid: String,
     pub(super) plan: Plan,
-    /// The objects that the pipeline has then; `None` if nobody needs the expected state.
+    /// The objects that the pipeline has then; `None` if the expected state is not needed.
     pub(super) known: Option<PipelineObjects>,
     pub(super) reply: oneshot::Sender<WriteResult>,
 }

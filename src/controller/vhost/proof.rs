@@ -13,10 +13,10 @@ use crate::broker::management::IN_FLIGHT;
 use crate::broker::{AddressGuard, BrokerError, Endpoint, amqp};
 use crate::topology::observed::Observed;
 
-/// How far apart the two looks must be.
+/// How far apart the two checks must be.
 pub(crate) const APART: Duration = Duration::from_secs(10);
 
-/// After this time a first look says nothing any more about a second one: the queue
+/// After this time a first check says nothing any more about a second one: the queue
 /// may have been in use in between.
 const STALE: Duration = Duration::from_secs(120);
 
@@ -24,7 +24,7 @@ const STALE: Duration = Duration::from_secs(120);
 #[derive(Debug, Default)]
 pub(super) struct Proofs(HashMap<String, Instant>);
 
-/// What a look at some queues has shown. A queue that is in neither was seen empty,
+/// What a check of some queues has shown. A queue that is in neither was seen empty,
 /// and is to be looked at again.
 #[derive(Debug, Default)]
 pub(crate) struct Emptiness {

@@ -1,4 +1,4 @@
-//! What happens in queues between two comparisons: who consumes from those that nobody may consume from, whether dead
+//! What happens in queues between two comparisons: who consumes from those that no client may consume from, whether dead
 //! letters move, and what the consumers of work queues do with their messages.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,7 +26,7 @@ pub(crate) struct WatchedQueues {
     pub(crate) has_status: bool,
     pub(crate) retry_queues: Vec<String>,
     pub(crate) delays: Vec<Duration>,
-    /// Whether its mode has retry queues, from which nobody may consume.
+    /// Whether its mode has retry queues, from which no client may consume.
     pub(crate) has_tiers: bool,
     /// Whether the broker itself delays retries.
     pub(crate) is_native: bool,
@@ -133,7 +133,7 @@ impl ActivityWatch {
 pub(super) struct ActivityReading {
     pipelines: Vec<WatchedQueues>,
     consumers: Result<broker::VhostConsumers, BrokerError>,
-    /// Missing in the first read, which a start waits for: consumers are judged by what changes between two reads.
+    /// Missing in the first read, which a start waits for: consumers are evaluated by what changes between two reads.
     counts: Option<Result<BTreeMap<String, QueueCounts>, BrokerError>>,
 }
 

@@ -95,7 +95,7 @@ impl Writer {
             let calls: Vec<_> = steps.iter().map(|planned| self.step_in_turn(planned)).collect();
             let mut results = futures::stream::iter(calls).buffer_unordered(IN_FLIGHT);
             let mut failed = None;
-            // A write that is under way is not dropped: nobody could say what it did.
+            // A write that is under way is not dropped: its result would be unknown.
             while let Some(result) = results.next().await {
                 failed = failed.or(result.err());
             }
@@ -204,8 +204,8 @@ impl Writer {
         cell.get_or_init(declare).await.clone()
     }
 
-    /// Marks what we have just declared. Where it was there already, somebody else
-    /// was faster: it is not ours, and the next look decides.
+    /// Marks what we have just declared. Where it was there already, another client
+    /// was faster: it is not ours, and the next check decides.
     async fn mark_new(&self, declared: Declared, marker: &Binding) -> Result<(), VhostError> {
         debug_assert_eq!(marker.source, OWNER_EXCHANGE);
         if declared == Declared::Existed {

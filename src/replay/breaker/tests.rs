@@ -16,7 +16,7 @@ fn guard() -> RunGuard {
     }
 }
 
-/// A look at a queue of 1,000 of which so many moved, and so many came back.
+/// A check at a queue of 1,000 of which so many moved, and so many came back.
 fn look(moved: u64, back: u64, held: u64, second: u64) -> OriginQueueCheck {
     OriginQueueCheck {
         ready: 1_000 - moved - held + back,

@@ -1,4 +1,4 @@
-//! After too many came back: a wait with nothing held, a few messages as a test, a verdict.
+//! After too many came back: a wait with nothing held, a few messages as a test, a decision.
 
 use std::time::Duration;
 
@@ -89,7 +89,7 @@ impl Engine {
         }
     }
 
-    /// Judges a test by what came back since its pass began.
+    /// Evaluates a test by what came back since its pass began.
     pub(super) fn evaluate_canary(&mut self, check: OriginQueueCheck, now: Duration) {
         let CanaryTest::Watching(watch) = self.canary else { return };
         let since = now.saturating_sub(self.pass.began);

@@ -21,7 +21,7 @@ pub struct Tag {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CommandNumber(pub u64);
 
-/// A fate without the message.
+/// A decision without the message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PublishOutcome {
     /// Publish it; the flag says that it goes to the queue for messages replayed too often.
@@ -62,7 +62,7 @@ pub enum EngineEvent {
         /// Messages ready.
         ready: u64,
     },
-    /// A message was read and judged.
+    /// A message was read and classified.
     Read {
         /// Which.
         tag: Tag,
@@ -89,9 +89,9 @@ pub enum EngineEvent {
     Checkpointed(CommandNumber),
     /// It is not, with the reason in words.
     CheckpointFailed(CommandNumber, String),
-    /// What a look showed.
+    /// What a check showed.
     QueuesChecked {
-        /// Which look.
+        /// Which check.
         order: CommandNumber,
         /// Messages ready in the origin queue.
         ready: u64,
@@ -185,7 +185,7 @@ pub enum EngineCommand {
     Flush(CommandNumber),
     /// Keep this, after those ordered before.
     Checkpoint(CommandNumber, Checkpoint),
-    /// Look at the origin queue and the target.
+    /// Count the origin queue and the target.
     CheckQueues(CommandNumber),
     /// Count the messages of this run that are in the origin queue again.
     CountReturns(CommandNumber),

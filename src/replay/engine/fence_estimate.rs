@@ -26,7 +26,7 @@ pub(super) struct FenceEstimate {
 }
 
 impl FenceEstimate {
-    /// After a crash: nobody knows how often connections were lost before it.
+    /// After a crash: it is unknown how often connections were lost before it.
     pub(super) fn after_crash(doubt: u64) -> Self {
         Self { doubt, scattered: true, read_ahead: u64::from(u16::MAX), ..Self::default() }
     }
@@ -60,7 +60,7 @@ impl FenceEstimate {
         min(next, self.possible)
     }
 
-    /// Messages that may have moved with a checkpoint that nobody could correct.
+    /// Messages that may have moved with a checkpoint that was never corrected.
     pub(super) fn may_have_moved(&self, allowed: u64) -> u64 {
         self.doubt + allowed
     }

@@ -102,7 +102,7 @@ impl Engine {
         self.moved() + self.flow.open + uncounted >= most
     }
 
-    /// Whether the pace allows another message now. A look and a checkpoint come first where
+    /// Whether the pace allows another message now. A check and a checkpoint come first where
     /// they are due.
     fn turn_comes(&mut self, now: Duration) -> bool {
         if self.rate.between_batches() {

@@ -10,15 +10,15 @@ use super::phase::{AfterPass, EnginePhase};
 use super::returns::ReturnEstimate;
 use crate::replay::breaker::OriginQueueCheck;
 
-/// How often it looks at least.
+/// How often it checks at least.
 const EACH: Duration = Duration::from_secs(1);
-/// How often it looks at most, however short the batches are.
+/// How often it checks at most, however short the batches are.
 const AT_MOST_EACH: Duration = Duration::from_millis(20);
 /// How long nothing may be ready and nothing come until the queue counts as read. What is ready is
 /// no longer counted once it is on its way to us; and a quorum queue without a leader counts none.
 const SILENCE: Duration = Duration::from_secs(10);
 
-/// What is known from looks, and what is asked.
+/// What is known from checks, and what is asked.
 #[derive(Debug, Default)]
 pub(super) struct QueueChecks {
     asked: Option<PendingCheck>,
@@ -27,13 +27,13 @@ pub(super) struct QueueChecks {
     seen: bool,
     /// Whether one was asked and answered since the last batch ended.
     seen_between: bool,
-    /// When a look found nothing ready, and how much was read by then.
+    /// When a check found nothing ready, and how much was read by then.
     empty_at: Option<(Duration, u64)>,
     /// Why the target should get nothing now, in words.
     pub(super) obstacle: Option<String>,
 }
 
-/// A look under way.
+/// A check under way.
 #[derive(Clone, Copy, Debug)]
 struct PendingCheck {
     order: CommandNumber,
@@ -78,7 +78,7 @@ impl Engine {
         }
     }
 
-    /// Looks before a batch. A batch that lasts longer than a look waits for what it shows: else
+    /// Checks the queues before a batch. A batch that lasts longer than a check waits for what it shows: else
     /// a breaker would trip a batch too late. The answer for a shorter one may come while it is
     /// under way, so that it costs no time; but a batch later it must be there.
     pub(super) fn check_queues_before_batch(&mut self, now: Duration) -> bool {
@@ -166,7 +166,7 @@ impl Engine {
         }
     }
 
-    /// Looks again while a test is watched.
+    /// Checks again while a test is watched.
     pub(super) fn check_queues_while_resting(&mut self, now: Duration) {
         self.check_queues_each_second(now);
     }

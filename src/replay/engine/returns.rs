@@ -39,7 +39,7 @@ pub(super) struct Returns {
     total: u64,
     /// What each count has added, with how many messages had moved by then.
     counts: VecDeque<(u64, u64)>,
-    /// Arrivals are not judged before that: they were found to be other messages.
+    /// Arrivals are not evaluated before that: they were found to be other messages.
     pub(super) trusted_until: Duration,
 }
 

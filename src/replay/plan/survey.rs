@@ -108,7 +108,7 @@ pub struct Survey {
     headers: Vec<(String, ValueSketch)>,
 }
 
-/// What is counted of a message, taken before the judge takes the message.
+/// What is counted of a message, taken before the classifier takes the message.
 struct MessageTraits {
     class: Class,
     origin: String,
@@ -122,7 +122,7 @@ struct MessageTraits {
 }
 
 impl Survey {
-    /// A survey for a run, whose judge decides what matches; `headers` are those that may be
+    /// A survey for a run, whose classifier decides what matches; `headers` are those that may be
     /// shown.
     #[must_use]
     pub fn new(classifier: ReplayClassifier, run: &str, fence: RunFence, headers: &[String]) -> Self {

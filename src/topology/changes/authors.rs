@@ -11,7 +11,7 @@ const MOST: usize = 1_024;
 
 /// The user of the last change of each object, by the object's name as findings have it.
 ///
-/// As long as every change is heard, the last one is whoever made what a look finds. Once
+/// As long as every change is heard, the last one is the author of what a check finds. Once
 /// changes may have been missed, forget all.
 #[derive(Clone, Debug, Default)]
 pub struct ChangeAuthors {

@@ -8,7 +8,7 @@ use crate::topology::model::Destination;
 use crate::topology::plan::Step;
 
 /// So long after it was written a change may be told. What is not told by then was there
-/// already, and must not hide somebody else's change for longer.
+/// already, and must not hide another user's change for longer.
 const LATEST: Duration = Duration::from_secs(30);
 
 /// Changes that are about to be told of us, each as often as it was written.

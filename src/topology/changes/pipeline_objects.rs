@@ -32,7 +32,7 @@ impl AffectedPipelines {
                 Destination::Exchange(name) if name == OWNER_EXCHANGE => Self::Every,
                 object => Self::Objects([hash(object); 2]),
             },
-            // Where a shared exchange leads beside our queues is nobody's business here.
+            // Where a shared exchange leads apart from the pipeline's queues does not matter.
             BrokerChange::Bound(binding) | BrokerChange::Unbound(binding) => {
                 Self::Objects([hash(&binding.destination), hash(&ClosedExchange(&binding.source))])
             }

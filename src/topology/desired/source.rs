@@ -50,7 +50,7 @@ impl Builder<'_> {
         }
         let mut policy = self.policy("source", &queue, definition);
         if declared {
-            // One of somebody else that hides it would lose dead letters.
+            // Another user's policy that hides it would lose dead letters.
             policy.priority = MAX_PRIORITY;
         }
         let name = queue.name.clone();

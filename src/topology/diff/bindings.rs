@@ -13,7 +13,7 @@ use super::super::uses;
 use super::{ComparisonInput, DiffBuilder};
 
 impl DiffBuilder<'_> {
-    /// Binds where both ends are usable, and unbinds what nobody asked for; never
+    /// Binds where both ends are usable, and unbinds what the spec does not list; never
     /// to or from what is not ours.
     pub(super) fn bindings(&mut self, desired: &Desired) {
         let extra = self.extra_bindings(desired);
@@ -48,7 +48,7 @@ impl DiffBuilder<'_> {
         if wanted == Stage::Return && exists { Stage::Tier } else { wanted }
     }
 
-    /// Looks at one of the user's bindings, and records it where it holds.
+    /// Compares one of the user's bindings, and records it where it holds.
     fn user_binding(&mut self, desired: &Desired, binding: &Binding) {
         let observed = self.context.observed;
         let ours = desired.exchanges.iter().any(|exchange| exchange.exchange.name == binding.source);
@@ -137,7 +137,7 @@ impl DiffBuilder<'_> {
         }
     }
 
-    /// Bindings that nobody asked for and that change a message's way.
+    /// Bindings that the spec does not list and that change a message's way.
     fn extra_bindings(&self, desired: &Desired) -> Vec<(Stage, Binding)> {
         let wanted: BTreeSet<&Binding> = desired.bindings.iter().map(|wanted| &wanted.binding).collect();
         let observed = self.context.observed;

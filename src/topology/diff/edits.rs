@@ -280,7 +280,7 @@ impl<'a> DiffBuilder<'a> {
         })
     }
 
-    /// Whether the source is not to be judged by what the other owner would want.
+    /// Whether the source is not to be evaluated by what the other owner would want.
     pub(super) fn is_ownership_refused(&self) -> bool {
         self.refusals.contains_key(OWNERSHIP)
     }
@@ -313,7 +313,7 @@ impl<'a> DiffBuilder<'a> {
 /// Where a retry queue of ours leads to.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum RetryQueueTarget {
-    /// Through a return exchange: the broker walks the ladder.
+    /// Through a return exchange: the broker routes the retries.
     Return,
     /// Straight to the source: a client publishes to it.
     Client,

@@ -24,7 +24,7 @@ struct ExistingObject<'a> {
     shared: bool,
     /// Whether its application may have declared it.
     by_application: bool,
-    /// Whether nobody can have used it yet.
+    /// Whether no client can have used it yet.
     untouched: bool,
     /// False for a quorum queue without a majority.
     responds: bool,
@@ -40,7 +40,7 @@ pub(super) enum ObjectOwner {
     Ours(RecordState),
     /// Redrive was declaring it, and it does not respond.
     NotResponding,
-    /// Not ours, or nobody's, and not as wanted.
+    /// Not owned by this pipeline, and different from the spec.
     Unequal,
     Conflict(String),
 }
@@ -159,7 +159,7 @@ impl DiffBuilder<'_> {
         }
     }
 
-    /// Judges an object that exists, and marks it where the marker is missing.
+    /// Compares an object that exists, and marks it where the marker is missing.
     fn existing(&mut self, existing: &ExistingObject<'_>) {
         let ExistingObject { key, object, mismatches, generation, .. } = existing;
         let is_marked =
@@ -231,7 +231,7 @@ impl DiffBuilder<'_> {
             MarkerOwnership::Unmarked if !equal => ObjectOwner::Unequal,
             // Declared by us a moment ago, and killed before the marker was written.
             MarkerOwnership::Unmarked if known == Some(RecordState::Intended) && existing.untouched => ours(false),
-            // Somebody deleted and declared it again, or took the marker away: it
+            // Another user deleted and declared it again, or took the marker away: it
             // is used, but nothing that we can't prove to be ours is deleted.
             MarkerOwnership::Unmarked if recorded || self.context.adopt || existing.by_application => ours(true),
             MarkerOwnership::Unmarked => ObjectOwner::Conflict(

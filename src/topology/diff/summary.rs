@@ -38,7 +38,7 @@ pub fn client_contract(pipeline: &Pipeline, desired: &Desired, observed: &Observ
         .collect()
 }
 
-/// A queue with the arguments that it was declared with, which nobody can change.
+/// A queue with the arguments that it was declared with, which are immutable.
 fn with_arguments(queue: &Queue, found: &ObservedQueue) -> Queue {
     let mut arguments = found.arguments.clone();
     arguments.insert("x-queue-type".to_owned(), found.kind.as_str().into());

@@ -20,7 +20,7 @@ use super::super::spec::{
 };
 use super::super::validate::MAX_PRIORITY;
 use super::numbers::{self, SettingsPlace};
-use super::own::{bare, bare_source, ladder, read_bindings};
+use super::own::{bare, bare_source, read_bindings, retries};
 use super::{ImportInput, PipelineGuess, naming};
 use graph::DeadLetterRoute;
 pub(super) use graph::QueueGraph;
@@ -46,7 +46,7 @@ impl<'a> QueueGraph<'a> {
         }
         let untimed = self.untimed(name);
         if !untimed.is_empty() {
-            return Err(UnfitReason::Untimed(ladder::shown(&untimed)));
+            return Err(UnfitReason::Untimed(retries::shown(&untimed)));
         }
         let route = self.dead_letter_routes.get(name);
         let error_queue = self.error_queue(name);
@@ -61,11 +61,11 @@ impl<'a> QueueGraph<'a> {
             ));
         }
         let tiers = self.tiers.get(name).into_iter().flatten().copied();
-        let ladder = ladder::of_application(input, name, tiers).map_err(UnfitReason::Names)?;
-        let ladder = ladder
+        let retries = retries::of_application(input, name, tiers).map_err(UnfitReason::Names)?;
+        let retries = retries
             .into_iter()
             .next()
-            .unwrap_or_else(|| ladder::FoundRetries::without_tiers(Mode::Application));
+            .unwrap_or_else(|| retries::FoundRetries::without_tiers(Mode::Application));
         let holding = dlq.and_then(|dlq| self.observed.queues.get(dlq));
         let policy = route.and_then(|route| route.policy);
         let managed = route.is_some() && policy.is_none();
@@ -74,15 +74,15 @@ impl<'a> QueueGraph<'a> {
         } else {
             external_spec(input, name, queue)
         };
-        let is_retried_by_client = error_queue.is_some() && ladder.delays.is_empty();
+        let is_retried_by_client = error_queue.is_some() && retries.delays.is_empty();
         spec.mode = if is_retried_by_client { Mode::None } else { Mode::Application };
         spec.dead_letter.template =
             dlq.map_or_else(|| "{queue}.dlq".to_owned(), |dlq| naming::of_queue(name, dlq));
         fill_holding(&mut spec, holding);
-        spec.delays = Delays::List(ladder.delays);
-        spec.jitter = ladder.jitter;
-        (spec.retry_type, spec.retry_group_size) = (ladder.kind, ladder.group_size);
-        if let Some(naming) = ladder.naming {
+        spec.delays = Delays::List(retries.delays);
+        spec.jitter = retries.jitter;
+        (spec.retry_type, spec.retry_group_size) = (retries.kind, retries.group_size);
+        if let Some(naming) = retries.naming {
             (spec.retry_template, spec.number_from) = (naming.template, naming.number_from);
         }
         let mut remarks = reasons::remarks(name, managed, dlq.is_some(), policy);
@@ -123,7 +123,7 @@ impl<'a> QueueGraph<'a> {
                 let names: Vec<&str> = several.iter().map(|exchange| exchange.name.as_str()).collect();
                 remarks.push(format!(
                     "{queue} is bound to {}, but a RetryPipeline declares at most one exchange: their application keeps them.",
-                    ladder::shown(&names)
+                    retries::shown(&names)
                 ));
             }
         }

@@ -144,10 +144,10 @@ impl ImportState<'_> {
                 Some(queue) => own::read(self.input, &owner, &objects, queue),
                 None => Err("its ownership markers name no work queue".to_owned()),
             };
-            let judged = guesses
+            let evaluated = guesses
                 .map_err(|why| Refused::new(why, MANIFEST))
                 .and_then(|guesses| self.best(&owner, guesses));
-            match judged {
+            match evaluated {
                 Ok(mut described) => {
                     if twice {
                         described.remarks.push(TWICE.to_owned());
@@ -174,13 +174,13 @@ impl ImportState<'_> {
             }
             let related = graph.related(queue);
             let owner = self.fresh(queue);
-            let judged = match graph.read(self.input, queue) {
+            let evaluated = match graph.read(self.input, queue) {
                 Ok(guesses) => {
                     self.best(&owner, guesses).map_err(|refused| (refused.why, refused.instead.to_owned()))
                 }
                 Err(refused) => Err(refused),
             };
-            match judged {
+            match evaluated {
                 Ok(described) => {
                     self.names.insert((owner.namespace, owner.name));
                     self.describe(described);

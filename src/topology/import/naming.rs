@@ -14,7 +14,7 @@ pub(super) struct RetryQueueName {
     pub(super) delay: i64,
 }
 
-/// A template that gives a ladder's names, and the ladder in the order of its numbers.
+/// A template that gives the retry queues' names, and the queues in the order of their numbers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RetryQueueNaming {
     pub(super) template: String,

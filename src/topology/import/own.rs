@@ -4,8 +4,8 @@
 //! Markers show which objects belong to a pipeline. The purpose of each follows from its name, and from
 //! the path of a message through them.
 
-mod chain;
-pub(super) mod ladder;
+pub(super) mod retries;
+mod routing;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,8 +22,8 @@ use super::super::spec::{
 use super::naming::{self, RetryQueueNaming};
 use super::numbers::{self, SettingsPlace};
 use super::{ImportInput, PipelineGuess};
-use chain::FoundRouting;
-use ladder::FoundRetries;
+use retries::FoundRetries;
+use routing::FoundRouting;
 
 /// Most bindings that a pipeline lists.
 const MAX_BINDINGS: usize = 64;
@@ -49,7 +49,7 @@ pub(super) fn owners<'a>(input: &ImportInput<'a>) -> BTreeMap<Identity, OwnedObj
     found
 }
 
-/// The source queue: the one that the chain is named after, that a policy makes dead-letter, or that
+/// The source queue: the one that the routing is named after, that a policy makes dead-letter, or that
 /// the retry queues lead to.
 pub(super) fn source(
     input: &ImportInput<'_>,
@@ -112,16 +112,16 @@ pub(super) fn read(
 
 impl OwnedPipelineReader<'_> {
     fn guesses(&self) -> Result<Vec<PipelineGuess>, String> {
-        let chain = FoundRouting::read(self.input, self.queue, self.objects)?;
+        let routing = FoundRouting::read(self.input, self.queue, self.objects)?;
         let own = self.input.policies.named(&policy_name(self.owner, "source"));
-        let dlq = match &chain {
-            Some(chain) => chain.dlq.clone(),
+        let dlq = match &routing {
+            Some(routing) => routing.dlq.clone(),
             None => self.straight(own)?,
         };
         let holding = self.input.observed.queues.get(&dlq);
         let dlq_policy = self.input.policies.named(&policy_name(self.owner, "dlq"));
         let other = if self.ownership == SourceOwnership::External { self.other_policy() } else { None };
-        let ladder = self.ladder(chain.as_ref(), &dlq)?;
+        let candidates = self.read_retries(routing.as_ref(), &dlq)?;
         let mut spec = self.base(&dlq, holding, dlq_policy);
         spec.merge_policy = other.is_some();
         // That of a Shared source has a priority of its own.
@@ -130,17 +130,17 @@ impl OwnedPipelineReader<'_> {
             SettingsSpec::Arguments if self.ownership.uses_policy() => SettingsSpec::Policy { priority: 10 },
             settings => settings,
         };
-        if let Some(chain) = chain {
-            spec.dead_letter.quarantine = chain.categories;
+        if let Some(routing) = routing {
+            spec.dead_letter.quarantine = routing.categories;
         }
         let remarks = self.read_bindings(&mut spec.source);
         let sources = if other.is_some() { vec![other, None] } else { vec![None] };
         let mut guesses = Vec::new();
         for merged in sources {
             let numbers = SettingsPlace::new(self.by_arguments(), own);
-            for ladder in &ladder {
+            for retries in &candidates {
                 let mut spec = spec.clone();
-                self.fill(&mut spec, ladder, &numbers, merged);
+                self.fill(&mut spec, retries, &numbers, merged);
                 guesses.push(PipelineGuess { spec, remarks: remarks.clone() });
             }
         }
@@ -156,12 +156,12 @@ impl OwnedPipelineReader<'_> {
     fn fill(
         &self,
         spec: &mut PipelineSpec,
-        ladder: &FoundRetries,
+        retries: &FoundRetries,
         numbers: &SettingsPlace<'_>,
         merged: Option<&Policy>,
     ) {
         numbers::read_source(&mut spec.source, &numbers.without(merged));
-        spec.mode = ladder.mode;
+        spec.mode = retries.mode;
         if let Mode::Native { attempts, .. } = &mut spec.mode {
             *attempts =
                 numbers.get("delivery-limit").unwrap_or(super::super::desired::DEFAULT_DELIVERY_LIMIT);
@@ -169,17 +169,17 @@ impl OwnedPipelineReader<'_> {
         let limit = numbers.get("delivery-limit");
         spec.source.delivery_limit = numbers::delivery_limit(
             spec.source.kind,
-            ladder.mode,
-            ladder.delays.len(),
+            retries.mode,
+            retries.delays.len(),
             self.input.facts,
             limit,
         );
-        if ladder.mode.has_tiers() {
-            spec.delays = Delays::List(ladder.delays.clone());
-            spec.jitter = ladder.jitter;
-            spec.retry_type = ladder.kind;
-            spec.retry_group_size = ladder.group_size;
-            if let Some(RetryQueueNaming { template, number_from, .. }) = &ladder.naming {
+        if retries.mode.has_tiers() {
+            spec.delays = Delays::List(retries.delays.clone());
+            spec.jitter = retries.jitter;
+            spec.retry_type = retries.kind;
+            spec.retry_group_size = retries.group_size;
+            if let Some(RetryQueueNaming { template, number_from, .. }) = &retries.naming {
                 spec.retry_template.clone_from(template);
                 spec.number_from = *number_from;
             }
@@ -227,18 +227,18 @@ impl OwnedPipelineReader<'_> {
         matching.into_iter().find(|policy| !is_policy_of(self.owner, policy))
     }
 
-    fn ladder(&self, chain: Option<&FoundRouting>, dlq: &str) -> Result<Vec<FoundRetries>, String> {
-        if let Some(chain) = chain.filter(|chain| chain.has_ladder()) {
-            return chain.walk(self.input, self.queue, dlq);
+    fn read_retries(&self, routing: Option<&FoundRouting>, dlq: &str) -> Result<Vec<FoundRetries>, String> {
+        if let Some(routing) = routing.filter(|routing| routing.has_tiers()) {
+            return routing.walk(self.input, self.queue, dlq);
         }
         let own = self.input.policies.named(&policy_name(self.owner, "source"));
         let numbers = SettingsPlace::new(self.by_arguments(), own);
         if let (Some(min), Some(max)) = (numbers.get("delayed-retry-min"), numbers.get("delayed-retry-max")) {
             return Ok(vec![FoundRetries::without_tiers(Mode::Native { min, max, attempts: 0 })]);
         }
-        let tiers = ladder::of_application(self.input, self.queue, self.objects.queues.iter().copied())?;
+        let tiers = retries::of_application(self.input, self.queue, self.objects.queues.iter().copied())?;
         if tiers.is_empty() {
-            let mode = if chain.is_some() { Mode::None } else { Mode::Application };
+            let mode = if routing.is_some() { Mode::None } else { Mode::Application };
             return Ok(vec![FoundRetries::without_tiers(mode)]);
         }
         Ok(tiers)

@@ -51,8 +51,8 @@ fn specification(mode: &str, ownership: &str, longest: Longest, length: usize) -
     let of = |part: Longest, most: usize| if longest == part { most } else { length.min(most) };
     let bound = of(Longest::Bindings, 255);
     let queue = if mode == "Application" { length.min(225) } else { length.min(220) };
-    // A pipeline without a ladder has no retry queues to name.
-    let ladder = matches!(mode, "Broker" | "Application").then(|| {
+    // A pipeline without delays has no retry queues to name.
+    let delays = matches!(mode, "Broker" | "Application").then(|| {
         json!({
             "delays": (1..=32).map(|seconds| format!("{seconds}s")).collect::<Vec<_>>(),
             "jitter": {"percent": 10, "shards": 2},
@@ -60,7 +60,7 @@ fn specification(mode: &str, ownership: &str, longest: Longest, length: usize) -
             "groupSize": 15,
         })
     });
-    let mut retry = ladder.unwrap_or_else(|| json!({}));
+    let mut retry = delays.unwrap_or_else(|| json!({}));
     retry["mode"] = mode.into();
     if mode == "Native" {
         retry["native"] = json!({"min": "1s", "max": "3649d", "attempts": 10_000});

@@ -2,7 +2,7 @@
 //!
 //! Guarantees: pure, one finding for each thing found, in a fixed order; the name of a check
 //! never changes, and its sentence says what to do. Left out: what shows only when the run
-//! begins, such as somebody else's exclusive consumer.
+//! begins, such as another client's exclusive consumer.
 
 mod messages;
 mod origin;

@@ -128,7 +128,7 @@ impl<'a> ExpressionCheck<'a> {
     }
 
     fn variable(&mut self, node: &IdedExpr, name: &str, in_loop: bool) -> Result<(), ExpressionProblem> {
-        // The accumulator that a macro makes has a name that nobody can write.
+        // The accumulator that a macro makes has a name that no expression can contain.
         if name.starts_with('@') || self.bound.contains(&name) {
             self.uses.outside += 1;
             return Ok(());

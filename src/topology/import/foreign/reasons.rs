@@ -5,7 +5,7 @@ use super::super::super::model::Policy;
 use super::super::super::names;
 use super::super::super::observed::ObservedQueue;
 use super::super::ImportInput;
-use super::super::own::ladder::shown;
+use super::super::own::retries::shown;
 use super::super::verify::NEW_WORK_QUEUE;
 
 const SWITCH: &str = "let the application publish to them, and delete the old ones once they are empty";

@@ -8,7 +8,7 @@ use super::super::super::validate::MAX_TIERS;
 use super::super::ImportInput;
 use super::super::numbers;
 use super::OwnedObjects;
-use super::ladder::{FoundRetries, FoundTier};
+use super::retries::{FoundRetries, FoundTier};
 
 /// More exchanges than a chain can have.
 const LONGEST: usize = 32;
@@ -74,7 +74,7 @@ impl FoundRouting {
     }
 
     /// Whether it leads from tier to tier.
-    pub(super) fn has_ladder(&self) -> bool {
+    pub(super) fn has_tiers(&self) -> bool {
         self.ladder.is_some()
     }
 

@@ -8,9 +8,9 @@ use super::super::super::spec::{JitterSpec, Mode};
 use super::super::ImportInput;
 use super::super::naming::{self, RetryQueueName, RetryQueueNaming};
 use super::super::numbers;
-use super::chain::without_generation;
+use super::routing::without_generation;
 
-/// What a ladder asks for.
+/// The retry settings of existing retry queues.
 #[derive(Clone, Debug)]
 pub(in super::super) struct FoundRetries {
     pub(in super::super) mode: Mode,
@@ -46,7 +46,7 @@ impl FoundRetries {
         }
     }
 
-    /// The ladders that these steps may be: names end in a generation, or only look so.
+    /// The possible retry settings of these tiers: names end in a generation, or only look so.
     pub(super) fn of_steps(queue: &str, mode: Mode, steps: &[FoundTier]) -> Result<Vec<Self>, String> {
         let Some(one) = steps.first() else { return Ok(Vec::new()) };
         let (delays, jitter) = delays(steps).ok_or("its retry queues have delays that no jitter gives")?;
@@ -61,7 +61,7 @@ impl FoundRetries {
         if !forms.contains(&whole) {
             forms.push(whole);
         }
-        let ladders: Vec<Self> = forms
+        let candidates: Vec<Self> = forms
             .into_iter()
             .filter_map(|tiers| naming::find(queue, &tiers, first))
             .map(|naming| Self {
@@ -73,10 +73,10 @@ impl FoundRetries {
                 naming: Some(naming),
             })
             .collect();
-        if ladders.is_empty() {
+        if candidates.is_empty() {
             Err(no_template(steps.iter().map(|step| step.name.as_str())))
         } else {
-            Ok(ladders)
+            Ok(candidates)
         }
     }
 }
@@ -100,7 +100,7 @@ pub(in super::super) fn shown(names: &[&str]) -> String {
 }
 
 impl FoundTier {
-    /// The tier that a rule of the ladder leads to.
+    /// The tier that a rule of `Q.dlx.ladder` leads to.
     pub(super) fn at(
         input: &ImportInput<'_>,
         names: &PipelineNames<'_>,
@@ -146,7 +146,7 @@ impl FoundTier {
     }
 }
 
-/// The ladders that the queues of mode Application may be, those of the same shards together.
+/// The possible retry settings of queues in mode Application, those of the same shards together.
 pub(in super::super) fn of_application<'a>(
     input: &ImportInput<'_>,
     source: &str,
@@ -165,9 +165,9 @@ pub(in super::super) fn of_application<'a>(
     let whole = FoundRetries::of_steps(source, Mode::Application, &whole);
     let sharded = sharded(&tiers).map(|steps| FoundRetries::of_steps(source, Mode::Application, &steps));
     match sharded {
-        Some(Ok(mut ladders)) => {
-            ladders.extend(whole.unwrap_or_default());
-            Ok(ladders)
+        Some(Ok(mut candidates)) => {
+            candidates.extend(whole.unwrap_or_default());
+            Ok(candidates)
         }
         _ => whole.or_else(|why| match some.as_slice() {
             [] => Err(why),

@@ -139,6 +139,28 @@ async fn a_worker_that_is_killed_while_it_holds_messages_loses_none() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn messages_that_a_killed_worker_has_not_counted_are_found_when_they_come_back() {
+    let mut world = World::for_replays("rk-back").await;
+    Run::without_pods(&mut world);
+    world.start();
+    world.create_ready("orders", json!({})).await;
+    let wire = Wire::open(&world).await;
+    wire.publish("", DLQ, numbered(0..20)).await;
+    let guard = json!({"requireConsumers": false, "waitForReturns": "5s"});
+    let spec = json!({"select": {"limit": 8}, "pace": {"messagesPerSecond": 1}, "guard": guard});
+    let replay = world.replay("r", spec).await;
+    let mut run = Run::of(&world, &replay).await;
+    kill_one(&mut run, &wire, 0, 1).await;
+    let failing = wire.fail(SOURCE).await;
+    run.start().succeeds().await;
+    let replay = world.until_phase("r", "MessagesReturned").await;
+    let summary = replay.status.unwrap().summary.unwrap();
+    assert!(summary.returned.is_some_and(|returned| (1..=8).contains(&returned)), "{summary:?}");
+    failing.stop().await;
+    world.leave().await;
+}
+
 /// T27
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_that_is_killed_at_full_speed_loses_nothing() {

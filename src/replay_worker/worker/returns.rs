@@ -25,7 +25,9 @@ impl Worker<'_> {
     ) -> WorkResult {
         let guard = self.supervision.orders.borrow().guard.clone();
         let (wait, moved) = (guard.wait_for_returns, report.counts.replayed);
-        let Some(fence) = report.fence.filter(|_| moved > 0 && !wait.is_zero()) else {
+        // A killed worker may have moved messages without counting them.
+        let may_have_moved = moved + report.counts.duplicates_possible > 0;
+        let Some(fence) = report.fence.filter(|_| may_have_moved && !wait.is_zero()) else {
             return WorkResult::Ended(reached);
         };
         if !guard.require_consumers && !search.may_have_consumers().await.unwrap_or(true) {
@@ -86,7 +88,7 @@ impl Worker<'_> {
 
     fn returned(&self, reached: ProgressOutcome, returned: u64, moved: u64) -> ProgressOutcome {
         self.progress.update(|progress| progress.returned = i64::try_from(returned).ok());
-        let text = format!("{returned} of {moved} moved messages came back");
+        let text = format!("{returned} of {} moved messages came back", moved.max(returned));
         if reached.result == ReplayReason::Completed {
             outcome(
                 ReplayReason::MessagesReturned,

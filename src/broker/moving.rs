@@ -14,7 +14,7 @@ use futures::stream::{FuturesOrdered, Peekable};
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicPublishOptions, BasicQosOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-use lapin::{Channel, Confirmation, PublisherConfirm};
+use lapin::{Channel, Confirmation, Connection};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -90,8 +90,10 @@ pub async fn move_all(
     stop: &CancellationToken,
 ) -> Result<u64, MoveError> {
     let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive migration").await?;
+    // An alarm blocks the connection that publishes, and the notice of its end must not wait behind deliveries.
+    let publishing = amqp::connect(endpoint, guard, vhost, "redrive migration: publishes").await?;
     // What is not acknowledged goes back when the connection closes.
-    let moved = match MessageMover::begin(&connection, from, to).await {
+    let moved = match MessageMover::begin(&connection, &publishing, from, to).await {
         Ok(mut moving) => {
             let moved = moving.run(stop).await;
             skipping(&mut moving.deliveries, amqp::close(&connection)).await;
@@ -102,6 +104,7 @@ pub async fn move_all(
             Err(fault)
         }
     };
+    amqp::close(&publishing).await;
     moved.map_err(|fault| match fault {
         MoveFault::Client(error) if amqp::is_crash(&error) => {
             BrokerError::Unreadable { action: format!("move from queue {from:?} in vhost {vhost:?}") }.into()
@@ -139,6 +142,7 @@ type Confirmed = futures::future::BoxFuture<'static, (u64, lapin::Result<Confirm
 
 struct MessageMover<'a> {
     channel: Channel,
+    publisher: Channel,
     deliveries: Peekable<Deliveries>,
     from: ShortString,
     to: &'a str,
@@ -152,10 +156,16 @@ struct MessageMover<'a> {
 }
 
 impl<'a> MessageMover<'a> {
-    async fn begin(connection: &ReadingConnection, from: &str, to: &'a str) -> Result<Self, MoveFault> {
+    async fn begin(
+        connection: &ReadingConnection,
+        publishing: &Connection,
+        from: &str,
+        to: &'a str,
+    ) -> Result<Self, MoveFault> {
         let from = convert::short(from.to_owned()).map_err(|_| MoveFault::TooLong)?;
         let channel = connection.create_channel().await?;
-        channel.confirm_select(ConfirmSelectOptions::default()).await?;
+        let publisher = publishing.create_channel().await?;
+        publisher.confirm_select(ConfirmSelectOptions::default()).await?;
         channel.basic_qos(WINDOW, BasicQosOptions::default()).await?;
         let mut arguments = FieldTable::default();
         arguments.insert("x-priority".into(), AMQPValue::LongInt(PRIORITY));
@@ -163,6 +173,7 @@ impl<'a> MessageMover<'a> {
             connection.consume(&channel, from.clone(), ShortString::default(), arguments).await?.peekable();
         Ok(Self {
             channel,
+            publisher,
             deliveries,
             from,
             to,
@@ -184,6 +195,7 @@ impl<'a> MessageMover<'a> {
                 delivery = timeout(QUIET, self.deliveries.next()) => match delivery {
                     Ok(Some(delivery)) => self.publish(delivery?).await?,
                     Ok(None) => break,
+                    Err(_) if !self.is_connected() => return Err(MoveFault::Lost),
                     Err(_) if last.elapsed() > PATIENCE => return Err(MoveFault::Stalled),
                     Err(_) if self.under_way.is_empty() && self.is_queue_empty().await? => break,
                     Err(_) => {}
@@ -201,7 +213,11 @@ impl<'a> MessageMover<'a> {
         while let Some((tag, confirmation)) = self.next_confirmed().await? {
             self.handle_confirm(tag, confirmation).await?;
         }
-        if self.channel.status().connected() { Ok(()) } else { Err(MoveFault::Lost) }
+        if self.is_connected() { Ok(()) } else { Err(MoveFault::Lost) }
+    }
+
+    fn is_connected(&self) -> bool {
+        self.channel.status().connected() && self.publisher.status().connected()
     }
 
     async fn next_confirmed(&mut self) -> Result<Option<(u64, Confirmation)>, MoveFault> {
@@ -210,7 +226,7 @@ impl<'a> MessageMover<'a> {
             match timeout(QUIET, skipping(&mut self.deliveries, self.under_way.next())).await {
                 Ok(Some((tag, confirmed))) => return Ok(Some((tag, confirmed?))),
                 Ok(None) => return Ok(None),
-                Err(_) if !self.channel.status().connected() => return Err(MoveFault::Lost),
+                Err(_) if !self.is_connected() => return Err(MoveFault::Lost),
                 Err(_) if begun.elapsed() > PATIENCE => return Err(MoveFault::Stalled),
                 Err(_) => {}
             }
@@ -240,10 +256,9 @@ impl<'a> MessageMover<'a> {
         let properties = convert::to_properties(properties).map_err(|_| MoveFault::TooLong)?;
         let to = convert::short(self.to.to_owned()).map_err(|_| MoveFault::TooLong)?;
         let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
-        let confirm: PublisherConfirm = self
-            .channel
-            .basic_publish(ShortString::default(), to, options, &delivery.data, properties)
-            .await?;
+        let publish =
+            self.publisher.basic_publish(ShortString::default(), to, options, &delivery.data, properties);
+        let confirm = timeout(PATIENCE, publish).await.map_err(|_| MoveFault::Stalled)??;
         self.under_way.push_back(Box::pin(async move { (tag, confirm.await) }));
         Ok(())
     }

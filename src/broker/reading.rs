@@ -104,6 +104,10 @@ impl Stream for Deliveries {
 
 impl Drop for Deliveries {
     fn drop(&mut self) {
+        // lapin would queue what is on its way until the broker has confirmed the cancellation.
+        if let Some(consumer) = &self.consumer {
+            consumer.set_delegate(|_| async {});
+        }
         self.backpressure.lift();
     }
 }

@@ -91,7 +91,30 @@ mod alone {
     use futures::FutureExt;
 
     use super::*;
+    use crate::replay::lab::Setting;
+    use crate::support::eventually;
     use crate::tls_listener::evaluate;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_move_of_large_messages_continues_after_an_alarm() {
+        in_vhost(Version::V43, "move-alarm", async |vhost| {
+            fill(&vhost, SIZE).await;
+            vhost.queue("new", QueueType::Classic, []).await;
+            let mark = "set_vm_memory_high_watermark";
+            let alarm = Setting::by(Version::V43, &[mark, "absolute", "1MB"], &[mark, "absolute", "2GB"]);
+            let (endpoint, name) = (vhost.version.endpoint(), vhost.name.clone());
+            let moving = tokio::spawn(async move {
+                let moved = Move { from: DLQ.into(), to: "new".into() };
+                move_all(&endpoint, &guard(), &name, &moved, &Default::default()).await
+            });
+            let states =
+                "[catch rabbit_reader:info(P, [state]) || P <- rabbit_networking:local_connections()].";
+            eventually("the move is blocked", async || evaluate("43", states).contains("blocked")).await;
+            drop(alarm);
+            assert_eq!(moving.await.unwrap().unwrap(), u64::from(MESSAGES));
+        })
+        .await;
+    }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_queue_is_read_with_the_few_channels_that_the_broker_allows() {

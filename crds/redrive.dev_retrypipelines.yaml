@@ -1234,7 +1234,7 @@ spec:
                       maxLength: 64
                       type: string
                     moved:
-                      description: How many messages it moved.
+                      description: How many messages it moved, including uncounted ones.
                       format: int64
                       type: integer
                     name:

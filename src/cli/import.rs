@@ -79,7 +79,8 @@ pub(super) struct ImportArguments {
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 
-    /// Output format: yaml (default), or json for a List without comments. Any other value means --dir.
+    /// Output format: yaml (default), or json for a List without comments. Any other value, or the name of an
+    /// existing directory, means --dir.
     #[arg(short, long, value_name = "FORMAT", conflicts_with = "dir")]
     output: Option<PathBuf>,
 
@@ -176,6 +177,7 @@ pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
     }
     let (written, found) = describe(&settings.wanted, &overview.facts, &observed, &consumers);
     let saved = match &settings.output {
+        Some(folder) if folder.is_dir() => save(folder, &written),
         Some(format) if format.as_os_str() == "json" => {
             let items: Vec<_> = written.iter().map(|manifest| &manifest.resource).collect();
             super::output::print_json(

@@ -317,10 +317,9 @@ impl Worker<'_> {
             missing::count(self.work, self.replay, self.pipeline, self.progress).await;
         }
         let report = reports.borrow().clone();
-        let outcome = match ended {
-            ReplayOutcome::Completed if report.counts.uncounted > 0 => outcome::after_crash(&report.counts),
-            ended => outcome_of(ended, self.supervision.requested_end(), self.replay),
-        };
+        let outcome = outcome::after_crash(&report.counts, self.replay.message_limit())
+            .filter(|_| ended == ReplayOutcome::Completed)
+            .unwrap_or_else(|| outcome_of(ended, self.supervision.requested_end(), self.replay));
         Ok(match search.filter(|_| is_at_end) {
             Some(search) => self.with_returns(outcome, &search, &report, halt).await,
             None => WorkResult::Ended(outcome),

@@ -328,7 +328,7 @@ pub struct ReplayRecord {
     /// When it ended.
     #[schemars(schema_with = "schema::moment")]
     pub finished: Time,
-    /// How many messages it moved.
+    /// How many messages it moved, including uncounted ones.
     pub moved: i64,
     /// Whether another user approved it.
     #[serde(default, skip_serializing_if = "is_false")]

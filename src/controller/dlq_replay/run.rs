@@ -1,7 +1,7 @@
 //! An admitted replay: its worker, and the conditions that follow from the worker's progress.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
@@ -18,6 +18,8 @@ use crate::replay_worker::{WorkerInput, WorkerState};
 
 /// The interval between checks of a worker that reports no progress.
 const RECHECK: Duration = Duration::from_secs(5);
+/// The same for a replay that waits without a worker.
+const PAUSED_RECHECK: Duration = Duration::from_secs(30);
 
 /// Starts the worker if there is none, and sets the conditions from its progress.
 pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<Action, ReplayError> {
@@ -61,25 +63,30 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
     report(object, state, context).await
 }
 
-/// Keeps a replay whose workers were killed without a Job, until its spec changes.
+/// Keeps a replay whose workers were killed without a Job, until its spec changes or it has to end.
 async fn wait_for_edit(object: &DlqReplay, context: &Context) -> Result<Action, ReplayError> {
     if !end::stop(object, context).await? {
         return Ok(Action::requeue(end::SOON));
     }
     let mut next = object.status.clone().unwrap_or_default();
-    if next.killed_generation.take() == object.metadata.generation {
-        return Ok(Action::await_change());
-    }
-    if object.spec.cancel {
-        update_status::conclude(object, &cancelled(), context).await?;
-    } else {
+    let is_edited = next.killed_generation.take() != object.metadata.generation;
+    if is_edited || resolve::pipeline(object, context).await?.is_none() {
+        // Also if it is cancelled: only a worker can count what the killed one has moved.
         update_status::save(object, next, &starting(), context).await?;
+    } else if is_past_deadline(object) {
+        let text = "spec.deadline has passed: create a new replay for the remaining messages";
+        let update = ReplayConditionUpdate::ended(ReplayReason::DeadlineExceeded, text);
+        update_status::conclude(object, &update, context).await?;
+    } else {
+        return Ok(Action::requeue(PAUSED_RECHECK));
     }
     Ok(Action::requeue(Duration::ZERO))
 }
 
-fn cancelled() -> ReplayConditionUpdate {
-    ReplayConditionUpdate::ended(ReplayReason::Cancelled, "spec.cancel is true")
+fn is_past_deadline(object: &DlqReplay) -> bool {
+    let admission = object.status.as_ref().and_then(|status| status.admission.as_ref());
+    let passed = admission.and_then(|admission| SystemTime::from(admission.time.0).elapsed().ok());
+    passed.is_some_and(|passed| passed >= object.spec.time_limit())
 }
 
 fn starting() -> ReplayConditionUpdate {
@@ -92,7 +99,9 @@ async fn report(object: &DlqReplay, state: WorkerState, context: &Context) -> Re
     let update = match state {
         WorkerState::Working => moving(object),
         // No worker could carry it out.
-        WorkerState::NotStarted(_) | WorkerState::KilledTwice(_) if object.spec.cancel => cancelled(),
+        WorkerState::NotStarted(_) | WorkerState::KilledTwice(_) if object.spec.cancel => {
+            ReplayConditionUpdate::ended(ReplayReason::Cancelled, "spec.cancel is true")
+        }
         WorkerState::Restarted(why) => {
             let now = moving(object);
             let text =

@@ -101,7 +101,10 @@ pub(super) fn record(object: &DlqReplay) -> Option<ReplayRecord> {
         spec_hash: super::history::spec_hash(&object.spec),
         result: summary.result,
         finished: summary.finished.clone(),
-        moved: summary.replayed.saturating_add(quarantined),
+        moved: summary
+            .replayed
+            .saturating_add(quarantined)
+            .saturating_add(summary.uncounted.unwrap_or_default()),
         approved: is_approved.unwrap_or(false),
     })
 }

@@ -117,7 +117,11 @@ impl Reconciliation<'_> {
         self.context.unlisted_bindings.mark_lost(&self.pipeline.pipeline.identity.uid, plan);
         let before = self.unlisted.clone();
         self.unlisted.iter_mut().for_each(|((_, queue), is_lost)| *is_lost |= are_lost(queue, plan));
-        if self.unlisted != before {
+        self.record_changed_routes(&before).await
+    }
+
+    async fn record_changed_routes(&self, before: &UnlistedRoutes) -> Result<(), Obstacle> {
+        if self.unlisted != *before {
             let steps = vec![set("unlistedBindings", &json!(write(&self.unlisted)))];
             let written = patch_status(&self.context.client, &*self.pipeline.object, true, steps, true).await;
             written
@@ -136,6 +140,7 @@ impl Reconciliation<'_> {
         let (wanted, unwanted): (Vec<_>, Vec<_>) =
             self.context.unlisted_bindings.lost(uid).into_iter().partition(is_wanted);
         self.context.unlisted_bindings.forget_lost(uid, &unwanted);
+        let before = self.unlisted.clone();
         let mut parts = vec![wanted];
         while let Some(mut part) = parts.pop().filter(|part| !part.is_empty()) {
             match self.restore(&part).await {
@@ -149,7 +154,7 @@ impl Reconciliation<'_> {
                     }
                 }
                 // It is tried again with the next reconciliation.
-                Err(_) => return,
+                Err(_) => break,
                 Ok(()) => {
                     for binding in &part {
                         self.unlisted.entry(route(binding)).and_modify(|is_lost| *is_lost = false);
@@ -158,6 +163,9 @@ impl Reconciliation<'_> {
             }
             self.context.unlisted_bindings.forget_lost(uid, &part);
         }
+        // The final status write compares with the status from before the loss. After a failure the next
+        // reconciliation corrects it.
+        let _ = self.record_changed_routes(&before).await;
     }
 
     async fn restore(&self, bindings: &[Binding]) -> Result<(), VhostError> {

@@ -57,12 +57,37 @@ pub(super) fn outcome_of(
     }
 }
 
-/// The outcome of a run that has reached its end, and can't prove that it has moved all messages that are gone.
-pub(super) fn after_crash(counts: &Counts) -> ProgressOutcome {
-    let text = format!(
-        "{} messages were moved; {} more left the queue while a worker was interrupted, and only the audit records \
-         show whether it moved them",
-        counts.replayed, counts.uncounted
-    );
-    outcome(ReplayReason::Completed, &text)
+/// The outcome of a completed run, if an interrupted worker has left it unable to say that all have moved.
+pub(super) fn after_crash(counts: &Counts, limit: Option<i64>) -> Option<ProgressOutcome> {
+    let moved = i64::try_from(counts.replayed + counts.quarantined).unwrap_or(i64::MAX);
+    let doubt = if counts.uncounted > 0 {
+        format!(
+            "{} more left the queue while a worker was interrupted, and only the audit records show whether it \
+             moved them",
+            counts.uncounted
+        )
+    } else {
+        let limit = limit.filter(|limit| counts.duplicates_possible > 0 && moved < *limit)?;
+        format!("messages that an interrupted worker may have moved count against the limit of {limit}")
+    };
+    Some(outcome(ReplayReason::Completed, &format!("{} messages were moved; {doubt}", counts.replayed)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_limit_that_a_killed_worker_has_used_up_is_not_reported_as_reached() {
+        let killed = Counts { replayed: 3, duplicates_possible: 17, ..Counts::default() };
+        assert!(
+            after_crash(&killed, Some(20))
+                .unwrap()
+                .message
+                .starts_with("3 messages were moved; messages that")
+        );
+        assert!(after_crash(&killed, Some(3)).is_none());
+        assert!(after_crash(&killed, None).is_none());
+        assert!(after_crash(&Counts::default(), Some(20)).is_none());
+    }
 }

@@ -238,9 +238,8 @@ async fn a_worker_in_a_pod_waits_for_credentials_that_arrive_late() {
     world.leave().await;
 }
 
-#[tokio::test]
-async fn a_replay_whose_worker_is_killed_twice_pauses_until_it_is_edited() {
-    let world = with_pods("rj-killed").await;
+async fn killed_twice(purpose: &str) -> World {
+    let world = with_pods(purpose).await;
     world.broker.fill(&world.vhost, DLQ, 100).await;
     world
         .replay("r", json!({"pace": {"messagesPerSecond": 1, "batch": 1, "pauseBetweenBatches": "10s"}}))
@@ -255,6 +254,21 @@ async fn a_replay_whose_worker_is_killed_twice_pauses_until_it_is_edited() {
     }
     assert_eq!(phase_of(&replay), "Paused");
     until_nothing_is_left(&world).await;
+    world
+}
+
+#[tokio::test]
+async fn a_replay_that_is_cancelled_after_two_kills_counts_what_stayed() {
+    let world = killed_twice("rj-killcancel").await;
+    world.edit_replay("r", json!({"cancel": true})).await;
+    let summary = world.until_phase("r", "Cancelled").await.status.unwrap().summary.unwrap();
+    world.until_messages(&[(DLQ, summary.stayed.unwrap().unsigned_abs())]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_replay_whose_worker_is_killed_twice_pauses_until_it_is_edited() {
+    let world = killed_twice("rj-killed").await;
     world.edit_replay("r", json!({"pace": {"messagesPerSecond": 100, "pauseBetweenBatches": null}})).await;
     world.until_phase("r", "Completed").await;
     world.until_messages(&[(DLQ, 0)]).await;

@@ -58,7 +58,7 @@ impl CircuitBreaker {
         self.usual
     }
 
-    /// Begins a pass: counts start from what is there, and older marks stay.
+    /// Begins a pass: counts start from the current ones, and older marks stay.
     pub fn begin_pass(&mut self, moved: u64, now: Duration) {
         self.before += std::mem::take(&mut self.arrived);
         if self.marks.is_empty() {

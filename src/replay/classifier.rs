@@ -30,7 +30,7 @@ pub fn was_moved_by(message: &Message, request: &str, fence: RunFence) -> bool {
 /// A clock in milliseconds since 1970, as the pure core has none.
 pub type TimeSource = Box<dyn Fn() -> u64 + Send>;
 
-/// How often the expression failed on a message; it goes on counting while the classifier works.
+/// How often the expression failed on a message; it continues counting while the classifier works.
 #[derive(Clone, Debug, Default)]
 pub struct Failures(Arc<AtomicU64>);
 

@@ -35,7 +35,7 @@ pub struct Counts {
     pub uncounted: u64,
 }
 
-/// What a run that goes on after a crash must know.
+/// What a run that continues after a crash must know.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Checkpoint {
     /// Where reading stops.
@@ -97,7 +97,7 @@ pub enum Activity {
 pub enum ReplayOutcome {
     /// Every selected message was moved.
     Completed,
-    /// It reached the end, but some messages stayed.
+    /// It reached the end, but some messages stayed, or may have left the queue in another way.
     CompletedWithFailures,
     /// A user cancelled it.
     Cancelled,

@@ -41,7 +41,7 @@ impl RateLimit {
         *self = Self { resume: self.resume.max(now), ..Self::new(self.pace.clone(), now) };
     }
 
-    /// Goes on at another pace: the batch under way is over, the ramp's clock goes on.
+    /// Continues at another pace: the batch under way is over, the ramp's clock continues.
     pub fn edit(&mut self, pace: RunPace, now: Duration) {
         self.fill(now);
         self.pace = pace;

@@ -80,7 +80,7 @@ pub(super) fn task(
 
 impl ReplayTask {
     /// Checks once more what the run touches; a danger is what keeps it from starting. A run that
-    /// has started goes on, and guards itself.
+    /// has started continues, and guards itself.
     ///
     /// # Errors
     /// Every error of a connection.

@@ -5,7 +5,7 @@
 //! the end how it went.
 //!
 //! What it guarantees: a run that has ended never starts again; a worker that is stopped leaves
-//! nothing unacknowledged, and the next one goes on from the last checkpoint.
+//! nothing unacknowledged, and the next one continues from the last checkpoint.
 //!
 //! What it leaves out: whether a replay may run at all, and its conditions; the controller
 //! decides that.

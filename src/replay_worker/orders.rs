@@ -304,7 +304,7 @@ mod tests {
         assert_eq!(held.hold.as_deref(), Some("spec.suspend is true"), "nothing disables that");
     }
 
-    /// A worker that goes on begins by these.
+    /// A worker that continues begins by these.
     #[test]
     fn what_was_edited_on_the_way_is_no_reason_to_fail() {
         let policy = |most: i32| ReplayPolicy { max_rate: Some(most), ..ReplayPolicy::default() };

@@ -128,7 +128,7 @@ pub(crate) async fn work(work: WorkerInput, stop: CancellationToken) -> Result<W
     };
     match result {
         WorkResult::Interrupted => {
-            // It has settled: these numbers are exact, and the next worker goes on from them.
+            // It has settled: these numbers are exact, and the next worker continues from them.
             progress.write_now().await.map_err(WorkerError::Unrecorded)?;
             Ok(if is_refused { WorkerEnd::Refused } else { WorkerEnd::Interrupted })
         }
@@ -317,8 +317,7 @@ impl Worker<'_> {
             missing::count(self.work, self.replay, self.pipeline, self.progress).await;
         }
         let report = reports.borrow().clone();
-        let outcome = outcome::after_crash(&report.counts, self.replay.message_limit())
-            .filter(|_| ended == ReplayOutcome::Completed)
+        let outcome = outcome::after_crash(&ended, &report.counts, self.replay.message_limit())
             .unwrap_or_else(|| outcome_of(ended, self.supervision.requested_end(), self.replay));
         Ok(match search.filter(|_| is_at_end) {
             Some(search) => self.with_returns(outcome, &search, &report, halt).await,

@@ -8,13 +8,15 @@ use serde_json::{Value, json};
 
 use crate::support::amqp::{Copies, Wire, numbered};
 use crate::support::full::full;
-use crate::support::replays::{DLQ, SOURCE};
+use crate::support::replays::{DLQ, SOURCE, phase_of, text_of};
 use crate::support::worker::Run;
 use crate::support::world::World;
 use crate::support::{PATIENCE, below, eventually};
 
 /// Messages in flight, and so the most that one kill may double.
 const WINDOW: usize = 500;
+
+const PURGED: &str = "may have been purged";
 
 /// A replay of so many messages with this pace, whose worker the test starts.
 async fn replay(version: &str, purpose: &str, messages: usize, pace: Value) -> (World, Wire, Run) {
@@ -31,8 +33,13 @@ async fn replay(version: &str, purpose: &str, messages: usize, pace: Value) -> (
 
 /// The last life goes to the end, and finds everything settled.
 async fn finish(world: &World, wire: &Wire, run: &mut Run) -> DlqReplay {
+    let is_empty = wire.ready(DLQ).await == 0;
     run.start().succeeds().await;
-    let replay = world.until_phase("r", "Completed").await;
+    let replay =
+        world.until_replay("r", "has ended", |replay| phase_of(replay).starts_with("Completed")).await;
+    // The last kill may have come after the last message.
+    let text = text_of(&replay, "Succeeded");
+    assert!(phase_of(&replay) == "Completed" || (is_empty && text.contains(PURGED)), "{text}");
     eventually("nothing is left in the dead-letter queue", async || match wire.ready(DLQ).await {
         0 => Ok(()),
         left => Err(format!("{left} are")),
@@ -158,6 +165,24 @@ async fn messages_that_a_killed_worker_has_not_counted_are_found_when_they_come_
     let summary = replay.status.unwrap().summary.unwrap();
     assert!(summary.returned.is_some_and(|returned| (1..=8).contains(&returned)), "{summary:?}");
     failing.stop().await;
+    world.leave().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_purge_between_two_workers_is_no_success() {
+    let pace = json!({"messagesPerSecond": 1, "batch": 100});
+    let (world, wire, mut run) = replay("43", "rk-purge", 100, pace).await;
+    kill_one(&mut run, &wire, 0, 1).await;
+    eventually("what it held is back", async || {
+        let (left, moved) = (wire.ready(DLQ).await, wire.ready(SOURCE).await);
+        if left + moved >= 100 { Ok(()) } else { Err(format!("{left} left, {moved} moved")) }
+    })
+    .await;
+    world.broker.purge(&world.vhost, DLQ).await;
+    run.start().succeeds().await;
+    let summary = world.until_phase("r", "CompletedWithFailures").await.status.unwrap().summary.unwrap();
+    assert!(summary.message.contains(PURGED), "{summary:?}");
+    assert_eq!((summary.selected, summary.stayed), (Some(100), Some(0)), "{summary:?}");
     world.leave().await;
 }
 

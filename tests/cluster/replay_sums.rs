@@ -3,6 +3,7 @@
 use redrive::api::ReplaySummary;
 use serde_json::json;
 
+use crate::support::amqp::{Wire, died_later};
 use crate::support::replays::{DLQ, SOURCE, moved};
 use crate::support::world::World;
 
@@ -47,6 +48,29 @@ async fn a_queue_that_is_purged_during_a_replay_makes_it_no_success() {
     world.broker.purge(&world.vhost, DLQ).await;
     world.edit_replay("r", json!({"pace": {"messagesPerSecond": 50, "pauseBetweenBatches": null}})).await;
     until_queues_agree(&world, &summary(&world, "CompletedWithFailures").await).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn newer_dead_letters_do_not_hide_a_purge() {
+    let world = under_way("rs-refilled").await;
+    world.broker.purge(&world.vhost, DLQ).await;
+    Wire::open(&world).await.publish("", DLQ, died_later(0..60)).await;
+    world.edit_replay("r", json!({"pace": {"messagesPerSecond": 50, "pauseBetweenBatches": null}})).await;
+    let summary = summary(&world, "CompletedWithFailures").await;
+    assert_eq!(summary.stayed, Some(0), "{summary:?}");
+    world.until_messages(&[(DLQ, 60), (SOURCE, summary.replayed.unsigned_abs())]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn newer_dead_letters_with_a_higher_priority_do_not_displace_older_ones() {
+    let world = under_way("rs-priority").await;
+    let urgent = died_later(0..5).into_iter().map(|properties| properties.with_priority(9));
+    Wire::open(&world).await.publish("", DLQ, urgent.collect()).await;
+    world.edit_replay("r", json!({"pace": {"messagesPerSecond": 50, "pauseBetweenBatches": null}})).await;
+    summary(&world, "Completed").await;
+    world.until_messages(&[(DLQ, 5), (SOURCE, LETTERS.into())]).await;
     world.leave().await;
 }
 

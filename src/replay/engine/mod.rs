@@ -64,13 +64,15 @@ pub struct Engine {
     /// When this worker began.
     began: Duration,
     fence_estimate: FenceEstimate,
+    /// Whether this worker continues a run, and has found no message from before the fence so far.
+    may_be_purged: bool,
     /// Messages that the pass before returned: they are served first.
     back: u64,
     phase: EnginePhase,
     stop: bool,
     /// Whether the connection was lost and is not open again.
     reconnects: bool,
-    /// Whether the next pass goes on with the one before, as nothing but time ended that.
+    /// Whether the next pass continues with the one before, as nothing but time ended that.
     renews: bool,
     pass: Pass,
     ledger: Ledger,
@@ -103,6 +105,7 @@ impl Engine {
             started: None,
             began: now,
             fence_estimate: FenceEstimate::default(),
+            may_be_purged: false,
             back: 0,
             phase: EnginePhase::Closed { opening: false },
             stop: false,
@@ -135,6 +138,7 @@ impl Engine {
         self.back = self.counts.examined.saturating_sub(self.moved());
         self.counts.duplicates_possible += checkpoint.in_flight;
         self.started = checkpoint.started;
+        self.may_be_purged = true;
         self.fence_estimate = FenceEstimate::after_crash(checkpoint.under_way);
     }
 

@@ -40,6 +40,10 @@ pub(super) struct Pass {
     pub(super) scan_limited: bool,
     /// Messages read, up to `limit`.
     pub(super) read: u64,
+    /// How many of these came after the fence.
+    newer: u64,
+    /// How many of the newer ones were in front of an older one.
+    overtaking: u64,
     /// Messages read, all of them.
     pub(super) taken: u64,
     /// The size of these.
@@ -74,6 +78,20 @@ impl Pass {
     /// lost: what came back before is not all read again, or channels end in any order.
     pub(super) fn is_cut_in_disorder(&self, back: u64) -> bool {
         (self.taken > 0 && self.taken < back) || self.channel > 0
+    }
+
+    /// Messages read that were in the queue when the run began.
+    pub(super) fn read_before_fence(&self) -> u64 {
+        self.read - self.newer
+    }
+
+    /// Newer messages in front of an older one have overtaken it by their priority, and take none of its places.
+    fn make_room_for_older(&mut self, scan: u64) {
+        if self.reading == ReadingState::On {
+            let (limit, most) = (self.limit + self.newer - self.overtaking, scan.saturating_sub(self.base));
+            self.scan_limited |= limit > most;
+            (self.limit, self.overtaking) = (limit.min(most), self.newer);
+        }
     }
 
     /// Selected messages that stayed.
@@ -132,6 +150,16 @@ impl Engine {
         self.pass.taken += 1;
         self.pass.bytes = self.pass.bytes.saturating_add(bytes);
         self.pass.last_read = now;
+        let is_newer = matches!(
+            decision,
+            PublishOutcome::Leave { why: KeptReason::Returned | KeptReason::BehindFence, .. }
+        );
+        if !is_newer {
+            self.may_be_purged = false;
+            if self.phase == EnginePhase::Moving {
+                self.pass.make_room_for_older(self.limits.scan);
+            }
+        }
         let is_wanted = self.pass.read < self.pass.limit && self.phase == EnginePhase::Moving;
         let is_selected = !matches!(decision, PublishOutcome::Leave { .. });
         if !is_wanted || (is_selected && !self.reserve_memory(tag, bytes)) {
@@ -141,6 +169,7 @@ impl Engine {
             return;
         }
         self.pass.read += 1;
+        self.pass.newer += u64::from(is_newer);
         let slot = match decision {
             PublishOutcome::Publish { over_limit } => {
                 LedgerSlot { over_limit, ..LedgerSlot::new(MessageState::Waiting) }

@@ -213,7 +213,7 @@ impl Engine {
     /// Ends this worker's part, once what it did is kept.
     pub(super) fn end(&mut self, next: AfterPass) {
         if matches!(next, AfterPass::Finish | AfterPass::Rest) {
-            self.counts.disappeared = self.disappeared();
+            self.count_missing();
         }
         let ended = match next {
             AfterPass::Leave => RunEnd::Interrupted,
@@ -254,17 +254,20 @@ impl Engine {
         if self.pass.scan_limited {
             return ReplayOutcome::ScanLimitReached;
         }
-        let is_complete = self.pass.stayed() == 0 && self.counts.disappeared == 0;
+        let is_purge_possible = self.may_be_purged && self.counts.uncounted > 0;
+        let is_complete = self.pass.stayed() == 0 && self.counts.disappeared == 0 && !is_purge_possible;
         if is_complete { ReplayOutcome::Completed } else { ReplayOutcome::CompletedWithFailures }
     }
 
-    /// How many fewer messages the last pass has read than must have been there.
-    fn disappeared(&self) -> u64 {
+    /// Counts the messages before the fence that the last pass has not found.
+    fn count_missing(&mut self) {
         if self.pass.scan_limited || self.is_limit_sent() {
-            return 0;
+            self.counts.disappeared = 0;
+            return;
         }
         let at_start = self.fence.map_or(0, |fence| fence.count);
-        let expected = self.fence_estimate.surely(at_start.saturating_sub(self.pass.base));
-        expected.saturating_sub(self.pass.read)
+        let missing = at_start.saturating_sub(self.pass.base + self.pass.read_before_fence());
+        self.counts.disappeared = self.fence_estimate.surely(missing);
+        self.counts.uncounted = missing - self.counts.disappeared;
     }
 }

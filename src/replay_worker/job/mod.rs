@@ -2,7 +2,7 @@
 //!
 //! The Job is named from the replay's UID, so that no run ever has two. An owner reference can't
 //! cross namespaces: labels lead back to the replay, and its finalizer ends the Job. A pod that
-//! is evicted, drained or dies is followed by another one, which goes on from the checkpoint.
+//! is evicted, drained or dies is followed by another one, which continues from the checkpoint.
 
 mod manifest;
 mod pods;

@@ -57,8 +57,20 @@ pub(super) fn outcome_of(
     }
 }
 
-/// The outcome of a completed run, if an interrupted worker has left it unable to say that all have moved.
-pub(super) fn after_crash(counts: &Counts, limit: Option<i64>) -> Option<ProgressOutcome> {
+/// The outcome of a run that has reached its end, if an interrupted worker has left it unable to say that all have moved.
+pub(super) fn after_crash(
+    ended: &ReplayOutcome,
+    counts: &Counts,
+    limit: Option<i64>,
+) -> Option<ProgressOutcome> {
+    let (reason, failures) = match ended {
+        ReplayOutcome::Completed => (ReplayReason::Completed, ""),
+        ReplayOutcome::CompletedWithFailures if counts.uncounted > 0 => (
+            ReplayReason::CompletedWithFailures,
+            "some messages stayed in the queue, or may have been purged: ",
+        ),
+        _ => return None,
+    };
     let moved = i64::try_from(counts.replayed + counts.quarantined).unwrap_or(i64::MAX);
     let doubt = if counts.uncounted > 0 {
         format!(
@@ -70,7 +82,7 @@ pub(super) fn after_crash(counts: &Counts, limit: Option<i64>) -> Option<Progres
         let limit = limit.filter(|limit| counts.duplicates_possible > 0 && moved < *limit)?;
         format!("messages that an interrupted worker may have moved count against the limit of {limit}")
     };
-    Some(outcome(ReplayReason::Completed, &format!("{} messages were moved; {doubt}", counts.replayed)))
+    Some(outcome(reason, &format!("{failures}{} messages were moved; {doubt}", counts.replayed)))
 }
 
 #[cfg(test)]
@@ -79,6 +91,7 @@ mod tests {
 
     #[test]
     fn a_limit_that_a_killed_worker_has_used_up_is_not_reported_as_reached() {
+        let after_crash = |counts: &Counts, limit| after_crash(&ReplayOutcome::Completed, counts, limit);
         let killed = Counts { replayed: 3, duplicates_possible: 17, ..Counts::default() };
         assert!(
             after_crash(&killed, Some(20))

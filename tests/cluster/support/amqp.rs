@@ -226,6 +226,14 @@ pub(crate) fn numbered(numbers: std::ops::Range<usize>) -> Vec<BasicProperties> 
     numbers.map(one).collect()
 }
 
+/// The same, of dead letters that are newer than every replay.
+pub(crate) fn died_later(numbers: std::ops::Range<usize>) -> Vec<BasicProperties> {
+    let (mut death, mut headers) = (FieldTable::default(), FieldTable::default());
+    death.insert("time".into(), AMQPValue::Timestamp(u32::MAX.into()));
+    headers.insert("x-death".into(), AMQPValue::FieldArray(vec![AMQPValue::FieldTable(death)].into()));
+    numbered(numbers).into_iter().map(|properties| properties.with_headers(headers.clone())).collect()
+}
+
 /// The id of a message.
 pub(crate) fn id(delivery: &Delivery) -> String {
     delivery.properties.message_id().as_ref().map(ToString::to_string).unwrap_or_default()

@@ -3,6 +3,8 @@
 use redrive::replay::engine::PublishOutcome;
 use redrive::replay::run::KeptReason;
 
+use super::model::LATER;
+
 /// What a message is like, by its id.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Kinds {
@@ -22,7 +24,10 @@ fn one_in(id: u32, many: u32, rest: u32) -> bool {
 
 impl Kinds {
     pub(crate) fn decision(&self, id: u32) -> PublishOutcome {
-        if self.is_unselected(id) {
+        if id >= LATER && id.is_multiple_of(2) {
+            // The other later ones were published to the queue, and have no time.
+            PublishOutcome::Leave { why: KeptReason::BehindFence, name: None }
+        } else if self.is_unselected(id) {
             PublishOutcome::Leave { why: KeptReason::NotSelected, name: None }
         } else if one_in(id, self.discarded, 2) {
             PublishOutcome::Discard

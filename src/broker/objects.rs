@@ -54,8 +54,23 @@ impl Management {
         Ok(observed)
     }
 
+    /// Adds the totals and the availability of some queues to [`Management::declarations`].
+    ///
+    /// # Errors
+    /// Every error of a connection.
+    pub async fn add_totals(
+        &self,
+        vhost: &str,
+        queues: &BTreeSet<String>,
+        observed: &mut Observed,
+    ) -> Result<(), BrokerError> {
+        let rows = self.each("queues", QUEUES, vhost, queues, Some).await?;
+        rows.into_iter().for_each(|row: QueueRow| row.add_to(observed));
+        Ok(())
+    }
+
     /// Objects by name, without those that do not exist.
-    async fn each<R: Row, T>(
+    pub(super) async fn each<R: Row, T>(
         &self,
         kind: &'static str,
         query: &'static str,

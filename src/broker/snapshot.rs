@@ -41,6 +41,23 @@ impl Management {
     /// are `None` and no error (4.0.5 and 4.3.6 show them to every user who has
     /// a permission in the vhost).
     pub async fn snapshot(&self, vhost: &str) -> Result<Observed, BrokerError> {
+        self.snapshot_with(vhost, QUEUES, QueueRow::add_to).await
+    }
+
+    /// As [`Management::snapshot`], without totals and availability, for which the broker asks every queue.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn declarations(&self, vhost: &str) -> Result<Observed, BrokerError> {
+        self.snapshot_with(vhost, ALL_QUEUES, |row, observed| observed.queues.extend(row.into_queue())).await
+    }
+
+    async fn snapshot_with(
+        &self,
+        vhost: &str,
+        queues: &'static str,
+        add_queue: fn(QueueRow, &mut Observed),
+    ) -> Result<Observed, BrokerError> {
         let mut observed = Observed::default();
         let mut exchanges = BTreeMap::new();
         let mut bindings = Vec::new();
@@ -51,7 +68,7 @@ impl Management {
             bindings.extend(row.into_binding_with(&mut arguments));
         };
         let result = futures::try_join!(
-            self.list("queues", QUEUES, vhost, |row: QueueRow| row.add_to(&mut observed)),
+            self.list("queues", queues, vhost, |row| add_queue(row, &mut observed)),
             self.list("exchanges", EXCHANGES, vhost, |row: ExchangeRow| {
                 exchanges.extend(row.into_exchange());
             }),

@@ -64,6 +64,19 @@ impl Management {
         }
     }
 
+    /// How many consumers each of these queues has. Empty if the broker keeps no statistics.
+    ///
+    /// # Errors
+    /// Every error of a connection.
+    pub async fn consumer_counts(
+        &self,
+        vhost: &str,
+        queues: &BTreeSet<String>,
+    ) -> Result<BTreeMap<String, u64>, BrokerError> {
+        let count = |row: CountRow| row.name.zip(u64::try_from(row.consumers?).ok());
+        Ok(self.each("queues", COUNTS, vhost, queues, count).await?.into_iter().collect())
+    }
+
     /// How many messages of each queue are neither ready nor delivered, where the broker says:
     /// dead letters that wait for their next queue, and delayed retries.
     ///

@@ -2,6 +2,7 @@
 //! to a broker.
 
 mod manifest;
+mod read;
 mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +12,6 @@ use std::path::{Path, PathBuf};
 
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
-use super::plan::broker;
 use super::{CommandOutcome, fail, print};
 use crate::api::{Broker, ClusterRef, SecretRef};
 use crate::broker::Endpoint;
@@ -113,6 +113,26 @@ impl ImportRequest {
     fn matches(&self, queue: &str) -> bool {
         self.queues.is_empty() || self.queues.iter().any(|glob| glob.is_match(queue).unwrap_or(false))
     }
+
+    /// Calls a function of [`import`] with the vhost and the filter of `--queue`.
+    fn with_input<T>(
+        &self,
+        facts: &BrokerFacts,
+        observed: &Observed,
+        consumers: &BTreeMap<String, u64>,
+        call: impl FnOnce(&ImportInput<'_>, &dyn Fn(&str) -> bool) -> T,
+    ) -> T {
+        let input = ImportInput {
+            observed,
+            facts,
+            policies: &PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref()),
+            namespace: &self.namespace,
+            cluster: &self.cluster_id,
+            consumers,
+            work_queues: &self.work_queues,
+        };
+        call(&input, &|queue| self.matches(queue))
+    }
 }
 
 impl ImportSettings {
@@ -166,8 +186,9 @@ pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
         Ok(settings) => settings,
         Err(why) => return fail(why),
     };
-    let (overview, observed, consumers) = match broker::read_vhost(&settings.endpoint, &settings.wanted.vhost)
-    {
+    let read =
+        async { read::vhost(&settings.endpoint, &settings.wanted).await.map_err(|error| error.to_string()) };
+    let (facts, observed, consumers) = match super::block_on(read) {
         Ok(found) => found,
         Err(why) => return fail(why),
     };
@@ -175,7 +196,7 @@ pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
     if let Some(missing) = named.find(|queue| !observed.queues.contains_key(*queue)) {
         return fail(format!("--work-queue {missing}: the vhost has no such queue"));
     }
-    let (written, found) = describe(&settings.wanted, &overview.facts, &observed, &consumers);
+    let (written, found) = describe(&settings.wanted, &facts, &observed, &consumers);
     let saved = match &settings.output {
         Some(folder) if folder.is_dir() => save(folder, &written),
         Some(format) if format.as_os_str() == "json" => {
@@ -198,16 +219,7 @@ fn describe(
     observed: &Observed,
     consumers: &BTreeMap<String, u64>,
 ) -> (Vec<ImportedManifest>, ImportResult) {
-    let input = ImportInput {
-        observed,
-        facts,
-        policies: &PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref()),
-        namespace: &wanted.namespace,
-        cluster: &wanted.cluster_id,
-        consumers,
-        work_queues: &wanted.work_queues,
-    };
-    let mut found = import::import(&input, &|queue| wanted.matches(queue));
+    let mut found = wanted.with_input(facts, observed, consumers, import::import);
     let mut written = Vec::new();
     for described in std::mem::take(&mut found.pipelines) {
         match ImportedManifest::new(&described, &wanted.vhost, &wanted.broker) {
@@ -241,7 +253,7 @@ fn save(folder: &Path, written: &[ImportedManifest]) -> CommandOutcome {
             return fail(match error.kind() {
                 std::io::ErrorKind::AlreadyExists => {
                     format!(
-                        "{} exists already: choose another directory with -o, or move the file",
+                        "{} exists already: choose another directory with --dir, or move the file",
                         path.display()
                     )
                 }

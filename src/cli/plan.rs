@@ -2,7 +2,7 @@
 //! It never writes to a broker.
 
 pub(super) mod apply;
-pub(super) mod broker;
+mod broker;
 mod compare;
 mod cost;
 mod definitions;

@@ -147,7 +147,7 @@ fn declare_owner_exchange(context: &ComparisonInput<'_>, plan: &mut Plan) {
 fn compare(context: &ComparisonInput<'_>) -> Diff {
     let pipeline = &takeover::with_previous_owners(context);
     let context = &ComparisonInput { pipeline, ..*context };
-    // What is on its way goes on until it is done.
+    // What is on its way continues until it is done.
     let edited = context.edited || recreation::is_under_way(context);
     let inventory = ownership::with_marked(context.inventory, context.observed, &context.pipeline.identity);
     let context = &ComparisonInput { edited, inventory: &inventory, ..*context };

@@ -2,7 +2,7 @@
 //!
 //! What can't be changed in place is built beside the old one under a new name,
 //! and the old one goes when it is drained. The choice is made afresh each time
-//! from what exists, so that an operator that was killed at any point goes on
+//! from what exists, so that an operator that was killed at any point continues
 //! where it stopped, and a reverted edit returns to what is still there.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -14,7 +14,7 @@
 //! ```
 //!
 //! Which of these is the present is read from what exists, so that an operator that was killed
-//! goes on where it stopped, and an edit that is taken back returns.
+//! continues where it stopped, and an edit that is taken back returns.
 
 use std::collections::BTreeMap;
 

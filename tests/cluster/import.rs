@@ -18,7 +18,7 @@ async fn import(world: &World, arguments: &[&str]) -> Vec<Value> {
 
 /// The manifests, the report and the exit code of `redrive import`.
 pub(crate) async fn run_import(world: &World, arguments: &[&str]) -> (Vec<Value>, String, Option<i32>) {
-    let (address, user) = (&world.broker.address, &world.broker.user);
+    let (address, user) = (&world.proxy.address, &world.broker.user);
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     command.args(["import", "--vhost", &world.vhost, "--namespace", &world.namespace]);
     command.args(["--broker", &format!("http://{user}@{address}")]).args(arguments);
@@ -217,5 +217,21 @@ async fn a_rabbitmq_cluster_may_stand_for_the_secret() {
     assert_eq!(manifests[0]["spec"]["broker"], broker);
     // The API server takes it as it is; nothing runs that would look for the cluster.
     world.create(manifests[0].clone()).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn only_the_named_queue_and_those_around_it_are_counted() {
+    let world = World::new("import-narrow").await;
+    for queue in ["mails", "orders"] {
+        declare_rabbitkits(&world, queue).await;
+    }
+    let all = import(&world, &[]).await;
+    world.proxy.forget();
+    assert_eq!(import(&world, &["--queue", "orders"]).await, all[1..]);
+    let mut counted: Vec<String> = world.proxy.seen().into_iter().map(|request| request.path).collect();
+    counted.retain(|path| path.contains("enable_queue_totals") || path.contains("consumers"));
+    assert_eq!(counted.len(), 2 * 6, "{counted:#?}");
+    assert!(counted.iter().all(|path| path.contains("/orders")), "{counted:#?}");
     world.leave().await;
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::compare::PlanBroker;
-use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, Overview};
+use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
 use crate::cli::manifest::Manifest;
 use crate::topology::observed::Observed;
 
@@ -14,19 +14,6 @@ pub(super) fn read_broker(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result
         .build()
         .map_err(|error| format!("no runtime can be started: {error}"))?;
     runtime.block_on(read(endpoint, pipelines)).map_err(|error| error.to_string())
-}
-
-/// Reads one vhost.
-pub(in crate::cli) fn read_vhost(
-    endpoint: &Endpoint,
-    vhost: &str,
-) -> Result<(Overview, Observed, BTreeMap<String, u64>), String> {
-    let read = async {
-        let management = Management::new(endpoint, AddressGuard::new(true, []))?;
-        let (overview, observed) = (management.overview().await?, management.snapshot(vhost).await?);
-        Ok((overview, observed, management.consumers(vhost).await?.counts.unwrap_or_default()))
-    };
-    crate::cli::block_on(async { read.await.map_err(|error: BrokerError| error.to_string()) })
 }
 
 /// As [`read_broker`], in a runtime.

@@ -79,7 +79,7 @@ impl DiffBuilder<'_> {
     }
 
     /// Binds what the user wants, last of all. Nothing begins to flow into a
-    /// pipeline that is not whole; what flowed before goes on.
+    /// pipeline that is not whole; what flowed before continues.
     pub(super) fn bind_inflow(&mut self) {
         let whole = self.plan.blocked.is_empty();
         for (key, binding) in std::mem::take(&mut self.inflow) {

@@ -111,6 +111,18 @@ pub fn import(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> ImportR
     found.finish()
 }
 
+/// The queues whose totals and consumers decide how the `wanted` ones are imported.
+#[must_use]
+pub fn related_queues(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
+    let mut related = foreign::QueueGraph::new(input).neighbours(input, wanted);
+    for (owner, objects) in own::owners(input) {
+        if own::source(input, &owner, &objects).is_some_and(|queue| wanted(&queue)) {
+            related.extend(objects.queues);
+        }
+    }
+    related.into_iter().map(str::to_owned).collect()
+}
+
 /// What the descriptions so far declare.
 #[derive(Debug, Default)]
 struct TakenNames {

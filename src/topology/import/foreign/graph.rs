@@ -245,6 +245,34 @@ impl<'a> QueueGraph<'a> {
         all.into_iter().map(str::to_owned).collect()
     }
 
+    /// The wanted queues, and those up to two dead-letterings before or after them.
+    pub(in super::super) fn neighbours(
+        &self,
+        input: &ImportInput<'a>,
+        wanted: &dyn Fn(&str) -> bool,
+    ) -> BTreeSet<&'a str> {
+        let routes = self.unmarked().filter_map(|(name, queue)| Some((name, route(input, name, queue)?)));
+        let edges: Vec<(&str, &str)> = routes
+            .flat_map(|(from, route)| self.targets(&route).into_iter().map(move |to| (from, to)))
+            .collect();
+        let mut found: BTreeSet<&str> =
+            self.observed.queues.keys().map(String::as_str).filter(|name| wanted(name)).collect();
+        let (mut before, mut after) = (found.clone(), found.clone());
+        found.extend(after.iter().filter_map(|name| self.error_queue(name)));
+        for _ in 0..2 {
+            before = edges.iter().filter(|(_, to)| before.contains(to)).map(|(from, _)| *from).collect();
+            after = edges.iter().filter(|(from, _)| after.contains(from)).map(|(_, to)| *to).collect();
+            found.extend(before.union(&after));
+        }
+        // Any of them is no level if it has consumers.
+        for delays in &self.delays {
+            if delays.queues.iter().any(|name| found.contains(name)) {
+                found.extend(&delays.queues);
+            }
+        }
+        found
+    }
+
     fn retries(&self, queue: &str) -> impl Iterator<Item = &'a str> {
         let lists = [self.tiers.get(queue), self.returns_via_exchange.get(queue)];
         lists.into_iter().flatten().flatten().copied().collect::<Vec<_>>().into_iter()

@@ -8,7 +8,8 @@ use clap::builder::PossibleValuesParser;
 use super::cluster::{Cluster, DefaultNamespace, answered};
 use super::input_files::InputFiles;
 use super::manifest::Manifests;
-use super::{CommandOutcome, fail, print};
+use super::output::OutputFormat;
+use super::{CommandOutcome, fail};
 use crate::api::{Ownership, RetryMode, RetryPipeline, RetryPipelineSpec};
 
 const AFTER_HELP: &str = "\
@@ -57,6 +58,10 @@ pub(super) struct ClientArguments {
     #[arg(short = 'f', long = "file", visible_alias = "filename", value_name = "FILE")]
     file: Option<String>,
 
+    /// Output format.
+    #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t)]
+    output: OutputFormat,
+
     #[command(flatten)]
     cluster: Cluster,
 }
@@ -86,7 +91,10 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
         let _ = std::io::stderr().write_all(note.as_bytes());
     }
     let lines = FRAMEWORKS.iter().find(|(name, _)| *name == arguments.framework).map(|(_, lines)| *lines);
-    print(&filled(lines.unwrap_or_default(), &spec))
+    let code = filled(lines.unwrap_or_default(), &spec);
+    let fields =
+        serde_json::json!({"framework": arguments.framework, "queue": spec.source.queue.name, "code": code});
+    arguments.output.print(&fields, &code)
 }
 
 fn from_file(file: &str, pipeline: &str) -> Result<RetryPipelineSpec, String> {

@@ -246,3 +246,11 @@ fn the_operator_says_why_it_can_not_start() {
     assert_eq!(ended.code, 1);
     assert!(ended.err.contains("error: failed to infer config"), "{}", ended.err);
 }
+
+#[test]
+fn the_code_for_a_client_is_also_printed_as_json() {
+    let arguments = ["client", "orders", "-f", "examples/orders.yaml", "--for", "pika", "-o", "json"];
+    let printed: serde_json::Value = serde_json::from_str(&redrive(&arguments).out).unwrap();
+    assert_eq!(printed["queue"], "orders.queue");
+    assert_eq!(printed["code"], redrive(&arguments[..6]).out);
+}

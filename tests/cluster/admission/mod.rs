@@ -5,6 +5,7 @@ mod approval;
 mod careful;
 mod cluster;
 mod command;
+mod flags;
 mod floor;
 mod people;
 mod place;

@@ -350,7 +350,7 @@ fn is_referred_to(key: &rabbitmq_cluster::ClusterName, store: &Store<GuardedPipe
     store.state().iter().any(|object| object.0.as_ref().is_ok_and(|pipeline| refers(pipeline)))
 }
 
-/// How long the operator goes on with what is under way once it is to stop. Less
+/// How long the operator continues with what is under way once it is to stop. Less
 /// than the 30 seconds after which Kubernetes kills a pod.
 const STOP_WITHIN: Duration = Duration::from_secs(20);
 

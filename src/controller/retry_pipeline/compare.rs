@@ -106,7 +106,7 @@ pub(super) fn compare(
     Comparison { state: pipeline_state(pipeline, &diff, inventory, state, unsupported), diff, writes, drift }
 }
 
-/// Compares, and has queues proven empty if they must be before the plan goes on.
+/// Compares, and has queues proven empty if they must be before the plan continues.
 pub(super) async fn compare_and_prove(
     pipeline: &PreparedPipeline,
     inventory: &Inventory,

@@ -4,20 +4,24 @@
 //! together should be written together. If many are applied over many vhosts, they come to each worker one by one
 //! with long gaps: so a worker also waits while requests come to the others.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
-use super::BATCH;
 use super::observation::ObserveRequest;
 use super::worker::VhostWorker;
+use super::{BATCH, lock};
 
 /// How long no request may have come to any worker, for one that has a single request, and for one that has more. A
 /// request that comes a little later still joins the batch, as `batch` says.
 const ALONE: Duration = Duration::from_millis(25);
 const IN_COMPANY: Duration = Duration::from_millis(40);
+
+/// New pipelines come in groups, each after a read of their Secret, which takes longer the more are being created. So
+/// the pause grows by so much for each one of a burst that other workers have received, up to the gap that ends a burst.
+const FOR_EACH_NEW: Duration = Duration::from_millis(20);
+const END_OF_BURST: Duration = Duration::from_millis(400);
 
 /// Deletions come one by one and are worth a longer wait: each of their steps reads the whole vhost, and removing a
 /// policy while others' queues exist costs the most.
@@ -29,17 +33,30 @@ const TRIGGERED: Duration = Duration::from_millis(500);
 /// How long it waits in all.
 const GATHERING: Duration = Duration::from_secs(5);
 
-/// When a pipeline last came to any worker to be declared.
-#[derive(Debug, Default)]
-pub(super) struct Arrivals(Mutex<Option<Instant>>);
+/// Pipelines that came to any worker to be declared.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Arrivals {
+    last: Option<Instant>,
+    last_new: Option<Instant>,
+    burst: usize,
+}
 
 impl Arrivals {
-    pub(super) fn record(&self) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+    pub(super) fn record(&mut self, is_new: bool, now: Instant) {
+        self.last = Some(now);
+        if is_new {
+            (self.burst, self.last_new) = (self.burst_at(now) + 1, Some(now));
+        }
     }
 
-    fn last(&self) -> Option<Instant> {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    fn burst_at(self, now: Instant) -> usize {
+        if self.last_new.is_some_and(|last| now < last + END_OF_BURST) { self.burst } else { 0 }
+    }
+
+    /// How long a worker with so many requests waits for the rest of a burst.
+    fn pause(self, requests: usize, now: Instant) -> Duration {
+        let others = self.burst_at(now).saturating_sub(requests);
+        (FOR_EACH_NEW * u32::try_from(others).unwrap_or(u32::MAX)).min(END_OF_BURST)
     }
 }
 
@@ -63,7 +80,8 @@ impl VhostWorker {
                 }
                 Ok(None) => break,
                 Err(_) => {
-                    let last = self.shared.arrivals.last().filter(|last| *last > quiet_since && until < end);
+                    let last =
+                        lock(&self.shared.arrivals).last.filter(|last| *last > quiet_since && until < end);
                     match last {
                         Some(last) if !batch[0].reader.deletes => quiet_since = last,
                         _ => break,
@@ -90,11 +108,31 @@ impl VhostWorker {
     }
 
     fn pause(&self, batch: &[ObserveRequest]) -> Duration {
+        let is_repair = batch.iter().any(|request| request.reader.is_settled);
+        let arrivals = if is_repair { Arrivals::default() } else { *lock(&self.shared.arrivals) };
+        let for_burst = arrivals.pause(batch.len(), Instant::now());
         match batch {
             _ if !self.triggered.is_empty() => TRIGGERED,
             [first, ..] if first.reader.deletes => DELETIONS,
-            [_, _, ..] => IN_COMPANY,
-            _ => ALONE,
+            [_, _, ..] => IN_COMPANY.max(for_burst),
+            _ => ALONE.max(for_burst),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_burst_of_new_pipelines_in_other_vhosts_lengthens_the_pause() {
+        let (mut arrivals, now) = (Arrivals::default(), Instant::now());
+        (0..100).for_each(|_| arrivals.record(false, now));
+        assert_eq!(arrivals.pause(1, now), Duration::ZERO);
+        (0..100).for_each(|_| arrivals.record(true, now));
+        assert_eq!(arrivals.pause(100, now), Duration::ZERO);
+        assert_eq!(arrivals.pause(98, now), 2 * FOR_EACH_NEW);
+        assert_eq!(arrivals.pause(1, now), END_OF_BURST);
+        assert_eq!(arrivals.pause(1, now + END_OF_BURST), Duration::ZERO);
     }
 }

@@ -130,7 +130,7 @@ struct SharedByWorkers {
     moving: Mutex<HashMap<String, CancellationToken>>,
     /// Whether each vhost could be read, by the address of the management API and the vhost's name.
     reachable: Mutex<HashMap<(String, String), bool>>,
-    arrivals: Arrivals,
+    arrivals: Mutex<Arrivals>,
 }
 
 /// All vhost workers.
@@ -148,7 +148,7 @@ impl VhostWorkers {
             clients: Mutex::default(),
             moving: Mutex::default(),
             reachable: Mutex::default(),
-            arrivals: Arrivals::default(),
+            arrivals: Mutex::default(),
         };
         Self { shared: Arc::new(shared), open: Mutex::default(), running: Mutex::default() }
     }
@@ -162,9 +162,9 @@ impl VhostWorkers {
     ) -> Result<Observation, VhostError> {
         let key = WorkerKey { endpoint: endpoint.fingerprint(), vhost: vhost.to_owned() };
         let member = PipelineRegistration { name: reader.name.clone(), worker: key.clone() };
-        lock(&self.shared.members).insert(reader.uid.clone(), member);
+        let is_new = lock(&self.shared.members).insert(reader.uid.clone(), member).is_none();
         if !reader.deletes && !reader.is_settled {
-            self.shared.arrivals.record();
+            lock(&self.shared.arrivals).record(is_new, tokio::time::Instant::now());
         }
         let (reply, answer) = oneshot::channel();
         let mut request = ObserveRequest { reader, span: Span::current(), reply };

@@ -5,7 +5,7 @@ SHELL := bash
 # Outside the work tree, so that a new checkout finds its dependencies built.
 export CARGO_TARGET_DIR := $(or $(CARGO_TARGET_DIR),$(shell hack/target))
 
-.PHONY: help demo demo-down test test-fast test-full test-kubernetes dev-up dev-down dev-status crds references chart image release e2e frameworks soak lint advisories bench
+.PHONY: help demo demo-down test test-fast test-full test-kubernetes dev-up dev-down dev-status crds references chart image release e2e frameworks soak fuzz lint advisories bench
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 17
@@ -60,6 +60,9 @@ frameworks: ## test all client frameworks; make test runs only those in Python a
 
 soak: ## test random edits, damage and killed nodes while messages flow (SEED=7 STEPS=500)
 	@hack/soak $(SEED) $(STEPS)
+
+fuzz: ## fuzz the parsers for an hour
+	@hack/fuzz
 
 lint: ## check formatting, clippy, dependencies and shell scripts
 	@hack/lint

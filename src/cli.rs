@@ -14,6 +14,8 @@ mod cluster;
 mod completion;
 mod controller;
 mod crds;
+#[cfg(any(test, fuzzing))]
+pub(crate) mod fuzz;
 mod import;
 mod input_files;
 mod inspect;
@@ -27,6 +29,7 @@ mod replay;
 mod replay_worker;
 mod rules;
 mod schema;
+mod stack;
 mod steer;
 mod units;
 mod version;
@@ -127,7 +130,7 @@ pub fn run() -> ExitCode {
     // Two TLS providers are linked in; without a choice the first connection panics.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     completion::answer_shell();
-    run_with(std::env::args_os())
+    stack::with_large_stacks(|| run_with(std::env::args_os()))
 }
 
 fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {

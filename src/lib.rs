@@ -5,6 +5,8 @@ pub mod api;
 pub mod broker;
 pub mod cli;
 pub mod controller;
+#[cfg(any(test, fuzzing))]
+pub mod fuzz;
 pub mod ops;
 pub mod replay;
 mod replay_worker;

@@ -1,8 +1,9 @@
 //! A span of time as it is written in a manifest.
 //!
 //! What it guarantees: two spellings of the same span (`90s`, `1m30s`) are equal, and what is
-//! printed is the largest unit that divides the span exactly (`336h` prints as `14d`). What it
-//! leaves out: fractions (`1.5s`), signs, weeks and months.
+//! printed is the largest unit that divides the span exactly (`336h` prints as `14d`), unless
+//! that takes more digits than the pattern allows. What it leaves out: fractions (`1.5s`), signs, weeks
+//! and months.
 
 use std::{borrow::Cow, fmt, str::FromStr};
 
@@ -88,9 +89,21 @@ impl fmt::Display for Duration {
         if self.0 == 0 {
             return f.write_str("0s");
         }
-        let exact = UNITS.iter().find(|(_, factor, _)| self.0 % factor == 0);
-        let (unit, factor, _) = exact.unwrap_or(&("ms", 1, 12));
-        write!(f, "{}{unit}", self.0 / factor)
+        let most = |digits: usize| (0..digits).fold(0, |most: i64, _| 10 * most + 9);
+        let exact =
+            UNITS.iter().find(|(_, factor, digits)| self.0 % factor == 0 && self.0 / factor <= most(*digits));
+        if let Some((unit, factor, _)) = exact {
+            return write!(f, "{}{unit}", self.0 / factor);
+        }
+        let mut rest = self.0;
+        for (unit, factor, digits) in UNITS {
+            let count = if factor == 1 { rest } else { (rest / factor).min(most(digits)) };
+            rest -= count * factor;
+            if count > 0 {
+                write!(f, "{count}{unit}")?;
+            }
+        }
+        Ok(())
     }
 }
 

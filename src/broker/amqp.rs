@@ -306,9 +306,11 @@ pub(super) fn reply(error: &lapin::Error) -> Option<(u16, String)> {
     }
 }
 
-/// Whether the broker's channel has crashed. Errors that it expects have the same code, and a reason.
-pub(super) fn is_crash(error: &lapin::Error) -> bool {
-    reply(error).is_some_and(|(code, text)| code == code::INTERNAL_ERROR && text == "INTERNAL_ERROR")
+/// Whether a delivery has crashed the broker's channel, or lapin can't parse it. Errors that the broker expects have
+/// the same code as a crash, and a reason.
+pub(super) fn is_unreadable(error: &lapin::Error) -> bool {
+    matches!(error.kind(), ErrorKind::ParsingError(_))
+        || reply(error).is_some_and(|(code, text)| code == code::INTERNAL_ERROR && text == "INTERNAL_ERROR")
 }
 
 /// Sorts lapin's errors into the same classes as those of HTTP.

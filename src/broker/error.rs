@@ -137,9 +137,9 @@ pub enum BrokerError {
         reason: String,
     },
     /// The broker fails to hand over a message: seen on 4.0.5 and 4.3.6 with one of an AMQP 1.0 client that has an
-    /// application property of type uuid.
+    /// application property of type uuid. Or lapin refuses it, as it does each short string that is not UTF-8.
     #[error(
-        "can't {action}: the broker fails at one of its messages. An AMQP 1.0 client may have published it with a property that AMQP 0.9.1 can't carry: docs/guides/replay.md says how to take it out"
+        "can't {action}: one of its messages is unreadable. It may have an id that is not UTF-8, or a property of AMQP 1.0 that AMQP 0.9.1 can't carry: docs/guides/replay.md says how to take it out"
     )]
     Unreadable {
         /// What was tried.

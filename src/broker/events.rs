@@ -151,7 +151,7 @@ impl EventConsumer {
         Ok(events)
     }
 
-    /// Waits for the next changes, and takes along what is there already. Nothing is lost where
+    /// Waits for the next changes, and takes those that have arrived too. Nothing is lost where
     /// this is dropped unfinished.
     ///
     /// # Errors
@@ -263,7 +263,7 @@ fn read(delivery: &Delivery) -> Option<BrokerEvent> {
 }
 
 /// The change that an event reports; `None` for other kinds of events.
-fn news(key: &str, headers: &FieldTable) -> Option<BrokerEvent> {
+pub(super) fn news(key: &str, headers: &FieldTable) -> Option<BrokerEvent> {
     let change = match key {
         "queue.created" => BrokerChange::Declared(Destination::Queue(text(headers, "name")?)),
         "queue.deleted" => BrokerChange::Deleted(Destination::Queue(text(headers, "name")?)),

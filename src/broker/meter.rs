@@ -97,7 +97,7 @@ impl Measured<'_> {
         self.span.clone()
     }
 
-    /// Takes note of the head of its answer, and whether it is one that was asked for. The span goes on
+    /// Takes note of the head of its answer, and whether it is one that was asked for. The span continues
     /// as long as it is kept.
     pub(super) fn end(self, answer: Result<StatusCode, &BrokerError>, is_good: bool) -> Span {
         let code = match answer {

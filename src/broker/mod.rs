@@ -21,6 +21,8 @@ pub mod connection;
 mod consumers;
 pub mod error;
 pub mod events;
+#[cfg(any(test, fuzzing))]
+pub(crate) mod fuzz;
 pub mod guard;
 mod http;
 mod lenient;

@@ -106,7 +106,7 @@ pub async fn move_all(
     };
     amqp::close(&publishing).await;
     moved.map_err(|fault| match fault {
-        MoveFault::Client(error) if amqp::is_crash(&error) => {
+        MoveFault::Client(error) if amqp::is_unreadable(&error) => {
             BrokerError::Unreadable { action: format!("move from queue {from:?} in vhost {vhost:?}") }.into()
         }
         MoveFault::Client(error) => {

@@ -66,7 +66,7 @@ pub(super) fn path(text: &str) -> Vec<Segment> {
     path
 }
 
-/// The documents of a stream, without empty ones. The parser goes on after one that is no YAML, but what follows may be a
+/// The documents of a stream, without empty ones. The parser continues after one that is no YAML, but what follows may be a
 /// part of it.
 pub(super) fn documents(text: &str) -> Vec<YamlDocument> {
     let mut bytes = text.as_bytes();

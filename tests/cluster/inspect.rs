@@ -16,7 +16,11 @@ use crate::support::replays::DLQ;
 use crate::support::world::World;
 
 /// How it ended, with standard output and standard error.
-async fn inspect(world: &World, arguments: &[&str], variables: &[(&str, &str)]) -> (i32, String, String) {
+pub(crate) async fn inspect(
+    world: &World,
+    arguments: &[&str],
+    variables: &[(&str, &str)],
+) -> (i32, String, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     command.args(["inspect", "orders", "--namespace", &world.namespace]).args(arguments);
     command.envs(variables.iter().copied());

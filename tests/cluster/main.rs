@@ -46,6 +46,7 @@ mod metrics;
 mod migrations;
 mod migrations_kill;
 mod names;
+mod odd_messages;
 mod operator_roles;
 mod own;
 

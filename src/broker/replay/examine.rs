@@ -266,7 +266,7 @@ impl Examination<'_> {
             Some((_, text)) if text.contains("exclusive use") => {
                 ExamineError::Exclusive { queue: self.queue.to_owned() }
             }
-            _ if amqp::is_crash(&error) => {
+            _ if amqp::is_unreadable(&error) => {
                 let action = format!("read queue {:?} in vhost {:?}", self.queue, self.vhost);
                 BrokerError::Unreadable { action }.into()
             }

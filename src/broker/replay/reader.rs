@@ -153,7 +153,7 @@ impl ActiveConsumer {
         Tag { pass: self.pass, channel: self.channel, number: delivery.delivery_tag }
     }
 
-    /// Takes what is there already, up to what goes to the classifier at once.
+    /// Takes the messages that have arrived, up to one batch of the classifier.
     fn drain_deliveries(&mut self, messages: &mut Vec<(Tag, Delivery)>) {
         while messages.len() < AT_ONCE {
             let Some(Ok(Some(delivery))) = self.next().now_or_never() else { return };

@@ -213,7 +213,7 @@ fn refused_or_lost(reply: Option<(u16, String)>) -> SessionSignal {
 
 /// What the end of the reading connection means. The broker ends each one at a message that it can't hand over.
 fn reader_lost(error: &lapin::Error, plan: &SessionSettings) -> SessionSignal {
-    if !amqp::is_crash(error) || plan.crashes.fetch_add(1, Ordering::Relaxed) + 1 < CRASHES {
+    if !amqp::is_unreadable(error) || plan.crashes.fetch_add(1, Ordering::Relaxed) + 1 < CRASHES {
         return SessionSignal::Lost;
     }
     let action = format!("read queue {:?} in vhost {:?}", plan.site.queue, plan.site.vhost);

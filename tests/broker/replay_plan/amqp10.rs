@@ -103,7 +103,7 @@ async fn one_that_the_broker_can_not_convert_ends_a_replay(#[values(V43, V40)] v
         v.wait_ready(DLQ, 1).await;
         let (outcome, counts) = Start::all(10).go(&v).finishes().await;
         assert!(
-            matches!(&outcome, ReplayOutcome::Failed(why) if why.contains("fails at one of its messages")),
+            matches!(&outcome, ReplayOutcome::Failed(why) if why.contains("one of its messages is unreadable")),
             "{outcome:?}"
         );
         assert_eq!(counts.replayed, 0);

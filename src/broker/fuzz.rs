@@ -1,0 +1,125 @@
+//! Fuzz targets for what a broker sends.
+
+use lapin::BasicProperties;
+use lapin::protocol::basic::{gen_properties, parse_properties};
+use lapin::types::FieldTable;
+use lapin::types::parsing::parse_field_table;
+use serde_json::{Map, Value};
+
+use super::events;
+use super::lenient::{Lenient, Row};
+use super::replay::convert;
+use super::rows::RowSplitter;
+use super::wire::{BindingRow, ExchangeRow, PolicyRow, QueueRow};
+use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
+use crate::replay::message::{Message, Properties};
+use crate::replay::plan::survey::Survey;
+use crate::replay::relocate::relocate;
+use crate::replay::rewrite::Wire;
+use crate::replay::run::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use crate::replay::selection::{CompiledSelection, Criteria};
+use crate::replay::size::header_frame;
+use crate::topology::observed::Observed;
+
+const FENCE: RunFence = RunFence { count: 1, time: 1_800_000_000_000 };
+const WIRE: Wire = Wire { frame_max: 1_024, max_body: None };
+
+/// A list is split as serde splits it, in pieces of any size, and each row can be decoded as any object.
+pub(crate) fn management(input: &[u8]) {
+    let rows = split(input, usize::MAX);
+    assert_eq!(rows, split(input, 1 + input.len() % 7));
+    if let Ok(objects) = serde_json::from_slice::<Vec<Map<String, Value>>>(input) {
+        let parsed = rows.iter().flatten().map(|row| serde_json::from_slice(row).ok());
+        assert_eq!(parsed.collect::<Option<Vec<_>>>(), Some(objects));
+    }
+    for row in rows.iter().flatten() {
+        if let Some(queue) = decode::<QueueRow>(row) {
+            let _ = queue.totals().waiting();
+            queue.add_to(&mut Observed::default());
+        }
+        decode(row).and_then(ExchangeRow::into_exchange);
+        decode(row).and_then(BindingRow::into_binding);
+        decode(row).and_then(PolicyRow::into_policy);
+    }
+}
+
+fn split(input: &[u8], piece: usize) -> Option<Vec<Vec<u8>>> {
+    let (mut splitter, mut rows) = (RowSplitter::default(), Vec::new());
+    let mut keep = |row: &[u8]| {
+        rows.push(row.to_vec());
+        Ok(())
+    };
+    input.chunks(piece).try_for_each(|chunk| splitter.feed(chunk, &mut keep)).ok()?;
+    splitter.is_complete().then_some(rows)
+}
+
+fn decode<T: Row>(row: &[u8]) -> Option<T> {
+    serde_json::from_slice(row).ok().map(|Lenient(row)| row)
+}
+
+/// An event means the same in both spellings. The input is its routing key, a line feed, and its headers.
+pub(crate) fn event(input: &[u8]) {
+    let mut parts = input.splitn(2, |byte| *byte == b'\n');
+    let key = String::from_utf8_lossy(parts.next().unwrap_or_default());
+    let Some(headers) = parts.next().and_then(table) else { return };
+    let event = events::news(&key, &headers);
+    let mut annotations = FieldTable::default();
+    for (name, value) in headers.inner() {
+        let annotation = convert::short(format!("x-opt-{}", name.as_str().replace('_', "-"))).ok();
+        let Some(annotation) = annotation.filter(|_| !name.as_str().contains('-')) else { return };
+        annotations.insert(annotation, value.clone());
+    }
+    assert_eq!(event, events::news(&key, &annotations));
+}
+
+/// Headers survive their conversion, their size is known exactly, and a rewritten message fits into a frame.
+pub(crate) fn headers(input: &[u8]) {
+    let with_headers = table(input).map(|headers| BasicProperties::default().with_headers(headers));
+    let Some(received) = with_headers.or_else(|| Some(parse_properties(input).ok()?.1)) else { return };
+    let properties = convert::properties(&received);
+    assert_eq!(published(&properties), encode(&received));
+    published(&relocate(properties.clone()));
+    let message = Message { properties, ..Message::default() };
+    let origin = ReplayTarget::Origin { exchanges: ["shop".to_owned()].into() };
+    for target in [ReplayTarget::Queue("orders".to_owned()), origin] {
+        let mut classifier = classifier(target);
+        if let MessageDecision::Publish { message, .. } = classifier.classify(message.clone(), FENCE) {
+            assert!(published(&message.properties).len() <= 1_024 && message.routing_key.len() <= 255);
+        }
+        let mut survey = Survey::new(classifier, "run", FENCE, &["tenant".to_owned()]);
+        survey.observe(message.clone());
+        let _ = survey.summary();
+    }
+}
+
+/// A table from its fields. Without the length in front, more mutations are valid.
+fn table(fields: &[u8]) -> Option<FieldTable> {
+    let bytes = [&u32::try_from(fields.len()).ok()?.to_be_bytes(), fields].concat();
+    parse_field_table(bytes.as_slice()).ok().map(|(_, table)| table)
+}
+
+fn published(properties: &Properties) -> Vec<u8> {
+    const AROUND_PROPERTIES: usize = 20;
+    let bytes = encode(&convert::to_properties(properties.clone()).expect("no text is too long"));
+    assert_eq!(bytes.len() + AROUND_PROPERTIES, header_frame(properties));
+    bytes
+}
+
+fn encode(properties: &BasicProperties) -> Vec<u8> {
+    gen_properties(properties)(Vec::new().into()).expect("a Vec grows").into_inner().0
+}
+
+fn classifier(target: ReplayTarget) -> ReplayClassifier {
+    let rewriting = Rewriting {
+        request: "shop/run".to_owned(),
+        run: "run".to_owned(),
+        on_failure: FailureHandling::Retry,
+        keep_expiration: true,
+        idempotency: None,
+        max_replays: 3,
+        replay_limit_queue: Some("replay-limit".to_owned()),
+    };
+    let all = CompiledSelection::new(Criteria::default(), false).expect("it has no expression");
+    ReplayClassifier::new(all, target, rewriting, WIRE, Box::new(|| FENCE.time))
+        .through(Some("return".to_owned()))
+}

@@ -1,0 +1,101 @@
+//! Fuzz targets: properties of parsers that hold for any input. `hack/fuzz` runs them with libFuzzer.
+
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use crate::api::duration::{Duration, PATTERN};
+use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use crate::replay::selection::expression::Expression;
+use crate::{broker, cli};
+
+/// The target with the name of a directory in `tests/fuzz/seeds`.
+#[must_use]
+pub fn target(name: &str) -> Option<fn(&[u8])> {
+    Some(match name {
+        "duration" => duration,
+        "event" => broker::fuzz::event,
+        "expression" => expression,
+        "headers" => broker::fuzz::headers,
+        "management" => broker::fuzz::management,
+        "manifests" => cli::fuzz::manifests,
+        _ => return None,
+    })
+}
+
+/// The parser accepts what the CRD's pattern accepts, and reads what it prints.
+fn duration(input: &[u8]) {
+    static ADMITTED: LazyLock<Regex> = LazyLock::new(|| Regex::new(PATTERN).expect("a pattern"));
+    let text = String::from_utf8_lossy(input);
+    let parsed = text.parse::<Duration>();
+    assert_eq!(parsed.is_ok(), !text.is_empty() && ADMITTED.is_match(&text));
+    if let Ok(duration) = parsed {
+        assert_eq!(duration.to_string().parse(), Ok(duration));
+    }
+}
+
+/// An expression is refused with a position in its text, or can be evaluated.
+fn expression(input: &[u8]) {
+    let text = String::from_utf8_lossy(input);
+    match Expression::new(&text, true) {
+        Ok(expression) => drop(expression.holds(&message())),
+        Err(error) => {
+            assert!(error.line <= text.lines().count() + 1 && error.column <= text.len() + 1, "{error}")
+        }
+    }
+}
+
+fn message() -> Message {
+    let headers = [
+        ("text", HeaderValue::from("größe")),
+        ("min", HeaderValue::I64(i64::MIN)),
+        ("nan", HeaderValue::F64(f64::NAN)),
+        ("time", HeaderValue::Timestamp(u64::MAX)),
+        ("list", HeaderValue::Array(vec![HeaderValue::Void, HeaderValue::Table(HeaderTable::new())])),
+    ];
+    let headers = Some(headers.into_iter().map(|(name, value)| (name.to_owned(), value)).collect());
+    Message {
+        properties: Properties { headers, ..Properties::default() },
+        body: vec![0xff],
+        ..Message::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::sample::{Index, select};
+    use proptest::test_runner::{RngSeed, TestRunner};
+
+    /// Each seed, and the same mutations of them in every run.
+    #[rstest::rstest]
+    fn seeds_and_their_mutations_pass(
+        #[values("duration", "event", "expression", "headers", "management", "manifests")] name: &str,
+    ) {
+        let target = super::target(name).unwrap();
+        let files =
+            std::fs::read_dir(format!("{}/tests/fuzz/seeds/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+        let mut seeds: Vec<Vec<u8>> =
+            files.map(|file| std::fs::read(file.unwrap().path()).unwrap()).collect();
+        seeds.sort();
+        seeds.iter().for_each(|seed| target(seed));
+        let edits = prop::collection::vec(
+            (any::<Index>(), 0..2_usize, prop::option::of(select(seeds.concat()))),
+            1..4,
+        );
+        let config = ProptestConfig {
+            rng_seed: RngSeed::Fixed(1),
+            failure_persistence: None,
+            ..ProptestConfig::with_cases(2_000)
+        };
+        let passed = TestRunner::new(config).run(&(select(seeds), edits), |(mut input, edits)| {
+            for (at, removed, inserted) in edits {
+                let at = at.index(input.len() + 1);
+                input.splice(at..input.len().min(at + removed), inserted);
+            }
+            target(&input);
+            Ok(())
+        });
+        passed.unwrap();
+    }
+}

@@ -1,0 +1,63 @@
+//! Dead letters whose properties are hard to parse.
+
+use std::process::Command;
+
+use rstest::rstest;
+use serde_json::json;
+
+use crate::inspect::inspect;
+use crate::support::replays::{DLQ, SOURCE};
+use crate::support::worker::Run;
+use crate::support::world::World;
+
+async fn world(version: &str, purpose: &str) -> World {
+    let mut world = World::for_replays_on(version, purpose).await;
+    Run::without_pods(&mut world);
+    world.start();
+    world.create_ready("orders", json!({"replayPolicy": {"auditHeaders": ["nested"]}})).await;
+    world.broker.fill(&world.vhost, DLQ, 1).await;
+    world
+}
+
+fn publish(world: &World, version: &str, kind: &str) {
+    let hack = concat!(env!("CARGO_MANIFEST_DIR"), "/hack");
+    let python = Command::new(format!("{hack}/dev")).arg("python").output().unwrap().stdout;
+    let uri = std::env::var(format!("REDRIVE_BROKER_{version}_AMQP_URI")).unwrap();
+    let mut client = Command::new(String::from_utf8(python).unwrap().trim());
+    client.args([&format!("{hack}/python/odd_publish.py"), &uri, &world.vhost, DLQ, kind]);
+    let output = client.output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[rstest]
+#[tokio::test(flavor = "multi_thread")]
+async fn headers_are_read_and_moved_however_deeply_they_are_nested(#[values("43", "40")] version: &str) {
+    let world = world(version, "odd-nested").await;
+    let replay = world.replay("r", json!({"select": {"expression": "size(headers) >= 0"}})).await;
+    let mut run = Run::of(&world, &replay).await;
+    // After the plan, which is made on a thread of this test.
+    publish(&world, version, "nested");
+    run.start().succeeds().await;
+    world.until_phase("r", "Completed").await;
+    world.until_messages(&[(DLQ, 0), (SOURCE, 2)]).await;
+    publish(&world, version, "nested");
+    let (code, out, err) = inspect(&world, &["--samples", "1"], &[]).await;
+    assert!(code == 0 && out.contains("1 of them read"), "{out}{err}");
+    world.leave().await;
+}
+
+#[rstest]
+#[tokio::test(flavor = "multi_thread")]
+async fn an_id_that_is_no_text_is_explained_and_stays(#[values("43", "40")] version: &str) {
+    const WHY: &str = "It may have an id that is not UTF-8";
+    let world = world(version, "odd-binary").await;
+    let replay = world.replay("r", json!({})).await;
+    let mut run = Run::of(&world, &replay).await;
+    publish(&world, version, "binary-id");
+    run.start().succeeds().await;
+    let summary = world.until_phase("r", "Failed").await.status.unwrap().summary.unwrap();
+    assert!(summary.message.contains(WHY), "{summary:?}");
+    let (code, _, err) = inspect(&world, &[], &[]).await;
+    assert!(code == 1 && err.contains(WHY), "{err}");
+    world.leave().await;
+}

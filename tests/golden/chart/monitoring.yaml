@@ -4222,7 +4222,7 @@ data:
                 "type": "prometheus",
                 "uid": "${DS_PROMETHEUS}"
               },
-              "expr": "clamp_min(max(redrive_replay_expected_messages{resource_namespace=\"$resource_namespace\",replay=\"$replay\"}) - max(redrive_replay_messages_total{resource_namespace=\"$resource_namespace\",replay=\"$replay\",outcome=\"replayed\"}), 0) / (sum(rate(redrive_replay_messages_total{resource_namespace=\"$resource_namespace\",replay=\"$replay\",outcome=\"replayed\"}[5m])) > 0)",
+              "expr": "clamp_min(max(redrive_replay_expected_messages{resource_namespace=\"$resource_namespace\",replay=\"$replay\"}) - max(redrive_replay_messages_total{resource_namespace=\"$resource_namespace\",replay=\"$replay\",outcome=\"replayed\"}), 0) / (sum(rate(redrive_replay_messages_total{resource_namespace=\"$resource_namespace\",replay=\"$replay\",outcome=\"replayed\"}[$__rate_interval])) > 0)",
               "legendFormat": "left"
             }
           ]

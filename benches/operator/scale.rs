@@ -26,7 +26,8 @@ impl Bench {
         ));
         rest().await;
         operator.stop().await?;
-        let (operator, took, ..) = self.start_again(&cluster).await?;
+        // With a poll each minute, one of so many vhosts is always being read, and the restart would have no end.
+        let (operator, took, ..) = self.start_again(&cluster, &["--poll-interval", "1h"]).await?;
         self.add(Figure::time(format!("restart with {pipelines} settled pipelines"), took, None));
         rest().await;
         let (resident, peak) = (operator.resident()?, operator.peak()?);

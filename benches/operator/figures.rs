@@ -263,7 +263,7 @@ impl Bench {
     /// Starts the operator over pipelines that are settled.
     async fn restart(&mut self, cluster: &Cluster) -> Result<Operator> {
         let read = self.broker.read(VHOST).await?;
-        let (operator, took, counts, calls) = self.start_again(cluster, &[]).await?;
+        let (operator, took, counts, calls) = self.start_again(cluster).await?;
         let ratio = took.div_duration_f64(read);
         self.add(Figure {
             reference: format!("one read of the vhost {:.2} s", read.as_secs_f64()),
@@ -279,15 +279,11 @@ impl Bench {
     }
 
     /// Starts the operator, and says after how long it came to rest and what it asked for until then.
-    pub(crate) async fn start_again(
-        &self,
-        cluster: &Cluster,
-        flags: &[&str],
-    ) -> Result<(Operator, Duration, Counts, Calls)> {
+    async fn start_again(&self, cluster: &Cluster) -> Result<(Operator, Duration, Counts, Calls)> {
         self.broker.proxy.take();
         let audit = Audit::now()?;
         let began = Instant::now();
-        let operator = Operator::start_with(&cluster.namespace, flags)?;
+        let operator = Operator::start(&cluster.namespace)?;
         // Done when nothing is asked and no processor time is used any more.
         let mut last = (Instant::now(), operator.cpu()?);
         let mut counts = Counts::new();

@@ -1,5 +1,8 @@
 //! Five times as many pipelines as the other figures have, over 50 vhosts.
 
+use std::net::TcpListener;
+use std::time::{Duration, Instant};
+
 use crate::Result;
 use crate::changes::is_small;
 use crate::figures::{Bench, VHOST, rest, settle};
@@ -9,6 +12,7 @@ use crate::table::Figure;
 
 const VHOSTS: usize = 50;
 const PIPELINES: usize = 5_000;
+const PATIENCE: Duration = Duration::from_secs(900);
 
 impl Bench {
     pub(crate) async fn five_thousand(&mut self) -> Result<()> {
@@ -26,8 +30,7 @@ impl Bench {
         ));
         rest().await;
         operator.stop().await?;
-        // With a poll each minute, one of so many vhosts is always being read, and the restart would have no end.
-        let (operator, took, ..) = self.start_again(&cluster, &["--poll-interval", "1h"]).await?;
+        let (operator, took) = restart(&cluster.namespace, pipelines).await?;
         self.add(Figure::time(format!("restart with {pipelines} settled pipelines"), took, None));
         rest().await;
         let (resident, peak) = (operator.resident()?, operator.peak()?);
@@ -41,4 +44,29 @@ impl Bench {
         self.edit(&cluster, &pipelines.to_string()).await?;
         self.clean(operator, cluster, &vhosts).await
     }
+}
+
+/// Starts the operator without polls, and waits until it has reconciled so many pipelines. That it is idle would show
+/// nothing: it may wait a minute for the broker.
+async fn restart(namespace: &str, pipelines: usize) -> Result<(Operator, Duration)> {
+    let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string();
+    let client = reqwest::Client::builder().no_proxy().build()?;
+    let began = Instant::now();
+    let operator =
+        Operator::start_with(namespace, &["--poll-interval", "1h", "--metrics-address", &address])?;
+    while began.elapsed() < PATIENCE {
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        if let Ok(metrics) = client.get(format!("http://{address}/metrics")).send().await
+            && reconciled(&metrics.text().await?) >= pipelines
+        {
+            return Ok((operator, began.elapsed()));
+        }
+    }
+    Err("the operator has not reconciled all pipelines after its restart".into())
+}
+
+fn reconciled(metrics: &str) -> usize {
+    let counts =
+        |line: &&str| line.starts_with("controller_runtime_reconcile_total") && line.contains("success");
+    metrics.lines().filter(counts).filter_map(|line| line.rsplit(' ').next()?.parse::<usize>().ok()).sum()
 }

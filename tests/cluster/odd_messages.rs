@@ -42,7 +42,7 @@ async fn headers_are_read_and_moved_however_deeply_they_are_nested(#[values("43"
     world.until_messages(&[(DLQ, 0), (SOURCE, 2)]).await;
     publish(&world, version, "nested");
     let (code, out, err) = inspect(&world, &["--samples", "1"], &[]).await;
-    assert!(code == 0 && out.contains("1 of them read"), "{out}{err}");
+    assert!(code == 0 && out.contains("1 message, 1 read"), "{out}{err}");
     world.leave().await;
 }
 

@@ -248,7 +248,7 @@ impl Builder<'_> {
         let mut queue =
             holding_queue(self.in_use(&self.pipeline.dlq), dead_letter.kind, dead_letter.group_size);
         let tunables = [("message-ttl", dead_letter.retention), ("max-length", dead_letter.max_length)];
-        self.settle(Stage::Policy, "dlq", &mut queue, &tunables);
+        self.apply_settings(Stage::Policy, "dlq", &mut queue, &tunables);
         self.queue(Stage::DeadLetter, QueuePurpose::DeadLetter, queue, 1);
         for category in self.pipeline.quarantine_categories() {
             let name = self.in_use(&names.quarantine(category));
@@ -331,7 +331,7 @@ impl Builder<'_> {
 
     /// Puts numbers into a policy or into the queue's arguments; no policy is
     /// written where the broker's defaults are wanted.
-    fn settle(
+    fn apply_settings(
         &mut self,
         stage: Stage,
         role: &str,

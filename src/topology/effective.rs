@@ -41,7 +41,7 @@ const UNKNOWN_TO_QUORUM: [&str; 13] = [
     "selector-field-max-bytes",
 ];
 
-/// Keys that classic queues don't know.
+/// Keys that classic queues don't know (`rabbit_classic_queue:capabilities/0`).
 const UNKNOWN_TO_CLASSIC: [&str; 10] = [
     "selector-fields",
     "selector-field-max-bytes",
@@ -134,11 +134,23 @@ impl PolicyIndex {
     }
 }
 
-/// The policies of which the broker may apply any, since they share the highest priority.
+/// The policies of which the broker may apply any, since they share the highest priority:
+/// `rabbit_policy:match_all/3` sorts by nothing else.
 pub fn top_priority<'a>(policies: impl IntoIterator<Item = &'a Policy>) -> Vec<&'a Policy> {
     let mut policies = policies.into_iter().peekable();
     let highest = policies.peek().map(|first| first.priority);
     policies.take_while(|policy| Some(policy.priority) == highest).collect()
+}
+
+/// Explains that the broker may apply either of two such policies, if they differ.
+pub(super) fn ambiguity(tied: &[&Policy]) -> Option<String> {
+    let (first, rest) = tied.split_first()?;
+    let second = rest.iter().find(|policy| policy.definition != first.definition)?;
+    Some(format!(
+        "the policies {:?} and {:?} have the same priority, and the broker may apply either: give them different \
+         priorities",
+        first.name, second.name
+    ))
 }
 
 fn compile(policy: Arc<Policy>) -> Compiled {

@@ -301,12 +301,19 @@ pub fn check_broker(pipeline: &Pipeline, facts: &BrokerFacts) -> Vec<Unsupported
     found
 }
 
-/// A setting that has no effect on this broker. It stops nothing, as an upgrade of the broker can cause it.
+/// A setting that has no effect on this broker. Redrive accepts it, as an upgrade of the broker can cause it.
 #[must_use]
 pub fn ineffective_setting(pipeline: &Pipeline, facts: &BrokerFacts) -> Option<&'static str> {
     let source = &pipeline.spec.source;
     // Release notes of 4.3.0; `rabbit_classic_queue:capabilities/0` lacks the argument as well.
-    (source.consumer_timeout.is_some() && source.kind == QueueType::Classic && facts.version >= (4, 3, 0)).then_some(
-        "source.queue.consumerTimeout has no effect on a classic queue from RabbitMQ 4.3 on: remove it, or use a quorum queue",
-    )
+    let is_ineffective =
+        source.consumer_timeout.is_some() && source.kind == QueueType::Classic && facts.version >= (4, 3, 0);
+    is_ineffective.then_some(match pipeline.spec.settings {
+        SettingsSpec::Policy { .. } => {
+            "source.queue.consumerTimeout has no effect on a classic queue from RabbitMQ 4.3 on: remove it, or use a quorum queue"
+        }
+        SettingsSpec::Arguments => {
+            "from 4.3 on RabbitMQ refuses to declare a classic queue with source.queue.consumerTimeout: remove it, or use a quorum queue"
+        }
+    })
 }

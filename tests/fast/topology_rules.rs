@@ -5,7 +5,7 @@ use crate::world::Write;
 use redrive::topology::desired::{DEFAULT_DELIVERY_LIMIT, delivery_limit};
 use redrive::topology::model::{ApplyTo, Args, ObjectKey, Policy, Queue, QueueType};
 use redrive::topology::plan::BlockedBy;
-use redrive::topology::spec::{Delays, Mode, PipelineSpec, SettingsSpec};
+use redrive::topology::spec::{Delays, Mode, PipelineSpec, SettingsSpec, SourceOwnership};
 
 const NEW: (u32, u32, u32) = (4, 3, 6);
 const OLD: (u32, u32, u32) = (4, 0, 5);
@@ -58,6 +58,26 @@ fn every_policy_that_the_broker_may_apply_is_checked() {
     let ignored = foreign_policy("a", 5, text("queue-master-locator", "min-masters"));
     assert!(is_reported(&[ignored.clone(), foreign_policy("b", 1, number("expires", 3_600_000))]));
     assert!(!is_reported(&[ignored]));
+}
+
+#[test]
+fn of_two_policies_with_the_same_priority_neither_is_merged() {
+    let external = with(|spec| {
+        (spec.source.ownership, spec.source.kind) = (SourceOwnership::External, QueueType::Classic);
+        (spec.source.exchange, spec.source.bindings, spec.merge_policy) = (None, Vec::new(), true);
+    });
+    let is_conflict = |priority, locator: &str| {
+        let mut lab = Lab::new(NEW);
+        write(&mut lab, &classic(&external.source.queue, Args::new()));
+        for (name, priority, locator) in [("a", 0, "balanced"), ("b", priority, locator)] {
+            let definition = [("queue-leader-locator".to_owned(), locator.into())].into();
+            write(&mut lab, &foreign_policy(name, priority, definition));
+        }
+        blocked(&lab, &external).iter().any(|(by, _)| *by == BlockedBy::PolicyConflict)
+    };
+    assert!(is_conflict(0, "client-local"));
+    assert!(!is_conflict(0, "balanced"));
+    assert!(!is_conflict(1, "client-local"));
 }
 
 // Delivery limits

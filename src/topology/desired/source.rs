@@ -30,7 +30,7 @@ impl Builder<'_> {
         }
         let way = self.dead_letter_way();
         queue.arguments.extend(way.into_iter().map(|(key, value)| (format!("x-{key}"), value)));
-        self.settle(Stage::Policy, "source", &mut queue, &self.source_numbers());
+        self.apply_settings(Stage::Policy, "source", &mut queue, &self.source_numbers());
         self.queue(Stage::Source, QueuePurpose::Source, queue, 1);
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::super::desired::{Desired, DesiredPolicy, DesiredQueue};
-use super::super::effective::Subject;
+use super::super::effective::{Subject, ambiguity, top_priority};
 use super::super::model::{Destination, ObjectKey, Policy};
 use super::super::ownership::{RecordState, is_policy_of};
 use super::super::plan::{BlockedBy, Stage, Step};
@@ -78,7 +78,8 @@ impl DiffBuilder<'_> {
         }
         let owner = &self.context.pipeline.identity;
         let matching = self.context.policies.user(&wanted.queue, Subject::Queue(queue.queue.kind));
-        let Some(other) = matching.into_iter().find(|other| !is_policy_of(owner, other)) else {
+        let tied = top_priority(matching.into_iter().filter(|other| !is_policy_of(owner, other)));
+        let Some(other) = tied.first() else {
             return Some(policy);
         };
         if other.priority >= policy.priority {
@@ -97,11 +98,16 @@ impl DiffBuilder<'_> {
             return (!external).then_some(policy);
         }
         if external {
-            return self.merged(policy, queue, other);
+            let Some(why) = ambiguity(&tied) else { return self.merged(policy, queue, other) };
+            self.block(BlockedBy::PolicyConflict, format!("queue {}", wanted.queue), why);
+            return None;
         }
-        let way = other.definition.get("dead-letter-exchange");
+        let ours = policy.definition.get("dead-letter-exchange");
+        let leads_elsewhere = |other: &&Policy| {
+            other.definition.get("dead-letter-exchange").is_some_and(|way| ours != Some(way))
+        };
         if queue.is_shared()
-            && way.is_some_and(|way| policy.definition.get("dead-letter-exchange") != Some(way))
+            && let Some(other) = tied.into_iter().find(leads_elsewhere)
         {
             let why = format!(
                 "policy {:?} leads its dead letters elsewhere, which the policy of Redrive overrides: remove that key from it, or the policy",

@@ -90,6 +90,7 @@ impl<'a> QueueGraph<'a> {
             remarks.extend(reasons::drops(input, name, queue));
             remarks.extend(error_queue.map(reasons::moved_by_client));
         }
+        remarks.extend(reasons::ambiguous_policy(input, name, queue));
         remarks.extend(self.read_source_side(input, name, &mut spec.source));
         Ok(PipelineGuess { spec, remarks })
     }

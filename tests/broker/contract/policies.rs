@@ -1,7 +1,7 @@
 //! What policies do, and which ones the broker takes.
 
 use redrive::broker::{BrokerError, Declared};
-use redrive::topology::model::{ApplyTo, Arg, Policy, QueueType};
+use redrive::topology::model::{ApplyTo, Arg, Policy, Queue, QueueType};
 use redrive::topology::names::exact_pattern;
 use rstest::rstest;
 use serde_json::json;
@@ -258,6 +258,21 @@ async fn a_policy_gives_no_time_to_live_to_messages_that_are_there(#[values(V43,
             v.wait_ready(&probe, 0).await;
             assert_eq!(v.ready(queue).await, 1, "{queue}");
             v.management.delete_policy(&v.name, "ttl").await.unwrap();
+        }
+    })
+    .await;
+}
+
+#[rstest]
+#[tokio::test]
+async fn from_4_3_on_a_classic_queue_refuses_a_consumer_timeout(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "timeout", async |v| {
+        let arguments = [("x-consumer-timeout".to_owned(), 3_600_000.into())].into();
+        let queue = Queue { name: "q".into(), kind: QueueType::Classic, arguments };
+        let result = v.management.put_queue(&v.name, &queue).await;
+        match version {
+            V43 => assert!(result.unwrap_err().to_string().contains("x-consumer-timeout")),
+            V40 => assert_eq!(result.unwrap(), Declared::Created),
         }
     })
     .await;

@@ -16,7 +16,6 @@ pub(super) fn policies(observed: &Observed) -> PolicyIndex {
 pub(super) fn queue(name: &str, queue: &ObservedQueue, policies: &PolicyIndex) -> QueueFacts {
     let of = Sources::new(name, queue, policies);
     let flag = |key: &str| queue.arguments.get(key) == Some(&Arg::Bool(true));
-    let overflow = of.text("overflow");
     let timeout = of.least("consumer-timeout").and_then(|millis| u64::try_from(millis).ok());
     QueueFacts {
         name: name.to_owned(),
@@ -33,7 +32,7 @@ pub(super) fn queue(name: &str, queue: &ObservedQueue, policies: &PolicyIndex) -
         ready: None,
         max_length: of.least("max-length"),
         max_length_bytes: of.least("max-length-bytes"),
-        rejects: overflow.is_some_and(|overflow| overflow.starts_with("reject-publish")),
+        rejects: of.rejects(),
         message_ttl: of.least("message-ttl"),
         consumer_timeout: timeout.map(Duration::from_millis),
     }
@@ -41,7 +40,8 @@ pub(super) fn queue(name: &str, queue: &ObservedQueue, policies: &PolicyIndex) -
 
 /// Where an exchange sends what it can't route: its argument goes before its policy.
 pub(super) fn alternate(name: &str, exchange: &ObservedExchange, policies: &PolicyIndex) -> Option<String> {
-    let by_policy = || policies.user(name, Subject::Exchange).first()?.definition.get("alternate-exchange");
+    let tied = top_priority(policies.user(name, Subject::Exchange));
+    let by_policy = || tied.iter().find_map(|policy| policy.definition.get("alternate-exchange"));
     match exchange.arguments.get("alternate-exchange").or_else(by_policy) {
         Some(Arg::Str(alternate)) => Some(alternate.clone()),
         _ => None,
@@ -85,11 +85,23 @@ impl<'a> Sources<'a> {
         self.numbers(key).min()
     }
 
-    fn text(&self, key: &str) -> Option<&'a str> {
-        self.all(key).find_map(|value| match value {
-            Arg::Str(text) => Some(text.as_str()),
-            _ => None,
+    /// Whether a full queue refuses messages, whichever policy the broker applies. Quorum queues follow the
+    /// policy, classic queues the argument (POL-18).
+    fn rejects(&self) -> bool {
+        let argument = self.queue.arguments.get("x-overflow");
+        let (user, operator) = (choices(&self.user, "overflow"), choices(&self.operator, "overflow"));
+        let mut by_policy = operator.iter().flat_map(|operator| user.iter().map(|user| operator.or(*user)));
+        by_policy.all(|policy| match self.queue.kind {
+            // With `reject-publish-dlx` it drops the oldest messages (`rabbit_quorum_queue:overflow/3`).
+            QueueType::Quorum => policy.or(argument) == Some(&"reject-publish".into()),
+            _ => matches!(argument.or(policy), Some(Arg::Str(text)) if text.starts_with("reject-publish")),
         })
+    }
+
+    /// Whether the queue has the key, whichever policy the broker applies.
+    fn is_certain(&self, key: &str) -> bool {
+        self.queue.arguments.contains_key(&format!("x-{key}"))
+            || [&self.user, &self.operator].into_iter().any(|tied| !choices(tied, key).contains(&None))
     }
 
     /// Of several limits the least applies. A policy's limit beats an argument's -1 (seen on
@@ -97,8 +109,13 @@ impl<'a> Sources<'a> {
     fn delivery_limit(&self) -> Option<i64> {
         let limits: Vec<i64> = self.numbers("delivery-limit").collect();
         let limited = limits.iter().copied().filter(|limit| *limit >= 0).min();
-        limited.or_else(|| limits.into_iter().max())
+        limited.or_else(|| limits.into_iter().max().filter(|_| self.is_certain("delivery-limit")))
     }
+}
+
+/// The values that a key can get from policies of the same priority.
+fn choices<'a>(tied: &[&'a Policy], key: &str) -> Vec<Option<&'a Arg>> {
+    if tied.is_empty() { vec![None] } else { tied.iter().map(|policy| policy.definition.get(key)).collect() }
 }
 
 #[cfg(test)]
@@ -153,17 +170,37 @@ mod tests {
     }
 
     #[test]
-    fn the_least_number_and_the_first_text_apply() {
+    fn a_safe_value_counts_only_if_all_tied_policies_have_it() {
+        let safe = policy(args([("delivery-limit", (-1).into()), ("overflow", "reject-publish".into())]));
+        let beside = |other: Policy| {
+            let policies = PolicyIndex::new(&[safe.clone(), Policy { name: "z".into(), ..other }], None);
+            let found = queue("q", &observed(Args::new()), &policies);
+            (found.delivery_limit, found.rejects)
+        };
+        assert_eq!(beside(safe.clone()), (Some(-1), true));
+        assert_eq!(beside(policy(args([("max-length", 7.into())]))), (None, false));
+    }
+
+    #[test]
+    fn overflow_follows_the_policy_of_a_quorum_queue_and_the_argument_of_a_classic_one() {
+        for (argument, by_policy) in [("drop-head", "reject-publish"), ("reject-publish", "drop-head")] {
+            let policies = PolicyIndex::new(&[policy(args([("overflow", by_policy.into())]))], None);
+            for (kind, deciding) in [(QueueType::Quorum, by_policy), (QueueType::Classic, argument)] {
+                let found = ObservedQueue { kind, ..observed(args([("x-overflow", argument.into())])) };
+                assert_eq!(queue("q", &found, &policies).rejects, deciding == "reject-publish", "{kind}");
+            }
+        }
+        assert!(!facts(args([("x-overflow", "reject-publish-dlx".into())]), None, None).rejects);
+    }
+
+    #[test]
+    fn the_least_number_applies() {
         let found = facts(
-            args([("x-max-length", 9.into()), ("x-overflow", "reject-publish-dlx".into())]),
-            Some(args([
-                ("max-length", 7.into()),
-                ("overflow", "drop-head".into()),
-                ("message-ttl", 5.into()),
-            ])),
+            args([("x-max-length", 9.into())]),
+            Some(args([("max-length", 7.into()), ("message-ttl", 5.into())])),
             Some(args([("max-length", 8.into()), ("consumer-timeout", 60_000.into())])),
         );
-        assert_eq!((found.max_length, found.message_ttl, found.rejects), (Some(7), Some(5), true));
+        assert_eq!((found.max_length, found.message_ttl), (Some(7), Some(5)));
         assert_eq!(found.consumer_timeout, Some(Duration::from_secs(60)));
         let single = facts(args([("x-single-active-consumer", true.into())]), None, None);
         assert!(single.single_active_consumer && !single.rejects);

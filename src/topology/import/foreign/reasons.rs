@@ -1,6 +1,6 @@
 //! Why no RetryPipeline can describe a queue, and what to do about it.
 
-use super::super::super::effective::Subject;
+use super::super::super::effective::{Subject, ambiguity, top_priority};
 use super::super::super::model::Policy;
 use super::super::super::names;
 use super::super::super::observed::ObservedQueue;
@@ -194,6 +194,12 @@ pub(super) fn moved_by_client(error_queue: &str) -> String {
     format!(
         "MassTransit retries failed messages and moves them to {error_queue} itself. The pipeline reports and replays them."
     )
+}
+
+/// A warning if it is unknown which policy the queue has.
+pub(super) fn ambiguous_policy(input: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> Option<String> {
+    let why = ambiguity(&top_priority(input.policies.user(name, Subject::Queue(queue.kind))))?;
+    Some(format!("For {name} {why}, and import again."))
 }
 
 /// What a limit of the queue deletes as long as the queue has no dead-lettering.

@@ -646,6 +646,10 @@ spec:
                 description: The generation of the spec that this status describes.
                 format: int64
                 type: integer
+              operatorKills:
+                description: How often the operator was killed while a worker inside it moved messages. The second time pauses the replay.
+                format: int64
+                type: integer
               plan:
                 description: 'The plan: what the replay would do. It is made before an approval.'
                 properties:

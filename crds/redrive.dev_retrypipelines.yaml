@@ -794,7 +794,7 @@ spec:
                 maxLength: 64
                 type: string
               conditions:
-                description: Ready, AtLeastOnce, Drifted, Suspended, Stalled, Reconciling.
+                description: Ready, AtLeastOnce, ConsumersHealthy, Drifted, Suspended, Stalled, Reconciling.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

@@ -47,7 +47,7 @@ macro_rules! words {
 words! {
     /// The types of conditions of a RetryPipeline.
     PipelineCondition {
-        /// The summary: False whenever a message could be lost or go astray.
+        /// The summary: the broker has the topology of the spec, and no known problem keeps it from working.
         Ready,
         /// False where a classic queue makes dead-lettering at-most-once.
         AtLeastOnce,

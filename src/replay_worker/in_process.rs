@@ -3,7 +3,7 @@
 //! The same code as in a Job. A run that fails is tried again as a Job would, and given up after
 //! as many failures.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -26,6 +26,8 @@ pub(crate) struct InProcessWorkers(Mutex<Runs>);
 #[derive(Default)]
 struct Runs {
     by_uid: HashMap<String, Run>,
+    /// Runs that a killed operator has left to this one.
+    inherited: HashSet<String>,
     /// The operator stops: nothing begins any more.
     closed: bool,
 }
@@ -79,6 +81,17 @@ impl InProcessWorkers {
         WorkerState::Working
     }
 
+    /// Whether this process has neither started nor inherited the run.
+    pub(crate) fn is_new(&self, uid: &str) -> bool {
+        let runs = self.lock();
+        !(runs.closed || runs.by_uid.contains_key(uid) || runs.inherited.contains(uid))
+    }
+
+    /// Notes that the kill which has left the run to this process is counted.
+    pub(crate) fn inherit(&self, uid: String) {
+        self.lock().inherited.insert(uid);
+    }
+
     /// Stops a run, so that nothing stays unacknowledged, and says whether it is over.
     pub(crate) fn stop(&self, uid: &str) -> bool {
         let runs = &mut self.lock().by_uid;
@@ -98,7 +111,7 @@ impl InProcessWorkers {
 
     /// Stops all runs and waits until they have settled.
     pub(crate) async fn finish(&self) {
-        let runs = std::mem::replace(&mut *self.lock(), Runs { by_uid: HashMap::new(), closed: true }).by_uid;
+        let runs = std::mem::replace(&mut *self.lock(), Runs { closed: true, ..Runs::default() }).by_uid;
         for run in runs.values() {
             run.stop.cancel();
         }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use redrive::api::DlqReplay;
 use serde_json::{Value, json};
 
+use crate::kill::Process;
 use crate::support::amqp::{Copies, Wire, numbered};
 use crate::support::full::full;
 use crate::support::replays::{DLQ, SOURCE, phase_of, text_of};
@@ -202,4 +203,37 @@ async fn a_worker_that_is_killed_fifty_times_loses_nothing() {
     if full("a worker killed fifty times among 100,000 messages") {
         kills_lose_nothing("43", "rk-many", 100_000, 50).await;
     }
+}
+
+#[tokio::test]
+async fn a_replay_inside_an_operator_that_is_killed_twice_pauses() {
+    let world = World::for_replays("rk-operator").await;
+    let start = || Process::start(&world, &std::env::var("KUBECONFIG").unwrap());
+    let mut operator = start();
+    world.create_ready("orders", json!({})).await;
+    let wire = Wire::open(&world).await;
+    wire.publish("", DLQ, numbered(0..500)).await;
+    world.replay("r", json!({"pace": {"messagesPerSecond": 1, "batch": 1}})).await;
+    let until_moving = async || {
+        let before = wire.ready(SOURCE).await;
+        let has_grown = async || (wire.ready(SOURCE).await > before + 1).then_some(());
+        eventually("messages move", async || has_grown().await.ok_or_else(String::new)).await;
+    };
+    // A stop is no kill.
+    until_moving().await;
+    assert!(operator.stop().await.success());
+    operator = start();
+    for text in ["was killed (together with the operator)", "was killed twice"] {
+        until_moving().await;
+        operator.kill();
+        operator = start();
+        world.until_replay("r", text, |replay| text_of(replay, "Succeeded").contains(text)).await;
+    }
+    world.until_phase("r", "Paused").await;
+    world.edit_replay("r", json!({"pace": {"messagesPerSecond": 100, "batch": 50}})).await;
+    world.until_phase("r", "Completed").await;
+    world.until_messages(&[(DLQ, 0)]).await;
+    assert!(wire.ready(SOURCE).await >= 500);
+    drop(operator);
+    world.leave().await;
 }

@@ -31,6 +31,9 @@ pub struct DlqReplayStatus {
     /// spec changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub killed_generation: Option<i64>,
+    /// How often the operator was killed while a worker inside it moved messages. The second time pauses the replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operator_kills: Option<i64>,
     /// How it ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub summary: Option<ReplaySummary>,

@@ -35,7 +35,7 @@ pub struct RetryPipelineStatus {
     #[schemars(schema_with = "schema::arguments")]
     pub applied_spec: Option<JsonObject>,
 
-    /// Ready, AtLeastOnce, Drifted, Suspended, Stalled, Reconciling.
+    /// Ready, AtLeastOnce, ConsumersHealthy, Drifted, Suspended, Stalled, Reconciling.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,

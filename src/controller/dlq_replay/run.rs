@@ -21,6 +21,9 @@ const RECHECK: Duration = Duration::from_secs(5);
 /// The same for a replay that waits without a worker.
 const PAUSED_RECHECK: Duration = Duration::from_secs(30);
 
+/// The cause of a worker's kill in mode `in-process`.
+const WITH_OPERATOR: &str = "together with the operator";
+
 /// Starts the worker if there is none, and sets the conditions from its progress.
 pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<Action, ReplayError> {
     if !history::is_marked(object) {
@@ -45,6 +48,7 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
     }
     // Renews the claim after a restart of the operator.
     let _ = context.replays.active.claim(object, []);
+    let object = &count_operator_kill(object, context).await?;
     if object.status.as_ref().is_some_and(|status| status.killed_generation.is_some()) {
         return wait_for_edit(object, context).await;
     }
@@ -63,12 +67,30 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
     report(object, state, context).await
 }
 
+/// Counts a kill of the previous operator: only then has its worker left messages in flight.
+async fn count_operator_kill(object: &DlqReplay, context: &Context) -> Result<DlqReplay, WriteError> {
+    let mut object = object.clone();
+    let mut next = object.status.clone().unwrap_or_default();
+    if let WorkerLauncher::InProcess(tasks) = &context.replays.runner
+        && next.progress.as_ref().is_some_and(|progress| progress.in_flight > 0)
+        && tasks.is_new(&uid(&object))
+    {
+        if next.killed_generation.is_none() {
+            *next.operator_kills.get_or_insert(0) += 1;
+            object = update_status::save(&object, next, &starting(), context).await?;
+        }
+        tasks.inherit(uid(&object));
+    }
+    Ok(object)
+}
+
 /// Keeps a replay whose workers were killed without a Job, until its spec changes or it has to end.
 async fn wait_for_edit(object: &DlqReplay, context: &Context) -> Result<Action, ReplayError> {
     if !end::stop(object, context).await? {
         return Ok(Action::requeue(end::SOON));
     }
     let mut next = object.status.clone().unwrap_or_default();
+    next.operator_kills = None;
     let is_edited = next.killed_generation.take() != object.metadata.generation;
     if is_edited || resolve::pipeline(object, context).await?.is_none() {
         // Also if it is cancelled: only a worker can count what the killed one has moved.
@@ -160,8 +182,15 @@ async fn ensure(object: &DlqReplay, context: &Context) -> Result<WorkerState, Re
     match &context.replays.runner {
         WorkerLauncher::Jobs(jobs) => Ok(jobs.ensure(object, &endpoint, stream.as_ref()).await?),
         WorkerLauncher::InProcess(tasks) => {
+            let kills = object.status.as_ref().and_then(|status| status.operator_kills).unwrap_or(0);
+            if kills > 1 {
+                return Ok(WorkerState::KilledTwice(WITH_OPERATOR));
+            }
             let work = || work(object, context, endpoint, stream);
-            Ok(tasks.ensure(&uid(object), work, context.replays.wake(object)).await)
+            Ok(match tasks.ensure(&uid(object), work, context.replays.wake(object)).await {
+                WorkerState::Working if kills > 0 => WorkerState::Restarted(WITH_OPERATOR),
+                state => state,
+            })
         }
     }
 }

@@ -295,7 +295,7 @@ fn build_connector(endpoint: &Endpoint) -> std::io::Result<RustlsConnector> {
 }
 
 pub(super) fn late(endpoint: &Endpoint) -> BrokerError {
-    BrokerError::Timeout { address: endpoint.amqp.to_string(), source: None }
+    BrokerError::Timeout { address: endpoint.amqp.to_string(), action: None, source: None }
 }
 
 /// The broker's reply code and sentence, where there is one.
@@ -360,7 +360,7 @@ fn no_reply(address: String, error: lapin::Error) -> BrokerError {
         return BrokerError::Tls { address, why: tls::why(tls_error), source: Some(io) };
     }
     if io.kind() == std::io::ErrorKind::TimedOut {
-        return BrokerError::Timeout { address, source: Some(io) };
+        return BrokerError::Timeout { address, action: None, source: Some(io) };
     }
     BrokerError::Unreachable { address, why: tls::why_io(io.kind()), source: Some(io) }
 }

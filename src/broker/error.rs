@@ -26,11 +26,13 @@ pub enum BrokerError {
         #[source]
         source: Option<Cause>,
     },
-    /// No connection within 5 seconds, or no complete answer within 30.
-    #[error("{address} did not answer in time")]
+    /// No connection or no complete answer within the time limit.
+    #[error("{address} did not answer in time{}", .action.as_deref().map(late_request).unwrap_or_default())]
     Timeout {
         /// Host and port.
         address: String,
+        /// The request that the management API has received, if any.
+        action: Option<String>,
         /// Which of the limits it was.
         #[source]
         source: Option<Cause>,
@@ -200,6 +202,10 @@ pub enum BrokerError {
 /// IMM-02: `30000` and `"30000"` look alike in the broker's sentence.
 fn same_text(wanted: &str, found: &str) -> &'static str {
     if wanted == found { " (of another type)" } else { "" }
+}
+
+fn late_request(action: &str) -> String {
+    format!(" to the request to {action}: check the broker's load and alarms")
 }
 
 impl BrokerError {

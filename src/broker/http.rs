@@ -81,6 +81,7 @@ impl<'a> ManagementCall<'a> {
 pub(crate) struct ManagementAnswer {
     response: Response,
     address: String,
+    action: String,
     _span: Span,
     _permit: OwnedSemaphorePermit,
 }
@@ -128,7 +129,7 @@ impl ManagementAnswer {
     }
 
     async fn chunk(&mut self) -> Result<Option<impl std::ops::Deref<Target = [u8]> + use<>>, BrokerError> {
-        self.response.chunk().await.map_err(|error| transport_error(&self.address, error))
+        self.response.chunk().await.map_err(|error| transport_error(&self.address, &self.action, error))
     }
 
     fn not_rabbit(&self, why: &'static str) -> BrokerError {
@@ -240,10 +241,11 @@ impl ManagementHttp {
             self.check_term(&call.method)?;
             sent = self.request(&call).send().instrument(measured.span()).await;
         }
-        let response = sent.map_err(|error| transport_error(&address, error));
+        let action = call.about.to_string();
+        let response = sent.map_err(|error| transport_error(&address, &action, error));
         let status = response.as_ref().map(Response::status);
         let span = measured.end(status, status.is_ok_and(is_good));
-        Ok(ManagementAnswer { response: response?, address, _permit: permit, _span: span })
+        Ok(ManagementAnswer { response: response?, address, action, _permit: permit, _span: span })
     }
 
     /// Waits until fewer calls are under way than the limit.
@@ -317,14 +319,15 @@ fn refused_address(address: &str, error: &AddressRefused) -> BrokerError {
 }
 
 /// Sorts what went wrong before there was an answer, or in the middle of it.
-fn transport_error(address: &str, error: reqwest::Error) -> BrokerError {
+fn transport_error(address: &str, action: &str, error: reqwest::Error) -> BrokerError {
     let error = error.without_url();
     let address = address.to_owned();
     if let Some(refused) = tls::find::<AddressRefused>(&error) {
         return refused_address(&address, refused);
     }
     if error.is_timeout() {
-        return BrokerError::Timeout { address, source: Some(Arc::new(error)) };
+        let action = (!error.is_connect()).then(|| action.to_owned());
+        return BrokerError::Timeout { address, action, source: Some(Arc::new(error)) };
     }
     if let Some(tls_error) = tls::find::<rustls::Error>(&error) {
         let why = tls::why(tls_error);

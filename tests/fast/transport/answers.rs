@@ -211,3 +211,11 @@ async fn a_queue_that_the_list_with_counts_leaves_out_is_there_and_unknown() {
         assert!(observed.bindings().is_empty());
     }
 }
+
+#[tokio::test]
+async fn a_broker_without_basic_authentication_is_no_wrong_password() {
+    let body = r#"{"error":"not_authorised","reason":"HTTP access denied: basic auth disabled"}"#;
+    let fake = Fake::http(move |_, _| Answer::json(401, body));
+    let error = client(fake.address).overview().await.unwrap_err();
+    assert!(error.to_string().contains("management.disable_basic_auth"), "{error}");
+}

@@ -29,7 +29,7 @@ async fn a_server_that_does_not_finish_is_left_in_time(#[case] answer: Answer) {
 async fn a_list_that_does_not_finish_is_left_in_time() {
     let fake = Fake::rabbit(|_, _| Answer::Half(format!("[{}]", r#"{"name":"q"},"#.repeat(99))));
     let error = client_within(fake.address, 4 * LIMIT).snapshot("/").await.unwrap_err();
-    assert!(matches!(error, BrokerError::Timeout { .. }), "{error:?}");
+    assert!(error.to_string().contains("did not answer in time to the request to "), "{error}");
 }
 
 #[rstest]

@@ -8,6 +8,7 @@ mod approve;
 mod audit;
 mod broker_access;
 mod capacity;
+mod causes;
 mod check;
 mod client;
 mod cluster;
@@ -180,7 +181,8 @@ fn verb_first(mut arguments: Vec<OsString>) -> Vec<OsString> {
     let mut verb = 1;
     while let Some(flag) = arguments.get(verb).and_then(|argument| argument.to_str()) {
         match CLUSTER_FLAGS.iter().find(|known| {
-            flag.strip_prefix(*known).is_some_and(|rest| rest.is_empty() || rest.starts_with('='))
+            flag.strip_prefix(*known)
+                .is_some_and(|rest| rest.is_empty() || rest.starts_with('=') || **known == "-n")
         }) {
             Some(known) if *known == flag => verb += 2,
             Some(_) => verb += 1,

@@ -1,5 +1,7 @@
 //! Redrive reconciles RabbitMQ retry topology as Kubernetes resources and
 //! replays dead letters without losing one. ARCHITECTURE.md draws the map.
+//!
+//! This library serves the program and its tests, and has no stable API.
 
 pub mod api;
 pub mod broker;

@@ -135,7 +135,7 @@ leaderElection:
   leaseName: ""
 # The update strategy of the Deployment. Empty: Kubernetes starts a new pod before it stops an old one. With `hostNetwork`, or without leader election, it stops the old one first.
 strategy: {}
-# Resources of the operator. docs/reference/benchmarks.md has the measured needs of 100 and 1,000 pipelines.
+# Resources of the operator. https://github.com/redrive/redrive/blob/main/docs/reference/benchmarks.md has the measured needs of 100 and 1,000 pipelines.
 resources:
   requests:
     cpu: 50m

@@ -14,6 +14,8 @@
 services:
   rabbitmq:
     image: rabbitmq:4.3-management
+    # As root, the health check could create an Erlang cookie that the broker may not read.
+    user: rabbitmq
     ports: ["5672:5672", "15672:15672"]
     healthcheck:
       test: [CMD, rabbitmq-diagnostics, check_port_connectivity]

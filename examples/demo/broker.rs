@@ -124,7 +124,7 @@ impl Broker {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
         let source = &topology.source;
-        Err(format!("somebody else publishes to {source}: end that, the demo counts messages").into())
+        Err(format!("another client publishes to {source}: end that, the demo counts messages").into())
     }
 
     async fn wait_for_queues(&self, topology: &Topology) -> Result<()> {

@@ -20,7 +20,7 @@ pub(crate) async fn show(show: &mut Show, client: Client, namespace: &str, pipel
     let events = Findings { api: Api::namespaced(client, namespace), pipeline: pipeline.to_owned() };
     let mut known: HashSet<String> = events.list().await?.into_iter().map(|(name, _)| name).collect();
 
-    show.screen.title("Somebody deletes a queue by hand (it is empty at this time)");
+    show.screen.title("A user deletes a queue by hand (it is empty at this time)");
     let request = show.broker.delete_by_hand(&queue).await?;
     let start = Instant::now();
     let say = |text: &str| println!("{:7.1} s  {text}", start.elapsed().as_secs_f64());

@@ -51,7 +51,7 @@ pub(crate) async fn show(show: &mut Show, client: Client, arguments: &Arguments)
     scenes.show.deploy(arguments, Release::Fixed).await?;
     let first = scenes.first(&dead).await?;
     scenes.rest(&dead, first).await?;
-    scenes.show.screen.title("Release 3 has the old fault again, and somebody replays in good faith");
+    scenes.show.screen.title("Release 3 has the old fault again, and a user replays in good faith");
     scenes.show.deploy(arguments, Release::Broken).await?;
     scenes.still_broken().await
 }

@@ -8,8 +8,8 @@ use kube::Api;
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 
+use super::causes::chain;
 use super::cluster::{Connected, answered, refusal};
-use super::controller::chain;
 use crate::api::{Broker, RetryPipeline};
 use crate::broker::connection::EndpointParts;
 use crate::broker::{Endpoint, EndpointError};

@@ -14,8 +14,8 @@ use crate::api::{Ownership, RetryMode, RetryPipeline, RetryPipelineSpec};
 
 const AFTER_HELP: &str = "\
 With this code consumers reject messages that failed. The broker then retries
-them, and finally moves them to the dead-letter queue. docs/guides/frameworks.md shows
-where to insert the code.
+them, and finally moves them to the dead-letter queue. Where to insert the code:
+https://github.com/redrive/redrive/blob/main/docs/guides/frameworks.md
 
 Examples:
   redrive client orders --for celery

@@ -12,7 +12,7 @@ use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::core::Status;
 use kube::{Api, Client, Config};
 
-use super::controller::chain;
+use super::causes::chain;
 use crate::ops::kubernetes::{self, apply_no_proxy};
 
 /// The address of the API server, for errors. A command talks to one cluster.

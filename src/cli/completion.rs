@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use clap::{CommandFactory as _, FromArgMatches as _, ValueEnum};
+use clap::{Args as _, CommandFactory as _, FromArgMatches as _, ValueEnum};
 use clap_complete::CompleteEnv;
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 use clap_complete::env::{Bash, EnvCompleter, Fish, Zsh};
@@ -60,7 +60,8 @@ pub(super) fn run(arguments: &CompletionArguments) -> CommandOutcome {
 
 /// Answers a shell that asks for completions, and then ends the process.
 pub(super) fn answer_shell() {
-    CompleteEnv::with_factory(Arguments::command).var(VARIABLE).complete();
+    // With the flags that may stand before the verb.
+    CompleteEnv::with_factory(|| Cluster::augment_args(Arguments::command())).var(VARIABLE).complete();
 }
 
 /// Completes the name of a pipeline.
@@ -93,7 +94,10 @@ where
 /// The cluster that the flags choose, in a command line that is not complete.
 fn typed_cluster() -> Cluster {
     let words = std::env::args_os().skip_while(|word| word != "--").skip(1);
-    let typed = Arguments::command().ignore_errors(true).try_get_matches_from(words).ok();
+    let typed = Arguments::command()
+        .ignore_errors(true)
+        .try_get_matches_from(super::verb_first(words.collect()))
+        .ok();
     let subcommand = typed.as_ref().and_then(|typed| typed.subcommand());
     subcommand.and_then(|(_, flags)| Cluster::from_arg_matches(flags).ok()).unwrap_or_default()
 }

@@ -2,7 +2,6 @@
 
 mod process;
 
-use std::error::Error;
 use std::str::FromStr;
 use std::time::Duration as StdDuration;
 
@@ -13,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
 use self::process::ProcessArguments;
+use super::causes::chain;
 use super::cluster::ClusterAccess;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
 use super::{CommandOutcome, fail};
@@ -291,21 +291,6 @@ async fn stop_on(mut terminate: Signal, mut interrupt: Signal, shutdown: Cancell
         tracing::info!("received a signal to stop: finishing running work");
         shutdown.cancel();
     }
-}
-
-/// An error followed by those of its causes that its own text does not name.
-pub(super) fn chain(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        let error_text = error.to_string();
-        if !text.contains(&error_text) {
-            text.push_str(": ");
-            text.push_str(&error_text);
-        }
-        cause = error.source();
-    }
-    text
 }
 
 #[cfg(test)]

@@ -47,8 +47,8 @@ Examples:
   redrive plan -f orders.yaml --capacity --rate 50/s \\
       --message-size 4KiB --failure-percent 5
 
-JSON and YAML output have the apiVersion plan.redrive.dev/v1 and the fields outcome,
-pipelines, skipped and errors. Within v1, new releases only add fields.";
+JSON and YAML output have the apiVersion plan.redrive.dev/v1 and the fields
+outcome, pipelines, skipped and errors. Within v1, new releases only add fields.";
 
 /// The version of RabbitMQ that is planned for, unless the arguments name another or a broker.
 const DEFAULT_VERSION: &str = "4.3";

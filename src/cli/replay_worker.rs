@@ -8,7 +8,8 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
-use super::controller::{chain, stop_on_signals};
+use super::causes::chain;
+use super::controller::stop_on_signals;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
 use super::{CommandOutcome, fail};
 use crate::broker::AddressGuard;

@@ -108,6 +108,10 @@ fn options() -> Options {
             max_events: MOST_VALUES,
             max_nodes: MOST_VALUES,
             max_documents: MOST_VALUES,
+            max_aliases: MOST_VALUES,
+            max_anchors: MOST_VALUES,
+            max_merge_keys: MOST_VALUES,
+            enforce_alias_anchor_ratio: false,
         },
     }
 }
@@ -360,6 +364,12 @@ mod tests {
             let error = read(&text).pop().unwrap().1.unwrap_err();
             assert!(error.message.starts_with("aliases repeat more than"), "{error:?}");
         }
+    }
+
+    #[test]
+    fn one_anchor_serves_a_long_list() {
+        let text = format!("a: &a {{name: x}}\nb: [{}]\n", "*a, ".repeat(2_000));
+        assert_eq!(read(&text).iter().map(|(_, content)| content.is_ok()).collect::<Vec<_>>(), [true]);
     }
 
     #[test]

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
+use k8s_openapi::api::apps::v1::Deployment;
+use kube::api::{Api, PostParams};
 use lapin::options::{BasicConsumeOptions, BasicQosOptions};
 use lapin::types::FieldTable;
 use lapin::{Connection, ConnectionProperties};
@@ -11,7 +13,7 @@ use serde_json::{Value, json};
 use crate::support::amqp::{Wire, numbered};
 use crate::support::eventually;
 use crate::support::replays::SOURCE;
-use crate::support::world::{World, condition};
+use crate::support::world::{SECRET, World, condition};
 
 async fn check(world: &World) -> (i32, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
@@ -90,6 +92,10 @@ async fn a_consumer_that_rejects_everything_is_no_mistake() {
 
 /// The parts of the installation, by name.
 async fn installation(world: &World) -> BTreeMap<String, (String, String)> {
+    checked_parts(world).await.into_iter().collect()
+}
+
+async fn checked_parts(world: &World) -> Vec<(String, (String, String))> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     command.args(["check", "--output", "json", "--namespace", &world.namespace]);
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
@@ -126,5 +132,35 @@ async fn the_check_of_an_installation_names_a_closed_amqp_port_and_the_key_that_
             && message.contains("correct `uri`"),
         "{message}"
     );
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn an_audit_stream_that_only_pods_reach_is_not_called_broken() {
+    let world = World::new("check-audit").await;
+    let labels = json!({"app.kubernetes.io/name": "redrive", "app.kubernetes.io/component": "controller"});
+    let env = json!([{"name": "REDRIVE_AUDIT_VHOST", "value": world.vhost}, {"name": "REDRIVE_AUDIT_SECRET", "value": SECRET}]);
+    let pod = json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": "none", "env": env}]}});
+    let operator = json!({
+        "metadata": {"name": "redrive", "labels": labels},
+        "spec": {"replicas": 0, "selector": {"matchLabels": labels}, "template": pod},
+    });
+    let deployments = Api::<Deployment>::namespaced(world.client.clone(), &world.namespace);
+    deployments.create(&PostParams::default(), &serde_json::from_value(operator).unwrap()).await.unwrap();
+    for (change, expected) in [
+        (None, "Works"),
+        (Some(("password", "wrong")), "Problem"),
+        (Some(("amqpUri", "amqp://127.0.0.1:1")), "NotChecked"),
+    ] {
+        let mut secret = world.secret();
+        secret.extend(change.map(|(key, value)| (key, value.to_owned())));
+        world.write_secret(&secret).await;
+        let parts = checked_parts(&world).await;
+        // Each operator of the cluster is followed by its stream.
+        let ours = parts
+            .iter()
+            .position(|(part, (_, text))| part == "operator" && text.starts_with(&world.namespace));
+        assert_eq!(parts[ours.unwrap() + 1].1.0, expected, "{parts:#?}");
+    }
     world.leave().await;
 }

@@ -206,3 +206,10 @@ fn subdirectories_are_read_on_request() {
     assert!(redrive_with(&["plan", "-R", "--filename", &folder], b"", &[]).out.contains("default/a"));
     fs::remove_dir_all(folder).unwrap();
 }
+
+#[test]
+fn each_of_two_thousand_errors_has_its_line() {
+    let errors = errors_of(with("  retri: {}\n---\n").repeat(2_000));
+    let last = errors.lines().rfind(|line| line.contains("retri")).unwrap();
+    assert!(last.contains("15999"), "{last}");
+}

@@ -55,7 +55,13 @@ fn spec_table(spec: &Value) -> String {
     let mut table = "| field | type | default | can change | meaning |\n|---|---|---|---|---|\n".to_owned();
     for field in fields(spec) {
         let default = if field.is_required { "required".to_owned() } else { field.default() };
-        let can_change = if field.is_fixed(&fixed) { "no" } else { "yes" };
+        let can_change = match field.path.as_str() {
+            // The operator refuses other edits of these two, and the API server accepts them.
+            "source.exchange.type" => "only with the name",
+            "source.ownership" => "only to `Shared`",
+            _ if field.is_fixed(&fixed) => "no",
+            _ => "yes",
+        };
         let _ = writeln!(
             table,
             "| `{}` | {} | {default} | {can_change} | {} |",

@@ -4,6 +4,7 @@ pollInterval: 5s
 releaseAfter: 1m
 replays:
   runner: in-process
+  memory: 128Mi
   allowUnverifiedApproval: true
 admission:
   mode: "Off"

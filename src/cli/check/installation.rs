@@ -17,8 +17,8 @@ use crate::api::{GROUP, RetryPipeline};
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, amqp};
 use crate::cli::CommandOutcome;
 use crate::cli::broker_access::{self, AccessError, BrokerAccess};
+use crate::cli::causes::chain;
 use crate::cli::cluster::{Connected, answered};
-use crate::cli::controller::chain;
 use crate::cli::replay::text::clean;
 use crate::cli::version;
 use crate::controller::check_definitions_once;
@@ -211,11 +211,22 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
     let check = async {
         let data = secret?.data.unwrap_or_default().into_iter().map(|(key, value)| (key, value.0)).collect();
         let endpoint = Endpoint::from_secret(&data).map_err(|error| error.to_string())?;
-        let stream = Stream { endpoint: Arc::new(endpoint), vhost: vhost.clone() };
-        stream.check(&AddressGuard::new(true, [])).await
+        let guard = AddressGuard::new(true, []);
+        match amqp::connect_small(&endpoint, &guard, &vhost, "redrive check", amqp::SMALL_FRAME).await {
+            Ok(connection) => amqp::close(&connection).await,
+            Err(error @ (BrokerError::Unreachable { .. } | BrokerError::Timeout { .. })) => {
+                let message =
+                    format!("{error}. If only pods reach it, the plan of a replay checks it: use --dry-run");
+                return Ok(CheckedPart::new(part, PartState::NotChecked, message));
+            }
+            Err(_) => {}
+        }
+        Stream { endpoint: Arc::new(endpoint), vhost: vhost.clone() }.check(&guard).await?;
+        Ok(CheckedPart::of(part, Ok(format!("redrive.audit in the vhost {vhost} takes records"))))
     };
-    let result = check.await.map(|()| format!("redrive.audit in the vhost {vhost} takes records"));
-    CheckedPart::of(part, result.map_err(|why| format!("Secret {namespace}/{name}: {why}")))
+    check
+        .await
+        .unwrap_or_else(|why: String| CheckedPart::of(part, Err(format!("Secret {namespace}/{name}: {why}"))))
 }
 
 /// The brokers of the namespace's pipelines, each with each of its vhosts.

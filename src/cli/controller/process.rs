@@ -7,7 +7,8 @@ use clap::builder::FalseyValueParser;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
 
-use super::{chain, stop_on_signals};
+use super::stop_on_signals;
+use crate::cli::causes::chain;
 use crate::cli::cluster::ClusterAccess;
 use crate::controller::{self, OperatorProcess, OperatorSettings};
 use crate::ops::admin::{self, Health, ProcessStage};

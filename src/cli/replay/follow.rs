@@ -68,7 +68,7 @@ fn for_good(error: watcher::Error) -> Result<String, String> {
         {
             Err(refusal(status))
         }
-        other => Ok(crate::cli::controller::chain(other)),
+        other => Ok(crate::cli::causes::chain(other)),
     }
 }
 

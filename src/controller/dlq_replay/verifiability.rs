@@ -132,11 +132,12 @@ impl fmt::Display for Verifiability {
             return f.write_str("approvals are checked by the API server");
         };
         let findings: Vec<_> = findings.iter().map(ToString::to_string).collect();
-        write!(
-            f,
-            "the approver can't be verified: {}; apply the manifests in admission/ of this version, or set the chart value admission.mode to Deny",
-            findings.join(", ")
-        )
+        let advice = if self.is_unreadable() {
+            "let the operator read them, with the chart value rbac.readPolicies"
+        } else {
+            "apply the manifests in admission/ of this version, or set the chart value admission.mode to Deny"
+        };
+        write!(f, "the approver can't be verified: {}; {advice}", findings.join(", "))
     }
 }
 

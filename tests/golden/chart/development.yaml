@@ -72,6 +72,8 @@ spec:
               value: 1m
             - name: REDRIVE_REPLAY_IMAGE
               value: ghcr.io/redrive/redrive:0.1.0
+            - name: REDRIVE_REPLAY_MEMORY
+              value: 128Mi
             - name: REDRIVE_REPLAY_RUNNER
               value: in-process
             - name: REDRIVE_REPLAY_SERVICE_ACCOUNT

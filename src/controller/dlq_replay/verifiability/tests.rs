@@ -265,3 +265,9 @@ fn the_operators_role_may_read_these_policies_by_name() {
         .collect();
     assert_eq!(named, ours().iter().map(|policy| name_of(policy).into()).collect::<Vec<serde_yaml::Value>>());
 }
+
+#[test]
+fn policies_that_may_not_be_read_need_a_right_and_no_installation() {
+    let problem = PolicyProblem { policy: "p".into(), fault: PolicyFault::Unreadable };
+    assert!(Verifiability::Unverified(vec![problem]).to_string().ends_with("rbac.readPolicies"));
+}

@@ -289,6 +289,7 @@ impl<'a> DiffBuilder<'a> {
     fn finish(mut self, desired: Desired) -> Diff {
         let edit_refused = !self.refusals.is_empty();
         let recreation = if edit_refused { self.refused_edit() } else { None };
+        let recreation = recreation.filter(|_| self.check_temporary_queues());
         let conflict = self.plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Conflict);
         let first_time = !self.context.inventory.values().any(|record| record.state != RecordState::Intended);
         let refused = |blocked: &Blocked| {

@@ -46,7 +46,8 @@ pub fn troubles(desired: &Desired, draining: &[String], seen: &QueueFindings) ->
     let dying = named(|role| matches!(role, QueuePurpose::Retry { .. } | QueuePurpose::Source));
     let dying = dying.chain(draining.iter().map(String::as_str));
     let stuck = dying.filter(|name| seen.stuck.contains(*name)).map(stuck);
-    let unavailable = named(|_| true).filter(|name| seen.unavailable.contains(*name)).map(unavailable);
+    let all: BTreeSet<&str> = named(|_| true).chain(draining.iter().map(String::as_str)).collect();
+    let unavailable = all.into_iter().filter(|name| seen.unavailable.contains(*name)).map(unavailable);
     consumed.chain(stuck).chain(unavailable).collect()
 }
 

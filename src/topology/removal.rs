@@ -127,26 +127,38 @@ impl Removal<'_> {
         plan
     }
 
-    /// What is led past a source that is being recreated.
-    fn diverted(&self) -> impl Iterator<Item = &Binding> {
-        let divert = Destination::Exchange(names::temporary_queue(self.source, 1));
-        let is_ours = self.deletes(&divert, RecordState::Created);
-        let found: Vec<&Binding> = self.observed.bindings_to(&divert).collect();
-        found.into_iter().filter(move |binding| is_ours && binding.source != OWNER_EXCHANGE)
+    /// The exchange that leads messages past a source that is being recreated.
+    fn diversion(&self) -> Option<Destination> {
+        let exchange = Destination::Exchange(names::temporary_queue(self.source, 1));
+        self.deletes(&exchange, RecordState::Created).then_some(exchange)
     }
 
-    /// Puts the inflow back where a removal can't go on.
+    /// The user's bindings to that exchange.
+    fn diverted(&self) -> Vec<&Binding> {
+        let Some(diversion) = self.diversion() else { return Vec::new() };
+        self.observed.bindings_to(&diversion).filter(|binding| binding.source != OWNER_EXCHANGE).collect()
+    }
+
+    /// Puts the inflow back where a removal can't go on: to the source, or while a recreation has deleted that, to
+    /// its temporary queue.
     #[must_use]
     pub fn rebind(&self) -> Plan {
         let mut plan = Plan::default();
-        let possible = self.observed.queues.contains_key(self.source) && !self.is_taken_over();
-        let missing = self.recorded_bindings().map(|(binding, _)| binding).filter(|binding| {
-            possible
-                && !self.observed.has_binding(binding)
-                && self.observed.exchanges.contains_key(&binding.source)
-        });
-        for binding in missing {
-            plan.push(Stage::UserBinding, Step::Bind(binding));
+        let has_source = self.observed.queues.contains_key(self.source);
+        let destination =
+            if has_source { Some(Destination::Queue(self.source.to_owned())) } else { self.diversion() };
+        let Some(destination) = destination.filter(|_| !self.is_taken_over()) else { return plan };
+        // Both ways then end in the source, which gets one copy.
+        let rejoining =
+            self.diversion().filter(|_| has_source).map(|from| user_binding(self.source, from.name(), ""));
+        let inflow = self
+            .recorded_bindings()
+            .map(|(binding, _)| Binding { destination: destination.clone(), ..binding });
+        let wanted = rejoining.into_iter().map(|binding| (Stage::Return, binding));
+        for (stage, binding) in wanted.chain(inflow.map(|binding| (Stage::UserBinding, binding))) {
+            if !self.observed.has_binding(&binding) && self.observed.exchanges.contains_key(&binding.source) {
+                plan.push(stage, Step::Bind(binding));
+            }
         }
         plan
     }

@@ -91,7 +91,7 @@ fn is_deletable(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory,
 }
 
 /// Whether a queue of ours stands in for another, now or until it is proven empty.
-pub(super) fn is_any(inventory: &Inventory) -> bool {
+pub(crate) fn is_any(inventory: &Inventory) -> bool {
     inventory.keys().any(|key| matches!(key, ObjectKey::Queue(name) if names::replaced_queue(name).is_some()))
 }
 

@@ -2,7 +2,7 @@
 
 use super::super::desired::{Desired, DesiredExchange, DesiredQueue, QueuePurpose};
 use super::super::model::{Arg, Args, Destination, ObjectKey, Queue, QueueType};
-use super::super::names::OWNER_EXCHANGE;
+use super::super::names::{OWNER_EXCHANGE, replaced_queue};
 use super::super::observed::ObservedQueue;
 use super::super::ownership::{self, MarkerOwnership, RecordState, describe, marker_ownership, markers_of};
 use super::super::plan::{BlockedBy, Stage, Step};
@@ -239,6 +239,16 @@ impl DiffBuilder<'_> {
                     .to_owned(),
             ),
         }
+    }
+
+    /// Reports a new temporary queue that does not respond, and says whether all do.
+    pub(super) fn check_temporary_queues(&mut self) -> bool {
+        let unavailable = self.context.observed.unavailable.iter();
+        let temporary = unavailable.filter(|name| replaced_queue(name).is_some());
+        let mut keys = temporary.map(|name| ObjectKey::Queue(name.clone()));
+        let Some(key) = keys.find(|key| self.known(key) == Some(RecordState::Intended)) else { return true };
+        self.block(BlockedBy::Unavailable, key, NO_RESPONSE);
+        false
     }
 }
 

@@ -99,7 +99,7 @@ impl DiffBuilder<'_> {
             "the objects on the broker belong to the RetryPipeline {namespace}/{name} with the UID {uid}: two \
              Kubernetes clusters use the cluster id {cluster}, or a backup was restored. This pipeline writes \
              nothing. Delete it, which changes nothing on the broker, or set the annotation redrive.dev/take-over: \
-             \"{cluster}/{namespace}/{name}\" to take the objects back"
+             \"{cluster}/{namespace}/{name}\" to take the objects back; if it is set already, remove it first"
         );
         self.block(BlockedBy::Conflict, "ownership", why);
     }
@@ -123,7 +123,7 @@ impl DiffBuilder<'_> {
             let exists = existing_pipelines.is_some_and(|existing| existing.names.contains(&name));
             let exists = if exists { ", which exists" } else { "" };
             format!(
-                "{owner}{exists}: use another name, or delete that pipeline (by default its objects are kept) and \
+                "{owner}{exists}: use another name, or delete that pipeline with deletionPolicy Retain and \
                  set adopt: true here"
             )
         })

@@ -144,6 +144,10 @@ impl Obsolete<'_> {
             {
                 Err(ObsoleteDecision::Mark(marker(us, object.clone()), Vec::new()))
             }
+            // Nothing proves that it is ours to delete, but its messages must not be forgotten.
+            MarkerOwnership::Unmarked if state != RecordState::Intended && self.keeps_messages(object) => {
+                Err(ObsoleteDecision::Mark(adopted_marker(us, object.clone()), Vec::new()))
+            }
             MarkerOwnership::Inherited { stale, others, adopted } if others.is_empty() => {
                 let wanted = if adopted { adopted_marker } else { marker };
                 Err(ObsoleteDecision::Mark(wanted(us, object.clone()), stale))
@@ -159,6 +163,19 @@ impl Obsolete<'_> {
             }
             _ => Err(ObsoleteDecision::Forget),
         }
+    }
+
+    /// Whether a queue may hold messages that neither the broker nor another pipeline takes care of.
+    fn keeps_messages(&self, object: &Destination) -> bool {
+        let ComparisonInput { pipeline, observed, .. } = self.context;
+        let Destination::Queue(name) = object else { return false };
+        observed.queues.get(name).is_some_and(|queue| {
+            queue.totals.messages != Some(0)
+                && *name != pipeline.spec.source.queue
+                && !queue.arguments.contains_key("x-dead-letter-exchange")
+                && !marker_ownership(observed, object, &pipeline.identity).has_others()
+                && !is_replaced(self.context, name, queue)
+        })
     }
 
     /// Whether a queue is as Redrive declared it, as far as that can be known.
@@ -205,10 +222,11 @@ impl Obsolete<'_> {
             // Its bindings may not be shown, nor whose it is.
             return ObsoleteDecision::Drain(name.to_owned());
         }
-        // An adopted queue is let go, and stays; but its messages go to the one in its place first.
+        // An adopted queue is let go, and stays; but only once it is empty.
         let let_go = match self.claim(&object, state) {
             Err(removal_decision @ ObsoleteDecision::Remove(..))
-                if temporary_queues::has_replacement_queue(&self.desired.queues, observed, name) =>
+                if temporary_queues::has_replacement_queue(&self.desired.queues, observed, name)
+                    || self.keeps_messages(&object) =>
             {
                 Some(removal_decision)
             }

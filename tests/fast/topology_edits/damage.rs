@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use redrive::topology::model::ObjectKey;
+use redrive::topology::model::{Destination, ObjectKey, QueueType};
 use redrive::topology::ownership::RecordState;
+use redrive::topology::queue_troubles::{QueueFindings, troubles};
 use redrive::topology::retired_queues;
 use redrive::topology::spec::{Delays, Identity, PipelineSpec};
 use redrive::topology::validate::{Pipeline, validate};
@@ -12,7 +13,7 @@ use super::bench::Bench;
 use super::recreations::{EDITS, TEMPORARY_QUEUES};
 use crate::lab::{checked, identity, orders};
 use crate::routing::Fate;
-use crate::topology_edits::{Change, with};
+use crate::topology_edits::{Change, poison, with};
 use crate::ways::{deaths, ways};
 use crate::world::{Write, writes};
 
@@ -261,5 +262,32 @@ fn a_category_that_is_removed_while_its_queue_is_recreated_is_reported_with_its_
         assert_eq!(stranded(&bench, &without), 20, "{rounds} rounds");
         bench.finish(&after);
         assert_nothing_stranded(&bench, &after, "the category is added again");
+    }
+}
+
+#[test]
+fn a_removed_quarantine_with_messages_is_reported_without_its_marker_and_without_its_nodes() {
+    const QUEUE: &str = "orders.dlq.quarantine.poison";
+    for (kind, state) in
+        [(QueueType::Classic, RecordState::Created), (QueueType::Quorum, RecordState::Adopted)]
+    {
+        let mut spec = orders();
+        spec.dead_letter.kind = kind;
+        let after = checked(&spec);
+        let mut bench = Bench::new(&with(&spec, |spec| spec.dead_letter.quarantine = poison()), 1);
+        bench.lab.inventory.get_mut(&ObjectKey::Queue(QUEUE.into())).expect("recorded").state = state;
+        for _ in 0..2 {
+            for _ in 0..8 {
+                bench.round(&after, usize::MAX);
+            }
+            let (diff, observed) = (bench.lab.diff(&after), &bench.lab.world.observed);
+            let retired = retired_queues::list(&diff, observed);
+            assert!(retired.iter().any(|queue| queue.name == QUEUE && queue.strands_messages), "{kind}");
+            let down = QueueFindings { unavailable: [QUEUE.to_owned()].into(), ..QueueFindings::default() };
+            assert_eq!(troubles(&diff.desired, &diff.plan.draining, &down).len(), 1);
+            let marker =
+                observed.bindings_to(&Destination::Queue(QUEUE.into())).next().expect("marked").clone();
+            bench.lab.world.write(&Write::Unbind(marker)).expect("deleted by hand");
+        }
     }
 }

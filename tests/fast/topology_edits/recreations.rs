@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use redrive::topology::model::{Args, ObjectKey, QueueType};
-use redrive::topology::plan::BlockedBy;
+use redrive::topology::plan::{BlockedBy, Step};
 use redrive::topology::spec::{BindingSpec, Delays, ExchangeSpec, Mode, PipelineSpec, SettingsSpec};
 use redrive::topology::validate::Pipeline;
 
@@ -250,4 +250,43 @@ fn another_edit_needs_another_consent() {
             .collect();
     assert_eq!(hashes.len(), 2, "{hashes:?}");
     assert!(hashes.iter().all(|hash| hash.len() == 16), "{hashes:?}");
+}
+
+#[test]
+fn a_deletion_that_waits_on_the_way_leaves_each_message_one_way() {
+    for (name, before, edit) in EDITS {
+        let before = with(&orders(), before);
+        let after = checked(&with(&before, edit));
+        for (rounds, was_unbound) in (0..12).flat_map(|rounds| [(rounds, false), (rounds, true)]) {
+            let mut lab = Bench::on_the_way(&before, &after, 5, rounds).lab;
+            if was_unbound {
+                lab.world.apply(&lab.removal(false, |removal| removal.unbind()));
+            }
+            lab.world.apply(&lab.removal(false, |removal| removal.rebind()));
+            let observed = &lab.world.observed;
+            let outcomes = Router::new(observed).route("orders.exchange", &Args::new(), "orders.created");
+            let expected = if observed.queues.contains_key("orders") { "orders" } else { "orders.moving" };
+            assert_eq!(outcomes.iter().flatten().collect::<Vec<_>>(), [expected], "{name} {rounds}");
+        }
+    }
+}
+
+#[test]
+fn nothing_is_led_to_a_new_queue_that_does_not_respond() {
+    for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
+        let before = with(&orders(), before);
+        let after = checked(&with(&before, edit));
+        let mut lab = Bench::on_the_way(&before, &after, 5, 0).lab;
+        let diff = lab.diff(&after);
+        lab.inventory = diff.intended(&lab.inventory);
+        for planned in diff.plan.steps {
+            if let Step::CreateQueue { queue, .. } = planned.step {
+                lab.world.observed.unavailable.insert(queue.name.clone());
+                lab.world.write(&Write::PutQueue(queue)).expect("declared");
+            }
+        }
+        let plan = lab.diff(&after).plan;
+        assert!(plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Unavailable), "{name}: {plan}");
+        assert_eq!(plan.steps, [], "{name}");
+    }
 }

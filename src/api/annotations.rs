@@ -7,7 +7,7 @@ pub const ALLOW_RECREATE: &str = "redrive.dev/allow-recreate";
 pub const RELEASE: &str = "redrive.dev/release";
 /// On a RetryPipeline: the `internal_cluster_id` of the broker that replaces the former one.
 pub const ACCEPT_BROKER: &str = "redrive.dev/accept-broker";
-/// On a RetryPipeline: `CLUSTER/NAMESPACE/NAME` of the pipeline whose objects it takes over.
+/// On a RetryPipeline: `CLUSTER/NAMESPACE/NAME` of the pipeline whose objects it takes over, once.
 pub const TAKE_OVER: &str = "redrive.dev/take-over";
 /// On a RetryPipeline: a new value lets the operator compare it with its broker at once.
 pub const REQUESTED_AT: &str = "redrive.dev/requested-at";

@@ -26,13 +26,16 @@ pub(super) struct ReplayTask {
 }
 
 impl ReplayTask {
-    /// Where to look for moved messages that fail again, if that is the queue that it reads.
-    pub(super) fn return_search(&self) -> Option<ReturnSearch> {
-        self.run.is_from_dead_letter_queue.then(|| {
-            let (site, request) = (self.site.clone(), self.run.rewriting.request.clone());
-            let limits = &self.run.limits;
-            ReturnSearch::new(site, self.target_queue(), request, limits, self.sets_consumer_timeout)
-        })
+    /// Where to look for moved messages that fail again.
+    pub(super) fn return_searches(&self) -> Vec<ReturnSearch> {
+        let target = self.target_queue();
+        let is_target = |queue: &String| target.as_ref() == Some(queue) || self.routes.contains(queue);
+        let search = |queue: &String| {
+            let site = ReplaySource { queue: queue.clone(), ..self.site.clone() };
+            let request = self.run.rewriting.request.clone();
+            ReturnSearch::new(site, target.clone(), request, &self.run.limits, self.sets_consumer_timeout)
+        };
+        self.run.failure_queues.iter().filter(|queue| !is_target(queue)).map(search).collect()
     }
 
     /// The one queue that messages reach, where it is known.

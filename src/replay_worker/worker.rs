@@ -303,7 +303,7 @@ impl Worker<'_> {
         let (sender, reports) = watch::channel(nothing);
         let journal = RunJournal { trail, progress: self.progress.clone() };
         let orders = self.supervision.orders.clone();
-        let search = task.return_search();
+        let searches = task.return_searches();
         let ended = tokio::select! {
             ended = driver::drive(task, orders, sender, journal, halt.clone()) => ended?,
             never = self.show(reports.clone()) => never,
@@ -319,9 +319,9 @@ impl Worker<'_> {
         let report = reports.borrow().clone();
         let outcome = outcome::after_crash(&ended, &report.counts, self.replay.message_limit())
             .unwrap_or_else(|| outcome_of(ended, self.supervision.requested_end(), self.replay));
-        Ok(match search.filter(|_| is_at_end) {
-            Some(search) => self.with_returns(outcome, &search, &report, halt).await,
-            None => WorkResult::Ended(outcome),
+        Ok(match is_at_end {
+            true => self.with_returns(outcome, &searches, &report, halt).await,
+            false => WorkResult::Ended(outcome),
         })
     }
 

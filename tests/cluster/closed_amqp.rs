@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::support::replays::{DLQ, SOURCE, text_of};
 use crate::support::steadily;
-use crate::support::world::{World, message};
+use crate::support::world::{World, message, verdict};
 
 #[tokio::test]
 async fn the_closed_port_is_named_until_the_secret_is_corrected() {
@@ -32,6 +32,22 @@ async fn the_closed_port_is_named_until_the_secret_is_corrected() {
     world.write_secret(&world.secret()).await;
     world.until_phase("r", "Completed").await;
     world.until_messages(&[(DLQ, 0), (SOURCE, 3)]).await;
+    world.ready("orders").await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_pipeline_whose_messages_can_not_be_moved_is_not_ready() {
+    let mut world = World::with_dead_letters("noamqp-move", json!({}), 3).await;
+    world.stop().await;
+    let mut secret = world.secret();
+    secret.insert("amqpUri", "amqp://127.0.0.1:1".to_owned());
+    world.write_secret(&secret).await;
+    world.start();
+    world.edit("orders", json!({"deadLetter": {"name": "{queue}.failed"}})).await;
+    world.until("orders", "is held up", |pipeline| verdict(pipeline, "Ready") == "False Migrating").await;
+    world.write_secret(&world.secret()).await;
+    world.until_messages(&[("orders.queue.failed", 3)]).await;
     world.ready("orders").await;
     world.leave().await;
 }

@@ -263,6 +263,14 @@ async fn another_broker_behind_the_same_secret_is_not_written_to() {
     world.proxy.lead_to(&other.address);
     let text = message(&world.until_reason("orders", "BrokerChanged").await, "Ready");
     let id = text.split('"').nth(1).expect("the id in quotes");
+    let mistyped =
+        json!({"metadata": {"annotations": {"redrive.dev/accept-broker": "typo"}}, "spec": {"adopt": true}});
+    world.patch("orders", mistyped).await;
+    let has_seen = |found: &redrive::api::RetryPipeline| {
+        let conditions = &found.status.as_ref().unwrap().conditions;
+        conditions.iter().any(|one| one.observed_generation == found.metadata.generation)
+    };
+    assert!(!world.until("orders", "has seen the edit", has_seen).await.status.unwrap().inventory.is_empty());
     world.patch("orders", json!({"metadata": {"annotations": {"redrive.dev/accept-broker": id}}})).await;
     world.ready("orders").await;
     assert_eq!(other.names("queues", &world.vhost).await, wanted);

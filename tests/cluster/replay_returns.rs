@@ -1,6 +1,9 @@
 //! After the last message a replay waits, and counts the moved messages that are dead letters again.
 
 use redrive::api::DlqReplay;
+use redrive::broker::amqp::connect;
+use redrive::broker::replay::exclusive;
+use redrive::broker::{AddressGuard, Endpoint};
 use serde_json::json;
 
 use crate::support::amqp::{Wire, numbered};
@@ -40,5 +43,45 @@ async fn a_replay_whose_messages_are_worked_off_says_that_none_came_back() {
     assert!(text_of(&replay, "Succeeded").ends_with("none came back within 1s"));
     assert_eq!(returned(&replay), None);
     world.until_messages(&[(DLQ, 0), (SOURCE, 0)]).await;
+    world.leave().await;
+}
+
+const QUARANTINE: &str = "orders.queue.dlq.quarantine.bad";
+
+async fn with_quarantine(purpose: &str) -> World {
+    let mut world = World::for_replays(purpose).await;
+    world.start();
+    let quarantine = json!([{"category": "bad", "reasons": ["delivery_limit"]}]);
+    world.create_ready("orders", json!({"deadLetter": {"quarantine": quarantine}})).await;
+    world
+}
+
+#[tokio::test]
+async fn messages_from_a_quarantine_that_fail_again_are_counted() {
+    let world = with_quarantine("ro-from").await;
+    world.broker.fill(&world.vhost, QUARANTINE, 3).await;
+    let amqp = Wire::open(&world).await;
+    let failing = amqp.fail(SOURCE).await;
+    world.replay("r", json!({"from": {"quarantine": {"category": "bad"}}})).await;
+    assert_eq!(returned(&world.until_phase("r", "MessagesReturned").await), Some(3));
+    failing.stop().await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_replay_that_fails_to_count_returned_messages_is_no_success() {
+    let world = with_quarantine("ro-unknown").await;
+    world.broker.fill(&world.vhost, DLQ, 3).await;
+    let amqp = Wire::open(&world).await;
+    let _working = amqp.succeed(SOURCE).await;
+    let secret =
+        world.secret().into_iter().map(|(key, value)| (key.to_owned(), value.into_bytes())).collect();
+    let endpoint = Endpoint::from_secret(&secret).unwrap();
+    let reader =
+        connect(&endpoint, &AddressGuard::new(true, []), &world.vhost, "an inspection").await.unwrap();
+    exclusive::lock(&reader, &endpoint, &world.vhost, QUARANTINE).await.unwrap();
+    world.replay("r", json!({"guard": {"waitForReturns": "1s"}})).await;
+    let text = text_of(&world.until_phase("r", "CompletedWithFailures").await, "Succeeded");
+    assert!(text.contains("whether some came back is unknown") && text.contains(QUARANTINE), "{text}");
     world.leave().await;
 }

@@ -60,6 +60,7 @@ async fn a_pipeline_that_is_deleted_and_created_again_during_a_move_gets_all_mes
     recreate_work_queue(&world).await;
     world.delete("orders").await;
     world.until_gone("orders").await;
+    world.until_event("orders", "messages wait in temporary queues").await;
     world.create(world.manifest("orders", spec)).await;
     until_reconciled(&world).await;
     assert_complete(&world, &amqp, "orders.queue").await;

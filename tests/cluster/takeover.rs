@@ -1,9 +1,11 @@
 //! Pipelines that move to another name or cluster with all their queues, and operators that would write
 //! against each other.
 
+use redrive::api::RetryPipelineStatus;
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use crate::support::replays::{DLQ, text_of};
 use crate::support::world::{POLL, World, message};
 
 const OWNER: &str = "redrive.owner";
@@ -105,5 +107,52 @@ async fn a_pipeline_moves_to_another_cluster_by_one_annotation() {
     world.delete("orders").await;
     world.until_gone("orders").await;
     assert!(world.broker.names("queues", &world.vhost).await.is_empty(), "all of it was its own");
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn the_annotation_takes_the_objects_once() {
+    let mut world = World::new("once").await;
+    world.settings.cluster_id = Some("twin".to_owned());
+    world.start();
+    world.create_ready("orders", json!({})).await;
+    let owner = format!("twin/{}/orders", world.namespace);
+    for round in 0..2 {
+        world.stop().await;
+        mark_as(&world, &format!("other-{round}")).await;
+        world.start();
+        world.until_reason("orders", "Conflict").await;
+        for value in [None, Some(&owner)] {
+            world
+                .patch("orders", json!({"metadata": {"annotations": {"redrive.dev/take-over": value}}}))
+                .await;
+            let has_noticed =
+                |status: &RetryPipelineStatus| status.take_over_hash.is_some() == value.is_some();
+            world
+                .until("orders", "follows the annotation", |found| found.status.iter().any(has_noticed))
+                .await;
+        }
+        world.ready("orders").await;
+    }
+    assert!(world.until_event("orders", "TakenOver").await.contains("with the UID other-"));
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_replay_that_comes_to_a_new_cluster_with_its_pipeline_waits_for_an_approval() {
+    let world = World::with_dead_letters("from-git", json!({}), 3).await;
+    // As in a new cluster, there is no record of any replay.
+    world.delete("orders").await;
+    world.until_gone("orders").await;
+    world.create_ready("orders", json!({})).await;
+    world.replay("r", json!({})).await;
+    let replay = world.until_phase("r", "AwaitingApproval").await;
+    assert!(text_of(&replay, "Succeeded").contains("may have run"));
+    world.until_messages(&[(DLQ, 3)]).await;
+    let hash = replay.status.unwrap().plan.unwrap().hash;
+    world
+        .edit_replay("r", json!({"approval": {"approvedBy": "second", "planHash": hash, "maxMessages": 3}}))
+        .await;
+    world.until_phase("r", "Completed").await;
     world.leave().await;
 }

@@ -42,8 +42,8 @@ pub struct RunName<'a> {
 pub struct ReplayRun {
     /// The queue it reads.
     pub origin: String,
-    /// Whether messages that fail again come back to that queue.
-    pub is_from_dead_letter_queue: bool,
+    /// The queues in which messages end that fail again.
+    pub failure_queues: Vec<String>,
     /// Where it publishes to.
     pub target: replay::ReplayTarget,
     /// The exchange that leads to the target queue and lets messages keep their routing key.
@@ -100,7 +100,7 @@ impl DlqReplaySpec {
             deadline: limits.deadline,
         };
         Ok(ReplayRun {
-            is_from_dead_letter_queue: origin == pipeline.dlq,
+            failure_queues: places::failure_queues(pipeline),
             return_exchange: (target == replay::ReplayTarget::Queue(pipeline.spec.source.queue.clone()))
                 .then(|| pipeline.names().replays())
                 .flatten(),

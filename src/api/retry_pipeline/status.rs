@@ -67,6 +67,15 @@ pub struct RetryPipelineStatus {
     #[schemars(length(max = 64))]
     pub inventory_uid: Option<String>,
 
+    /// When this resource first took over the objects of another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken_over: Option<Time>,
+
+    /// A hash of the annotation `redrive.dev/take-over`, once that is carried out. It has no further effect then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 16))]
+    pub take_over_hash: Option<String>,
+
     /// The queues that an application may declare or publish to, exactly as they are declared.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 128), extend("x-kubernetes-list-type" = "atomic"))]

@@ -1,4 +1,4 @@
-//! Counts the messages of a run that are in its origin queue again.
+//! Counts the messages of a run that are dead letters again.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::replay::run::{Limits, RunFence};
 /// Where to look for returned messages.
 #[derive(Clone)]
 pub struct ReturnSearch {
-    /// The origin queue.
+    /// The queue to search.
     pub site: ReplaySource,
     /// The one queue that the run publishes to, where it is known.
     pub target: Option<String>,
@@ -50,7 +50,7 @@ impl ReturnSearch {
         Ok(declared.is_none_or(|declared| declared.consumers > 0))
     }
 
-    /// How many moved messages are in the origin queue; nothing if it holds more than may be read.
+    /// How many moved messages are in the queue; nothing if it holds more than may be read.
     ///
     /// # Errors
     /// [`ExamineError`].

@@ -7,6 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 
 use super::history::WHOLE;
+use super::memory;
 use crate::api::{
     AdmittedBy, Approval, DlqReplay, DlqReplaySpec, ReplayPlan, ReplayPolicy, ReplayRecord, ReplayTo,
     RetryPipelineStatus,
@@ -103,6 +104,7 @@ pub(super) fn ask_for_approval(object: &DlqReplay, plan: &ReplayPlan, budget: Op
     };
     let why = match (object.spec.to(), budget) {
         (ReplayTo::Discard {}, _) => "deleting messages always requires an approval".to_owned(),
+        _ if let Some(doubt) = memory::doubt_in(plan) => doubt.to_owned(),
         (_, Some((all, left))) if left < all => format!(
             "{needed} more than may move without approval: {left} of {all}, as others have moved in the last 24 hours"
         ),

@@ -3,12 +3,13 @@
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::jiff::SignedDuration;
 use kube::api::PostParams;
 use kube::{Api, ResourceExt};
 use sha2::{Digest, Sha256};
 
 use super::history::spec_hash;
-use crate::api::DlqReplay;
+use crate::api::{DlqReplay, Finding, ReplayPlan, RetryPipeline, Severity};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
 
@@ -24,6 +25,12 @@ const MOST: usize = 20_000;
 
 /// Immediate attempts to write a record, before the usual backoff.
 const ATTEMPTS: usize = 10;
+
+/// The finding of a replay that may have run where this cluster has no record.
+const MAY_HAVE_RUN: &str = "MayHaveRun";
+
+/// A GitOps tool applies old replays within this time after their pipeline.
+const APPLIED_TOGETHER: SignedDuration = SignedDuration::from_mins(5);
 
 fn hash(replay: &DlqReplay) -> [u8; LENGTH] {
     let pipeline = &replay.spec.pipeline_ref.name;
@@ -42,6 +49,34 @@ fn contains(hashes: &[u8], hash: &[u8]) -> bool {
 pub(super) async fn has_run(replay: &DlqReplay, context: &Context) -> Result<bool, WriteError> {
     let found = allowed(written(api(context).get_opt(NAME)).await)?.flatten();
     Ok(found.is_some_and(|found| contains(&hashes(&found), &hash(replay))))
+}
+
+/// A finding for a replay that came together with a pipeline whose earlier replays this cluster can't know.
+pub(super) async fn doubt(
+    replay: &DlqReplay,
+    pipeline: &RetryPipeline,
+    context: &Context,
+) -> Result<Option<Finding>, WriteError> {
+    let Some(status) = &pipeline.status else { return Ok(None) };
+    let times = status.taken_over.as_ref().zip(replay.creation_timestamp());
+    if times.is_none_or(|(taken_over, created)| created.0.duration_since(taken_over.0) > APPLIED_TOGETHER) {
+        return Ok(None);
+    }
+    let records = allowed(written(api(context).get_opt(NAME)).await)?.flatten();
+    let is_known = status.take_over_hash.is_none()
+        && records.is_some_and(|records| records.creation_timestamp() <= pipeline.creation_timestamp());
+    let message = "this replay may have run for the previous owner of the queues, which the pipeline has just taken \
+                   over. Replays that are created within five minutes of that need an approval";
+    Ok((!is_known).then(|| Finding {
+        severity: Severity::Warning,
+        check: MAY_HAVE_RUN.to_owned(),
+        message: message.to_owned(),
+    }))
+}
+
+/// The message of that finding, if the plan has it.
+pub(super) fn doubt_in(plan: &ReplayPlan) -> Option<&str> {
+    plan.findings.iter().find(|finding| finding.check == MAY_HAVE_RUN).map(|finding| finding.message.as_str())
 }
 
 /// Remembers a replay that has run, once.

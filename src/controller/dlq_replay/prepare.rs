@@ -181,6 +181,7 @@ async fn planned(
         let text = "a replay of this name and spec has run before: use another name for a new replay";
         return end((ReplayReason::AlreadyRun, text));
     }
+    let doubt = memory::doubt(object, &pipeline, context).await?;
     if let Err(other) = claim(object, context) {
         return wait(scheduled(&other), RECHECK);
     }
@@ -208,7 +209,8 @@ async fn planned(
                 failure.as_deref().unwrap_or("the queue is being read for the plan; no messages are moved");
             wait(planning(text), Duration::from_secs(30))
         }
-        Some(Ok(plan)) => {
+        Some(Ok(mut plan)) => {
+            plan.findings.extend(doubt);
             replays.active.release(object);
             let mut next = object.status.clone().unwrap_or_default();
             next.plan = Some(plan);
@@ -287,12 +289,15 @@ async fn check_approval(
     let running = active::unapproved(object, others, &status);
     let budget = consent::budget(pipeline.spec.replay_policy.as_ref());
     let left = budget.map(|budget| consent::remaining(budget, &status, running, Timestamp::now()));
+    let doubt = memory::doubt_in(plan);
+    let left = if doubt.is_some() { Some(0) } else { left };
     let lasts = context.replays.settings.approval_lasts;
     let consent = consent::decide(&object.spec, plan, left, approval_age(object), lasts);
     let by_person =
         matches!(consent, ApprovalState::Given { by: AdmittedBy::Approval, .. } | ApprovalState::Missing);
     if by_person && let Some(why) = resolve::unverifiable(object, context).await? {
-        return end((ReplayReason::ApprovalUnverifiable, why));
+        let doubt = doubt.map(|doubt| format!("{doubt}; ")).unwrap_or_default();
+        return end((ReplayReason::ApprovalUnverifiable, doubt + &why));
     }
     match consent {
         ApprovalState::Given { by, max_messages } => Ok(GivenApproval { by, max_messages }),

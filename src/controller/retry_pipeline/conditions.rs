@@ -121,7 +121,8 @@ fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
         return ("False", PipelineReason::QueueNotEmpty, listed(stranding));
     }
     if state.migrates() {
-        return ("True", PipelineReason::Migrating, draining_text(state));
+        let status = if state.holds_up_messages() { "False" } else { "True" };
+        return (status, PipelineReason::Migrating, draining_text(state));
     }
     let message = "all queues, exchanges, bindings and policies match the spec";
     let remark = state.ineffective.map(|setting| format!(", but {setting}")).unwrap_or_default();

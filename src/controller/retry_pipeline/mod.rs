@@ -21,6 +21,7 @@ mod replaced_broker;
 mod report;
 mod resolve;
 mod state;
+mod takeover;
 mod unlisted_bindings;
 mod update_status;
 mod watched;
@@ -229,7 +230,11 @@ impl Reconciliation<'_> {
             Box::pin(self.record_lost_bindings(&plan)).await?;
             Box::pin(self.record(intended)).await?;
             let known = PipelineObjects::of(&self.pipeline.pipeline, &inventory);
+            let previous = Box::pin(takeover::record(&self.pipeline.object, &plan, self.context)).await?;
             let expected = observation.declare(plan, known).await?;
+            if let Some(previous) = previous {
+                Box::pin(takeover::report(&self.pipeline.object, previous, self.context)).await;
+            }
             self.inventory = inventory;
             let comparison = self.compare(&expected);
             if comparison.is_final() {

@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 
-use super::{applied, inventory, uid, update_status};
+use super::{applied, inventory, takeover, uid, update_status};
 use crate::api::RetryPipeline;
-use crate::api::annotations::TAKE_OVER;
 use crate::topology::ownership::{Inventory, QueueClaim};
 use crate::topology::spec::Identity;
 use crate::topology::validate::{Pipeline, Problem, validate};
@@ -51,19 +50,11 @@ impl PreparedPipeline {
 
 /// Who a pipeline is in ownership markers.
 pub(super) fn identity(object: &RetryPipeline, cluster: &str) -> Identity {
-    let previous = object.annotations().get(TAKE_OVER).and_then(|owner| parse_owner(owner));
     Identity {
         cluster: cluster.to_owned(),
         namespace: object.namespace().unwrap_or_default(),
         name: object.name_any(),
         uid: uid(object),
-        previous_owners: previous.into_iter().collect(),
+        previous_owners: takeover::requested_owner(object).into_iter().collect(),
     }
-}
-
-/// Reads `CLUSTER/NAMESPACE/NAME`; a cluster's id may hold a slash.
-fn parse_owner(owner: &str) -> Option<[String; 3]> {
-    let mut parts = owner.trim().rsplitn(3, '/').map(str::to_owned);
-    let (name, namespace, cluster) = (parts.next()?, parts.next()?, parts.next()?);
-    Some([cluster, namespace, name])
 }

@@ -29,7 +29,7 @@ pub(super) async fn forget_replaced_broker(
         (next.broker_id, next.cluster_uid) = (None, Some(uid));
         let name = resource_of(&object).unwrap_or_default();
         format!("the RabbitmqCluster {name} was created again: Redrive declares everything on it")
-    } else if let Some(id) = accepted_broker(&object) {
+    } else if let Some(id) = accepted_broker(&object, context).await {
         next.broker_id = Some(id.clone());
         format!("the broker {id} was accepted by annotation: Redrive declares everything on it")
     } else {
@@ -48,9 +48,11 @@ pub(super) async fn forget_replaced_broker(
     freshness::latest(&object, context).await
 }
 
-/// The broker that the annotation accepts, if the status records another one.
-fn accepted_broker(object: &RetryPipeline) -> Option<String> {
+/// The broker that the annotation accepts, if it is the one that answers and the status records another one.
+async fn accepted_broker(object: &RetryPipeline, context: &Context) -> Option<String> {
     let recorded = object.status.as_ref()?.broker_id.as_ref()?;
-    let accepted = object.annotations().get(ACCEPT_BROKER)?.trim();
-    (!accepted.is_empty() && accepted != recorded).then(|| accepted.to_owned())
+    let accepted = object.annotations().get(ACCEPT_BROKER).map(|id| id.trim()).filter(|id| id != recorded)?;
+    // The reconciliation that follows reports these errors.
+    let endpoint = resolve::fresh_endpoint(object, context).await.ok()?;
+    context.vhosts.broker_id(&endpoint).await.ok()?.filter(|id| id == accepted)
 }

@@ -15,6 +15,7 @@ use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{DeletionPolicy, DriftAction, RetryPipeline, RetryPipelineStatus};
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::Blocked;
+use crate::topology::temporary_queues;
 use crate::topology::validate::Pipeline;
 
 /// No more findings wait for the API server; the next check finds again what is not repaired.
@@ -253,7 +254,14 @@ pub(super) fn forget(object: &RetryPipeline, context: &Context) {
 
 /// An event that lists what stays on the broker, if anything does.
 pub(super) async fn left_behind(object: &RetryPipeline, context: &Context, why: &str) {
-    let names: Vec<String> = inventory::read(object).keys().map(ToString::to_string).collect();
+    let inventory = inventory::read(object);
+    let names: Vec<String> = inventory.keys().map(ToString::to_string).collect();
+    if temporary_queues::is_any(&inventory) {
+        let why = format!(
+            "{why}. Queues were being recreated, and messages wait in temporary queues until you create the pipeline again"
+        );
+        return orphaned(object, context, EventKind::Warning, &why, &names).await;
+    }
     let kind = if object.spec.deletion_policy() == DeletionPolicy::Retain {
         EventKind::Normal
     } else {

@@ -63,6 +63,13 @@ impl PipelineState {
         self.recreates || !self.draining.is_empty()
     }
 
+    /// Whether messages wait in a queue that only a move can empty, while moves are interrupted.
+    pub(crate) fn holds_up_messages(&self) -> bool {
+        let waits =
+            |queue: &RetiredQueue| !matches!(queue.role, QueuePurpose::Retry { .. }) && queue.ready > Some(0);
+        self.interruption.is_some() && self.retired_queues.iter().any(waits)
+    }
+
     /// Whether the broker is as the specification says.
     pub(crate) fn is_applied(&self) -> bool {
         let declared = self.blocked.iter().all(|blocked| blocked.by.concerns_messages_alone());

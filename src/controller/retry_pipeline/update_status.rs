@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::conditions::{self, ConditionUpdate};
 use super::state::{DetectedDrift, PipelineState};
-use super::{applied, inventory};
+use super::{applied, inventory, takeover};
 use crate::api::conditions::{PipelineCondition, now, shortened};
 use crate::api::{
     Broker, ChosenQueueType, ContractQueue, DetectionMode, Drift, DriftDetection, DriftFinding, Duration,
@@ -57,6 +57,7 @@ pub(super) fn status_after(
         status.applied_spec = applied::write(&object.spec);
         status.inventory_uid = object.uid();
     }
+    status.take_over_hash = takeover::hash_after(object, found.is_applied());
     status.broker_id = found.broker_id.clone().or(status.broker_id);
     status.cluster_uid = found.cluster_uid.clone().or(status.cluster_uid);
     // What can't be carried out is not in force.

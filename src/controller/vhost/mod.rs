@@ -153,6 +153,11 @@ impl VhostWorkers {
         Self { shared: Arc::new(shared), open: Mutex::default(), running: Mutex::default() }
     }
 
+    /// The id of the broker that answers there.
+    pub(crate) async fn broker_id(&self, endpoint: &Endpoint) -> Result<Option<String>, BrokerError> {
+        self.shared.management(endpoint)?.internal_cluster_id().await
+    }
+
     /// Reads a vhost for a pipeline, together with others that ask at the same time.
     pub(crate) async fn observe(
         &self,

@@ -8,8 +8,11 @@ use super::outcome::outcome;
 use super::{AGAIN, WorkResult, Worker};
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{self, ProgressOutcome, ProgressState};
+use crate::broker::BrokerError;
 use crate::broker::replay::RunReport;
+use crate::broker::replay::examine::ExamineError;
 use crate::broker::replay::returns::ReturnSearch;
+use crate::replay::run::RunFence;
 
 /// How often the messages are counted if the broker doesn't answer.
 const ATTEMPTS: usize = 5;
@@ -19,7 +22,7 @@ impl Worker<'_> {
     pub(super) async fn with_returns(
         &self,
         reached: ProgressOutcome,
-        search: &ReturnSearch,
+        searches: &[ReturnSearch],
         report: &RunReport,
         halt: &CancellationToken,
     ) -> WorkResult {
@@ -27,7 +30,9 @@ impl Worker<'_> {
         let (wait, moved) = (guard.wait_for_returns, report.counts.replayed);
         // A killed worker may have moved messages without counting them.
         let may_have_moved = moved + report.counts.duplicates_possible > 0;
-        let Some(fence) = report.fence.filter(|_| may_have_moved && !wait.is_zero()) else {
+        let Some((fence, search)) =
+            report.fence.zip(searches.first()).filter(|_| may_have_moved && !wait.is_zero())
+        else {
             return WorkResult::Ended(reached);
         };
         if !guard.require_consumers && !search.may_have_consumers().await.unwrap_or(true) {
@@ -36,30 +41,22 @@ impl Worker<'_> {
         if self.is_stopped_while_waiting(wait, halt).await {
             return self.stopped(reached);
         }
-        let mut why = String::new();
-        for _ in 0..ATTEMPTS {
-            match search.count(fence).await {
-                Ok(Some(0)) => {
-                    return WorkResult::Ended(with(
-                        reached,
-                        &format!("none came back within {}", span(wait)),
-                    ));
-                }
-                Ok(Some(returned)) => return WorkResult::Ended(self.returned(reached, returned, moved)),
-                Ok(None) => {
-                    why = format!(
-                        "the queue holds more than {} messages (select.scanLimit)",
-                        search.scan_limit
-                    );
-                    break;
-                }
-                Err(error) => why = error.to_string(),
+        let mut attempts = 1;
+        let found = loop {
+            let found = count(searches, fence).await;
+            if !found.has_failed || attempts == ATTEMPTS {
+                break found;
             }
             if self.is_over_within(AGAIN, halt).await {
                 return self.stopped(reached);
             }
-        }
-        WorkResult::Ended(with(reached, &format!("whether some came back is unknown: {why}")))
+            attempts += 1;
+        };
+        WorkResult::Ended(match (found.returned, found.unknown) {
+            (0, None) => with(reached, &format!("none came back within {}", span(wait))),
+            (0, Some(why)) => unknown(reached, &why, found.has_failed),
+            (returned, _) => self.returned(reached, returned, moved),
+        })
     }
 
     /// Another worker repeats the wait, unless the run was ordered to end.
@@ -98,6 +95,41 @@ impl Worker<'_> {
             with(reached, &text)
         }
     }
+}
+
+/// The moved messages that were found among the dead letters.
+#[derive(Default)]
+struct ReturnCount {
+    returned: u64,
+    /// Why a queue was not read.
+    unknown: Option<String>,
+    /// Whether that was a failure, and no limit or permission that a user has set.
+    has_failed: bool,
+}
+
+async fn count(searches: &[ReturnSearch], fence: RunFence) -> ReturnCount {
+    let mut found = ReturnCount::default();
+    for search in searches {
+        match search.count(fence).await {
+            Ok(Some(returned)) => found.returned += returned,
+            Ok(None) => {
+                let (queue, limit) = (&search.site.queue, search.scan_limit);
+                found.unknown = Some(format!("{queue} holds more than {limit} messages (select.scanLimit)"));
+            }
+            Err(ExamineError::Broker(error @ BrokerError::Forbidden { .. })) => {
+                found.unknown = Some(error.to_string())
+            }
+            Err(error) => return ReturnCount { unknown: Some(error.to_string()), has_failed: true, ..found },
+        }
+    }
+    found
+}
+
+fn unknown(mut reached: ProgressOutcome, why: &str, has_failed: bool) -> ProgressOutcome {
+    if has_failed && reached.result == ReplayReason::Completed {
+        reached.result = ReplayReason::CompletedWithFailures;
+    }
+    with(reached, &format!("whether some came back is unknown: {why}"))
 }
 
 fn with(reached: ProgressOutcome, text: &str) -> ProgressOutcome {

@@ -122,3 +122,11 @@ fn exchanges(pipeline: &Pipeline) -> Vec<String> {
     exchanges.dedup();
     exchanges
 }
+
+/// The dead-letter queue, and the quarantine queues except the one that replays fill themselves.
+pub(super) fn failure_queues(pipeline: &Pipeline) -> Vec<String> {
+    let categories =
+        pipeline.quarantine_categories().filter(|category| *category != super::REPLAY_LIMIT_CATEGORY);
+    let quarantines = categories.map(|category| pipeline.names().quarantine(category));
+    [pipeline.dlq.clone()].into_iter().chain(quarantines).collect()
+}

@@ -163,6 +163,9 @@ fn not_empty(queues: &[(String, Option<i64>)], object: &RetryPipeline) -> String
         }
         None => format!("set the annotation {RELEASE} to \"true\""),
     };
-    let advice = format!("replay or move the messages, or keep all objects on the broker: {release}");
+    let advice = format!(
+        "consume the messages. To replay them, end the deletion and create the pipeline again. To end it and keep all \
+         objects on the broker: {release}"
+    );
     shortened(format!("{}: {advice}", texts.join(", ")))
 }

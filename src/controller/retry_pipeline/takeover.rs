@@ -1,0 +1,76 @@
+//! A pipeline takes over the objects of another resource.
+//!
+//! The annotation that asks for it acts once. Otherwise two pipelines that both have it would overwrite each other's
+//! ownership markers for ever.
+
+use kube::ResourceExt;
+use serde_json::json;
+use sha2::{Digest, Sha256};
+
+use super::obstacle::Obstacle;
+use super::uid;
+use crate::api::RetryPipeline;
+use crate::api::annotations::TAKE_OVER;
+use crate::api::conditions::now;
+use crate::controller::Context;
+use crate::controller::events::EventKind;
+use crate::controller::patch_status::{patch_status, set};
+use crate::topology::ownership::owner_of;
+use crate::topology::plan::{Plan, Step};
+use crate::topology::spec::Identity;
+
+/// The owner that the annotation names, unless it was carried out.
+pub(super) fn requested_owner(object: &RetryPipeline) -> Option<[String; 3]> {
+    parse_owner(object.annotations().get(TAKE_OVER)?).filter(|_| !is_done(object))
+}
+
+/// The hash of the annotation for the status, if it is carried out.
+pub(super) fn hash_after(object: &RetryPipeline, is_applied: bool) -> Option<String> {
+    hash(object).filter(|_| is_applied || is_done(object))
+}
+
+fn is_done(object: &RetryPipeline) -> bool {
+    object.status.as_ref().is_some_and(|status| status.take_over_hash == hash(object))
+}
+
+/// With the UID, because a backup can give the status to another resource.
+fn hash(object: &RetryPipeline) -> Option<String> {
+    let digest = Sha256::digest(format!("{} {}", uid(object), object.annotations().get(TAKE_OVER)?));
+    Some(digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect())
+}
+
+/// Reads `CLUSTER/NAMESPACE/NAME`; a cluster's id may hold a slash.
+fn parse_owner(owner: &str) -> Option<[String; 3]> {
+    let mut parts = owner.trim().rsplitn(3, '/').map(str::to_owned);
+    let (name, namespace, cluster) = (parts.next()?, parts.next()?, parts.next()?);
+    Some([cluster, namespace, name])
+}
+
+/// Records that the plan replaces the markers of another resource, before it is written, and returns that resource.
+pub(super) async fn record(
+    object: &RetryPipeline,
+    plan: &Plan,
+    context: &Context,
+) -> Result<Option<Identity>, Obstacle> {
+    let previous = plan.steps.iter().find_map(|planned| match &planned.step {
+        Step::Unmark(marker) => owner_of(marker).filter(|owner| owner.uid != uid(object)),
+        _ => None,
+    });
+    let recorded = object.status.as_ref().and_then(|status| Some(status.taken_over.as_ref()?.0));
+    if previous.is_some() && recorded < object.creation_timestamp().map(|time| time.0) {
+        let steps = vec![set("takenOver", &json!(now()))];
+        let written = patch_status(&context.client, object, object.status.is_some(), steps, true).await;
+        written.map_err(|error| Obstacle::Unrecorded(format!("the takeover can't be recorded: {error}")))?;
+    }
+    Ok(previous)
+}
+
+/// Publishes the event of a takeover.
+pub(super) async fn report(object: &RetryPipeline, previous: Identity, context: &Context) {
+    let Identity { cluster, namespace, name, uid, .. } = previous;
+    let note = format!(
+        "took over the objects of the RetryPipeline {namespace}/{name} with the UID {uid} and the cluster id {cluster}. \
+         If that one still exists, it reports Conflict and writes nothing"
+    );
+    context.events.publish(object, EventKind::Normal, "TakenOver", "Reconcile", &note).await;
+}

@@ -1259,6 +1259,14 @@ spec:
                 maxItems: 50
                 type: array
                 x-kubernetes-list-type: atomic
+              takeOverHash:
+                description: A hash of the annotation `redrive.dev/take-over`, once that is carried out. It has no further effect then.
+                maxLength: 16
+                type: string
+              takenOver:
+                description: When this resource first took over the objects of another one.
+                format: date-time
+                type: string
               unlistedBindings:
                 description: Up to 16 exchanges that others have bound to the work queue or the dead-letter queue.
                 items:

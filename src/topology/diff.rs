@@ -29,7 +29,7 @@ use super::removal;
 use super::temporary_queues;
 use super::validate::Pipeline;
 pub use mismatch::{SettingMismatch, queue_mismatches};
-pub(super) use mismatch::{describe_mismatches, exchange_mismatches};
+pub(super) use mismatch::{describe_mismatches, exchange_mismatches, mismatches_in_role};
 pub use objects::default_type_advice;
 pub use summary::{at_most_once_queues, client_contract, policy_count};
 

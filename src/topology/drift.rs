@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::desired::{self, Desired};
-use super::diff::{ComparisonInput, Diff, describe_mismatches, exchange_mismatches, queue_mismatches};
+use super::diff::{ComparisonInput, Diff, describe_mismatches, exchange_mismatches, mismatches_in_role};
 use super::effective::{Subject, exact_name};
 use super::generations;
 use super::model::{Binding, Destination, ObjectKey, Policy};
@@ -338,7 +338,7 @@ fn replacement(
     let (object, mismatches, lost) = match key {
         ObjectKey::Queue(name) => {
             let wanted = before.queues.iter().find(|queue| queue.queue.name == *name)?;
-            let mismatches = queue_mismatches(&wanted.queue, observed.queues.get(name)?);
+            let mismatches = mismatches_in_role(wanted, observed.queues.get(name)?);
             (Destination::Queue(name.clone()), mismatches, "; the messages that it held are gone")
         }
         ObjectKey::Exchange(name) => {

@@ -213,3 +213,17 @@ fn each_of_two_thousand_errors_has_its_line() {
     let last = errors.lines().rfind(|line| line.contains("retri")).unwrap();
     assert!(last.contains("15999"), "{last}");
 }
+
+#[rstest]
+#[case("singleActiveConsumer: true", "Later messages overtake")]
+#[case("messageTTL: 1h", "newer ones expire only after these are consumed")]
+fn the_plan_warns_of_what_a_setting_does_not_do(#[case] setting: &str, #[case] note: &str) {
+    let ended =
+        plan(with("  retry: {delays: [5s]}\n").replace("{name: q}", &format!("{{name: q, {setting}}}")));
+    assert!(
+        ended.out.split_whitespace().collect::<Vec<_>>().join(" ").contains(note),
+        "{}{}",
+        ended.out,
+        ended.err
+    );
+}

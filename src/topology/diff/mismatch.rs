@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::super::desired::{DesiredQueue, QueuePurpose};
 use super::super::model::{Arg, Args, Exchange, Queue, QueueType};
 use super::super::observed::{ObservedExchange, ObservedQueue};
 
@@ -32,16 +33,23 @@ pub fn queue_mismatches(wanted: &Queue, found: &ObservedQueue) -> Vec<SettingMis
         .filter(|(key, _)| *key != "x-queue-type")
         .map(|(key, value)| (key.clone(), value.clone()))
         .collect();
-    // In a DLQ or a retry queue, priorities would let messages overtake those that a replay or a delay counts on.
-    let is_work_queue =
-        without_type.contains_key("x-dead-letter-exchange") && !without_type.contains_key("x-message-ttl");
-    let has_priorities = |key: &str| key == "x-max-priority" && found.kind == QueueType::Classic;
-    let counts = |key: &str| {
-        without_type.contains_key(key) || !(HARMLESS.contains(&key) || (is_work_queue && has_priorities(key)))
-    };
+    let counts = |key: &str| without_type.contains_key(key) || !HARMLESS.contains(&key);
     let found = found.arguments.iter().filter(|(key, _)| counts(key));
     let found = found.map(|(key, value)| (key.clone(), value.clone())).collect();
     compare_args(&mut mismatches, &without_type, &found);
+    mismatches
+}
+
+/// The same for a queue whose role is known. A classic work queue may have priorities: in a DLQ or a retry queue they
+/// would let messages overtake those that a replay or a delay counts on.
+pub(in crate::topology) fn mismatches_in_role(
+    wanted: &DesiredQueue,
+    found: &ObservedQueue,
+) -> Vec<SettingMismatch> {
+    let mut mismatches = queue_mismatches(&wanted.queue, found);
+    if wanted.role == QueuePurpose::Source && found.kind == QueueType::Classic {
+        mismatches.retain(|mismatch| mismatch.key != "x-max-priority");
+    }
     mismatches
 }
 

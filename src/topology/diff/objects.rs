@@ -8,7 +8,7 @@ use super::super::ownership::{self, MarkerOwnership, RecordState, describe, mark
 use super::super::plan::{BlockedBy, Stage, Step};
 use super::DiffBuilder;
 use super::mismatch::{
-    SettingMismatch, describe_mismatches, exchange_mismatches, queue_mismatches, shared_mismatches,
+    SettingMismatch, describe_mismatches, exchange_mismatches, mismatches_in_role, shared_mismatches,
 };
 
 /// A node can fail while it declares a quorum queue, which may then never elect a leader.
@@ -126,7 +126,7 @@ impl DiffBuilder<'_> {
         };
         let mismatches = match desired.policy_of(&queue.name) {
             Some(policy) if wanted.is_shared() => shared_mismatches(queue, &policy.definition, found),
-            _ => queue_mismatches(queue, found),
+            _ => mismatches_in_role(wanted, found),
         };
         let bindings = self.context.observed.bindings_to(&object).count();
         self.existing(&ExistingObject {

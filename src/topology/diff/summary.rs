@@ -5,7 +5,7 @@ use super::super::model::{Queue, QueueType};
 use super::super::observed::{Observed, ObservedQueue};
 use super::super::spec::{Mode, SettingsSpec};
 use super::super::validate::Pipeline;
-use super::queue_mismatches;
+use super::mismatches_in_role;
 
 /// Whether a classic queue that the user chose keeps the pipeline from
 /// at-least-once, and which.
@@ -30,7 +30,7 @@ pub fn client_contract(pipeline: &Pipeline, desired: &Desired, observed: &Observ
             QueuePurpose::Quarantine(_) | QueuePurpose::ParkingLot => false,
         })
         .map(|queue| match observed.queues.get(&queue.queue.name) {
-            Some(found) if queue.is_shared() || queue_mismatches(&queue.queue, found).is_empty() => {
+            Some(found) if queue.is_shared() || mismatches_in_role(queue, found).is_empty() => {
                 with_arguments(&queue.queue, found)
             }
             _ => queue.queue.clone(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::super::desired::Desired;
-use super::super::diff::{ComparisonInput, queue_mismatches};
+use super::super::diff::{ComparisonInput, mismatches_in_role};
 use super::super::generations;
 use super::super::model::{Arg, Args, Binding, Destination, ObjectKey, Policy};
 use super::super::names::{OWNER_EXCHANGE, exact_pattern};
@@ -280,7 +280,7 @@ fn is_replaced(context: &ComparisonInput<'_>, name: &str, found: &ObservedQueue)
     };
     let recorded = generations::recorded(&ComparisonInput { pipeline, ..*context });
     let wanted = recorded.queues.iter().find(|wanted| wanted.queue.name == name);
-    wanted.is_some_and(|wanted| !queue_mismatches(&wanted.queue, found).is_empty())
+    wanted.is_some_and(|wanted| !mismatches_in_role(wanted, found).is_empty())
 }
 
 /// Whether a queue dead-letters here through the default exchange.

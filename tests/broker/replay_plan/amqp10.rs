@@ -17,16 +17,20 @@ use crate::support::*;
 
 /// A client of its own that publishes one message.
 fn publisher(v: &Vhost, queue: &str, more: &[&str]) -> Command {
+    client(v, "amqp10_publish.py", queue, more)
+}
+
+fn client(v: &Vhost, script: &str, queue: &str, more: &[&str]) -> Command {
     let dev = std::env::var("REDRIVE_DEV").expect("REDRIVE_DEV: eval \"$(hack/dev env)\"");
     let python = String::from_utf8(Command::new(dev).arg("python").output().unwrap().stdout).unwrap();
     let endpoint = v.version.endpoint();
-    let mut publisher = Command::new(python.trim());
-    publisher
-        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/hack/python/amqp10_publish.py"))
+    let mut client = Command::new(python.trim());
+    client
+        .arg(format!("{}/hack/python/{script}", env!("CARGO_MANIFEST_DIR")))
         .args([&endpoint.amqp.to_string(), &endpoint.credentials.username, &endpoint.credentials.password])
         .args([&v.name, queue])
         .args(more);
-    publisher
+    client
 }
 
 fn publish(v: &Vhost, queue: &str, more: &[&str]) {
@@ -89,6 +93,12 @@ async fn one_that_the_broker_can_not_convert_is_explained(#[values(V43, V40)] ve
         );
         assert!(matches!(error, ExamineError::Broker(BrokerError::Unreadable { .. })), "{error:?}");
         assert!(error.to_string().contains("docs/guides/replay.md"), "{error}");
+        v.wait_ready("dlq", 15).await;
+        assert!(client(&v, "amqp10_repair.py", "dlq", &[]).status().unwrap().success());
+        v.wait_ready("dlq", 15).await;
+        read = 0;
+        examine(&v, "dlq", 100, |_| read += 1).await.unwrap();
+        assert_eq!(read, 15);
     })
     .await;
 }

@@ -112,6 +112,12 @@ async fn a_pipeline_takes_over_from_a_policy() {
     let vhost = world.vhost.clone();
     let path = ["policies", vhost.as_str(), "team"];
     world.broker.put(&path, policy("^orders")).await;
+    // Its messages would be deleted if the advice took its policy away.
+    declare(&world, "wait", json!({})).await;
+    let back =
+        json!({"message-ttl": 5_000, "dead-letter-exchange": "shop", "dead-letter-routing-key": "created"});
+    world.broker.put(&["policies", &vhost, "wait"], json!({"pattern": "^wait$", "definition": back})).await;
+    world.broker.effective_policy(&vhost, "wait", "wait").await;
     world.broker.effective_policy(&world.vhost, QUEUE, "team").await;
     let advice = advice(&world).await;
     assert!(
@@ -127,13 +133,14 @@ async fn a_pipeline_takes_over_from_a_policy() {
         let conflict = |pipeline: &_| !is_ready(pipeline) && message(pipeline, "Ready").contains("team");
         world.until("orders", "reports the policy", conflict).await;
         assert!(!world.broker.exists("queues", &world.vhost, DLQ).await, "nothing is changed yet");
+        wire.publish("", "wait", numbered(1_000_000..1_000_020)).await;
         before.stop().await;
         world.broker.put(&path, policy("^none$")).await;
         world.ready("orders").await;
         after = Some(wire.fail(QUEUE).await);
     })
     .await;
-    wire.collect(&[FAILED, DLQ], published).await;
+    wire.collect(&[FAILED, DLQ], published + 20).await;
     assert!(after.unwrap().rejected() > 0);
     world.leave().await;
 }

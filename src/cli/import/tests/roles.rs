@@ -293,6 +293,7 @@ fn arguments_that_change_nothing_about_messages_do_not_keep_a_queue_from_being_a
             ("x-dead-letter-routing-key", "jobs.dlq".into()),
             ("x-queue-mode", "lazy".into()),
             ("x-queue-version", 2.into()),
+            ("x-message-ttl", 3_600_000.into()),
             (more, 5.into()),
         ])
     };
@@ -331,4 +332,22 @@ fn the_place_of_a_leader_does_not_keep_a_queue_from_being_adopted() {
         TestVhost::default().leading("jobs", "jobs.dlq").queue(QueueType::Classic, "jobs.dlq", &placed);
     let (out, err, outcome) = imported(vhost, None);
     assert!(outcome == CommandOutcome::Nothing && out.contains("name: jobs"), "{out}{err}");
+}
+
+#[test]
+fn a_retry_queue_that_returns_messages_through_an_exchange_is_no_work_queue() {
+    let way = [("x-dead-letter-exchange", "events".into()), ("x-message-ttl", 5_000.into())];
+    for (name, named) in [("jobs.retry", None), ("other", Some("jobs"))] {
+        let (_, err, _) = imported(jobs(&[]).queue(QueueType::Classic, name, &way[..1]), named);
+        assert!(err.contains(&format!("  jobs (with {name}): its retry queues")), "{err}");
+    }
+    let (_, err, _) = imported(jobs(&[]).queue(QueueType::Classic, "other", &way), None);
+    assert!(err.contains("--work-queue other or --work-queue jobs"), "{err}");
+}
+
+#[test]
+fn a_named_work_queue_is_no_delay_queue_of_a_library() {
+    let (out, err, _) =
+        imported(TestVhost::default().leading("jobs.DQ", "failed").classic("failed"), Some("jobs.DQ"));
+    assert!(out.contains("# jobs.DQ with no retry queue"), "{out}{err}");
 }

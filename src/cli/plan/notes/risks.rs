@@ -97,7 +97,8 @@ impl Notes<'_> {
                 "retention",
                 format!(
                     "Messages in {dlq} are deleted after {}, replayed or not. A change of this time does not apply to \
-                     messages that are already in the queue.",
+                     messages that are already in the queue, and newer ones expire only after these are replayed or \
+                     discarded.",
                     names::duration(retention)
                 ),
             );
@@ -155,7 +156,7 @@ impl Notes<'_> {
                 "message-ttl",
                 format!(
                     "Messages that wait in {name} for {} go to {}, unprocessed. A change of this time does not apply \
-                     to messages that are already in the queue.",
+                     to messages that are already in the queue, and newer ones expire only after these are consumed.",
                     names::duration(ttl),
                     pipeline.dlq
                 ),

@@ -90,7 +90,9 @@ impl<'a> QueueGraph<'a> {
             .filter(|(name, _)| !is_consumed(input, name))
             .map(|(name, route)| (*name, self.targets(route)))
             .collect();
-        self.delays = libraries::delay_queues(self.dead_letter_routes.keys().copied(), &levels);
+        let unnamed =
+            self.dead_letter_routes.keys().copied().filter(|name| !input.work_queues.contains(*name));
+        self.delays = libraries::delay_queues(unnamed, &levels);
         for name in self.delays.iter().flat_map(|delays| &delays.queues) {
             self.dead_letter_routes.remove(name);
         }
@@ -105,13 +107,20 @@ impl<'a> QueueGraph<'a> {
                 let returns =
                     self.dead_letter_routes.get(target).is_some_and(|back| back.exchange != route.exchange)
                         && self.leads_to(target, name);
-                if !is_straight && self.lifetime(name).is_none() && !returns {
+                if !is_straight
+                    && self.lifetime(name).is_none()
+                    && !returns
+                    && !evidence.suggests_waiting(name, target)
+                {
                     continue;
                 }
                 match self.role(evidence, name, target) {
                     QueueRelation::Waiting if is_straight => self.tiers.entry(target).or_default().push(name),
                     QueueRelation::Waiting => self.returns_via_exchange.entry(target).or_default().push(name),
-                    QueueRelation::Unclear if is_straight => {
+                    QueueRelation::Unclear
+                        if is_straight
+                            || (!returns && self.targets(route) == [target] && !self.is_end(target)) =>
+                    {
                         self.unclear.insert(name, target);
                     }
                     QueueRelation::Unclear | QueueRelation::Work => {}

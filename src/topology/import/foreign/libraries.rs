@@ -59,7 +59,7 @@ pub(super) fn shared_error_queue(name: &str) -> Option<UnfitQueue> {
         instead:
             "publish them again with EasyNetQ's own tool. To let a RetryPipeline retry and replay messages, \
                   let the application reject them, and create a RetryPipeline for each work queue: \
-                  docs/guides/frameworks.md"
+                  docs/start/concepts.md"
                 .to_owned(),
     })
 }

@@ -59,6 +59,11 @@ impl<'a> Evidence<'a> {
         Self { input: *input, bound: routes.filter_map(|binding| queue_of(&binding.destination)).collect() }
     }
 
+    /// Whether the user or the names say that a queue only holds messages for the other one.
+    pub(super) fn suggests_waiting(&self, from: &str, to: &str) -> bool {
+        self.input.work_queues.contains(to) || by_names(from, to) == Some(QueueRelation::Waiting)
+    }
+
     /// The user's word counts most. Consumers, bindings, `structure` and names must not contradict each other.
     pub(super) fn role(&self, from: &str, to: &str, structure: Option<QueueRelation>) -> QueueRelation {
         let is_named = |queue: &str| self.input.work_queues.contains(queue);

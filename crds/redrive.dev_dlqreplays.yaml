@@ -360,7 +360,7 @@ spec:
                     x-kubernetes-validations:
                     - message: a header's name has 1 to 127 characters
                       rule: self.all(name, name.size() > 0 && name.size() <= 127)
-                    - message: 'x-match isn''t a header but says how headers are matched: remove it (all of them must match)'
+                    - message: 'x-match isn''t a header but sets how headers are matched: remove it (all of them must match)'
                       rule: '!(''x-match'' in self)'
                   limit:
                     description: 'The most messages to move. Default: no limit.'
@@ -530,12 +530,12 @@ spec:
             x-kubernetes-validations:
             - message: 'only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
               rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
-            - message: 'a DlqReplay can''t be created with its approval: leave it out, and let a second person add it to the plan'
+            - message: 'a DlqReplay can''t be created with its approval: leave it out, and let another user add it to the plan'
               optionalOldSelf: true
               rule: oldSelf.hasValue() || !has(self.approval)
             - message: 'an approval never changes once set: set cancel, and create a new DlqReplay'
               rule: '!has(oldSelf.approval) || (has(self.approval) && self.approval == oldSelf.approval)'
-            - message: 'the requester may not approve their own replay: let a second person approve'
+            - message: 'the requester may not approve their own replay: let another user approve'
               rule: '!has(self.approval) || !has(self.requestedBy) || self.approval.approvedBy != self.requestedBy'
             - message: 'a cancelled replay never runs again: create a new DlqReplay'
               rule: '!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancel) && self.cancel)'

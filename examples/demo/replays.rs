@@ -40,7 +40,7 @@ pub(crate) async fn show(show: &mut Show, client: Client, arguments: &Arguments)
     let redrive = Redrive::new(arguments, client);
     if !redrive.has_approver() {
         println!(
-            "\nLeft out from here on: a second person who approves. That takes two users and the policies in \
+            "\nLeft out from here on: another user who approves. That takes two users and the policies in \
              admission/, which the demo makes on a cluster of its own only."
         );
     }
@@ -159,7 +159,7 @@ impl Scenes<'_> {
         Ok(names)
     }
 
-    /// Asks for a replay and, where there is a second person, has it approved. Returns its name.
+    /// Asks for a replay and, where there is another user, has it approved. Returns its name.
     async fn approved(&self, of: &str, why: &str, options: &[&str], ends: i32) -> Result<String> {
         let name = self.redrive.name(of);
         let asked =

@@ -164,9 +164,9 @@ words! {
     ReplayReason {
         /// The plan is being made; nothing moves.
         Planning,
-        /// The plan is made and waits for a second person.
+        /// The plan is made and waits for another user.
         AwaitingApproval,
-        /// A second person has approved the plan.
+        /// Another user has approved the plan.
         Approved,
         /// It fits into what may move without approval.
         WithinBudget,

@@ -276,7 +276,7 @@ pub(super) fn dlq_replay() -> Value {
         {
             // On an update there is an old object; at creation there is none.
             "rule": "oldSelf.hasValue() || !has(self.approval)",
-            "message": "a DlqReplay can't be created with its approval: leave it out, and let a second person add it to the plan",
+            "message": "a DlqReplay can't be created with its approval: leave it out, and let another user add it to the plan",
             "optionalOldSelf": true,
         },
         {
@@ -285,7 +285,7 @@ pub(super) fn dlq_replay() -> Value {
         },
         {
             "rule": "!has(self.approval) || !has(self.requestedBy) || self.approval.approvedBy != self.requestedBy",
-            "message": "the requester may not approve their own replay: let a second person approve",
+            "message": "the requester may not approve their own replay: let another user approve",
         },
         {
             "rule": "!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancel) && self.cancel)",

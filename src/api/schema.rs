@@ -137,7 +137,7 @@ pub(super) fn headers(_: &mut SchemaGenerator) -> Schema {
             ),
             (
                 "!('x-match' in self)",
-                "x-match isn't a header but says how headers are matched: remove it (all of them must match)",
+                "x-match isn't a header but sets how headers are matched: remove it (all of them must match)",
             ),
         ]),
     })

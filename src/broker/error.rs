@@ -141,7 +141,7 @@ pub enum BrokerError {
     /// The broker fails to hand over a message: seen on 4.0.5 and 4.3.6 with one of an AMQP 1.0 client that has an
     /// application property of type uuid. Or lapin refuses it, as it does each short string that is not UTF-8.
     #[error(
-        "can't {action}: one of its messages is unreadable. It may have an id that is not UTF-8, or a property of AMQP 1.0 that AMQP 0.9.1 can't carry: docs/guides/replay.md says how to take it out"
+        "can't {action}: one of its messages is unreadable. It may have an id that is not UTF-8, or a property of AMQP 1.0 that AMQP 0.9.1 can't carry: docs/guides/replay.md explains how to take it out"
     )]
     Unreadable {
         /// What was tried.
@@ -150,7 +150,7 @@ pub enum BrokerError {
     /// No member of a new quorum queue could start, or the node has lost its dead-letter workers: from
     /// then on it can start no queue that dead-letters at least once (seen on 4.0.5 and 4.3.6).
     #[error(
-        "can't {action}: the broker could not start it. If this continues, its dead-letter workers may have ended: docs/runbooks/RedriveDeadLetteringStuck.md says how to start them again"
+        "can't {action}: the broker could not start it. If this continues, its dead-letter workers may have ended: docs/runbooks/RedriveDeadLetteringStuck.md explains how to start them again"
     )]
     NotStarted {
         /// What was tried.

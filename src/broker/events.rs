@@ -78,7 +78,7 @@ pub enum EventsError {
     /// RabbitMQ publishes events only while it knows of a binding, and can miss it if two programs bind at the
     /// same moment.
     #[error(
-        "the broker's exchange amq.rabbitmq.event has bindings, but publishes no events: docs/operate/broker-settings.md, known bugs of RabbitMQ, says how to start it again"
+        "the broker's exchange amq.rabbitmq.event has bindings, but publishes no events: docs/operate/broker-settings.md, known bugs of RabbitMQ, explains how to start it again"
     )]
     NotPublished,
     /// There is no connection.
@@ -90,7 +90,7 @@ pub enum EventsError {
 #[derive(Clone, Debug)]
 pub struct ReceivedEvents {
     /// What was done.
-    pub news: Vec<BrokerEvent>,
+    pub events: Vec<BrokerEvent>,
     /// `false` where older changes than these may have been dropped.
     pub complete: bool,
 }
@@ -164,26 +164,26 @@ impl EventConsumer {
         let first = match timeout(PAUSE, self.consumer.next()).await {
             Ok(next) => next,
             Err(_) if std::mem::take(&mut self.was_full) => {
-                return Ok(ReceivedEvents { news: Vec::new(), complete: false });
+                return Ok(ReceivedEvents { events: Vec::new(), complete: false });
             }
             Err(_) => self.consumer.next().await,
         };
         let mut delivery = self.delivered(first)?;
-        let mut heard = ReceivedEvents { news: Vec::new(), complete: true };
+        let mut received = ReceivedEvents { events: Vec::new(), complete: true };
         let mut taken = 1_u16;
-        heard.news.extend(read(&delivery));
+        received.events.extend(read(&delivery));
         while taken < PREFETCH / 2
             && let Some(next) = self.consumer.next().now_or_never()
         {
             delivery = self.delivered(next)?;
-            heard.news.extend(read(&delivery));
+            received.events.extend(read(&delivery));
             taken += 1;
         }
         self.unasked += u32::from(taken);
         // One for all of them; whether it arrives, the next delivery shows.
         let all = BasicAckOptions { multiple: true };
         let _ = self.channel.basic_ack(delivery.delivery_tag, all).now_or_never();
-        Ok(heard)
+        Ok(received)
     }
 
     /// Makes sure that events still come: where the plugin was disabled the exchange is gone, and
@@ -259,11 +259,11 @@ async fn bind(channel: &Channel, queue: &ShortString) -> lapin::Result<()> {
 
 fn read(delivery: &Delivery) -> Option<BrokerEvent> {
     let headers = delivery.properties.headers().as_ref()?;
-    news(delivery.routing_key.as_str(), headers)
+    parse_event(delivery.routing_key.as_str(), headers)
 }
 
 /// The change that an event reports; `None` for other kinds of events.
-pub(super) fn news(key: &str, headers: &FieldTable) -> Option<BrokerEvent> {
+pub(super) fn parse_event(key: &str, headers: &FieldTable) -> Option<BrokerEvent> {
     let change = match key {
         "queue.created" => BrokerChange::Declared(Destination::Queue(text(headers, "name")?)),
         "queue.deleted" => BrokerChange::Deleted(Destination::Queue(text(headers, "name")?)),
@@ -328,24 +328,24 @@ mod tests {
         let classic = headers(&[("name", "q"), ("vhost", "/"), ("user_who_performed_action", "eve")]);
         let modern =
             headers(&[("x-opt-name", "q"), ("x-opt-vhost", "/"), ("x-opt-user-who-performed-action", "eve")]);
-        let told = news("queue.deleted", &classic).unwrap();
-        assert_eq!(Some(&told), news("queue.deleted", &modern).as_ref());
+        let event = parse_event("queue.deleted", &classic).unwrap();
+        assert_eq!(Some(&event), parse_event("queue.deleted", &modern).as_ref());
         let change = BrokerChange::Deleted(Destination::Queue("q".to_owned()));
-        assert_eq!(told, BrokerEvent { vhost: "/".to_owned(), change, by: Some("eve".to_owned()) });
+        assert_eq!(event, BrokerEvent { vhost: "/".to_owned(), change, by: Some("eve".to_owned()) });
     }
 
     #[test]
     fn a_vhost_is_told_by_its_name_and_the_broker_itself_is_nobody() {
         let fields = headers(&[("name", "shop"), ("user_who_performed_action", INTERNAL_USER)]);
-        let told = news("vhost.down", &fields).unwrap();
-        assert_eq!(told, BrokerEvent { vhost: "shop".to_owned(), change: BrokerChange::Vhost, by: None });
+        let event = parse_event("vhost.down", &fields).unwrap();
+        assert_eq!(event, BrokerEvent { vhost: "shop".to_owned(), change: BrokerChange::Vhost, by: None });
     }
 
     #[test]
     fn what_is_not_asked_for_or_lacks_a_field_is_passed_over() {
         let fields = headers(&[("name", "q"), ("vhost", "/")]);
-        assert_eq!(news("queue.policy.updated", &fields), None);
-        assert_eq!(news("binding.created", &fields), None);
-        assert_eq!(news("queue.deleted", &FieldTable::default()), None);
+        assert_eq!(parse_event("queue.policy.updated", &fields), None);
+        assert_eq!(parse_event("binding.created", &fields), None);
+        assert_eq!(parse_event("queue.deleted", &FieldTable::default()), None);
     }
 }

@@ -62,14 +62,14 @@ pub(crate) fn event(input: &[u8]) {
     let mut parts = input.splitn(2, |byte| *byte == b'\n');
     let key = String::from_utf8_lossy(parts.next().unwrap_or_default());
     let Some(headers) = parts.next().and_then(table) else { return };
-    let event = events::news(&key, &headers);
+    let event = events::parse_event(&key, &headers);
     let mut annotations = FieldTable::default();
     for (name, value) in headers.inner() {
         let annotation = convert::short(format!("x-opt-{}", name.as_str().replace('_', "-"))).ok();
         let Some(annotation) = annotation.filter(|_| !name.as_str().contains('-')) else { return };
         annotations.insert(annotation, value.clone());
     }
-    assert_eq!(event, events::news(&key, &annotations));
+    assert_eq!(event, events::parse_event(&key, &annotations));
 }
 
 /// Headers survive their conversion, their size is known exactly, and a rewritten message fits into a frame.

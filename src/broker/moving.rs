@@ -235,7 +235,7 @@ impl<'a> MessageMover<'a> {
 
     /// What was published behind a refused message may be taken all the same: acknowledged one by
     /// one, it is not there twice.
-    async fn settle_behind_a_refusal(&mut self) -> Result<(), MoveFault> {
+    async fn acknowledge_after_refusal(&mut self) -> Result<(), MoveFault> {
         while let Some((tag, confirmation)) = self.next_confirmed().await? {
             match confirmation {
                 Confirmation::Ack(None) => {
@@ -270,7 +270,7 @@ impl<'a> MessageMover<'a> {
             Confirmation::Ack(None) => {}
             Confirmation::Nack(None) => {
                 self.acknowledge().await?;
-                self.settle_behind_a_refusal().await?;
+                self.acknowledge_after_refusal().await?;
                 return Err(MoveFault::NotTaken);
             }
             _ => {

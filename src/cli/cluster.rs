@@ -233,21 +233,21 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn told(status: serde_json::Value) -> String {
+    fn described(status: serde_json::Value) -> String {
         refusal(&serde_json::from_value(status).unwrap())
     }
 
     #[test]
     fn a_policy_speaks_for_itself() {
         let message = "dlqreplays.redrive.dev \"a\" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' \
-                       denied request: the requester may not approve their own replay: let a second person approve";
-        let found = told(json!({"status": "Failure", "code": 422, "message": message}));
-        assert_eq!(found, "the requester may not approve their own replay: let a second person approve");
+                       denied request: the requester may not approve their own replay: let another user approve";
+        let found = described(json!({"status": "Failure", "code": 422, "message": message}));
+        assert_eq!(found, "the requester may not approve their own replay: let another user approve");
     }
 
     #[test]
     fn a_schema_names_fields_and_repeats_no_value() {
-        let found = told(json!({
+        let found = described(json!({
             "status": "Failure", "code": 422, "message": "DlqReplay.redrive.dev \"a\" is invalid: […]",
             "details": {"causes": [
                 {"field": "spec.pace.batch", "message": "Invalid value: 0: spec.pace.batch in body should be greater than or equal to 1"},
@@ -264,15 +264,15 @@ mod tests {
     fn missing_rights_are_named_without_the_object() {
         let message = "dlqreplays.redrive.dev is forbidden: User \"a\" cannot create resource \"dlqreplays\" in API \
                        group \"redrive.dev\" in the namespace \"shop\"";
-        let found = told(json!({"status": "Failure", "code": 403, "message": message}));
+        let found = described(json!({"status": "Failure", "code": 403, "message": message}));
         assert!(found.starts_with("User \"a\" cannot create"), "{found}");
     }
 
     #[test]
     fn a_cluster_without_the_definitions_is_told_apart() {
-        let found = told(json!({"status": "Failure", "code": 404, "message": "404 page not found\n"}));
+        let found = described(json!({"status": "Failure", "code": 404, "message": "404 page not found\n"}));
         assert!(found.contains("install the CRDs"), "{found}");
         let message = "dlqreplays.redrive.dev \"a\" not found";
-        assert_eq!(told(json!({"status": "Failure", "code": 404, "message": message})), message);
+        assert_eq!(described(json!({"status": "Failure", "code": 404, "message": message})), message);
     }
 }

@@ -159,7 +159,7 @@ impl ControllerReplayArguments {
         let defaults = ReplaySettings::default();
         let audit = given(&self.audit_vhost).zip(given(&self.audit_secret));
         ReplaySettings {
-            runner: match self.replay_runner {
+            worker_mode: match self.replay_runner {
                 Some(ReplayRunner::Job) => WorkerMode::Job,
                 Some(ReplayRunner::InProcess) => WorkerMode::InProcess,
                 None if self.is_for_jobs() => WorkerMode::Job,

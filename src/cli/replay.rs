@@ -329,7 +329,7 @@ async fn create_under_free_name(
 fn until(arguments: &ReplayArguments) -> Option<Until> {
     match (arguments.watch, arguments.wait) {
         (true, _) => Some(Until::Ended),
-        (_, true) => Some(Until::Person),
+        (_, true) => Some(Until::EndedOrAwaitsApproval),
         _ => None,
     }
 }

@@ -120,7 +120,7 @@ fn dead_letter(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
     if headers().any(|name| name == "x-match") {
         found.push((
             "deadLetter.quarantine",
-            "x-match isn't a header but says how headers are matched: remove it (all of them must match)",
+            "x-match isn't a header but sets how headers are matched: remove it (all of them must match)",
         ));
     }
     if headers().any(|name| name.is_empty() || name.len() > 127) {

@@ -1,6 +1,12 @@
 //! Writes to the API server, with an error for each kind of failure.
 
-use kube::core::Status;
+use std::fmt::Debug;
+
+use kube::api::{Patch, PatchParams};
+use kube::core::{NamespaceResourceScope, Status};
+use kube::{Api, Client, Resource, ResourceExt};
+use serde::de::DeserializeOwned;
+use serde_json::json;
 use tokio::sync::Semaphore;
 
 /// How many writes may be under way at the same time. More would not be faster, and
@@ -33,6 +39,22 @@ pub(crate) async fn written<T>(write: impl Future<Output = Result<T, kube::Error
         Err(kube::Error::Api(status)) if status.code == 404 => Err(WriteError::Gone),
         Err(error) => Err(WriteError::Refused(Box::new(error))),
     }
+}
+
+/// Replaces the list of finalizers. The resource version makes another writer's finalizer a conflict.
+pub(crate) async fn set_finalizers<K>(
+    client: &Client,
+    object: &K,
+    finalizers: Vec<String>,
+) -> Result<K, WriteError>
+where
+    K: Resource<Scope = NamespaceResourceScope, DynamicType = ()> + Clone + Debug + DeserializeOwned,
+{
+    let api: Api<K> = Api::namespaced(client.clone(), &object.namespace().unwrap_or_default());
+    let patch = json!({"metadata": {
+        "uid": object.uid(), "resourceVersion": object.resource_version(), "finalizers": finalizers,
+    }});
+    written(api.patch(&object.name_any(), &PatchParams::default(), &Patch::Merge(&patch))).await
 }
 
 /// Whether the resource is not as the write expects it. Of a JSON patch whose test fails the

@@ -10,7 +10,7 @@ mod api_server;
 mod backoff;
 mod broker_events;
 mod claims;
-mod definitions;
+mod crds;
 pub mod dlq_replay;
 mod events;
 mod kubernetes_cluster;
@@ -51,8 +51,8 @@ use crate::ops::metrics::{Metrics, Reconciles};
 use crate::ops::term::Term;
 
 pub use broker_events::EventSettings;
-pub use definitions::check as check_definitions;
-pub(crate) use definitions::check_once as check_definitions_once;
+pub use crds::check as check_crds;
+pub(crate) use crds::check_once as check_crds_once;
 pub use dlq_replay::{AuditStream, ReplaySettings, WorkerMode};
 pub(crate) use kubernetes_cluster::api_server_addresses;
 pub use settings::OperatorSettings;
@@ -162,7 +162,7 @@ pub async fn run(
         None => kubernetes_cluster::id(&client).await?,
     };
     let apis = watching::apis(&client, &settings.namespaces);
-    definitions::is_served(&apis).await?;
+    crds::is_served(&apis).await?;
 
     let (triggers, due) = mpsc::channel(1_024);
     let writer = Writer::default();

@@ -192,11 +192,11 @@ impl Leader<'_> {
         let found = within(self.candidate.api.get_opt(&self.candidate.name)).await.ok()?;
         // If the Lease was deleted, the first process that creates it leads.
         let seen = found.map(ObservedLease::of).unwrap_or_default();
-        let is_ours = seen.holder.as_deref() == Some(&self.candidate.identity);
-        if is_ours {
+        let is_owned = seen.holder.as_deref() == Some(&self.candidate.identity);
+        if is_owned {
             self.seen = seen;
         }
-        Some(is_ours)
+        Some(is_owned)
     }
 
     /// Releases the Lease, so that a standby can take over at once.

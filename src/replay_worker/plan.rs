@@ -13,7 +13,7 @@ use crate::api::{
 };
 use crate::broker::replay::examine::{Examination, ExamineError, HOLD};
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
-use crate::broker::replay::{ReplaySource, exclusive};
+use crate::broker::replay::{ReplaySource, lock};
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, ReadingConnection};
 use crate::replay::classifier::ReplayClassifier;
 use crate::replay::plan::facts::PreflightFacts;
@@ -117,7 +117,7 @@ async fn read(
 ) -> Result<ReplayPlan, PlanFailure> {
     let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive plan of a replay").await?;
     // The lock excludes other replays until this connection closes.
-    exclusive::lock(&connection, endpoint, vhost, &run.origin).await?;
+    lock::acquire(&connection, endpoint, vhost, &run.origin).await?;
     let reader = PreflightReader { management, connection: &connection, endpoint, vhost };
     let facts = facts(run, reader).await?;
     let routing_keys = check_routing_keys(run, reader).await?;
@@ -131,7 +131,7 @@ async fn read(
         examination.run(|message| survey.observe(message)).await?;
         Some(survey.summary())
     };
-    exclusive::unlock(&connection, &run.origin).await;
+    lock::unlock(&connection, &run.origin).await;
     let request = plan::PlanInput {
         spec: &run.immutable,
         pace: &run.pace,

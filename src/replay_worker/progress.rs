@@ -27,7 +27,7 @@ const APART: Duration = Duration::from_secs(1);
 
 /// The age of the last write after which changes are written without a checkpoint. Checkpoints come every second
 /// and include these changes, so a separate write would only delay them.
-const NEWS_AFTER: Duration = Duration::from_millis(1_500);
+const WRITE_INTERVAL: Duration = Duration::from_millis(1_500);
 
 /// What a worker has to say, and what it has said.
 pub(super) struct Progress {
@@ -92,7 +92,7 @@ impl Progress {
     /// Writes what is new, if the last write is some time ago.
     pub(super) async fn write_if_changed(&self) -> Result<(), String> {
         let mut written = self.written.lock().await;
-        if written.at.is_some_and(|at| at.elapsed() < NEWS_AFTER) {
+        if written.at.is_some_and(|at| at.elapsed() < WRITE_INTERVAL) {
             return Ok(());
         }
         self.write(&mut written).await

@@ -236,7 +236,7 @@ impl<'a> Causes<'a> {
         }
         let before = generations::recorded(self.context);
         let us = &self.context.pipeline.identity;
-        let is_foreign = |object: &Destination| !marker_ownership(observed, object, us).is_ours();
+        let is_foreign = |object: &Destination| !marker_ownership(observed, object, us).is_owned();
         taken.into_iter().filter_map(|key| replacement(key, &before, observed, is_foreign)).collect()
     }
 

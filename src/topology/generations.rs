@@ -150,7 +150,7 @@ fn known_tier_queues<'a>(
 
 fn is_marked(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory, object: &Destination) -> bool {
     let key = object.key();
-    !inventory.contains_key(&key) && marker_ownership(observed, object, &pipeline.identity).is_ours()
+    !inventory.contains_key(&key) && marker_ownership(observed, object, &pipeline.identity).is_owned()
 }
 
 /// Our exchanges whose name begins so, by inventory or marker.

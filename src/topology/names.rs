@@ -32,19 +32,19 @@ pub fn generation_of(base: &str, name: &str) -> Option<u32> {
 }
 
 /// Ends the names of queues that stand in for another while that is recreated.
-const STAND_IN: &str = ".moving";
+const TEMPORARY_SUFFIX: &str = ".moving";
 
 /// The name of a queue that stands in for another.
 #[must_use]
 pub fn temporary_queue(queue: &str, number: u32) -> String {
-    generation(&format!("{queue}{STAND_IN}"), number)
+    generation(&format!("{queue}{TEMPORARY_SUFFIX}"), number)
 }
 
 /// The queue that one of this name stands in for.
 #[must_use]
 pub fn replaced_queue(queue: &str) -> Option<&str> {
-    let (original, _) = queue.rsplit_once(STAND_IN)?;
-    generation_of(&format!("{original}{STAND_IN}"), queue).map(|_| original)
+    let (original, _) = queue.rsplit_once(TEMPORARY_SUFFIX)?;
+    generation_of(&format!("{original}{TEMPORARY_SUFFIX}"), queue).map(|_| original)
 }
 
 /// Expands `{queue}`, `{attempt}` and `{delay}`.

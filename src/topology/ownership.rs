@@ -241,7 +241,7 @@ pub enum MarkerOwnership {
     /// It has no marker.
     Unmarked,
     /// It is ours, and of `others` as well.
-    Ours {
+    Owned {
         /// Whether it was there before us.
         adopted: bool,
         /// Further owners.
@@ -271,7 +271,7 @@ impl MarkerOwnership {
     pub fn has_others(&self) -> bool {
         match self {
             Self::Unmarked => false,
-            Self::Ours { others, .. } | Self::Inherited { others, .. } => !others.is_empty(),
+            Self::Owned { others, .. } | Self::Inherited { others, .. } => !others.is_empty(),
             Self::Foreign { .. } => true,
         }
     }
@@ -279,16 +279,16 @@ impl MarkerOwnership {
     /// Whether it was declared by us, or by an earlier resource with our name, and no other pipeline has
     /// marked it.
     #[must_use]
-    pub fn is_ours_alone(&self) -> bool {
+    pub fn is_owned_alone(&self) -> bool {
         let is_created =
-            matches!(self, Self::Ours { adopted: false, .. } | Self::Inherited { adopted: false, .. });
+            matches!(self, Self::Owned { adopted: false, .. } | Self::Inherited { adopted: false, .. });
         is_created && !self.has_others()
     }
 
     /// Whether a marker says that it is ours, or was.
     #[must_use]
-    pub fn is_ours(&self) -> bool {
-        matches!(self, Self::Ours { .. } | Self::Inherited { .. })
+    pub fn is_owned(&self) -> bool {
+        matches!(self, Self::Owned { .. } | Self::Inherited { .. })
     }
 }
 
@@ -318,7 +318,7 @@ pub fn marker_ownership(observed: &Observed, object: &Destination, us: &Identity
     }
     let others: Vec<Identity> = others.into_iter().map(identity).collect();
     match (ours, stale.is_empty(), others.is_empty()) {
-        (true, true, _) => MarkerOwnership::Ours { adopted, others },
+        (true, true, _) => MarkerOwnership::Owned { adopted, others },
         (_, false, _) => MarkerOwnership::Inherited { adopted, stale, others },
         (false, true, true) => MarkerOwnership::Unmarked,
         (false, true, false) => MarkerOwnership::Foreign { adopted, owners: others },

@@ -43,7 +43,7 @@ pub(super) struct Recreation<'a> {
 /// Whether one is under way: its stand-in is there.
 pub(super) fn is_under_way(context: &ComparisonInput<'_>) -> bool {
     let source = &context.pipeline.spec.source.queue;
-    is_ours(context, &Destination::Queue(names::temporary_queue(source, 1)))
+    is_owned(context, &Destination::Queue(names::temporary_queue(source, 1)))
 }
 
 /// The hash that a user consents to: it covers the fields and the recreated queues. A plan that is made
@@ -137,7 +137,7 @@ impl Recreation<'_> {
         let marker = marker(&self.context.pipeline.identity, object.clone());
         if !self.context.observed.queues.contains_key(&queue.name) {
             plan.push(Stage::DeadLetter, Step::CreateQueue { queue, marker });
-        } else if !is_ours(self.context, &object) {
+        } else if !is_owned(self.context, &object) {
             plan.push(Stage::Owner, Step::Mark(marker));
         }
     }
@@ -150,7 +150,7 @@ impl Recreation<'_> {
             // The alternate exchange before the one that names it.
             let stage = if exchange.arguments.is_empty() { Stage::Fallback } else { Stage::Rest };
             plan.push(stage, Step::CreateExchange { exchange, marker: Some(marker) });
-        } else if !is_ours(self.context, &object) {
+        } else if !is_owned(self.context, &object) {
             plan.push(Stage::Owner, Step::Mark(marker));
         }
     }
@@ -160,9 +160,9 @@ impl Recreation<'_> {
         let ComparisonInput { pipeline, observed, .. } = self.context;
         let (names, source) = (pipeline.names(), &pipeline.spec.source.queue);
         let temporary_queue = Destination::Queue(names::temporary_queue(source, 1));
-        let to_stand_in = fanout(&names.aside(), temporary_queue);
-        if !observed.has_binding(&to_stand_in) {
-            plan.push(Stage::Fallback, Step::Bind(to_stand_in));
+        let to_temporary_queue = fanout(&names.aside(), temporary_queue);
+        if !observed.has_binding(&to_temporary_queue) {
+            plan.push(Stage::Fallback, Step::Bind(to_temporary_queue));
         }
         let to_source = fanout(&names.divert(), Destination::Queue(source.clone()));
         let (is_open, inflow) = (observed.has_binding(&to_source), self.inflow().collect::<Vec<_>>());
@@ -238,7 +238,7 @@ impl Recreation<'_> {
             .is_none_or(|record| record.state == RecordState::Adopted);
         let object = Destination::Queue(queue.to_owned());
         let marker_ownership = marker_ownership(observed, &object, &pipeline.identity);
-        !adopted && marker_ownership.is_ours_alone()
+        !adopted && marker_ownership.is_owned_alone()
     }
 }
 
@@ -248,7 +248,7 @@ pub(super) fn rejoin(context: &ComparisonInput<'_>, plan: &mut Plan) {
     let ComparisonInput { pipeline, observed, .. } = context;
     let (names, source) = (pipeline.names(), Destination::Queue(pipeline.spec.source.queue.clone()));
     let divert = Destination::Exchange(names.divert());
-    if !observed.exchanges.contains_key(divert.name()) || !is_ours(context, &divert) {
+    if !observed.exchanges.contains_key(divert.name()) || !is_owned(context, &divert) {
         return;
     }
     let to_source = fanout(divert.name(), source.clone());
@@ -272,8 +272,8 @@ fn is_listed(context: &ComparisonInput<'_>, binding: &Binding) -> bool {
         && listed.any(|wanted| wanted.exchange == binding.source && wanted.routing_key == binding.routing_key)
 }
 
-fn is_ours(context: &ComparisonInput<'_>, object: &Destination) -> bool {
-    marker_ownership(context.observed, object, &context.pipeline.identity).is_ours()
+fn is_owned(context: &ComparisonInput<'_>, object: &Destination) -> bool {
+    marker_ownership(context.observed, object, &context.pipeline.identity).is_owned()
 }
 
 fn record(inventory: &mut Inventory, key: ObjectKey) {

@@ -85,7 +85,7 @@ impl Removal<'_> {
 
     fn deletes(&self, object: &Destination, state: RecordState) -> bool {
         match marker_ownership(self.observed, object, self.identity) {
-            MarkerOwnership::Ours { adopted, others } => {
+            MarkerOwnership::Owned { adopted, others } => {
                 others.is_empty() && (self.delete_adopted || !(adopted || state == RecordState::Adopted))
             }
             _ => false,
@@ -98,7 +98,7 @@ impl Removal<'_> {
             ObjectKey::Queue(name) => {
                 let marked =
                     marker_ownership(self.observed, &Destination::Queue(name.clone()), self.identity);
-                !matches!(marked, MarkerOwnership::Unmarked | MarkerOwnership::Ours { .. })
+                !matches!(marked, MarkerOwnership::Unmarked | MarkerOwnership::Owned { .. })
             }
             _ => false,
         })

@@ -8,7 +8,7 @@ use super::diff::Diff;
 use super::model::ObjectKey;
 use super::names;
 use super::observed::{Observed, ObservedQueue};
-use super::temporary_queues::{TemporaryQueueRouting, beside, has_replacement_queue};
+use super::temporary_queues::{HoldingQueueKind, has_replacement_queue, holding_queue_kind};
 
 /// A queue that the specification does not ask for any more.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,9 +52,9 @@ fn role(desired: &Desired, name: &str, found: &ObservedQueue) -> QueuePurpose {
     if found.arguments.contains_key("x-dead-letter-exchange") {
         return QueuePurpose::Retry { number: 0 };
     }
-    match beside(replaced) {
-        Some(TemporaryQueueRouting::Quarantine(category)) => QueuePurpose::Quarantine(category.to_owned()),
-        Some(TemporaryQueueRouting::Parking) => QueuePurpose::ParkingLot,
+    match holding_queue_kind(replaced) {
+        Some(HoldingQueueKind::Quarantine(category)) => QueuePurpose::Quarantine(category.to_owned()),
+        Some(HoldingQueueKind::Parking) => QueuePurpose::ParkingLot,
         None => QueuePurpose::DeadLetter,
     }
 }

@@ -87,7 +87,7 @@ fn is_deletable(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory,
     observed.queues.contains_key(queue)
         && !observed.unavailable.contains(queue)
         && recorded.is_some_and(|record| record.state != RecordState::Adopted)
-        && marker_ownership(observed, &object, &pipeline.identity).is_ours_alone()
+        && marker_ownership(observed, &object, &pipeline.identity).is_owned_alone()
 }
 
 /// Whether a queue of ours stands in for another, now or until it is proven empty.
@@ -128,10 +128,10 @@ fn replacement_queue(desired: &[DesiredQueue], queue: &str) -> Option<String> {
         let name = wanted.queue.name.as_str();
         names::replaced_queue(name).unwrap_or(name) == base
     });
-    let is_for = |role: &QueuePurpose| match (role, beside(base)) {
+    let is_for = |role: &QueuePurpose| match (role, holding_queue_kind(base)) {
         (QueuePurpose::DeadLetter, None) => true,
-        (QueuePurpose::Quarantine(category), Some(TemporaryQueueRouting::Quarantine(of))) => category == of,
-        (QueuePurpose::ParkingLot, Some(TemporaryQueueRouting::Parking)) => true,
+        (QueuePurpose::Quarantine(category), Some(HoldingQueueKind::Quarantine(of))) => category == of,
+        (QueuePurpose::ParkingLot, Some(HoldingQueueKind::Parking)) => true,
         _ => false,
     };
     // A quarantine or parking lot that nothing replaces keeps what people put there.
@@ -140,16 +140,16 @@ fn replacement_queue(desired: &[DesiredQueue], queue: &str) -> Option<String> {
 }
 
 /// What is declared beside a DLQ.
-pub(super) enum TemporaryQueueRouting<'a> {
+pub(super) enum HoldingQueueKind<'a> {
     Quarantine(&'a str),
     Parking,
 }
 
 /// What a holding queue is, by its name; `None` for a DLQ.
-pub(super) fn beside(queue: &str) -> Option<TemporaryQueueRouting<'_>> {
+pub(super) fn holding_queue_kind(queue: &str) -> Option<HoldingQueueKind<'_>> {
     if queue.ends_with(".parking") {
-        return Some(TemporaryQueueRouting::Parking);
+        return Some(HoldingQueueKind::Parking);
     }
     let (_, category) = queue.rsplit_once(".quarantine.")?;
-    Some(TemporaryQueueRouting::Quarantine(category))
+    Some(HoldingQueueKind::Quarantine(category))
 }

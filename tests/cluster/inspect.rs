@@ -5,7 +5,7 @@ use std::process::Command;
 use kube::Api;
 use kube::api::{Patch, PatchParams, PostParams};
 use redrive::api::DlqReplay;
-use redrive::broker::replay::exclusive;
+use redrive::broker::replay::lock;
 use redrive::broker::{AddressGuard, amqp};
 use serde_json::{Value, json};
 
@@ -164,7 +164,7 @@ async fn who_has_a_broker_user_needs_no_secret() {
     let endpoint = endpoint(&world);
     let connection =
         amqp::connect(&endpoint, &AddressGuard::new(true, []), &world.vhost, "test").await.unwrap();
-    exclusive::lock(&connection, &endpoint, &world.vhost, DLQ).await.unwrap();
+    lock::acquire(&connection, &endpoint, &world.vhost, DLQ).await.unwrap();
     let (code, _, err) = inspect(&world, &arguments, &[]).await;
     assert!(code == 1 && err.contains("another replay, plan or inspection reads it"), "{err}");
     std::fs::remove_file(file).unwrap();

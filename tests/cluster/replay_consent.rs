@@ -136,7 +136,7 @@ async fn the_budget_is_exact_over_all_replays_of_a_day() {
     world.until_replay("four", "is remembered", |replay| replay.metadata.finalizers.is_none()).await;
     ask("one", 1).await;
     world.until_phase("one", "AwaitingApproval").await;
-    // With a second person it is no question of the budget, and takes nothing from it.
+    // With another user it is no question of the budget, and takes nothing from it.
     world.approve("five", 5).await;
     world.until_phase("five", "Completed").await;
     world.until_messages(&[(DLQ, 15), (SOURCE, 15)]).await;

@@ -240,7 +240,7 @@ async fn what_was_exported_by_its_ids_is_deleted_and_nothing_else() {
     let exported = exported(&world).await;
     assert!(test.iter().all(|id| exported.iter().any(|one| one == id)), "{exported:?}");
     let names = apply(&world, "replay-discard").await;
-    // Deleting always takes a second person, whatever the pipeline asks for.
+    // Deleting always takes another user, whatever the pipeline asks for.
     world.until_phase(&names[0], "AwaitingApproval").await;
     world.until_messages(&[(DLQ, 5), (SOURCE, 0)]).await;
     redrive(&world, &["approve", &names[0], "--yes"]).await;

@@ -2,7 +2,7 @@
 
 use redrive::api::DlqReplay;
 use redrive::broker::amqp::connect;
-use redrive::broker::replay::exclusive;
+use redrive::broker::replay::lock;
 use redrive::broker::{AddressGuard, Endpoint};
 use serde_json::json;
 
@@ -79,7 +79,7 @@ async fn a_replay_that_fails_to_count_returned_messages_is_no_success() {
     let endpoint = Endpoint::from_secret(&secret).unwrap();
     let reader =
         connect(&endpoint, &AddressGuard::new(true, []), &world.vhost, "an inspection").await.unwrap();
-    exclusive::lock(&reader, &endpoint, &world.vhost, QUARANTINE).await.unwrap();
+    lock::acquire(&reader, &endpoint, &world.vhost, QUARANTINE).await.unwrap();
     world.replay("r", json!({"guard": {"waitForReturns": "1s"}})).await;
     let text = text_of(&world.until_phase("r", "CompletedWithFailures").await, "Succeeded");
     assert!(text.contains("whether some came back is unknown") && text.contains(QUARANTINE), "{text}");

@@ -107,7 +107,7 @@ async fn a_reconciliation_can_be_followed_to_the_calls_that_it_made() {
     assert_eq!(text(&call.attributes, "http.response.status_code"), "201");
     assert_eq!(text(&call.attributes, "server.address"), "127.0.0.1");
     assert!(text(&call.attributes, "url.path").contains(&world.vhost), "{call:?}");
-    let look = first("look", &|span| span.span_id == call.parent_span_id);
+    let look = first("vhost_batch", &|span| span.span_id == call.parent_span_id);
     assert_eq!(text(&look.attributes, "vhost"), world.vhost);
     let asked = |span: &Span| look.links.iter().any(|link| link.span_id == span.span_id);
     let reconciliation = first("reconciling object", &asked);

@@ -91,7 +91,7 @@ const CONTROLLER: [&str; 19] = [
     "settings",
     "api_server",
     "backoff",
-    "definitions",
+    "crds",
     "events",
     "kubernetes_cluster",
     "patch_status",

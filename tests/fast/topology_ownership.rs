@@ -81,14 +81,14 @@ fn markers_tell_whose_an_object_is() {
     };
     let mark = |owner: &Identity| marker(owner, queue("q"));
     assert_eq!(stands(&[]), MarkerOwnership::Unmarked);
-    assert_eq!(stands(&[mark(&us)]), MarkerOwnership::Ours { adopted: false, others: vec![] });
+    assert_eq!(stands(&[mark(&us)]), MarkerOwnership::Owned { adopted: false, others: vec![] });
     assert_eq!(
         stands(&[adopted_marker(&us, queue("q"))]),
-        MarkerOwnership::Ours { adopted: true, others: vec![] }
+        MarkerOwnership::Owned { adopted: true, others: vec![] }
     );
     assert_eq!(
         stands(&[mark(&us), mark(&other)]),
-        MarkerOwnership::Ours { adopted: false, others: vec![other.clone()] }
+        MarkerOwnership::Owned { adopted: false, others: vec![other.clone()] }
     );
     assert_eq!(
         stands(&[mark(&recreated)]),
@@ -116,7 +116,7 @@ fn a_resource_that_was_recreated_takes_its_objects_over() {
     let diff = lab.settle(&pipeline);
     assert_eq!(diff.plan.blocked, []);
     let stands = marker_ownership(&lab.world.observed, &queue("orders.dlq"), &anew);
-    assert_eq!(stands, MarkerOwnership::Ours { adopted: false, others: vec![] });
+    assert_eq!(stands, MarkerOwnership::Owned { adopted: false, others: vec![] });
 }
 
 #[test]
@@ -191,7 +191,7 @@ fn an_equal_exchange_is_shared_and_goes_with_its_last_owner() {
     first.world.apply(&plan);
     let us = identity("billing");
     let stands = marker_ownership(&first.world.observed, &exchange("orders.exchange"), &us);
-    assert_eq!(stands, MarkerOwnership::Ours { adopted: false, others: vec![] });
+    assert_eq!(stands, MarkerOwnership::Owned { adopted: false, others: vec![] });
 }
 
 #[test]

@@ -126,7 +126,7 @@ fn a_lost_inventory_is_found_again_by_the_markers() {
 }
 
 #[test]
-fn a_removal_takes_all_that_is_ours_and_nothing_else_in_any_order() {
+fn a_removal_takes_all_that_is_owned_and_nothing_else_in_any_order() {
     let strategy = (version(), edits(1), any::<u64>());
     check(48, &strategy, |(version, (fixed, specs), seed)| {
         let mut bench = Bench::new(version, fixed, seed);

@@ -81,4 +81,4 @@ case: the broker's word for how headers match
 base: pipeline
 manifest: {spec: {deadLetter: {quarantine: [{category: poison, headers: {x-match: any}}]}}}
 refused:
-  - 'spec.deadLetter.quarantine[0].headers: x-match isn''t a header but says how headers are matched: remove it (all of them must match)'
+  - 'spec.deadLetter.quarantine[0].headers: x-match isn''t a header but sets how headers are matched: remove it (all of them must match)'

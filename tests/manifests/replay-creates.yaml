@@ -130,7 +130,7 @@ case: an approval at creation
 base: replay
 manifest: {spec: {approval: {approvedBy: approver@example.com, maxMessages: 500, planHash: abc}}}
 refused:
-  - 'spec: a DlqReplay can''t be created with its approval: leave it out, and let a second person add it to the plan'
+  - 'spec: a DlqReplay can''t be created with its approval: leave it out, and let another user add it to the plan'
 ---
 case: a selection that can't match, compared by value
 base: replay

@@ -11,7 +11,7 @@ manifest: {spec: {pace: {window: 5}, guard: {sample: 10}}}
 updates:
   - {spec: {pace: null, guard: null}}
 ---
-case: a second person approves
+case: another user approves
 base: replay
 updates:
   - {spec: {approval: {approvedBy: approver@example.com, maxMessages: 500, planHash: abc}}}
@@ -21,7 +21,7 @@ base: replay
 updates:
   - {spec: {approval: {approvedBy: requester@example.com, maxMessages: 500, planHash: abc}}}
 refused:
-  - 'spec: the requester may not approve their own replay: let a second person approve'
+  - 'spec: the requester may not approve their own replay: let another user approve'
 ---
 case: pace changes after the approval
 base: replay

@@ -15,6 +15,7 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::conditions::{Condition, ReplayCondition, ReplayReason};
 use super::{Duration, TargetKind, Time, is_false, rules, schema};
 
 /// One run that moves dead letters. Everything but suspend, cancel, pace, guard and approval is
@@ -134,6 +135,19 @@ pub struct DlqReplaySpec {
     /// How long after its end this resource is deleted. Default: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_after_finished: Option<Duration>,
+}
+
+impl DlqReplay {
+    /// The condition `Succeeded`.
+    pub fn succeeded(&self) -> Option<&Condition> {
+        let conditions = &self.status.as_ref()?.conditions;
+        conditions.iter().find(|condition| condition.type_ == ReplayCondition::Succeeded.as_str())
+    }
+
+    /// The reason of the condition `Succeeded`.
+    pub fn phase(&self) -> Option<ReplayReason> {
+        ReplayReason::from_word(&self.succeeded()?.reason)
+    }
 }
 
 impl DlqReplaySpec {

@@ -204,6 +204,12 @@ impl DlqReplaySpec {
         self.deadline.unwrap_or(DEFAULT_DEADLINE).to_std()
     }
 
+    /// How many messages the replay reads at most.
+    #[must_use]
+    pub fn scan_limit(&self) -> i64 {
+        self.select.as_ref().and_then(|select| select.scan_limit).unwrap_or(DEFAULT_SCAN)
+    }
+
     fn limits(&self, problems: &mut Vec<Problem>) -> replay::Limits {
         let select = self.select.clone().unwrap_or_default();
         let limit = select.limit.map(|limit| numbers::positive(problems, "select.limit", limit));
@@ -211,7 +217,7 @@ impl DlqReplaySpec {
             .approval
             .as_ref()
             .map(|approval| numbers::positive(problems, "approval.maxMessages", approval.max_messages));
-        let scan = select.scan_limit.unwrap_or(DEFAULT_SCAN);
+        let scan = self.scan_limit();
         let deadline = self.time_limit();
         if deadline.is_zero() {
             add(problems, "deadline", "0s leaves no time for anything: write a longer one, such as 1h");

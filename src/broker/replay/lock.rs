@@ -7,6 +7,10 @@ use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::FieldTable;
 use lapin::{Connection, ErrorKind};
 use sha2::{Digest, Sha256};
+use tokio::time::timeout;
+
+use crate::broker::http::REQUEST_TIMEOUT;
+use crate::broker::{BrokerError, Endpoint, amqp};
 
 /// The broker's reply where another connection has the queue to itself.
 const RESOURCE_LOCKED: u16 = 405;
@@ -15,7 +19,7 @@ const RESOURCE_LOCKED: u16 = 405;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lock {
     /// This connection, until it closes.
-    Ours,
+    Acquired,
     /// Another one.
     Taken,
 }
@@ -37,7 +41,7 @@ pub(super) async fn take(connection: &Connection, queue: &str) -> lapin::Result<
     match channel.queue_declare(name(queue).into(), options, FieldTable::default()).await {
         Ok(_) => {
             channel.close(200, "OK".into()).await?;
-            Ok(Lock::Ours)
+            Ok(Lock::Acquired)
         }
         Err(error) if is_locked(&error) => Ok(Lock::Taken),
         Err(error) => Err(error),
@@ -52,6 +56,33 @@ pub(super) async fn release(connection: &Connection, queue: &str) -> lapin::Resu
     let channel = connection.create_channel().await?;
     channel.queue_delete(name(queue).into(), QueueDeleteOptions::default()).await?;
     Ok(())
+}
+
+/// Takes the lock for a plan or an inspection, within the time limit of a call; it is held until the connection closes.
+///
+/// # Errors
+/// [`BrokerError::InUse`] where another replay has it, from whatever cluster, and every error of a
+/// connection.
+pub async fn acquire(
+    connection: &Connection,
+    endpoint: &Endpoint,
+    vhost: &str,
+    queue: &str,
+) -> Result<(), BrokerError> {
+    match timeout(REQUEST_TIMEOUT, take(connection, queue)).await {
+        Ok(Ok(Lock::Acquired)) => Ok(()),
+        Ok(Ok(Lock::Taken)) => Err(BrokerError::InUse {
+            action: format!("read the queue {queue:?}: another replay, plan or inspection reads it"),
+        }),
+        Ok(Err(error)) => Err(amqp::sort(endpoint, vhost, &format!("lock queue {queue:?}"), error)),
+        Err(_) => Err(amqp::late(endpoint)),
+    }
+}
+
+/// Gives the lock back at once: with the connection it would go a moment later. A failure is
+/// ignored, since the connection is about to close anyway.
+pub async fn unlock(connection: &Connection, queue: &str) {
+    let _ = timeout(REQUEST_TIMEOUT, release(connection, queue)).await;
 }
 
 fn is_locked(error: &lapin::Error) -> bool {

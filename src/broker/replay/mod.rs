@@ -15,9 +15,8 @@ mod confirms;
 pub mod convert;
 mod driver;
 pub mod examine;
-pub mod exclusive;
 mod largest;
-mod lock;
+pub mod lock;
 mod opening;
 pub mod preflight;
 mod publisher;
@@ -155,7 +154,7 @@ pub async fn run<J: MessageClassifier, R: Journal>(
 ) -> Result<RunEnd, BrokerError> {
     let (cases, to_judge) = mpsc::channel(BETWEEN);
     let (classified_sender, classified) = mpsc::channel(BETWEEN);
-    let (signals, news) = mpsc::channel(BETWEEN);
+    let (signals, received) = mpsc::channel(BETWEEN);
     let Assignment { site, target, classifier, limits, checkpoint, planned, watched, request, .. } =
         assignment;
     let return_exchange = ReturnExchange::new(assignment.return_exchange, &target);
@@ -187,7 +186,7 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     let classification =
         tokio::task::spawn_blocking(move || classification.run(to_judge, &classified_sender));
     let mut driver = Driver::new(engine, plan, Arc::new(journal), clock, reports, opening);
-    let ended = driver.run(Inputs { orders, classified, signals: news, stop }).await;
+    let ended = driver.run(Inputs { orders, classified, signals: received, stop }).await;
     // Without the driver's end of its channels the classifier's thread ends.
     drop(driver);
     let _ = classification.await;

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::reader::Channels;
 use super::session::ask;
-use super::{ReplaySource, convert, exclusive};
+use super::{ReplaySource, convert, lock};
 use crate::broker::amqp::{self, PassiveDeclaration};
 use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::engine::TargetQueueState;
@@ -25,9 +25,9 @@ pub(crate) async fn count_remaining(site: &ReplaySource, expected: u64) -> Resul
     let ReplaySource { endpoint, guard, vhost, queue } = site;
     let connection =
         Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?);
-    exclusive::lock(&connection, endpoint, vhost, queue).await?;
+    lock::acquire(&connection, endpoint, vhost, queue).await?;
     let counted = QueueCounter::new(connection.clone(), site.clone(), None).proven(expected).await;
-    exclusive::unlock(&connection, queue).await;
+    lock::unlock(&connection, queue).await;
     match counted {
         Err(BrokerError::NotFound { .. }) => Ok(0),
         counted => counted,

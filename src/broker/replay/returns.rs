@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::examine::{Examination, ExamineError, HOLD};
-use super::{ReplaySource, exclusive};
+use super::{ReplaySource, lock};
 use crate::broker::{ReadingConnection, amqp};
 use crate::replay::classifier::was_moved_by;
 use crate::replay::run::{Limits, RunFence};
@@ -57,9 +57,9 @@ impl ReturnSearch {
     pub async fn count(&self, fence: RunFence) -> Result<Option<u64>, ExamineError> {
         let ReplaySource { endpoint, guard, vhost, queue } = &self.site;
         let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?;
-        exclusive::lock(&connection, endpoint, vhost, queue).await?;
+        lock::acquire(&connection, endpoint, vhost, queue).await?;
         let returned = self.count_over(&connection, fence).await?;
-        exclusive::unlock(&connection, queue).await;
+        lock::unlock(&connection, queue).await;
         Ok(returned)
     }
 

@@ -99,7 +99,7 @@ impl Session {
             Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive replay: reads").await?);
         let queue = &site.queue;
         match ask(site, &format!("lock the queue {queue:?}"), lock::take(&reading, queue)).await? {
-            Lock::Ours => {}
+            Lock::Acquired => {}
             Lock::Taken => {
                 let action = format!("replay the queue {queue:?}: another replay reads it");
                 return Err(BrokerError::InUse { action });

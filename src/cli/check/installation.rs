@@ -21,7 +21,7 @@ use crate::cli::causes::chain;
 use crate::cli::cluster::{Connected, answered};
 use crate::cli::replay::text::clean;
 use crate::cli::version;
-use crate::controller::check_definitions_once;
+use crate::controller::check_crds_once;
 use crate::controller::dlq_replay::verifiability;
 use crate::replay_worker::audit::Stream;
 
@@ -98,7 +98,7 @@ pub(super) fn outcome(parts: &[CheckedPart]) -> CommandOutcome {
 }
 
 async fn crds(cluster: &Connected) -> CheckedPart {
-    let served = check_definitions_once(&cluster.client).await;
+    let served = check_crds_once(&cluster.client).await;
     let served = served.map(|()| "they have all fields of this version".to_owned());
     CheckedPart::of("CRDs", served.map_err(|error| chain(&error)))
 }

@@ -70,7 +70,7 @@ pub(super) async fn serve(
     let client = client.map_err(|error| chain(&error))?;
     // Before leader election: in an upgrade the old leader continues while CRDs are missing.
     tokio::select! {
-        checked = controller::check_definitions(&client) => checked.map_err(|error| chain(&error))?,
+        checked = controller::check_crds(&client) => checked.map_err(|error| chain(&error))?,
         () = shutdown.cancelled() => return Ok(()),
     }
     match arguments.leader_elect {
@@ -91,14 +91,14 @@ impl ProcessArguments {
         health: &Health,
         shutdown: &CancellationToken,
     ) -> Result<(), String> {
-        let told = |address, error| format!("the operator can't listen at {address}: {error}");
+        let describe = |address, error| format!("the operator can't listen at {address}: {error}");
         if let Some(ListenAddress(Some(address))) = self.metrics_address {
             let served = admin::serve_metrics(address, metrics.clone(), shutdown.clone());
-            served.await.map_err(|error| told(address, error))?;
+            served.await.map_err(|error| describe(address, error))?;
         }
         if let Some(ListenAddress(Some(address))) = self.health_address {
             let served = admin::serve_health(address, health.clone(), shutdown.clone());
-            served.await.map_err(|error| told(address, error))?;
+            served.await.map_err(|error| describe(address, error))?;
         }
         let (health, shutdown) = (health.clone(), shutdown.clone());
         tokio::spawn(async move {

@@ -6,7 +6,7 @@ use super::sample::MessageSample;
 use super::source::InspectedQueue;
 use crate::broker::replay::examine::Examination;
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
-use crate::broker::replay::{convert, exclusive};
+use crate::broker::replay::{convert, lock};
 use crate::broker::{AddressGuard, BrokerError, Management, ReadingConnection, amqp, stream};
 use crate::replay::classifier::ReplayClassifier;
 use crate::replay::message::Message;
@@ -65,7 +65,7 @@ pub(super) async fn read(
         None
     } else {
         refuse(&facts)?;
-        match exclusive::lock(&connection, &source.endpoint, &source.vhost, &source.queue).await {
+        match lock::acquire(&connection, &source.endpoint, &source.vhost, &source.queue).await {
             Err(BrokerError::Forbidden { username, .. }) => eprintln!(
                 "{username} has no configure permission on redrive.lock.*: a replay that starts meanwhile may miss \
                  the messages that are being read"
@@ -81,7 +81,7 @@ pub(super) async fn read(
             hold: None,
         };
         examination.run(|message| census.count(message)).await.map_err(|error| error.to_string())?;
-        exclusive::unlock(&connection, &source.queue).await;
+        lock::unlock(&connection, &source.queue).await;
         Some(queue.ready.unwrap_or_default())
     };
     amqp::close(&connection).await;

@@ -7,6 +7,7 @@ use kube::ResourceExt as _;
 use kube::api::ListParams;
 
 use super::InspectArguments;
+use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, RetryPipeline};
 use crate::broker::Endpoint;
 use crate::cli::cluster::{Connected, answered};
@@ -88,11 +89,8 @@ async fn refuse_during_replay(cluster: &Connected, pipeline: &str) -> Result<(),
 }
 
 fn reads(replay: &DlqReplay, pipeline: &str) -> bool {
-    let Some(status) = &replay.status else { return false };
-    let at_work = ["Planning", "Running", "Paused", "Canary"];
-    let reads =
-        |one: &crate::api::Condition| one.type_ == "Succeeded" && at_work.contains(&one.reason.as_str());
+    use ReplayReason::{Canary, Paused, Planning, Running};
     replay.spec.pipeline_ref.name == pipeline
-        && status.summary.is_none()
-        && status.conditions.iter().any(reads)
+        && replay.status.as_ref().is_some_and(|status| status.summary.is_none())
+        && matches!(replay.phase(), Some(Planning | Running | Paused | Canary))
 }

@@ -58,9 +58,9 @@ pub(super) fn source_bindings<'a>(
 ) -> impl Iterator<Item = &'a Binding> {
     let is_internal = |name: &str| observed.exchanges.get(name).is_some_and(|exchange| exchange.internal);
     // One of the return exchanges takes the messages of replays, and is not internal.
-    let is_ours = move |name: &str| PipelineNames::new(queue, "").is_return(name) || is_internal(name);
+    let is_owned = move |name: &str| PipelineNames::new(queue, "").is_return(name) || is_internal(name);
     let bindings = observed.bindings_to(&Destination::Queue(queue.to_owned()));
-    bindings.filter(move |binding| binding.source != OWNER_EXCHANGE && !is_ours(&binding.source))
+    bindings.filter(move |binding| binding.source != OWNER_EXCHANGE && !is_owned(&binding.source))
 }
 
 /// Those of some queues that hold no message, by the totals of the management API and over AMQP. The totals may lag:

@@ -14,6 +14,7 @@ use kube::runtime::watcher::{self, watch_object};
 use super::ending::Ending;
 use super::text;
 use crate::api::DlqReplay;
+use crate::api::conditions::ReplayReason;
 use crate::cli::cluster::{Connected, refusal};
 use crate::cli::output::OutputFormat;
 use crate::cli::print;
@@ -26,7 +27,7 @@ pub(in crate::cli) enum Until {
     /// The replay has ended.
     Ended,
     /// The replay has ended or waits for approval.
-    Person,
+    EndedOrAwaitsApproval,
 }
 
 /// Follows a replay. Fails if the replay is deleted before it has ended.
@@ -78,9 +79,8 @@ fn ending(replay: &DlqReplay, until: Until) -> Option<Ending> {
     if let Some(summary) = &status.summary {
         return Some(Ending::of(summary.result));
     }
-    let waits = |one: &crate::api::Condition| one.type_ == "Succeeded" && one.reason == "AwaitingApproval";
-    let is_waiting = replay.spec.approval.is_none() && status.conditions.iter().any(waits);
-    (until == Until::Person && is_waiting).then_some(Ending::AwaitingApproval)
+    let is_waiting = replay.spec.approval.is_none() && replay.phase() == Some(ReplayReason::AwaitingApproval);
+    (until == Until::EndedOrAwaitsApproval && is_waiting).then_some(Ending::AwaitingApproval)
 }
 
 /// Shows the progress: a bar on a terminal, lines elsewhere.
@@ -243,11 +243,11 @@ mod tests {
     #[test]
     fn waiting_for_a_person_ends_only_what_does_not_wait_for_one() {
         let waiting = replay("AwaitingApproval", None, Value::Null);
-        assert_eq!(ending(&waiting, Until::Person), Some(Ending::AwaitingApproval));
+        assert_eq!(ending(&waiting, Until::EndedOrAwaitsApproval), Some(Ending::AwaitingApproval));
         assert_eq!(ending(&waiting, Until::Ended), None);
         // Approved a moment ago, and not seen by the operator yet.
         let approval = json!({"approvedBy": "a", "maxMessages": 1, "planHash": "h"});
-        assert_eq!(ending(&replay("AwaitingApproval", None, approval), Until::Person), None);
+        assert_eq!(ending(&replay("AwaitingApproval", None, approval), Until::EndedOrAwaitsApproval), None);
     }
 
     #[test]

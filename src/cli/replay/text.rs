@@ -4,9 +4,10 @@
 
 use std::fmt::Write as _;
 
+use crate::api::conditions::ReplayReason;
 use crate::api::{
-    Bucket, Condition, DlqReplay, Finding, Histogram, ReplayFrom, ReplayPlan, ReplayProgress, ReplaySummary,
-    ReplayTo, Severity,
+    Bucket, DlqReplay, Finding, Histogram, ReplayFrom, ReplayPlan, ReplayProgress, ReplaySummary, ReplayTo,
+    Severity,
 };
 use crate::cli::units;
 
@@ -173,19 +174,14 @@ fn paragraph(out: &mut String, mark: &str, text: &str) {
     let _ = writeln!(out, "{line}");
 }
 
-fn succeeded(replay: &DlqReplay) -> Option<&Condition> {
-    let conditions = replay.status.iter().flat_map(|status| &status.conditions);
-    conditions.into_iter().find(|condition| condition.type_ == "Succeeded")
-}
-
 /// Whether the replay is running.
 pub(in crate::cli) fn is_moving(replay: &DlqReplay) -> bool {
-    succeeded(replay).is_some_and(|condition| condition.reason == "Running")
+    replay.phase() == Some(ReplayReason::Running)
 }
 
 /// The phase and why: `Paused: 12 of the last 50 came back`.
 pub(in crate::cli) fn phase(replay: &DlqReplay) -> String {
-    match succeeded(replay) {
+    match replay.succeeded() {
         Some(one) if one.message.is_empty() => one.reason.clone(),
         // Further lines show the position of an error in an expression.
         Some(one) => format!("{}: {}", one.reason, clean(one.message.lines().next().unwrap_or_default())),

@@ -81,10 +81,10 @@ impl ChangeFeed {
     }
 
     /// Adds a change that was made by another client.
-    pub(super) fn record_change(&self, news: &BrokerEvent) {
+    pub(super) fn record_change(&self, event: &BrokerEvent) {
         let mut state = self.state();
-        if state.add(AffectedPipelines::of(&news.change)) {
-            state.authors.record(news);
+        if state.add(AffectedPipelines::of(&event.change)) {
+            state.authors.record(event);
             state.since.get_or_insert_with(Instant::now);
             drop(state);
             self.notify.notify_one();

@@ -25,14 +25,14 @@ const CHECK: Duration = Duration::from_secs(30);
 pub(super) async fn run(wanted: EventSource, place: Arc<ListenedBroker>, guard: AddressGuard) {
     let address = wanted.endpoint.amqp.to_string();
     let (mut wait, mut silent_since) = (FIRST, Instant::now());
-    let mut told = None;
+    let mut logged = None;
     loop {
         let why = match EventConsumer::open(&wanted.endpoint, &guard, &wanted.vhost).await {
             Ok(mut events) => {
                 tracing::info!(broker = address, vhost = wanted.vhost, "reading the broker's events");
                 place.connected();
                 let why = listen(&mut events, &place).await;
-                (wait, silent_since, told) = (FIRST, Instant::now(), None);
+                (wait, silent_since, logged) = (FIRST, Instant::now(), None);
                 why
             }
             Err(why) => why,
@@ -44,9 +44,9 @@ pub(super) async fn run(wanted: EventSource, place: Arc<ListenedBroker>, guard: 
             }
             _ => place.can_not_listen(text.clone()),
         }
-        if told.as_ref() != Some(&text) {
+        if logged.as_ref() != Some(&text) {
             tracing::warn!(broker = address, %why, "can't read the broker's events");
-            told = Some(text);
+            logged = Some(text);
         }
         tokio::time::sleep(jittered(wait)).await;
         wait = (wait * 2).min(LONGEST);
@@ -72,10 +72,10 @@ async fn listen(events: &mut EventConsumer, place: &ListenedBroker) -> EventsErr
     check.tick().await;
     loop {
         tokio::select! {
-            heard = events.next() => match heard {
-                Ok(heard) => {
-                    place.publish_changes(&heard.news);
-                    if !heard.complete {
+            received = events.next() => match received {
+                Ok(received) => {
+                    place.publish_changes(&received.events);
+                    if !received.complete {
                         tracing::warn!("the broker has dropped events: comparing all its pipelines");
                         place.events_were_missed();
                     }

@@ -190,14 +190,14 @@ impl ListenedBroker {
     }
 
     /// Passes on changes that are not our own.
-    pub(super) fn publish_changes(&self, news: &[BrokerEvent]) {
+    pub(super) fn publish_changes(&self, events: &[BrokerEvent]) {
         let state = self.state();
-        for news in news {
-            let Some(vhost) = state.vhosts.get(&news.vhost) else { continue };
+        for event in events {
+            let Some(vhost) = state.vhosts.get(&event.vhost) else { continue };
             let now: Duration = vhost.began.elapsed();
-            let is_own = vhost.own.lock().unwrap_or_else(PoisonError::into_inner).is_own(&news.change, now);
+            let is_own = vhost.own.lock().unwrap_or_else(PoisonError::into_inner).is_own(&event.change, now);
             if !is_own {
-                vhost.feeds.iter().filter_map(Weak::upgrade).for_each(|feed| feed.record_change(news));
+                vhost.feeds.iter().filter_map(Weak::upgrade).for_each(|feed| feed.record_change(event));
             }
         }
     }
@@ -296,7 +296,11 @@ mod tests {
         broker_events.expect_listener("a").connected();
         assert_eq!(broker_events.detection("a", true), Some(Detection::Events));
         broker(&broker_events, "a").disconnected();
-        assert_eq!(broker_events.detection("a", true), Some(Detection::Events), "a moment is no news");
+        assert_eq!(
+            broker_events.detection("a", true),
+            Some(Detection::Events),
+            "a short gap is not reported"
+        );
         feed.take_changed();
         broker(&broker_events, "a").can_not_listen("why".to_owned());
         assert!(feed.has_changes());

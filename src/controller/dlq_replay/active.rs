@@ -74,7 +74,7 @@ pub(super) fn next_in_line<'a>(
     replay: &DlqReplay,
     others: impl Iterator<Item = &'a DlqReplay>,
 ) -> Option<&'a DlqReplay> {
-    let waiting = others.filter(|other| conditions::reason(other) == Some(ReplayReason::Scheduled));
+    let waiting = others.filter(|other| other.phase() == Some(ReplayReason::Scheduled));
     let waiting = waiting
         .filter(|other| pipeline(other) == pipeline(replay) && other.metadata.uid != replay.metadata.uid);
     // One with a start time may wait for that instead.

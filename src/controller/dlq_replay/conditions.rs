@@ -122,13 +122,6 @@ pub(super) fn new_audit_trouble<'a>(object: &DlqReplay, next: &'a DlqReplayStatu
     next.conditions.iter().find(is_trouble).filter(|_| !is_known).map(|one| one.message.as_str())
 }
 
-/// The reason of the condition Succeeded.
-pub(super) fn reason(object: &DlqReplay) -> Option<ReplayReason> {
-    let conditions = &object.status.as_ref()?.conditions;
-    let succeeded = conditions.iter().find(|one| one.type_ == ReplayCondition::Succeeded.as_str())?;
-    ReplayReason::from_word(&succeeded.reason)
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;

@@ -55,7 +55,7 @@ async fn acknowledge(object: &DlqReplay, context: &Context) -> Result<(), Replay
     if status.observed_generation == object.metadata.generation {
         return Ok(());
     }
-    if let (Some(reason), Some(summary)) = (conditions::reason(object), status.summary.clone()) {
+    if let (Some(reason), Some(summary)) = (object.phase(), status.summary.clone()) {
         update_status::save(object, status, &ReplayConditionUpdate::ended(reason, summary.message), context)
             .await?;
     }
@@ -110,7 +110,7 @@ pub(super) async fn deleted(object: &DlqReplay, context: &Context) -> Result<Act
 /// Stops the worker, if there is one. Returns whether none is left.
 pub(super) async fn stop(object: &DlqReplay, context: &Context) -> Result<bool, ReplayError> {
     context.replays.plans.forget(&uid(object));
-    match &context.replays.runner {
+    match &context.replays.launcher {
         WorkerLauncher::Jobs(jobs) => Ok(jobs.stop(object).await?),
         WorkerLauncher::InProcess(tasks) => Ok(tasks.stop(&uid(object))),
     }

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::api::DlqReplay;
 use crate::api::annotations::{HAS_RUN, REPLAY_FINALIZER};
-use crate::controller::api_server::{WriteError, written};
+use crate::controller::api_server::{WriteError, set_finalizers, written};
 
 pub(super) fn has(object: &DlqReplay) -> bool {
     object.finalizers().iter().any(|finalizer| finalizer == REPLAY_FINALIZER)
@@ -17,7 +17,7 @@ pub(super) fn has(object: &DlqReplay) -> bool {
 pub(super) async fn add(client: &Client, object: &DlqReplay) -> Result<DlqReplay, WriteError> {
     let mut finalizers = object.finalizers().to_vec();
     finalizers.push(REPLAY_FINALIZER.to_owned());
-    write(client, object, finalizers).await
+    set_finalizers(client, object, finalizers).await
 }
 
 /// Marks a replay that may move messages from now on.
@@ -33,7 +33,7 @@ pub(super) async fn mark_as_run(client: &Client, object: &DlqReplay) -> Result<D
 pub(super) async fn remove(client: &Client, object: &DlqReplay) -> Result<(), WriteError> {
     let mut finalizers = object.finalizers().to_vec();
     finalizers.retain(|finalizer| finalizer != REPLAY_FINALIZER);
-    match write(client, object, finalizers).await {
+    match set_finalizers(client, object, finalizers).await {
         Ok(_) | Err(WriteError::Gone) => Ok(()),
         Err(error) => Err(error),
     }
@@ -47,19 +47,6 @@ pub(super) async fn delete(client: &Client, object: &DlqReplay) -> Result<(), Wr
         Ok(_) | Err(WriteError::Gone) => Ok(()),
         Err(error) => Err(error),
     }
-}
-
-async fn write(
-    client: &Client,
-    object: &DlqReplay,
-    finalizers: Vec<String>,
-) -> Result<DlqReplay, WriteError> {
-    // The list is replaced whole: the version makes another writer's finalizer a conflict.
-    let patch = json!({"metadata": {
-        "uid": object.metadata.uid, "resourceVersion": object.metadata.resource_version, "finalizers": finalizers,
-    }});
-    written(api(client, object).patch(&object.name_any(), &PatchParams::default(), &Patch::Merge(&patch)))
-        .await
 }
 
 fn api(client: &Client, object: &DlqReplay) -> Api<DlqReplay> {

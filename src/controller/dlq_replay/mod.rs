@@ -55,7 +55,7 @@ pub(crate) struct Replays {
     /// Where Jobs and the audit trail's Secret are.
     namespace: String,
     guard: AddressGuard,
-    runner: WorkerLauncher,
+    launcher: WorkerLauncher,
     plans: planning::Plans,
     active: active::ActiveReplays,
     store: Store<GuardedReplay>,
@@ -77,7 +77,7 @@ impl Replays {
     /// Cancels plans and stops workers of this process, so that no message stays unacknowledged.
     pub(crate) async fn finish(&self) {
         self.plans.stop();
-        if let WorkerLauncher::InProcess(tasks) = &self.runner {
+        if let WorkerLauncher::InProcess(tasks) = &self.launcher {
             tasks.finish().await;
         }
     }
@@ -203,7 +203,7 @@ fn forget(object: &DlqReplay, context: &Context) -> Action {
     context.replays.plans.forget(&uid(object));
     context.replays.active.release(object);
     context.backoff.reset(&uid(object));
-    if let WorkerLauncher::InProcess(tasks) = &context.replays.runner {
+    if let WorkerLauncher::InProcess(tasks) = &context.replays.launcher {
         tasks.stop(&uid(object));
     }
     Action::await_change()

@@ -71,7 +71,7 @@ pub(super) async fn supervise(object: &DlqReplay, context: &Context) -> Result<A
 async fn count_operator_kill(object: &DlqReplay, context: &Context) -> Result<DlqReplay, WriteError> {
     let mut object = object.clone();
     let mut next = object.status.clone().unwrap_or_default();
-    if let WorkerLauncher::InProcess(tasks) = &context.replays.runner
+    if let WorkerLauncher::InProcess(tasks) = &context.replays.launcher
         && next.progress.as_ref().is_some_and(|progress| progress.in_flight > 0)
         && tasks.is_new(&uid(&object))
     {
@@ -179,7 +179,7 @@ async fn ensure(object: &DlqReplay, context: &Context) -> Result<WorkerState, Re
             false => WorkerState::Failed("the pipeline was deleted".to_owned()),
         });
     };
-    match &context.replays.runner {
+    match &context.replays.launcher {
         WorkerLauncher::Jobs(jobs) => Ok(jobs.ensure(object, &endpoint, stream.as_ref()).await?),
         WorkerLauncher::InProcess(tasks) => {
             let kills = object.status.as_ref().and_then(|status| status.operator_kills).unwrap_or(0);
@@ -216,7 +216,7 @@ fn work(
 
 /// Whether a worker is running that may still report its outcome.
 pub(super) async fn is_at_work(object: &DlqReplay, context: &Context) -> Result<bool, WriteError> {
-    match &context.replays.runner {
+    match &context.replays.launcher {
         WorkerLauncher::Jobs(jobs) => Ok(jobs.is_at_work(object).await.unwrap_or(true)),
         WorkerLauncher::InProcess(tasks) => Ok(tasks.is_at_work(&uid(object))),
     }

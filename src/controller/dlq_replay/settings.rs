@@ -27,7 +27,7 @@ pub struct AuditStream {
 #[derive(Clone, Debug)]
 pub struct ReplaySettings {
     /// Where workers run.
-    pub runner: WorkerMode,
+    pub worker_mode: WorkerMode,
     /// The namespace of Jobs and the audit trail's Secret; by default the operator's own.
     pub namespace: Option<String>,
     /// The image of workers.
@@ -56,7 +56,7 @@ pub struct ReplaySettings {
 impl Default for ReplaySettings {
     fn default() -> Self {
         Self {
-            runner: WorkerMode::default(),
+            worker_mode: WorkerMode::default(),
             namespace: None,
             image: concat!("ghcr.io/redrive/redrive:", env!("CARGO_PKG_VERSION")).to_owned(),
             service_account: "redrive-replay-worker".to_owned(),

@@ -35,7 +35,7 @@ pub(super) async fn save(
         let reason = ReplayReason::AuditStreamUnavailable.as_str();
         context.events.publish(object, EventKind::Warning, reason, "Replay", why).await;
     }
-    if conditions::reason(object) != Some(update.reason) {
+    if object.phase() != Some(update.reason) {
         let bad = update.phase == ReplayPhase::Ended && update.reason != ReplayReason::Completed;
         let warns = bad || matches!(update.reason, ReplayReason::Paused) && !object.spec.suspend;
         let kind = if warns { EventKind::Warning } else { EventKind::Normal };

@@ -41,7 +41,7 @@ pub(crate) fn parts(
     let (sender, due) = mpsc::channel(1_024);
     let own = || client.default_namespace().to_owned();
     let namespace = settings.replays.namespace.clone().unwrap_or_else(own);
-    let runner = match settings.replays.runner {
+    let launcher = match settings.replays.worker_mode {
         WorkerMode::InProcess => WorkerLauncher::InProcess(in_process::InProcessWorkers::default()),
         WorkerMode::Job => WorkerLauncher::Jobs(job::Jobs::new(
             client.clone(),
@@ -60,7 +60,7 @@ pub(crate) fn parts(
         settings: settings.replays.clone(),
         namespace,
         guard,
-        runner,
+        launcher,
         plans: planning::Plans::default(),
         active: active::ActiveReplays::default(),
         store: writer.as_reader(),
@@ -83,7 +83,7 @@ pub(crate) async fn work(parts: ReplayWatch, shutdown: &CancellationToken, conte
     let mut controller = Controller::for_stream(changes, context.replays.store.clone())
         .with_config(kube::runtime::controller::Config::default().concurrency(CONCURRENCY))
         .reconcile_on(due);
-    if matches!(context.replays.runner, WorkerLauncher::Jobs(_)) {
+    if matches!(context.replays.launcher, WorkerLauncher::Jobs(_)) {
         let jobs: Api<Job> = Api::namespaced(context.client.clone(), &context.replays.namespace);
         controller = controller.watches(jobs, watcher::Config::default().labels(job::SELECTOR), replay_of);
     }

@@ -17,7 +17,7 @@ pub(crate) use convergence::Convergence;
 use super::Context;
 use super::queue_metrics::QueueNumbers;
 use super::retry_pipeline::DriftNumbers;
-use crate::api::{Condition, DlqReplay, ProgressState, ReplayTo, RetryPipeline, TargetKind};
+use crate::api::{Condition, DlqReplay, ProgressState, RetryPipeline, TargetKind};
 use crate::ops::metrics::family;
 use crate::topology::desired::QueuePurpose;
 
@@ -252,12 +252,11 @@ impl Families {
             ("owner", owner),
         ]);
         let Some(status) = &replay.status else { return };
-        let target = replay.spec.to.as_ref().map_or(TargetKind::WorkQueue, ReplayTo::kind);
-        let target = target_name(target).to_owned();
+        let target = target_name(replay.spec.to().kind()).to_owned();
         self.add("redrive_replay_info", "A DlqReplay", labels.with([("target", target)]), 1.0);
         let help = "Each condition of a DlqReplay with its current status";
         self.conditions("redrive_replay_condition", help, &labels, &status.conditions);
-        if let Some(succeeded) = status.conditions.iter().find(|condition| condition.type_ == "Succeeded") {
+        if let Some(succeeded) = replay.succeeded() {
             let labels = labels.with([("phase", succeeded.reason.clone())]);
             self.add("redrive_replay_phase", "The phase of a DlqReplay", labels, 1.0);
         }

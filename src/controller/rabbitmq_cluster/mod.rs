@@ -50,14 +50,14 @@ pub(crate) struct Clusters {
 struct ClusterMemory {
     clusters: HashMap<ClusterName, KnownCluster>,
     /// Counts what the watch has shown, so that a reading from before it is not kept.
-    news: u64,
+    changes: u64,
 }
 
 /// The cached state of a cluster that a pipeline refers to.
 #[derive(Default)]
 struct KnownCluster {
     /// What the last answer was; nothing where there was no such cluster.
-    said: Option<Arc<ClusterFacts>>,
+    facts: Option<Arc<ClusterFacts>>,
     /// When, unless it has changed since.
     read: Option<Instant>,
     /// The endpoint by those facts, and when it was read.
@@ -71,16 +71,16 @@ impl ClusterMemory {
     /// number of changes so far.
     fn begin(&mut self, key: &ClusterName) -> u64 {
         self.clusters.entry(key.clone()).or_default();
-        self.news
+        self.changes
     }
 
     fn record_facts(&mut self, key: &ClusterName, shown: Option<&ClusterFacts>) -> bool {
         let Some(known) = self.clusters.get_mut(key) else { return false };
-        if known.said.as_deref() == shown {
+        if known.facts.as_deref() == shown {
             return false;
         }
         (known.read, known.endpoint) = (None, None);
-        self.news += 1;
+        self.changes += 1;
         true
     }
 }
@@ -161,7 +161,7 @@ impl Clusters {
     fn fresh_facts(&self, key: &ClusterName) -> Option<Arc<ClusterFacts>> {
         let memory = self.memory();
         let known = memory.clusters.get(key)?;
-        known.said.clone().filter(|_| known.read.is_some_and(|read| read.elapsed() < self.fresh_for))
+        known.facts.clone().filter(|_| known.read.is_some_and(|read| read.elapsed() < self.fresh_for))
     }
 
     fn fresh_endpoint(&self, facts: &ClusterFacts) -> Option<Arc<Endpoint>> {
@@ -174,11 +174,11 @@ impl Clusters {
         let before = self.memory().begin(key);
         let result = self.fetch_cluster(key).await;
         let mut memory = self.memory();
-        let is_current = memory.news == before;
+        let is_current = memory.changes == before;
         let known = memory.clusters.entry(key.clone()).or_default();
         match &result {
             Ok(facts) => {
-                known.said = Some(facts.clone());
+                known.facts = Some(facts.clone());
                 known.read = is_current.then(Instant::now);
             }
             Err(error) if error.is_cluster_gone() => *known = KnownCluster::default(),
@@ -300,12 +300,15 @@ mod tests {
         ClusterFacts::read(&serde_json::from_value(object).unwrap()).unwrap()
     }
 
-    fn asked(said: Option<ClusterFacts>) -> (ClusterMemory, ClusterName) {
+    fn asked(facts: Option<ClusterFacts>) -> (ClusterMemory, ClusterName) {
         let key = ClusterName { namespace: "messaging".to_owned(), name: "rmq".to_owned() };
-        let known =
-            KnownCluster { said: said.map(Arc::new), read: Some(Instant::now()), ..KnownCluster::default() };
+        let known = KnownCluster {
+            facts: facts.map(Arc::new),
+            read: Some(Instant::now()),
+            ..KnownCluster::default()
+        };
         let clusters = HashMap::from([(key.clone(), known)]);
-        (ClusterMemory { clusters, news: 0 }, key)
+        (ClusterMemory { clusters, changes: 0 }, key)
     }
 
     #[test]
@@ -319,7 +322,7 @@ mod tests {
         assert!(memory.record_facts(&key, Some(&facts(json!({"replicas": 0}), json!({})))));
         assert!(memory.clusters[&key].read.is_none(), "it is read again");
         assert!(memory.record_facts(&key, None), "it is gone");
-        assert_eq!(memory.news, 2);
+        assert_eq!(memory.changes, 2);
     }
 
     #[test]
@@ -337,7 +340,7 @@ mod tests {
         memory.clusters.clear();
         let before = memory.begin(&key);
         assert!(memory.record_facts(&key, Some(&facts(json!({}), json!({})))));
-        assert_ne!(memory.news, before, "what was read meanwhile is not kept");
+        assert_ne!(memory.changes, before, "what was read meanwhile is not kept");
     }
 
     #[tokio::test]

@@ -115,7 +115,7 @@ async fn follow(
     while let Some(event) = events.next().await {
         match event {
             Ok(event) => {
-                for key in wake.news(event, namespace, &mut listed) {
+                for key in wake.changed_clusters(event, namespace, &mut listed) {
                     wake.pipelines_of(&key).await;
                 }
             }
@@ -141,7 +141,7 @@ fn is_impossible(error: &watcher::Error) -> bool {
 impl ClusterWatch {
     /// The clusters that an event says something new of. `listed` is what a list has shown so
     /// far.
-    fn news(
+    fn changed_clusters(
         &self,
         event: Event<DynamicObject>,
         namespace: Option<&str>,

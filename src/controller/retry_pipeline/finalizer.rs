@@ -5,12 +5,10 @@
 
 use std::sync::Arc;
 
-use kube::api::{Patch, PatchParams};
-use kube::{Api, ResourceExt};
-use serde_json::json;
+use kube::ResourceExt;
 
 use super::super::Context;
-use super::super::api_server::{WriteError, written};
+use super::super::api_server::{WriteError, set_finalizers};
 use super::freshness;
 use crate::api::RetryPipeline;
 use crate::api::annotations::CLEANUP_FINALIZER;
@@ -33,7 +31,7 @@ pub(super) async fn ensure(
     } else {
         finalizers.retain(|finalizer| finalizer != CLEANUP_FINALIZER);
     }
-    Ok(Arc::new(write(&object, context, finalizers).await?))
+    Ok(Arc::new(set_finalizers(&context.client, &*object, finalizers).await?))
 }
 
 /// Lets a deletion go on. Our own status writes have moved the version, so a
@@ -43,7 +41,7 @@ pub(super) async fn release(object: &RetryPipeline, context: &Context) -> Result
     for _ in 0..ATTEMPTS {
         let mut finalizers = object.finalizers().to_vec();
         finalizers.retain(|finalizer| finalizer != CLEANUP_FINALIZER);
-        match write(&object, context, finalizers).await {
+        match set_finalizers(&context.client, &*object, finalizers).await {
             Ok(_) | Err(WriteError::Gone) => return Ok(()),
             Err(WriteError::Conflict) => {}
             Err(error) => return Err(error),
@@ -59,19 +57,4 @@ pub(super) async fn release(object: &RetryPipeline, context: &Context) -> Result
 
 pub(super) fn has(object: &RetryPipeline) -> bool {
     object.finalizers().iter().any(|finalizer| finalizer == CLEANUP_FINALIZER)
-}
-
-async fn write(
-    object: &RetryPipeline,
-    context: &Context,
-    finalizers: Vec<String>,
-) -> Result<RetryPipeline, WriteError> {
-    let api: Api<RetryPipeline> =
-        Api::namespaced(context.client.clone(), &object.namespace().unwrap_or_default());
-    // The list is replaced whole, so another writer's finalizer must not be lost:
-    // the resource version makes that a conflict.
-    let patch = json!({"metadata": {
-        "uid": object.metadata.uid, "resourceVersion": object.metadata.resource_version, "finalizers": finalizers,
-    }});
-    written(api.patch(&object.name_any(), &PatchParams::default(), &Patch::Merge(&patch))).await
 }

@@ -175,7 +175,7 @@ async fn declare(
     let broker = Box::pin(resolve::find(object, context)).await?;
     let pipeline = PreparedPipeline::new(object.clone(), &context.cluster).map_err(Obstacle::Invalid)?;
     broker.check_rights(object, &pipeline.pipeline, context)?;
-    broker.note_events_source(object, &broker.endpoint, context);
+    broker.record_events_source(object, &broker.endpoint, context);
     let mut reconciliation = Reconciliation {
         inventory: pipeline.inventory.clone(),
         pipeline: Arc::new(pipeline),
@@ -189,7 +189,7 @@ async fn declare(
         // Address, password or authority may have been replaced: read them once more.
         let fresh = Box::pin(resolve::fresh_endpoint(object, context)).await?;
         if fresh.fingerprint() != reconciliation.endpoint.fingerprint() {
-            broker.note_events_source(object, &fresh, context);
+            broker.record_events_source(object, &fresh, context);
             reconciliation.endpoint = fresh;
             result = Box::pin(reconciliation.run()).await;
         }

@@ -113,7 +113,7 @@ pub(super) async fn report_state(
     let mut next = update_status::status_after(object, pipeline, found);
     let new_drift = context.reported.new_drift(object, &found.drift, &conditions::of_state(found));
     next.drift = update_status::drift(next.drift, &new_drift);
-    if let Err(error) = write(object, &next, context, !is_told_by_findings(found)).await {
+    if let Err(error) = write(object, &next, context, !is_reported_as_drift(found)).await {
         context.reported.keep_for_later(object, new_drift);
         return Err(error);
     }
@@ -125,11 +125,11 @@ pub(super) async fn report_state(
 
 /// Whether findings, which have events of their own, tell all that keeps a pipeline from being
 /// Ready.
-fn is_told_by_findings(found: &PipelineState) -> bool {
+fn is_reported_as_drift(found: &PipelineState) -> bool {
     let open = found.drift.iter().filter(|finding| finding.is_open());
-    let told: Vec<String> = open.map(ToString::to_string).collect();
-    let is_told = |blocked: &Blocked| told.contains(&blocked.to_string());
-    !told.is_empty() && found.unsupported.is_empty() && found.blocked.iter().all(is_told)
+    let reported: Vec<String> = open.map(ToString::to_string).collect();
+    let is_reported = |blocked: &Blocked| reported.contains(&blocked.to_string());
+    !reported.is_empty() && found.unsupported.is_empty() && found.blocked.iter().all(is_reported)
 }
 
 async fn publish_finding(object: &RetryPipeline, finding: &DetectedDrift, context: &Context) {

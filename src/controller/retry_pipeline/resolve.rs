@@ -100,7 +100,7 @@ impl ResolvedBroker {
     }
 
     /// Registers the cluster, so that its events are read with the cluster's own credentials.
-    pub(super) fn note_events_source(
+    pub(super) fn record_events_source(
         &self,
         object: &RetryPipeline,
         endpoint: &Arc<Endpoint>,

@@ -224,9 +224,9 @@ fn detection(detection: &Detection) -> DriftDetection {
 }
 
 /// Counts findings that are news.
-pub(super) fn drift(before: Option<Drift>, news: &[DetectedDrift]) -> Option<Drift> {
-    let Some(last) = news.last() else { return before };
-    let count = before.map_or(0, |drift| drift.count) + i64::try_from(news.len()).unwrap_or(0);
+pub(super) fn drift(before: Option<Drift>, new_drift: &[DetectedDrift]) -> Option<Drift> {
+    let Some(last) = new_drift.last() else { return before };
+    let count = before.map_or(0, |drift| drift.count) + i64::try_from(new_drift.len()).unwrap_or(0);
     let finding = DriftFinding {
         time: now(),
         object: shortened(last.object.clone()),

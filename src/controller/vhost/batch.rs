@@ -83,7 +83,7 @@ impl VhostWorker {
         first: Vec<ObserveRequest>,
         requests: &mut mpsc::Receiver<ObserveRequest>,
     ) {
-        let span = tracing::debug_span!("look", vhost = self.key.vhost, pipelines = first.len());
+        let span = tracing::debug_span!("vhost_batch", vhost = self.key.vhost, pipelines = first.len());
         self.serve_batch(first, requests).instrument(span).await;
     }
 

@@ -130,7 +130,7 @@ fn pod_end(pod: &Pod) -> Option<String> {
     Some(match error {
         Some(error) => error.chars().take(MAX_LINE).collect(),
         None => format!(
-            "the replay worker ended with exit code {code}: its log says why, if your cluster collects logs"
+            "the replay worker ended with exit code {code}: its log has the cause, if your cluster collects logs"
         ),
     })
 }

@@ -44,7 +44,7 @@ pub(super) fn outcome_of(
             "the target routed messages to no queue, so they stayed: bind a queue for them, or choose another target in a new replay",
         ),
         ReplayOutcome::ScanLimitReached => {
-            let limit = replay.spec.select.as_ref().and_then(|select| select.scan_limit).unwrap_or(1_000_000);
+            let limit = replay.spec.scan_limit();
             let text =
                 format!("{limit} messages were read: raise select.scanLimit in a new replay to read more");
             outcome(ReplayReason::ScanLimitReached, &text)

@@ -99,7 +99,7 @@ impl Worker<'_> {
 
 /// The moved messages that were found among the dead letters.
 #[derive(Default)]
-struct ReturnCount {
+struct ReturnedMessages {
     returned: u64,
     /// Why a queue was not read.
     unknown: Option<String>,
@@ -107,8 +107,8 @@ struct ReturnCount {
     has_failed: bool,
 }
 
-async fn count(searches: &[ReturnSearch], fence: RunFence) -> ReturnCount {
-    let mut found = ReturnCount::default();
+async fn count(searches: &[ReturnSearch], fence: RunFence) -> ReturnedMessages {
+    let mut found = ReturnedMessages::default();
     for search in searches {
         match search.count(fence).await {
             Ok(Some(returned)) => found.returned += returned,
@@ -119,7 +119,9 @@ async fn count(searches: &[ReturnSearch], fence: RunFence) -> ReturnCount {
             Err(ExamineError::Broker(error @ BrokerError::Forbidden { .. })) => {
                 found.unknown = Some(error.to_string())
             }
-            Err(error) => return ReturnCount { unknown: Some(error.to_string()), has_failed: true, ..found },
+            Err(error) => {
+                return ReturnedMessages { unknown: Some(error.to_string()), has_failed: true, ..found };
+            }
         }
     }
     found

@@ -21,17 +21,17 @@ pub struct ChangeAuthors {
 
 impl ChangeAuthors {
     /// Notes a change.
-    pub fn record(&mut self, news: &BrokerEvent) {
-        let Some(user) = &news.by else { return };
+    pub fn record(&mut self, event: &BrokerEvent) {
+        let Some(user) = &event.by else { return };
         let user = Arc::<str>::from(user.as_str());
         // An object without its marker is found by its own name, and many by that of the exchange.
-        if let BrokerChange::Unbound(binding) = &news.change
+        if let BrokerChange::Unbound(binding) = &event.change
             && binding.source == OWNER_EXCHANGE
         {
             self.put(binding.destination.to_string(), &user);
             self.put(format!("exchange {OWNER_EXCHANGE}"), &user);
         } else {
-            self.put(news.change.to_string(), &user);
+            self.put(event.change.to_string(), &user);
         }
     }
 
@@ -72,19 +72,19 @@ mod tests {
     use super::*;
     use crate::topology::model::{Args, Binding, Destination};
 
-    fn news(change: BrokerChange, by: &str) -> BrokerEvent {
+    fn event(change: BrokerChange, by: &str) -> BrokerEvent {
         BrokerEvent { vhost: "/".to_owned(), change, by: Some(by.to_owned()) }
     }
 
     fn deleted(queue: &str, by: &str) -> BrokerEvent {
-        news(BrokerChange::Deleted(Destination::Queue(queue.to_owned())), by)
+        event(BrokerChange::Deleted(Destination::Queue(queue.to_owned())), by)
     }
 
     #[test]
     fn the_last_one_counts() {
         let mut authors = ChangeAuthors::default();
         authors.record(&deleted("q", "first"));
-        authors.record(&news(BrokerChange::Declared(Destination::Queue("q".to_owned())), "second"));
+        authors.record(&event(BrokerChange::Declared(Destination::Queue("q".to_owned())), "second"));
         authors.record(&BrokerEvent { by: None, ..deleted("q", "") });
         assert_eq!(authors.of("queue q").as_deref(), Some("second"));
         assert_eq!(authors.of("exchange q"), None);
@@ -101,7 +101,7 @@ mod tests {
             routing_key: "k".to_owned(),
             arguments: Args::new(),
         };
-        authors.record(&news(BrokerChange::Unbound(binding.clone()), "eve"));
+        authors.record(&event(BrokerChange::Unbound(binding.clone()), "eve"));
         let rule =
             Binding { arguments: Args::from([("x-match".to_owned(), "all".into())]), ..binding.clone() };
         let object = format!("binding {rule}");
@@ -110,7 +110,7 @@ mod tests {
         assert_eq!(authors.of(&format!("binding {binding}")).as_deref(), Some("eve"));
         assert_eq!(authors.of("binding a -> queue q"), None);
         assert_eq!(authors.of("queue q"), None);
-        authors.record(&news(
+        authors.record(&event(
             BrokerChange::Unbound(Binding { source: OWNER_EXCHANGE.to_owned(), ..binding }),
             "bob",
         ));
@@ -121,8 +121,8 @@ mod tests {
     #[test]
     fn a_policy_is_found_in_what_it_stands_in_the_way_of() {
         let mut authors = ChangeAuthors::default();
-        authors.record(&news(BrokerChange::PolicySet("wild\"card".to_owned()), "eve"));
-        authors.record(&news(BrokerChange::PolicySet("card".to_owned()), "bob"));
+        authors.record(&event(BrokerChange::PolicySet("wild\"card".to_owned()), "eve"));
+        authors.record(&event(BrokerChange::PolicySet("card".to_owned()), "bob"));
         let text = "policy \"wild\\\"card\" sets expires to 60000, which deletes the queue";
         assert_eq!(authors.of_policy_in(text).as_deref(), Some("eve"));
         assert_eq!(authors.of_policy_in("operator policy \"card\" sets it").as_deref(), Some("bob"));

@@ -185,7 +185,8 @@ impl DiffBuilder<'_> {
             }
             _ => None,
         });
-        let before = before.filter(|object| marker_ownership(observed, object, &pipeline.identity).is_ours());
+        let before =
+            before.filter(|object| marker_ownership(observed, object, &pipeline.identity).is_owned());
         // In mode Application clients publish to the tiers.
         let is_tier = |queue: &&DesiredQueue| {
             pipeline.spec.mode == Mode::Broker && matches!(queue.role, QueuePurpose::Retry { .. })

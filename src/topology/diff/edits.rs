@@ -19,8 +19,7 @@ pub(super) const OWNERSHIP: &str = "source.ownership";
 pub(super) const EXCHANGE_TYPE: &str = "source.exchange.type";
 
 const ANOTHER_PIPELINE: &str = "create another RetryPipeline with another source queue";
-const ANOTHER_DLQ: &str =
-    "give deadLetter.name another value in the same edit, so that new queues come beside the old ones";
+const ANOTHER_DLQ: &str = "give deadLetter.name another value in the same edit, so that the new queues have other names than the old ones";
 const ANOTHER_EXCHANGE: &str = "give source.exchange.name another value in the same edit";
 
 /// A field that was edited.
@@ -209,7 +208,7 @@ impl<'a> DiffBuilder<'a> {
             };
             let object = Destination::Queue(name.clone());
             marker_ownership(context.observed, &object, &context.pipeline.identity)
-                .is_ours()
+                .is_owned()
                 .then_some((key, way))
         })
     }
@@ -289,18 +288,18 @@ impl<'a> DiffBuilder<'a> {
     pub(super) fn refuse_ownership(&mut self) {
         let context = self.context;
         let source = ObjectKey::Queue(context.pipeline.spec.source.queue.clone());
-        let is_ours = context.inventory.contains_key(&source);
+        let is_owned = context.inventory.contains_key(&source);
         let policy = context.policies.named(&policy_name(&context.pipeline.identity, "source"));
         let has_dead_letter_policy =
             policy.is_some_and(|policy| policy.definition.contains_key("dead-letter-exchange"));
-        let before = match (is_ours, has_dead_letter_policy) {
+        let before = match (is_owned, has_dead_letter_policy) {
             (true, true) => "Shared",
             (true, false) => "Managed",
             (false, true) => "External",
             (false, false) => return,
         };
         let change = match context.pipeline.spec.source.ownership {
-            SourceOwnership::External if is_ours => EditedField::new(OWNERSHIP, before, "External"),
+            SourceOwnership::External if is_owned => EditedField::new(OWNERSHIP, before, "External"),
             SourceOwnership::Managed if has_dead_letter_policy => {
                 EditedField::new(OWNERSHIP, before, "Managed")
             }

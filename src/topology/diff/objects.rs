@@ -37,7 +37,7 @@ struct ExistingObject<'a> {
 
 /// Whose an existing object is.
 pub(super) enum ObjectOwner {
-    Ours(RecordState),
+    ThisPipeline(RecordState),
     /// Redrive was declaring it, and it does not respond.
     NotResponding,
     /// Not owned by this pipeline, and different from the spec.
@@ -175,7 +175,7 @@ impl DiffBuilder<'_> {
                 let why = format!("{}{}", describe_mismatches(mismatches), existing.advice);
                 return self.block(BlockedBy::ArgumentMismatch, key, why);
             }
-            ObjectOwner::Ours(state) => state,
+            ObjectOwner::ThisPipeline(state) => state,
         };
         if !mismatches.is_empty() && !self.refuse_edit(key, existing.role, mismatches) {
             // It is ours and does its work, and nothing that we know of asks for it.
@@ -205,16 +205,16 @@ impl DiffBuilder<'_> {
         let known = self.known(&existing.key);
         let recorded = matches!(known, Some(RecordState::Created | RecordState::Adopted));
         let ours = |adopted: bool| {
-            ObjectOwner::Ours(if adopted { RecordState::Adopted } else { RecordState::Created })
+            ObjectOwner::ThisPipeline(if adopted { RecordState::Adopted } else { RecordState::Created })
         };
         match marker_ownership(self.context.observed, &existing.object, &self.context.pipeline.identity) {
             // Two operators were equally fast: who has recorded it keeps it.
-            MarkerOwnership::Ours { others, .. } | MarkerOwnership::Inherited { others, .. }
+            MarkerOwnership::Owned { others, .. } | MarkerOwnership::Inherited { others, .. }
                 if !others.is_empty() && !existing.shared && !recorded =>
             {
                 self.conflict_with(&others)
             }
-            MarkerOwnership::Ours { adopted, .. } => ours(adopted || known == Some(RecordState::Adopted)),
+            MarkerOwnership::Owned { adopted, .. } => ours(adopted || known == Some(RecordState::Adopted)),
             MarkerOwnership::Inherited { adopted, .. } => ours(adopted),
             // Equal exchanges may have several owners; the last one deletes it,
             // unless it was there before the first.

@@ -134,12 +134,13 @@ impl DiffBuilder<'_> {
         let ours = |key: &str| policy.definition.get(key);
         let differing =
             other.definition.iter().filter(|(key, value)| ours(key).is_some_and(|ours| ours != *value));
+        let dead_letters = differing.clone().any(|(key, _)| key.starts_with("dead-letter-"));
         let differing: Vec<String> = differing.map(|(key, value)| format!("{key} to {value}")).collect();
         let dangers = policy_check::unmergeable(queue, other).into_iter();
         let mut whys: Vec<String> =
             dangers.filter(|danger| ours(&danger.key).is_none()).map(|danger| danger.to_string()).collect();
         if let Some(keys) = (!differing.is_empty()).then(|| differing.join(", ")) {
-            let move_from = if keys.contains("dead-letter-") {
+            let move_from = if dead_letters {
                 // Without these keys alone, the queue would delete its dead letters until ours is written.
                 format!(
                     "stop the consumers, change the pattern of {:?} so that it does not match the queue, and start \

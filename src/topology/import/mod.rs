@@ -129,7 +129,7 @@ struct TakenNames {
     /// Queues and exchanges, each with the pipeline's name.
     objects: BTreeMap<verify::Object, String>,
     /// Queues that a sentence speaks of already.
-    told: BTreeSet<String>,
+    described: BTreeSet<String>,
 }
 
 struct ImportState<'a> {
@@ -147,7 +147,7 @@ impl ImportState<'_> {
             let known = queue.as_deref().unwrap_or(any);
             let asked_for = wanted(known);
             // Recognised or not: they must not be imported as an application's queues.
-            self.taken.told.extend(objects.queues.iter().map(|name| (*name).to_owned()));
+            self.taken.described.extend(objects.queues.iter().map(|name| (*name).to_owned()));
             let twice = !self.names.insert((owner.namespace.clone(), owner.name.clone()));
             if !asked_for {
                 continue;
@@ -181,7 +181,7 @@ impl ImportState<'_> {
 
     fn foreign(&mut self, graph: &foreign::QueueGraph<'_>, wanted: &dyn Fn(&str) -> bool) {
         for queue in graph.sources() {
-            if self.taken.told.contains(queue) || !wanted(queue) {
+            if self.taken.described.contains(queue) || !wanted(queue) {
                 continue;
             }
             let related = graph.related(queue);
@@ -198,8 +198,8 @@ impl ImportState<'_> {
                     self.describe(described);
                 }
                 Err((why, instead)) => {
-                    self.taken.told.insert(queue.to_owned());
-                    self.taken.told.extend(related.iter().cloned());
+                    self.taken.described.insert(queue.to_owned());
+                    self.taken.described.extend(related.iter().cloned());
                     self.result.unfit.push(UnfitQueue { queue: queue.to_owned(), related, why, instead });
                 }
             }
@@ -251,7 +251,7 @@ impl ImportState<'_> {
         let who = format!("{}/{}", identity.namespace, identity.name);
         for object in verify::objects(self.input, &described.pipeline) {
             if let verify::Object::Queue(name) = &object {
-                self.taken.told.insert(name.clone());
+                self.taken.described.insert(name.clone());
             }
             self.taken.objects.insert(object, who.clone());
         }
@@ -263,13 +263,13 @@ impl ImportState<'_> {
         for entry in graph.queues_of_libraries() {
             let queues = || std::iter::once(&entry.queue).chain(&entry.related);
             let is_wanted = queues().any(|name| wanted(name));
-            self.taken.told.extend(queues().cloned());
+            self.taken.described.extend(queues().cloned());
             if is_wanted {
                 self.result.unfit.push(entry);
             }
         }
         for name in self.input.observed.queues.keys() {
-            if self.taken.told.contains(name) || !wanted(name) {
+            if self.taken.described.contains(name) || !wanted(name) {
                 continue;
             }
             match graph.leftover(name) {

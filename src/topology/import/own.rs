@@ -278,14 +278,14 @@ pub(super) fn read_bindings(input: &ImportInput<'_>, queue: &str, source: &mut S
     let mut remarks = Vec::new();
     if !by_arguments.is_empty() {
         remarks.push(format!(
-            "{} of {queue} match by arguments, which a RetryPipeline can't list: they stay as they are.",
+            "{} of {queue} match by arguments, which a RetryPipeline can't list: they are kept unchanged.",
             counted(by_arguments.len(), "binding", "bindings")
         ));
     }
     if plain.len() > MAX_BINDINGS {
         remarks.push(format!(
             "{queue} has {} bindings, and a RetryPipeline lists {MAX_BINDINGS} at the most: none is listed here, and \
-             they stay as they are.",
+             they are kept unchanged.",
             plain.len()
         ));
         return remarks;

@@ -133,7 +133,7 @@ impl Obsolete<'_> {
     fn claim(&self, object: &Destination, state: RecordState) -> Result<(), ObsoleteDecision> {
         let us = &self.context.pipeline.identity;
         match marker_ownership(self.context.observed, object, us) {
-            MarkerOwnership::Ours { adopted: false, others }
+            MarkerOwnership::Owned { adopted: false, others }
                 if others.is_empty() && state != RecordState::Adopted =>
             {
                 Ok(())
@@ -153,7 +153,7 @@ impl Obsolete<'_> {
                 Err(ObsoleteDecision::Mark(wanted(us, object.clone()), stale))
             }
             // Adopted, or owned by others as well: only our marker goes.
-            MarkerOwnership::Ours { .. } => {
+            MarkerOwnership::Owned { .. } => {
                 let markers = markers_of(self.context.observed, object, us);
                 let steps = markers.map(|marker| Step::Unmark(marker.clone())).collect();
                 Err(ObsoleteDecision::Remove(Stage::Unbind, steps))

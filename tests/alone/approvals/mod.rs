@@ -15,7 +15,7 @@ use people::{APPROVER, Person, REQUESTER};
 use policies::Policies;
 
 /// A world whose operator has no more rights than the roles of `admission/` give it, and asks for
-/// a second person for everything.
+/// another user for everything.
 async fn world() -> World {
     let mut world = World::for_replays("approvals").await;
     world.settings.replays.allow_unverified_approval = false;

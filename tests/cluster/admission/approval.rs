@@ -42,7 +42,7 @@ async fn the_requester_is_the_one_who_creates() {
     }
     refused(
         requester.create(&replay("approved", json!({"approval": approval()}))).await,
-        "spec: a DlqReplay can't be created with its approval: leave it out, and let a second person add it to \
+        "spec: a DlqReplay can't be created with its approval: leave it out, and let another user add it to \
          the plan",
     );
     place.leave().await;
@@ -124,7 +124,7 @@ async fn an_approval_is_given_by_a_second_person_who_may() {
     approver.create(&replay("own", json!({"requestedBy": APPROVER}))).await.unwrap();
     refused(
         approver.approve("own").await,
-        "spec: the requester may not approve their own replay: let a second person approve",
+        "spec: the requester may not approve their own replay: let another user approve",
     );
     place.leave().await;
 }
@@ -223,7 +223,7 @@ async fn the_policies_hold_where_the_schema_has_no_rules() {
     .await;
     refused(
         requester.create(&replay("approved", json!({"approval": approval()}))).await,
-        "a DlqReplay can't be created with its approval: leave it out, and let a second person add it to the plan",
+        "a DlqReplay can't be created with its approval: leave it out, and let another user add it to the plan",
     );
     requester.create(&replay("orders", json!({}))).await.unwrap();
     for change in [json!(APPROVER), Value::Null] {
@@ -235,7 +235,7 @@ async fn the_policies_hold_where_the_schema_has_no_rules() {
     approver.create(&replay("own", json!({"requestedBy": APPROVER}))).await.unwrap();
     refused(
         approver.approve("own").await,
-        "the requester may not approve their own replay: let a second person approve",
+        "the requester may not approve their own replay: let another user approve",
     );
     approver.approve("orders").await.unwrap();
     for change in [

@@ -49,7 +49,7 @@ fn condition(reason: &str, message: &str) -> Value {
 
 fn planned() -> Value {
     json!({
-        "conditions": condition("AwaitingApproval", "a second person looks at status.plan"),
+        "conditions": condition("AwaitingApproval", "another user looks at status.plan"),
         "plan": {
             "hash": "5f0c1d0e9a", "made": "2026-11-29T22:00:00Z", "inSource": 9, "matching": 7,
             "routes": ["orders.queue"], "routeCount": 1, "collidingIds": 0,
@@ -141,7 +141,7 @@ async fn waiting_ends_with_what_became_of_the_replay() {
     operator.edit_status("a", planned()).await.unwrap();
     let (code, out, err) = ended(waiting);
     assert_eq!(code, 5, "{out}{err}");
-    assert!(out.ends_with("AwaitingApproval: a second person looks at status.plan\n"), "{out}");
+    assert!(out.ends_with("AwaitingApproval: another user looks at status.plan\n"), "{out}");
     assert!(!err.contains("AwaitingApproval"), "said once: {err}");
 
     let watching = start(&approver, &["approve", "a", "--yes", "--watch", "--max-messages", "5"]);

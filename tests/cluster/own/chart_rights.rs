@@ -143,7 +143,7 @@ async fn replay_in_a_pod(world: &World) {
 
 async fn replay_in_process(world: &mut World) {
     world.stop().await;
-    world.settings.replays.runner = WorkerMode::InProcess;
+    world.settings.replays.worker_mode = WorkerMode::InProcess;
     world.start();
     world.broker.fill(&world.vhost, DLQ, 40).await;
     world.replay("in-process", json!({"pace": {"messagesPerSecond": 5, "batch": 5}})).await;
@@ -183,7 +183,7 @@ async fn work_with(mut world: World, owner: Owner, values: &[String]) -> Vec<Str
     let client = kubernetes::client_of_account(&world.client, &world.namespace, &account).await;
     world.operators_client = Some(client);
     let replays = &mut world.settings.replays;
-    replays.runner = WorkerMode::Job;
+    replays.worker_mode = WorkerMode::Job;
     replays.image = IMAGE.to_owned();
     replays.host_network = true;
     replays.allow_unverified_approval = false;

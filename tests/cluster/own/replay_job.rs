@@ -128,7 +128,7 @@ async fn with_pods(purpose: &str) -> World {
     world.as_user(PASSWORD, "administrator", ".*").await;
     let audit = AuditStream { vhost: world.vhost.clone(), secret: SECRET.to_owned() };
     let replays = &mut world.settings.replays;
-    replays.runner = WorkerMode::Job;
+    replays.worker_mode = WorkerMode::Job;
     replays.image = IMAGE.to_owned();
     replays.host_network = true;
     replays.audit = Some(audit);
@@ -279,7 +279,7 @@ async fn a_replay_whose_worker_is_killed_twice_pauses_until_it_is_edited() {
 #[tokio::test]
 async fn a_worker_without_its_account_says_so() {
     let mut world = World::for_replays("rj-account").await;
-    world.settings.replays.runner = WorkerMode::Job;
+    world.settings.replays.worker_mode = WorkerMode::Job;
     world.start();
     world.create_ready("orders", json!({})).await;
     world.broker.fill(&world.vhost, DLQ, 1).await;
@@ -306,7 +306,7 @@ async fn a_worker_in_a_pod_comes_as_the_user_of_a_cluster() {
     annotations["redrive.dev/grants"] = json!(format!("{}={}:orders.", world.namespace, world.vhost));
     owner.create(CLUSTER, &world.broker, annotations).await;
     let replays = &mut world.settings.replays;
-    replays.runner = WorkerMode::Job;
+    replays.worker_mode = WorkerMode::Job;
     replays.image = IMAGE.to_owned();
     replays.host_network = true;
     world.start();

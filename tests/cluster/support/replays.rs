@@ -31,7 +31,7 @@ impl World {
     pub(crate) async fn for_replays_at(broker: Broker, purpose: &str) -> Self {
         let mut world = Self::at(broker, purpose).await;
         world.settings.replays = ReplaySettings {
-            runner: WorkerMode::InProcess,
+            worker_mode: WorkerMode::InProcess,
             namespace: Some(world.namespace.clone()),
             allow_unverified_approval: true,
             print_records: false,

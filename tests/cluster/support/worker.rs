@@ -30,7 +30,7 @@ pub(crate) struct Run {
 impl Run {
     /// Has the operator of a world make Jobs, and no controller make pods of them.
     pub(crate) fn without_pods(world: &mut World) {
-        world.settings.replays.runner = WorkerMode::Job;
+        world.settings.replays.worker_mode = WorkerMode::Job;
         // Nobody made this account, so no pod is ever made.
         world.settings.replays.service_account = "nobody".to_owned();
     }

@@ -38,7 +38,7 @@ fn equal_objects_are_adopted() {
 }
 
 #[test]
-fn deletion_takes_what_is_ours() {
+fn deletion_takes_what_is_owned() {
     let lab = Lab::with(NEW, &checked(&orders()));
     golden("delete-unbind", &lab.removal(false, |removal| removal.unbind()).to_string());
     golden("delete", &lab.removal(false, |removal| removal.delete()).to_string());

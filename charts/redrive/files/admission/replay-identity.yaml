@@ -38,7 +38,7 @@ spec:
         : 'spec.requestedBy is ' + variables.requester + ', who is another user')
         + ': set it to ' + variables.caller + ', the user who creates the replay'
     - expression: request.operation != 'CREATE' || !has(object.spec.approval)
-      message: "a DlqReplay can't be created with its approval: leave it out, and let a second person add it to the plan"
+      message: "a DlqReplay can't be created with its approval: leave it out, and let another user add it to the plan"
     - expression: >-
         request.operation != 'UPDATE'
         || variables.requester == oldObject.spec.?requestedBy.orValue('')
@@ -53,7 +53,7 @@ spec:
         'spec.approval.approvedBy is ' + variables.approver + ', who is another user: set it to '
         + variables.caller + ', the user who approves'
     - expression: "!variables.isApproved || variables.approver != variables.requester"
-      message: "the requester may not approve their own replay: let a second person approve"
+      message: "the requester may not approve their own replay: let another user approve"
     # The cluster's authorizer checks the verb at the moment of the approval.
     - expression: >-
         !variables.isApproved || authorizer.group('redrive.dev').resource('dlqreplays')

@@ -164,7 +164,7 @@ spec:
                           x-kubernetes-validations:
                           - message: a header's name has 1 to 127 characters
                             rule: self.all(name, name.size() > 0 && name.size() <= 127)
-                          - message: 'x-match isn''t a header but says how headers are matched: remove it (all of them must match)'
+                          - message: 'x-match isn''t a header but sets how headers are matched: remove it (all of them must match)'
                             rule: '!(''x-match'' in self)'
                         reasons:
                           description: 'Why the message was dead-lettered: any of rejected, expired, maxlen, delivery_limit.'

@@ -96,7 +96,7 @@ impl UnfitReason {
                  dead-letter queue, or the work queue whose messages wait here"
             ),
             Self::Untimed(retries) => format!(
-                "its retry queues ({retries}) have no x-message-ttl: a policy or each message says how long they hold \
+                "its retry queues ({retries}) have no x-message-ttl: a policy or each message sets how long they hold \
                  it, and those of a RetryPipeline have a fixed delay"
             ),
             Self::SharedWait(time) => format!(

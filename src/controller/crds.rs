@@ -30,11 +30,11 @@ const NAMED: usize = 5;
 /// Where the API server still serves none, or older ones, or can't be asked.
 pub async fn check(client: &Client) -> Result<(), ControllerError> {
     let end = Instant::now() + PATIENCE;
-    let mut told = false;
+    let mut is_logged = false;
     loop {
         match check_once(client).await {
             Err(error) if Instant::now() < end => {
-                if !std::mem::replace(&mut told, true) {
+                if !std::mem::replace(&mut is_logged, true) {
                     tracing::warn!(%error, "the CRDs are not ready yet; checking again for half a minute");
                 }
                 tokio::time::sleep(RECHECK).await;

@@ -23,14 +23,14 @@ macro_rules! words {
             /// All of them, in the order of the documentation.
             pub const ALL: &'static [Self] = &[$(Self::$word,)+];
 
-            /// The word as it stands in status, events and metrics.
+            /// The name as it appears in status, events and metrics.
             pub const fn as_str(self) -> &'static str {
                 match self {
                     $(Self::$word => stringify!($word),)+
                 }
             }
 
-            /// The value of that word, if it is one.
+            /// Parses a name; `None` if it is unknown.
             pub fn from_word(word: &str) -> Option<Self> {
                 Self::ALL.iter().copied().find(|known| known.as_str() == word)
             }
@@ -51,7 +51,7 @@ words! {
         Ready,
         /// False where a classic queue makes dead-lettering at-most-once.
         AtLeastOnce,
-        /// True while the broker differs from what the pipeline says.
+        /// True while the broker differs from the pipeline's spec.
         Drifted,
         /// True while `suspend` keeps the operator from acting; Ready stays as it was.
         Suspended,
@@ -68,7 +68,7 @@ words! {
 words! {
     /// Why a condition of a RetryPipeline has its status.
     PipelineReason {
-        /// Everything on the broker is as the pipeline says.
+        /// All objects on the broker match the spec.
         Reconciled,
         /// Work is under way; no result yet.
         Progressing,
@@ -100,11 +100,11 @@ words! {
         PluginMissing,
         /// An object exists with other arguments, which can't be changed.
         ArgumentMismatch,
-        /// A policy exists already where ours would have to be.
+        /// Another policy already exists where Redrive's policy is needed.
         PolicyConflict,
-        /// A foreign policy overrules ours, or is a danger to our queues.
+        /// A foreign policy overrides Redrive's policy, or endangers the pipeline's queues.
         PolicyShadowed,
-        /// An object belongs to someone else.
+        /// An object has another owner.
         Conflict,
         /// Messages are left in queues that were to be deleted.
         QueueNotEmpty,
@@ -128,7 +128,7 @@ words! {
         InvalidSpec,
         /// Consumers take messages without acknowledgement: those that fail are lost.
         AutoAcknowledging,
-        /// Consumers requeue messages that fail, which come back at once.
+        /// Consumers requeue failed messages, which are redelivered at once.
         Requeueing,
         /// Consumers end while they hold messages.
         Crashing,
@@ -144,7 +144,7 @@ words! {
     ReplayCondition {
         /// The summary: Unknown while it runs.
         Succeeded,
-        /// True once a valid approval is there, or none is needed.
+        /// True once a valid approval exists, or none is needed.
         Approved,
         /// True while messages move.
         Running,
@@ -184,13 +184,13 @@ words! {
         Paused,
         /// A few messages test whether failures are over.
         Canary,
-        /// A guard ended it for good.
+        /// A guard ended it permanently.
         Stopped,
-        /// A person ended it.
+        /// A user ended it.
         Cancelled,
         /// Every selected message was moved.
         Completed,
-        /// It reached the end, but some messages stayed.
+        /// It reached the end, but some messages were left in the queue.
         CompletedWithFailures,
         /// Every selected message was moved, and some of them are dead letters again.
         MessagesReturned,

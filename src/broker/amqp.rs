@@ -29,7 +29,7 @@ const LEADER_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long a connection or a channel may take to close.
 const CLOSING: Duration = Duration::from_secs(5);
 
-/// AMQP's reply codes that are told apart here.
+/// The AMQP reply codes that this module distinguishes.
 pub(super) mod code {
     pub(in crate::broker) const ACCESS_REFUSED: u16 = 403;
     pub(in crate::broker) const NOT_FOUND: u16 = 404;
@@ -46,7 +46,7 @@ pub(super) const EVENT_FRAME: u32 = 32 << 10;
 
 /// Connects to a vhost, each address checked by the guard, TLS with the same
 /// roots and client certificate as HTTP. `name` is what the broker shows of
-/// the connection. Nothing reconnects by itself.
+/// the connection. There is no automatic reconnect.
 ///
 /// # Errors
 /// [`BrokerError::Unauthorized`], [`BrokerError::VhostNotFound`],
@@ -116,7 +116,7 @@ pub(super) async fn connect_with(
     }
 }
 
-/// What a passive declaration tells of a queue, exact and current.
+/// The result of a passive declaration of a queue: exact and current.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PassiveDeclaration {
     /// Messages that are ready.
@@ -125,8 +125,7 @@ pub struct PassiveDeclaration {
     pub consumers: u32,
 }
 
-/// What each queue says to a passive declaration, one after the other; `None` if there is no
-/// such queue.
+/// Declares each queue passively, one after the other; `None` for a queue that does not exist.
 ///
 /// It sees neither unacknowledged messages nor dead letters that wait for their next queue
 /// (API-05), so it proves nothing alone. One channel serves all; a queue that is missing or

@@ -43,7 +43,7 @@ impl Backpressure {
         self.replace(Some(ReadAllowance { bytes: READ_AHEAD, consumer: consumer.clone(), socket: None }));
     }
 
-    /// Lets the socket be read freely.
+    /// Removes the limit on reads from the socket.
     pub(super) fn lift(&self) {
         self.replace(None);
     }

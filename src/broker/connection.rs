@@ -12,7 +12,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use sha2::{Digest, Sha256};
 
 /// Why a Secret does not describe a broker. Each sentence names the key and
-/// says what to write; none repeats a value that could be secret.
+/// the value to write; none repeats a value that could be secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EndpointError {
     /// A required key is missing or empty.
@@ -41,7 +41,7 @@ impl EndpointError {
     }
 }
 
-/// Who we are on the broker.
+/// The credentials for the broker.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Credentials {
     /// The user's name; it can't contain a colon (HTTP Basic).
@@ -74,7 +74,7 @@ impl fmt::Debug for ClientCertificate {
 /// One listener of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerAddress {
-    /// Whether it speaks TLS.
+    /// Whether it uses TLS.
     pub tls: bool,
     /// A host name, an IPv4 address, or an IPv6 address without brackets.
     pub host: String,
@@ -93,7 +93,7 @@ impl fmt::Display for BrokerAddress {
     }
 }
 
-/// What an [`Endpoint`] is made of, before anything has been checked.
+/// The unvalidated parts of an [`Endpoint`].
 #[derive(Clone, Copy, Default)]
 pub struct EndpointParts<'a> {
     /// The management API: `http(s)://host:port/prefix`, or without scheme.
@@ -113,7 +113,7 @@ pub struct EndpointParts<'a> {
     pub key: Option<&'a [u8]>,
 }
 
-/// Where a broker is, who we are there, and whom to trust.
+/// A broker's addresses, the credentials for it, and the trusted certificates.
 ///
 /// Two endpoints with equal [`Endpoint::fingerprint`] may share connections and
 /// snapshots; no others may.
@@ -130,7 +130,7 @@ pub struct Endpoint {
     pub credentials: Credentials,
     /// The only authorities to trust, PEM; `None`: the system's.
     pub ca: Option<Vec<u8>>,
-    /// What we identify ourselves with in TLS.
+    /// The client's identity in TLS.
     pub identity: Option<ClientCertificate>,
 }
 

@@ -1,4 +1,4 @@
-//! What can go wrong between us and a broker.
+//! Errors of calls to a broker.
 
 use std::borrow::Cow;
 use std::error::Error;
@@ -9,10 +9,9 @@ use std::sync::Arc;
 /// server, so it belongs into no status.
 pub type Cause = Arc<dyn Error + Send + Sync>;
 
-/// Why a call failed. `Display` is fit for a condition's message: bounded,
-/// without secrets, and without a word from a server that has not proved to be
-/// a RabbitMQ, but for the names and dates of its certificate. Cloning is cheap, since one failure concerns all
-/// pipelines.
+/// Why a call failed. `Display` is fit for a condition's message: bounded, without secrets, and without text from a
+/// server that has not proved to be RabbitMQ, except for the names and dates of its certificate. Cloning is cheap,
+/// since one failure concerns all pipelines.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum BrokerError {
     /// No connection, or it broke before the answer was complete.
@@ -22,7 +21,7 @@ pub enum BrokerError {
         address: String,
         /// A fixed phrase, such as `connection refused`.
         why: &'static str,
-        /// What the operating system or the client said.
+        /// The error of the operating system or the client.
         #[source]
         source: Option<Cause>,
     },
@@ -65,7 +64,7 @@ pub enum BrokerError {
         username: String,
         /// What was tried, such as `declare queue "orders" in vhost "/"`.
         action: String,
-        /// What the broker said.
+        /// The reason that the broker reported.
         reason: String,
     },
     /// TLS failed: trust, name, validity, or no TLS at all.
@@ -73,9 +72,9 @@ pub enum BrokerError {
     Tls {
         /// Host and port.
         address: String,
-        /// What to look at, and what to do.
+        /// What to check, and what to do.
         why: Cow<'static, str>,
-        /// What the TLS library said.
+        /// The error of the TLS library.
         #[source]
         source: Option<Cause>,
     },
@@ -95,8 +94,8 @@ pub enum BrokerError {
         /// What is missing.
         reason: String,
     },
-    /// The vhost does not exist, or is said not to (VHO-09: before 4.3.1 and
-    /// 4.2.7 a restarting node could say so of any). Confirm before cleaning up.
+    /// The vhost does not exist, or is reported as missing (VHO-09: before 4.3.1 and 4.2.7 a restarting node could
+    /// report that for any vhost). Confirm before cleaning up.
     #[error("the vhost {vhost:?} does not exist")]
     VhostNotFound {
         /// Its name.
@@ -122,7 +121,7 @@ pub enum BrokerError {
         /// The broker's sentence, which names the limit.
         reason: String,
     },
-    /// Bindings still lead from an exchange that should go only if unused.
+    /// An exchange that is to be deleted only if unused is still the source of bindings.
     #[error("can't {action}: it is in use")]
     InUse {
         /// What was tried.
@@ -193,7 +192,7 @@ pub enum BrokerError {
     Setup {
         /// Host and port.
         address: String,
-        /// What the TLS library said.
+        /// The error of the TLS library.
         #[source]
         source: Option<Cause>,
     },
@@ -215,7 +214,7 @@ impl BrokerError {
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
-            // NotFound: an object went away between the check and the call.
+            // NotFound: an object was deleted between the check and the call.
             Self::Unreachable { .. }
             | Self::Timeout { .. }
             | Self::ServerError { .. }

@@ -1,8 +1,8 @@
-//! What a broker tells of its changes: the events of the plugin `rabbitmq_event_exchange`.
+//! Broker events: the changes that the plugin `rabbitmq_event_exchange` reports.
 //!
 //! Guarantees: a storm costs bounded memory on both sides. The broker keeps the newest
-//! [`KEPT`] events, in a queue that goes with the connection, and no more than [`PREFETCH`] are
-//! under way. Where events may have been dropped, [`ReceivedEvents::complete`] says so.
+//! [`KEPT`] events, in a queue that is deleted with the connection, and no more than [`PREFETCH`] are in flight.
+//! [`ReceivedEvents::complete`] reports whether events may have been dropped.
 //!
 //! Left out: what an event means for whom (`topology::changes`), and all events but those of
 //! queues, exchanges, bindings, policies and vhosts. The exchange shows all vhosts to each user who may
@@ -33,7 +33,7 @@ pub const EXCHANGE: &str = "amq.rabbitmq.event";
 /// No more events wait at the broker; older ones are dropped.
 pub const KEPT: u32 = 5_000;
 
-/// No more events are under way to us.
+/// The most events in flight to this consumer.
 pub const PREFETCH: u16 = 256;
 
 /// The routing keys that are bound. That of bindings comes first: the event of the second binding proves that
@@ -45,13 +45,13 @@ const KEYS: [&str; 6] =
 /// then.
 const ASKED: u32 = KEPT / 4;
 
-/// Nothing waits at the broker where nothing comes for so long.
+/// If no event arrives for this long, none is queued on the broker.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// The first event comes within this time, also from a busy broker.
+/// The first event arrives within this time, even from a busy broker.
 const FIRST_EVENT: Duration = Duration::from_secs(10);
 
-/// Who did what the broker did by itself.
+/// The user name in events that the broker itself caused.
 const INTERNAL_USER: &str = "rmq-internal";
 
 /// Why no events can be consumed from a broker.
@@ -62,7 +62,7 @@ pub enum EventsError {
         "the broker has no exchange amq.rabbitmq.event in the vhost {vhost:?}: enable the plugin rabbitmq_event_exchange"
     )]
     NoExchange {
-        /// Where it was looked for.
+        /// The vhost that was checked.
         vhost: String,
     },
     /// The user may not consume events.
@@ -111,7 +111,7 @@ pub struct EventConsumer {
 }
 
 impl EventConsumer {
-    /// Connects and begins to consume. Whatever is changed from then on is heard.
+    /// Connects and begins to consume. Every later change is received as an event.
     ///
     /// # Errors
     /// [`EventsError`]; each question may take 30 seconds.
@@ -186,11 +186,11 @@ impl EventConsumer {
         Ok(received)
     }
 
-    /// Makes sure that events still come: where the plugin was disabled the exchange is gone, and
-    /// with it our bindings, without a notification.
+    /// Checks that events still arrive: disabling the plugin deletes the exchange, and with it this connection's
+    /// bindings, without a notification.
     ///
     /// # Errors
-    /// [`EventsError`], where none come any more.
+    /// [`EventsError`], if events no longer arrive.
     pub async fn check(&self) -> Result<(), EventsError> {
         answered(&self.endpoint, &self.vhost, bind(&self.channel, &self.queue)).await
     }
@@ -235,8 +235,8 @@ async fn answered<T>(
     }
 }
 
-/// A queue that only this connection sees, and that goes with it. What it has no room for is
-/// dropped at its head.
+/// Declares a queue that is exclusive to this connection and deleted with it. On overflow, messages are dropped
+/// from its head.
 async fn declare(channel: &Channel) -> lapin::Result<ShortString> {
     let options =
         QueueDeclareOptions { exclusive: true, auto_delete: true, ..QueueDeclareOptions::default() };
@@ -281,7 +281,7 @@ pub(super) fn parse_event(key: &str, headers: &FieldTable) -> Option<BrokerEvent
     Some(BrokerEvent { vhost: text(headers, place)?, change, by })
 }
 
-/// The arguments are told in a way that depends on version and settings, and left out.
+/// Omits the arguments: their format in an event depends on the broker's version and settings.
 fn binding(headers: &FieldTable) -> Option<Binding> {
     let name = text(headers, "destination_name")?;
     let destination = match text(headers, "destination_kind")?.as_str() {

@@ -49,7 +49,7 @@ impl AddressGuard {
     /// Whether this address may be connected to.
     ///
     /// # Errors
-    /// [`AddressRefused`] says what kind of address it is.
+    /// [`AddressRefused`] names the kind of address.
     pub fn check(&self, address: IpAddr) -> Result<(), AddressRefused> {
         if self.allow_local {
             return Ok(());

@@ -32,7 +32,7 @@ const QUEUES_PER_TIMEOUT: u64 = 2_000;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 /// The largest single answer; lists are read row by row instead.
 const MAX_ANSWER: usize = 4 << 20;
-/// As much of an error's body as is looked at.
+/// The most bytes that are read of an error's body.
 const MAX_REFUSAL: usize = 64 << 10;
 
 /// What a call is about, for messages.
@@ -184,8 +184,8 @@ impl ManagementHttp {
         Self { supervision, ..self }
     }
 
-    /// Lets the time limit of reads follow the size of the broker. Pages would not help: the broker builds the whole
-    /// list for each of them (`rabbit_mgmt_util:augment_resources/6`).
+    /// Scales the timeout of reads with the size of the broker. Pagination would not help: the broker builds the whole
+    /// list for each page (`rabbit_mgmt_util:augment_resources/6`).
     pub(crate) fn set_queue_count(&self, queues: u64) {
         let timeouts = u32::try_from(1 + queues / QUEUES_PER_TIMEOUT).unwrap_or(u32::MAX);
         self.read_timeouts.store(timeouts.min(10), Ordering::Relaxed);
@@ -218,7 +218,7 @@ impl ManagementHttp {
                 answer.not_rabbit("it redirects, which is not followed: put the final address into uri")
             );
         }
-        // A body that can't be read must not hide what the status says.
+        // A body that can't be read must not hide the HTTP status.
         let body = answer.bytes(MAX_REFUSAL).await.unwrap_or_default();
         Err(refusal::classify(self, status.as_u16(), &body, &about))
     }
@@ -318,7 +318,7 @@ fn refused_address(address: &str, error: &AddressRefused) -> BrokerError {
     BrokerError::AddressRefused { address: address.to_owned(), ip: error.address, kind: error.kind }
 }
 
-/// Sorts what went wrong before there was an answer, or in the middle of it.
+/// Classifies an error that occurred before or during the response.
 fn transport_error(address: &str, action: &str, error: reqwest::Error) -> BrokerError {
     let error = error.without_url();
     let address = address.to_owned();

@@ -24,7 +24,7 @@ use crate::topology::observed::{BrokerFacts, Totals};
 /// How many calls to one broker may be under way at the same time.
 pub const IN_FLIGHT: usize = 16;
 
-/// What `/api/overview` says of a broker.
+/// The response of `/api/overview`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Overview {
     /// Version and exchange types.
@@ -32,19 +32,19 @@ pub struct Overview {
     /// The version as the broker writes it, such as `4.3.6` or `4.4.0-rc.1`.
     pub version: String,
     /// The cluster's name, which operators may change at any time; see
-    /// [`Management::internal_cluster_id`] for what stays.
+    /// [`Management::internal_cluster_id`] for a stable identifier.
     pub cluster_name: String,
     /// Whether the broker runs without statistics (API-03); totals still work
     /// where `enable_queue_totals` is set or asked for.
     pub statistics_disabled: bool,
 }
 
-/// What `/api/whoami` says of us.
+/// The response of `/api/whoami`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WhoAmI {
-    /// Our user's name.
+    /// The authenticated user's name.
     pub name: String,
-    /// Our user's tags, such as `management`, `policymaker`, `administrator`.
+    /// The user's tags, such as `management`, `policymaker`, `administrator`.
     pub tags: BTreeSet<String>,
 }
 
@@ -63,8 +63,8 @@ impl WhoAmI {
     }
 }
 
-/// All that a queue holds, as far as the broker says; `None` is unknown.
-/// [`Management::queue_totals`] says how old it can be.
+/// A queue's message counts, as the broker reports them; `None` is unknown. See [`Management::queue_totals`] for
+/// how old they can be.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct QueueTotals {
     /// The counts of the totals mode. `messages` includes dead letters that
@@ -77,9 +77,8 @@ pub struct QueueTotals {
 }
 
 impl QueueTotals {
-    /// Whether the broker says of every place a message can be in that it is
-    /// empty. The two counts from the statistics can veto, but where they are
-    /// missing `messages` stands in for them, since it is their sum.
+    /// Whether the broker reports zero messages in every state. The two counts from the statistics can veto, but if
+    /// they are missing `messages` replaces them, since it is their sum.
     ///
     /// One check proves nothing, for it can be 5 seconds old: two, 10 seconds
     /// apart, with a ready count of zero over AMQP at the second.
@@ -212,7 +211,7 @@ impl Management {
         Ok(answer.get("value").and_then(Value::as_str).map(str::to_owned))
     }
 
-    /// Who we are and which tags we have.
+    /// The authenticated user and its tags.
     ///
     /// # Errors
     /// Every error of a connection.
@@ -340,7 +339,7 @@ fn alarm(alarm: &Value) -> String {
     super::refusal::bounded(&format!("{} on {}", field("resource"), field("node")))
 }
 
-/// Reads an overview, or says why it is none of RabbitMQ's.
+/// Parses an overview, or returns why it is not from RabbitMQ.
 fn parse_overview(answer: &Value) -> Result<Overview, &'static str> {
     let text = |key| answer.get(key).and_then(Value::as_str);
     let version = text("rabbitmq_version").ok_or("/api/overview has no rabbitmq_version")?;

@@ -22,7 +22,7 @@ pub struct BrokerMeter {
     policies: Family<BrokerCallLabels<1>, Histogram>,
 }
 
-/// From an answer beside us to the limit of a call.
+/// Histogram buckets, from the latency of a nearby broker to the timeout of a call.
 const SECONDS: [f64; 11] = [0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 5.0, 15.0, 30.0];
 
 impl Default for BrokerMeter {
@@ -92,7 +92,7 @@ pub(super) struct Measured<'a> {
 }
 
 impl Measured<'_> {
-    /// What the call is to be made in.
+    /// The tracing span of the call.
     pub(super) fn span(&self) -> Span {
         self.span.clone()
     }

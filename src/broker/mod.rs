@@ -1,14 +1,13 @@
 //! The only way to a RabbitMQ broker.
 //!
-//! [`Endpoint`] says where a broker is and who we are there; [`AddressGuard`]
+//! [`Endpoint`] holds a broker's addresses and credentials; [`AddressGuard`]
 //! decides at every connect whether that address may be talked to;
 //! [`Management`] reads and writes topology over HTTP; [`amqp`] opens AMQP
-//! connections under the same rules and reads exact counts; [`events`] hears what
-//! others change.
+//! connections under the same rules and reads exact counts; [`events`] receives the changes of other clients.
 //!
 //! Guarantees: nothing is written before `/api/overview` has shown a RabbitMQ;
-//! a foreign server's words never enter an error's text; secrets never enter
-//! `Debug` output or errors; no call is repeated by itself; every call ends, by
+//! a foreign server's text never enters an error message; secrets never enter
+//! `Debug` output or errors; no call is retried automatically; every call ends, by
 //! an answer or by its timeout.
 //!
 //! Left out: what ought to be there (`topology` decides that), retries and

@@ -1,10 +1,9 @@
 //! Moves all messages of a queue to another: each is published, confirmed, and only then
 //! acknowledged.
 //!
-//! Guarantees: every message is in one of the two queues at every moment; what is cut off, by a
-//! crash or a lost connection, doubles at most [`WINDOW`] messages, and [`move_all`] that is told
-//! to stop doubles none. The order stays. Left out: pace, audit and selection, which are a
-//! replay's.
+//! Guarantees: every message is in one of the two queues at every moment; a crash or a lost connection duplicates
+//! at most [`WINDOW`] messages, and stopping [`move_all`] duplicates none. The order is kept. Left out: pace, audit
+//! and selection, which belong to replays.
 
 use std::pin::Pin;
 use std::time::Duration;
@@ -41,10 +40,10 @@ const PRIORITY: i32 = -10;
 /// After so long without a message the queue is asked whether it is empty.
 const QUIET: Duration = Duration::from_millis(500);
 
-/// Without any progress for so long, another attempt is made on another connection.
+/// After this long without progress, the move is retried on a new connection.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Why messages stay where they are.
+/// Why messages could not be moved.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum MoveError {
     /// The connection.
@@ -78,7 +77,7 @@ impl MoveError {
     }
 }
 
-/// Moves what there is, until nothing is ready any more, and says how many.
+/// Moves messages until none is ready, and returns how many were moved.
 ///
 /// # Errors
 /// [`MoveError`]; what was moved until then is moved. Without progress it ends after a minute.
@@ -92,7 +91,7 @@ pub async fn move_all(
     let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive migration").await?;
     // An alarm blocks the connection that publishes, and the notice of its end must not wait behind deliveries.
     let publishing = amqp::connect(endpoint, guard, vhost, "redrive migration: publishes").await?;
-    // What is not acknowledged goes back when the connection closes.
+    // Unacknowledged messages are requeued when the connection closes.
     let moved = match MessageMover::begin(&connection, &publishing, from, to).await {
         Ok(mut moving) => {
             let moved = moving.run(stop).await;
@@ -207,8 +206,8 @@ impl<'a> MessageMover<'a> {
         Ok(self.moved)
     }
 
-    /// Waits for what is under way, as long as there is a connection: the consumer ends without an
-    /// error where that is lost, and confirms never come then.
+    /// Waits for outstanding confirms while the connection is open: if it is lost, the consumer ends without an
+    /// error and the confirms never arrive.
     async fn await_confirms(&mut self) -> Result<(), MoveFault> {
         while let Some((tag, confirmation)) = self.next_confirmed().await? {
             self.handle_confirm(tag, confirmation).await?;
@@ -292,7 +291,7 @@ impl<'a> MessageMover<'a> {
         self.channel.basic_ack(tag, BasicAckOptions { multiple: true }).await
     }
 
-    /// Whether nothing is ready; false as well if a message arrives first, or the queue's leader does not say.
+    /// Whether no message is ready; also false if a message arrives first, or the queue's leader reports no count.
     async fn is_queue_empty(&mut self) -> lapin::Result<bool> {
         let count = timeout(REQUEST_TIMEOUT, amqp::count(&self.channel, self.from.clone()));
         let arrival = Pin::new(&mut self.deliveries).peek();

@@ -27,9 +27,8 @@ pub struct ObjectNames {
 }
 
 impl Management {
-    /// Reads these objects and all policies of a vhost. Of whatever else is there
-    /// the result says nothing, so that "nothing else leads there" can't be told
-    /// from it.
+    /// Reads these objects and all policies of a vhost. The result omits all other objects, so it can't prove that
+    /// nothing else routes to one of these.
     ///
     /// A request for each object, and one more for the bindings of each that
     /// exists; for more than a few pipelines [`Management::snapshot`] is cheaper.
@@ -37,7 +36,7 @@ impl Management {
     /// # Errors
     /// As [`Management::snapshot`].
     pub async fn read_objects(&self, vhost: &str, names: &ObjectNames) -> Result<Observed, BrokerError> {
-        // The policies first: they tell a missing vhost from missing objects.
+        // The policies first: they distinguish a missing vhost from missing objects.
         let lists = futures::try_join!(self.policies("policies", vhost), self.operator_policies(vhost));
         let (policies, operator_policies) = self.explained(vhost, lists).await?;
         let mut observed = Observed::default();
@@ -124,7 +123,7 @@ impl Management {
         };
         let about = CallDescription::new("list", format!("bindings of {name:?}"), vhost);
         let answer = match self.send(ManagementCall::get(path::api(&segments)?, "", about), &[]).await {
-            // It went in this moment, and its bindings with it.
+            // It was deleted just now, together with its bindings.
             Err(BrokerError::NotFound { .. }) => return Ok(Vec::new()),
             answer => answer?,
         };

@@ -112,7 +112,7 @@ impl Drop for Deliveries {
     }
 }
 
-/// Waits for an answer, and drops the deliveries that come before it. They stay unacknowledged.
+/// Waits for a response, and drops the deliveries that arrive before it. They remain unacknowledged.
 pub(super) async fn skipping<T>(
     deliveries: &mut (impl Stream + Unpin),
     answer: impl Future<Output = T>,

@@ -2,14 +2,14 @@
 //!
 //! The management API gives 401 two meanings, 404 four, and wraps errors of
 //! the broker's core into 400 (API-06, API-08, API-09, NAM-08); only the body
-//! tells them apart: `{"error": "…", "reason": "…"}`.
+//! distinguishes them: `{"error": "…", "reason": "…"}`.
 
 use serde_json::Value;
 
 use super::error::BrokerError;
 use super::http::{CallDescription, ManagementHttp};
 
-/// As much of a broker's sentence as goes into a message, in characters.
+/// The most characters of a broker's reason that a message includes.
 const MAX_REASON: usize = 500;
 
 /// The two fields of an error's body, empty where they are not strings.
@@ -97,12 +97,11 @@ fn forbidden(http: &ManagementHttp, reason: Option<String>, about: &CallDescript
     }
 }
 
-/// PUT and POST into a missing vhost say `vhost_not_found`, bindings name what
-/// is missing, and all else says `Object Not Found` for a missing vhost and a
-/// missing object alike. Two answers must not be taken for absence, or things
-/// would count as cleaned up that are still there: 4.3 hides a vhost that the
-/// user has no permission in behind `not_found` / `Not Found` (4.0 says 401),
-/// and a 404 of another shape comes from something before the broker.
+/// PUT and POST into a missing vhost return `vhost_not_found`, bindings name what is missing, and all other calls
+/// return `Object Not Found` for a missing vhost and a missing object alike. Two responses must not be taken for
+/// absence, or objects that still exist would count as cleaned up: 4.3 hides a vhost that the user has no
+/// permission in behind `not_found` / `Not Found` (4.0 returns 401), and a 404 of another shape comes from a server
+/// in front of the broker.
 fn not_found(http: &ManagementHttp, refusal: Option<&ErrorBody>, about: &CallDescription<'_>) -> BrokerError {
     let (error, reason) =
         refusal.map_or(("", ""), |refusal| (refusal.error.as_str(), refusal.reason.as_str()));
@@ -158,7 +157,7 @@ pub(crate) fn bad_request(http: &ManagementHttp, reason: &str, about: &CallDescr
 }
 
 /// Whether the call crashed inside the broker, which is no refusal: 4.3 does so where a
-/// queue is deleted while a binding to it is made, and the next try finds it gone.
+/// queue is deleted while a binding to it is created, and the next try finds it gone.
 fn is_crash(reason: &str) -> bool {
     reason.starts_with("Request to node ")
         && reason.contains("failed with {'EXIT'")
@@ -178,7 +177,7 @@ pub(crate) fn inequivalent(reason: &str, vhost: &str) -> Option<(String, String,
 }
 
 /// `the value 'x' of type 'longstr'` becomes `'x' (longstr)`; `'x'` becomes
-/// `x`; `none` stays.
+/// `x`; `none` is unchanged.
 fn value(text: &str) -> String {
     if let Some(rest) = text.strip_prefix("the value '")
         && let Some((value, kind)) = rest.rsplit_once("' of type '")

@@ -38,7 +38,7 @@ impl RowSplitter {
     /// Takes the next piece and hands every row that it completes to `each`.
     ///
     /// # Errors
-    /// `()` when this is no list of objects, a row is too long, or `each` says so.
+    /// `()` if this is not a list of objects, a row is too long, or `each` fails.
     pub(crate) fn feed(
         &mut self,
         chunk: &[u8],

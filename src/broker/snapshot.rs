@@ -19,7 +19,7 @@ use crate::topology::observed::Observed;
 /// pipelines take it half the time.
 pub(super) const QUEUES: &str = "?disable_stats=true&enable_queue_totals=true&columns=name,type,durable,auto_delete,exclusive,arguments,state,messages,messages_ready,messages_unacknowledged";
 /// Without the totals, for which the broker leaves out each queue that does not work (QQ-07,
-/// measured on 4.0.5 and 4.3.6), although it is there with all that it holds.
+/// measured on 4.0.5 and 4.3.6), although it still exists with all its messages.
 const ALL_QUEUES: &str =
     "?disable_stats=true&columns=name,type,durable,auto_delete,exclusive,arguments,state";
 pub(super) const EXCHANGES: &str =

@@ -23,12 +23,12 @@ pub(crate) fn find<'a, T: Error + 'static>(error: &'a (dyn Error + 'static)) -> 
     None
 }
 
-/// How many names of a certificate are told, and how much of each.
+/// How many names of a certificate are reported, and how much of each.
 const NAMES: usize = 5;
 const NAME: usize = 100;
 
-/// What a TLS error means and what to do. Of the server's certificate it tells the names, where
-/// they are the trouble, and until when it was valid; the library's own text is not used.
+/// Explains a TLS error and what to do. Of the server's certificate it reports the names, if they are the cause,
+/// and the expiry date; the library's own text is not used.
 pub(crate) fn why(error: &rustls::Error) -> Cow<'static, str> {
     let fixed = match error {
         rustls::Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. }) => {

@@ -1,4 +1,4 @@
-//! What queues do, beside being as declared: consumers, and messages that wait inside.
+//! The runtime state of queues: their consumers, and messages that they hold back internally.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,8 +22,8 @@ const DELAYED: &str = "?columns=name,messages_delayed";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VhostConsumers {
     /// The users that consume from each queue that has consumers; an empty name where the broker
-    /// does not tell yet whom a consumer belongs to, and no name where our user may not see the
-    /// connections of others.
+    /// does not report the consumer's user yet, and no name where Redrive's user may not see the connections of
+    /// other users.
     pub users: BTreeMap<String, BTreeSet<String>>,
     /// How many each of these queues has; none where the broker keeps no statistics.
     pub counts: Option<BTreeMap<String, u64>>,
@@ -77,7 +77,7 @@ impl Management {
         Ok(self.each("queues", COUNTS, vhost, queues, count).await?.into_iter().collect())
     }
 
-    /// How many messages of each queue are neither ready nor delivered, where the broker says:
+    /// How many messages of each queue are neither ready nor delivered, if the broker reports it:
     /// dead letters that wait for their next queue, and delayed retries.
     ///
     /// # Errors
@@ -92,7 +92,7 @@ impl Management {
         Ok(waiting)
     }
 
-    /// How many messages of each queue are in delayed retry, where the broker says.
+    /// How many messages of each queue are in delayed retry, if the broker reports it.
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] for a missing vhost, and every error of a connection.
@@ -132,7 +132,7 @@ impl Row for ConsumerRow {
     fn field<'de, A: MapAccess<'de>>(&mut self, key: &str, map: &mut A) -> Result<bool, A::Error> {
         match key {
             "queue" => take_table(&mut self.queue, map),
-            // Of AMQP 1.0 the broker tells none.
+            // The broker reports none for AMQP 1.0.
             "channel_details" => take_table(&mut self.channel, map),
             _ => Ok(false),
         }

@@ -13,12 +13,12 @@ use crate::topology::model::QueueType;
 const DEFAULT_TYPES: &str = "?disable_stats=true&columns=name,default_queue_type";
 
 impl Management {
-    /// The type of a queue that is declared in a vhost without one, where the broker says.
+    /// The default queue type of a vhost, if the broker reports it.
     ///
     /// # Errors
     /// Every error of a connection.
     pub async fn default_queue_type(&self, vhost: &str) -> Result<Option<QueueType>, BrokerError> {
-        // One vhost by its name may be read by administrators alone, the list by everybody.
+        // Only administrators may read a vhost by name; every user may read the list.
         let about = CallDescription::new("list", "vhosts", vhost);
         let call = ManagementCall::get(path::api(&["vhosts"])?, DEFAULT_TYPES, about);
         let mut found = None;

@@ -1,4 +1,4 @@
-//! What the management API's answers look like, and what we keep of them.
+//! The formats of the management API's responses, and the fields that Redrive keeps.
 
 use std::collections::HashMap;
 
@@ -49,8 +49,7 @@ impl Row for QueueRow {
 }
 
 impl QueueRow {
-    /// The counts that the row holds; none of a queue that does not work (QQ-07), of which
-    /// the broker says zero.
+    /// The counts in the row; none for an unavailable queue (QQ-07), for which the broker reports zero.
     pub(crate) fn totals(&self) -> Totals {
         if !self.is_available() {
             return Totals::default();
@@ -182,7 +181,7 @@ impl Row for BindingRow {
 }
 
 impl BindingRow {
-    /// The queue that a binding of the default exchange stands for: each has one.
+    /// The queue of a binding from the default exchange: every queue has one.
     pub(crate) fn queue_by_default(&self) -> Option<&str> {
         let by_default = self.source.as_deref() == Some("");
         self.destination.as_deref().filter(|_| by_default)
@@ -258,8 +257,7 @@ fn whole(value: Scalar) -> Option<i64> {
 }
 
 impl PolicyRow {
-    /// The policy; nothing without name or pattern. What it applies to is
-    /// taken as everything where we don't know the word.
+    /// The policy; `None` without a name or pattern. An unknown `apply-to` value is treated as `all`.
     pub(crate) fn into_policy(self) -> Option<Policy> {
         let apply_to = match self.apply_to.as_deref() {
             Some("queues") => ApplyTo::Queues,

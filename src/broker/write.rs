@@ -1,6 +1,6 @@
 //! Changes to topology: idempotent, one request each (unbinding takes two).
 //!
-//! Bodies always say `durable: true`, `auto_delete: false` and an explicit
+//! Bodies always contain `durable: true`, `auto_delete: false` and an explicit
 //! `x-queue-type`: what is left out becomes a transient classic queue (IMM-08),
 //! and `exclusive` is never sent (IMM-09). Nothing is ever null (API-17).
 
@@ -17,7 +17,7 @@ use crate::topology::model::{Arg, Args, Binding, Destination, Exchange, Policy, 
 /// What a declaration found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Declared {
-    /// It was not there (201): it is ours.
+    /// It did not exist (201): Redrive created it.
     Created,
     /// It was there and is equal, or is a policy and was replaced (204).
     Existed,
@@ -88,8 +88,7 @@ impl Management {
         self.put(path::api(&["exchanges", vhost, &exchange.name])?, body, about).await
     }
 
-    /// Writes a user policy, whole; one of the same name is replaced without a
-    /// question (POL-20), so look at the snapshot first.
+    /// Writes a whole user policy; one of the same name is silently replaced (POL-20), so check the snapshot first.
     ///
     /// # Errors
     /// [`BrokerError::Refused`] for keys or values that the broker does not
@@ -141,7 +140,7 @@ impl Management {
     }
 
     /// Removes exactly this binding. The broker's key of it is looked up, never
-    /// made up: a wrong guess removes nothing, or another one (NAM-14).
+    /// computed: a wrong key removes nothing, or another binding (NAM-14).
     ///
     /// # Errors
     /// Every error of a connection.

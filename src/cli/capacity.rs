@@ -18,7 +18,7 @@ const MEMORY: f64 = 32.0;
 const MEMORY_WITH_TTL: f64 = 64.0;
 /// Properties, headers and the log's own fields.
 const OVERHEAD: f64 = 256.0;
-/// What x-death grows by for each queue that a message died in: 7 KB after 32 tiers.
+/// What x-death grows by for each queue that dead-lettered a message: 7 KB after 32 tiers.
 const DEATH: f64 = 220.0;
 /// The broker's group size where none is given.
 const REPLICAS: i64 = 3;

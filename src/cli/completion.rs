@@ -60,7 +60,7 @@ pub(super) fn run(arguments: &CompletionArguments) -> CommandOutcome {
 
 /// Answers a shell that asks for completions, and then ends the process.
 pub(super) fn answer_shell() {
-    // With the flags that may stand before the verb.
+    // With the flags that may precede the verb.
     CompleteEnv::with_factory(|| Cluster::augment_args(Arguments::command())).var(VARIABLE).complete();
 }
 

@@ -86,7 +86,7 @@ pub(super) struct Manifest {
     pub(super) namespace: String,
     /// Its name.
     pub(super) name: String,
-    /// Its UID, where the file came out of a cluster.
+    /// Its UID, if the file was exported from a cluster.
     pub(super) uid: Option<String>,
     /// The pending plan that it allows.
     pub(super) consent: Option<String>,
@@ -303,7 +303,7 @@ fn beyond_the_schema(
     let expanded = manifest.pipeline(unchecked).err().unwrap_or_default();
     for problem in expanded {
         let field = format!("spec.{}", problem.field);
-        // Both say the same of some fields, and what is missing has no wrong parts.
+        // Both report the same problem for some fields, and a missing field has no invalid children.
         let covers = |other: &str| {
             field.strip_prefix(other).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
         };

@@ -182,7 +182,7 @@ pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
     report.outcome.max(printed)
 }
 
-/// Prints the whole topology, or what is wrong with it: a broker would load half of it without a word.
+/// Prints the whole topology, or its errors: a broker would silently load an incomplete one.
 fn print_definitions(report: &PlanReport) -> CommandOutcome {
     let errors = report.errors.iter().map(ToString::to_string);
     let blocked = report.pipelines.iter().flat_map(|planned| &planned.plan.blocked).map(ToString::to_string);

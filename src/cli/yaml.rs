@@ -272,7 +272,7 @@ impl<'de> Visitor<'de> for NodeVisitor {
         let (mut map, mut parts) = (Map::new(), Vec::new());
         while let Some(Spanned { value: key, referenced, .. }) = entries.next_key::<Spanned<String>>()? {
             let node: Node = entries.next_value()?;
-            // The key's own line says more than the one on which its value begins.
+            // The key's line is more useful than the line on which its value begins.
             let lines = Lines { line: line_number(referenced.line()), parts: node.parts };
             parts.push((Segment::Key(key.clone()), lines));
             map.insert(key, node.value);

@@ -57,8 +57,8 @@ where
     written(api.patch(&object.name_any(), &PatchParams::default(), &Patch::Merge(&patch))).await
 }
 
-/// Whether the resource is not as the write expects it. Of a JSON patch whose test fails the
-/// API server says 422 without a cause; a resource that would be invalid has causes.
+/// Whether the resource is not as the write expects it. For a JSON patch whose test fails the API server returns
+/// 422 without a cause; for an invalid resource it lists causes.
 fn is_conflict(status: &Status) -> bool {
     let has_causes = status.details.as_ref().is_some_and(|details| !details.causes.is_empty());
     status.code == 409 || (status.code == 422 && !has_causes)

@@ -1,6 +1,6 @@
 //! How long to wait after a failure: per resource, growing, with jitter.
 //!
-//! The delays are kept by UID, so that a recreated resource starts afresh, and
+//! The delays are kept by UID, so that a recreated resource starts without one, and
 //! are forgotten at the first success.
 
 use std::collections::HashMap;

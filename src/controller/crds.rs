@@ -44,8 +44,8 @@ pub async fn check(client: &Client) -> Result<(), ControllerError> {
     }
 }
 
-/// Whether the kind is there and may be read: in one of the namespaces, since rights in another may
-/// come later.
+/// Whether the kind is served and may be read in at least one of the namespaces, since permissions in another may
+/// be granted later.
 pub(super) async fn is_served(apis: &[Api<GuardedPipeline>]) -> Result<(), ControllerError> {
     let (mut outcome, one) = (Ok(()), ListParams::default().limit(1));
     for api in apis {

@@ -23,7 +23,7 @@ const IN_FLIGHT: usize = 1;
 /// The component that events name as their source.
 const REPORTER: &str = "redrive.dev/operator";
 
-/// Whether an event is good or bad news.
+/// Whether a Kubernetes event is normal or a warning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EventKind {
     Normal,

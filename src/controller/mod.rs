@@ -110,7 +110,7 @@ pub(crate) struct Context {
     pub(crate) convergence: metrics::Convergence,
 }
 
-/// Why the operator can't start or go on.
+/// Why the operator can't start or continue.
 #[derive(Debug, thiserror::Error)]
 pub enum ControllerError {
     /// The API server does not answer as it should.

@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 
 use super::api_server::{WriteError, written};
 
-/// The steps from one status to another, by top-level keys; those of `others` stay as they are.
+/// The steps from one status to another, by top-level keys; the keys in `others` are not changed.
 pub(super) fn steps(before: &impl Serialize, after: &impl Serialize, others: &[&str]) -> Vec<Value> {
     let (before, after) = (as_map(before), as_map(after));
     let ours = |key: &&String| !others.contains(&key.as_str());
@@ -29,7 +29,7 @@ pub(super) fn set(key: &str, value: &Value) -> Value {
 }
 
 /// Carries out the steps of a JSON patch below the status of this resource and of no other.
-/// `seen` tells whether the resource was seen with a status; where it was not, `exists` is a
+/// `seen` is whether the resource was seen with a status; where it was not, `exists` is a
 /// guess whether it has one by now.
 ///
 /// # Errors

@@ -20,7 +20,7 @@ pub(crate) struct QueueNumbers {
     pub(crate) totals: Totals,
     /// Dead letters on their way out.
     pub(crate) dead_lettering: i64,
-    /// None where the broker does not tell.
+    /// `None` if the broker does not report it.
     pub(crate) consumers: Option<u64>,
     /// The first of the latest reads in a row that have all found messages.
     pub(crate) filled: Option<SystemTime>,

@@ -36,7 +36,7 @@ pub(crate) enum SecretError {
     Unreadable {
         /// Its name.
         name: String,
-        /// What the API server said.
+        /// The API server's error.
         #[source]
         source: kube::Error,
     },
@@ -56,7 +56,7 @@ pub(crate) struct Secrets {
     client: Client,
     fresh_for: Duration,
     cache: Mutex<HashMap<SecretKey, Cached>>,
-    /// The last endpoint of each name, for deletions that come after the Secret's.
+    /// The last endpoint of each name, for pipelines that are deleted after their Secret.
     last: Mutex<HashMap<SecretKey, Arc<Endpoint>>>,
     /// One reading at a time for each name, so that a thousand pipelines at the
     /// start cause one request.

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::metrics::{Metrics, MetricsFormat};
 
-/// How far a process has come.
+/// The lifecycle stage of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum ProcessStage {
@@ -28,7 +28,7 @@ pub enum ProcessStage {
     Stopping,
 }
 
-/// How far this process has come; clones share it.
+/// The lifecycle stage of this process; clones share it.
 #[derive(Clone, Debug)]
 pub struct Health(Arc<AtomicU8>);
 
@@ -39,7 +39,7 @@ impl Default for Health {
 }
 
 impl Health {
-    /// Goes on to a stage, never back.
+    /// Advances to a stage, never to an earlier one.
     pub fn reach(&self, stage: ProcessStage) {
         self.0.fetch_max(stage as u8, Ordering::AcqRel);
     }

@@ -25,8 +25,8 @@ pub async fn infer_config() -> Result<Config, InferConfigError> {
     Config::infer().await.map(apply_no_proxy)
 }
 
-/// Drops the proxy of `HTTPS_PROXY` where `NO_PROXY` names the API server: kube 5.0 looks there for
-/// the proxy's own name. A proxy of the kubeconfig stays.
+/// Drops the proxy of `HTTPS_PROXY` where `NO_PROXY` names the API server: kube 5.0 searches that list for the
+/// proxy's own name. A proxy of the kubeconfig is kept.
 #[must_use]
 pub fn apply_no_proxy(mut config: Config) -> Config {
     let variable = |name| std::env::var(name).ok().filter(|text| !text.is_empty());
@@ -63,7 +63,7 @@ pub fn client(config: Config) -> kube::Result<Client> {
     client_of_term(config, Term::unlimited(), Calls::default())
 }
 
-/// A client whose writes also fail with [`TermOver`] once the term has ended, those included that it repeats by itself.
+/// A client whose writes also fail with [`TermOver`] once the term has ended, including its automatic retries.
 ///
 /// # Errors
 /// Fails if the configuration is invalid.

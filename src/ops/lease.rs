@@ -21,7 +21,7 @@ use tokio::time::{sleep, timeout};
 
 use super::term::Term;
 
-/// The time from the last renewal of a leader that has died until another process leads.
+/// The time from the last renewal of a crashed leader until another process leads.
 const LASTS: Duration = Duration::from_secs(15);
 
 /// A Lease is free if this process has seen no renewal for this long. Together with the check before and
@@ -186,8 +186,8 @@ impl Leader<'_> {
         self.term.end();
     }
 
-    /// Whether the Lease is still ours, where that can be said: a renewal may have arrived although
-    /// its answer has not.
+    /// Whether this process still holds the Lease, if that can be determined: a renewal may have succeeded although
+    /// its response was lost.
     async fn read_lease(&mut self) -> Option<bool> {
         let found = within(self.candidate.api.get_opt(&self.candidate.name)).await.ok()?;
         // If the Lease was deleted, the first process that creates it leads.

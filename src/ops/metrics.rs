@@ -86,7 +86,7 @@ impl Metrics {
         add(&mut self.registry.write().unwrap_or_else(PoisonError::into_inner));
     }
 
-    /// Says whether this process leads under a Lease of this name.
+    /// Records whether this process leads under a Lease of this name.
     pub fn leads(&self, lease: &str, leads: bool) {
         self.leads.get_or_create(&[("name", lease.to_owned())]).set(leads.into());
     }
@@ -171,14 +171,14 @@ impl Reconciles {
         );
     }
 
-    /// Says how many may be under way at once.
+    /// Records the concurrency limit.
     pub(crate) fn limit(&self, kind: &'static str, most: u16) {
         self.most.get_or_create(&[("controller", kind)]).set(most.into());
         // A counter that begins with its first error has no increase then.
         drop(self.errors.get_or_create(&[("controller", kind)]));
     }
 
-    /// Counts one; `ended` tells from its result how it went.
+    /// Counts one; `ended` derives the outcome from its result.
     pub(crate) async fn count<T>(
         &self,
         kind: &'static str,

@@ -36,7 +36,7 @@ impl Term {
         millis(self.began.elapsed()) < self.until.load(Ordering::Acquire)
     }
 
-    /// Lets it hold until a later moment. One that has ended stays so.
+    /// Extends the term. A term that has ended can't be extended.
     pub fn prolong(&self, end: Instant) {
         let end = millis(end.saturating_duration_since(self.began));
         let now = millis(self.began.elapsed());
@@ -44,7 +44,7 @@ impl Term {
         let _ = self.until.fetch_update(Ordering::AcqRel, Ordering::Acquire, prolonged);
     }
 
-    /// Ends it now, for good.
+    /// Ends the term now, permanently.
     pub fn end(&self) {
         self.until.store(0, Ordering::Release);
     }

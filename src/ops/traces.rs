@@ -40,7 +40,7 @@ const LAST: Duration = Duration::from_secs(2);
 /// Why traces can't be set up.
 #[derive(Debug, thiserror::Error)]
 pub enum TracesError {
-    /// No client can be made.
+    /// The HTTP client can't be created.
     #[error("can't create the HTTP client for traces")]
     Client(#[from] reqwest::Error),
     /// The address is none.
@@ -54,12 +54,12 @@ pub struct Traces(SdkTracerProvider);
 
 impl Traces {
     /// Sends to a collector, by the base URL of its OTLP over HTTP, such as `http://collector:4318`.
-    /// Headers, sampling and the attributes of the resource are what the environment says in
+    /// Headers, sampling and the attributes of the resource are read from the environment, from
     /// OpenTelemetry's own variables. Not for an asynchronous context, where its client would block.
     ///
     /// # Errors
-    /// Where the address is none, or no client can be made. A collector that can't be reached is no
-    /// error: its spans are lost, and the log says so.
+    /// If the address is invalid, or the client can't be created. An unreachable collector is not an error: its
+    /// spans are lost, which is logged.
     pub fn to(endpoint: &str) -> Result<Self, TracesError> {
         let url = format!("{}/v1/traces", endpoint.trim_end_matches('/'));
         let mut client = reqwest::blocking::Client::builder().timeout(TIMEOUT).no_proxy();
@@ -93,7 +93,7 @@ impl Traces {
     }
 }
 
-/// What the environment says of this process goes before what we say.
+/// Attributes from the environment take precedence over Redrive's defaults.
 fn resource() -> Resource {
     let ours = [
         KeyValue::new("service.name", "redrive"),

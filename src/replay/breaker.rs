@@ -1,4 +1,4 @@
-//! Whether replayed messages fail again: how many came back to the origin queue.
+//! Detects whether replayed messages fail again, by counting those that return to the origin queue.
 //!
 //! A replay gets no report that its messages fail: they come back to the queue. So the breaker counts the messages
 //! in the queue (ready, or held by the replay), less those that were there before, less the usual arrivals.
@@ -17,7 +17,7 @@ pub struct OriginQueueCheck {
     pub ready: u64,
     /// Messages that we hold unacknowledged, counted before the broker was asked.
     pub held: u64,
-    /// Messages that should be there if nothing had come: ready when this pass began, less
+    /// Messages expected in the queue if none had arrived: ready when this pass began, less
     /// those acknowledged since.
     pub expected: u64,
     /// Messages moved by the run so far.
@@ -33,7 +33,7 @@ struct ReturnSample {
     time: Duration,
 }
 
-/// Counts what comes back, over the last messages moved.
+/// Counts returned messages, over the last messages moved.
 #[derive(Clone, Debug)]
 pub struct CircuitBreaker {
     /// Arrivals per second before the run.
@@ -46,19 +46,19 @@ pub struct CircuitBreaker {
 }
 
 impl CircuitBreaker {
-    /// A breaker that expects so many arrivals per second besides ours.
+    /// A breaker that expects `usual` arrivals per second in addition to returned messages.
     #[must_use]
     pub fn new(usual: f64) -> Self {
         Self { usual: usual.max(0.0), before: 0, arrived: 0, marks: VecDeque::new() }
     }
 
-    /// Arrivals per second that it expects besides ours.
+    /// Expected arrivals per second in addition to returned messages.
     #[must_use]
     pub fn usual(&self) -> f64 {
         self.usual
     }
 
-    /// Begins a pass: counts start from the current ones, and older marks stay.
+    /// Begins a pass: counts start from the current ones, and older marks are kept.
     pub fn begin_pass(&mut self, moved: u64, now: Duration) {
         self.before += std::mem::take(&mut self.arrived);
         if self.marks.is_empty() {
@@ -66,7 +66,7 @@ impl CircuitBreaker {
         }
     }
 
-    /// Forgets what came back so far, after a test that went well.
+    /// Resets the count of returned messages, after a successful canary test.
     pub fn forget(&mut self) {
         self.marks.clear();
     }
@@ -82,7 +82,7 @@ impl CircuitBreaker {
         });
     }
 
-    /// How many came back while the last `sample` messages moved.
+    /// How many messages returned while the last `sample` messages moved.
     pub fn returns(&mut self, sample: u32) -> u64 {
         let Some(last) = self.marks.back().copied() else { return 0 };
         let from = last.moved.saturating_sub(u64::from(sample));
@@ -93,7 +93,7 @@ impl CircuitBreaker {
         returned(last.arrived - first.arrived, self.usual, last.time.saturating_sub(first.time))
     }
 
-    /// How many came back, if those are too many.
+    /// The number of returned messages, if it trips the breaker.
     pub fn trips(&mut self, guard: &RunGuard) -> Option<u64> {
         Some(self.returns(guard.sample)).filter(|returns| are_too_many(*returns, guard))
     }

@@ -11,7 +11,7 @@ use super::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence}
 use super::selection::{CompiledSelection, SelectionAnswer};
 use crate::topology::names::MAX_NAME_BYTES;
 
-/// Says what becomes of each message: selection, limits for each message and rewriting in one.
+/// Decides what happens to each message: selection, limits for each message and rewriting in one.
 pub trait MessageClassifier: Send + 'static {
     /// Classifies a message. Called off the task that does the IO.
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision;
@@ -44,9 +44,9 @@ impl Failures {
 
 /// Classifies the messages of one run.
 ///
-/// In this order: what this run moved before and what died after the fence stays; then the
-/// selection decides; then how often the message was replayed; then where it goes; then
-/// whether it can be published at all.
+/// In this order: messages that this run moved before or that were dead-lettered after the fence are left in the
+/// queue; then the selection decides; then how often the message was replayed; then its target; then whether it can
+/// be published at all.
 pub struct ReplayClassifier {
     selection: CompiledSelection,
     target: ReplayTarget,
@@ -83,12 +83,12 @@ impl ReplayClassifier {
         self.failures.clone()
     }
 
-    /// Why a message stays before the selection is evaluated.
+    /// Why a message is left in the queue before the selection is evaluated.
     fn stands_behind(&self, message: &Message, fence: RunFence) -> Option<KeptReason> {
         if was_moved_by(message, &self.rewriting.request, fence) {
             return Some(KeptReason::Returned);
         }
-        // Deaths are told in whole seconds, rounded down: later is later for sure.
+        // Dead-lettering times are whole seconds, rounded down: one that compares as later is certainly later.
         let died = death::last_time(message).map(|time| time.saturating_mul(1_000));
         died.is_some_and(|died| died > fence.time).then_some(KeptReason::BehindFence)
     }

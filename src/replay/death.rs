@@ -1,4 +1,4 @@
-//! How a message died: what the broker and the clients wrote into its headers.
+//! How a message was dead-lettered: what the broker and the clients wrote into its headers.
 //!
 //! Guarantees: whatever a header holds, nothing panics; what is malformed counts as absent.
 //! The broker writes `x-death` and `x-first-death-*` itself, but in a queue that applications
@@ -16,7 +16,7 @@ const MAX_DEATHS: usize = 1_000;
 /// One entry of `x-death`: all deaths in one queue for one reason.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Death {
-    /// The queue in which it died.
+    /// The queue that dead-lettered it.
     pub queue: Option<String>,
     /// Why, such as `rejected` or `expired`.
     pub reason: Option<String>,
@@ -24,7 +24,7 @@ pub struct Death {
     pub exchange: Option<String>,
     /// The routing keys that it had been published with, CC included.
     pub routing_keys: Vec<String>,
-    /// When it died there first, in seconds since 1970.
+    /// When that queue first dead-lettered it, in seconds since 1970.
     pub time: Option<u64>,
 }
 
@@ -33,7 +33,7 @@ pub struct Death {
 pub struct Deaths {
     /// The first one, as far as it is known.
     pub first: Option<Death>,
-    /// Why it died last.
+    /// Why it was last dead-lettered.
     pub last_reason: Option<String>,
     /// The latest time of all entries, in seconds since 1970. An entry holds the time of its
     /// *first* death, so that the last death was at this time or later.
@@ -43,7 +43,7 @@ pub struct Deaths {
 /// What failures are counted by in a plan; each part is absent where no client wrote it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Class {
-    /// Why it died last.
+    /// Why it was last dead-lettered.
     pub reason: Option<String>,
     /// The type of the error that it met.
     pub error_type: Option<String>,
@@ -53,7 +53,7 @@ pub struct Class {
     pub stack_hash: Option<String>,
 }
 
-/// What the headers say of a message's deaths.
+/// Reads a message's dead-lettering history from its headers.
 #[must_use]
 pub fn deaths(message: &Message) -> Deaths {
     let properties = &message.properties;
@@ -95,7 +95,7 @@ pub fn entered(message: &Message) -> Option<u64> {
 }
 
 /// How often a message was delivered, as quorum queues count; the number rises with each
-/// delivery, also with those that look only.
+/// delivery, including those that only inspect the message.
 #[must_use]
 pub fn delivery_count(message: &Message) -> Option<u64> {
     let header = |name| message.properties.header(name).and_then(HeaderValue::as_count);

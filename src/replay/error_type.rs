@@ -15,7 +15,7 @@ const STACK_TRACE: &str = "x-exception-stacktrace";
 /// The longest type that is believed to be one, in bytes.
 const MAX_BYTES: usize = 255;
 
-/// The type, by the first of these that is there: our header, that of a framework, the cause in a
+/// The type, from the first of these that exists: Redrive's header, that of a framework, the cause in a
 /// stack trace.
 #[must_use]
 pub fn error_type(message: &Message) -> Option<String> {

@@ -7,7 +7,7 @@ use sha2::{Digest, Sha256};
 use super::death;
 use super::message::{HeaderTable, HeaderValue, Message, Properties};
 
-/// Headers that the broker changes with every delivery, also when a message is only looked at
+/// Headers that the broker changes with every delivery, also when a message is only inspected
 /// or read again after a crash: with them, the two copies would have two ids.
 const COUNTERS: [&str; 2] = ["x-delivery-count", "x-acquired-count"];
 

@@ -66,13 +66,13 @@ pub struct Properties {
     pub priority: Option<u8>,
     /// What it answers.
     pub correlation_id: Option<String>,
-    /// Where an answer goes.
+    /// The address for replies.
     pub reply_to: Option<String>,
     /// Its time to live, as a text in milliseconds.
     pub expiration: Option<String>,
     /// Its id.
     pub message_id: Option<String>,
-    /// When it was made, in seconds since 1970.
+    /// When it was created, in seconds since 1970.
     pub timestamp: Option<u64>,
     /// Its kind.
     pub kind: Option<String>,
@@ -87,9 +87,9 @@ pub struct Properties {
 /// A message that was read from a queue.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Message {
-    /// The exchange it came through last.
+    /// The exchange that it was last published to.
     pub exchange: String,
-    /// The routing key it came with last.
+    /// The routing key that it was last published with.
     pub routing_key: String,
     /// Whether it was delivered before.
     pub redelivered: bool,
@@ -136,7 +136,7 @@ impl HeaderValue {
         }
     }
 
-    /// The value as people write it: texts as they are, numbers in digits, `true` and
+    /// The value as users write it: texts as they are, numbers in digits, `true` and
     /// `false`, times in seconds since 1970. Nothing for bytes, lists, tables and void.
     pub fn printed(&self) -> Option<String> {
         match self {

@@ -1,7 +1,7 @@
 //! Replays of dead letters, as pure data and pure functions.
 //!
 //! What it is: which messages move ([`run::Run`]), what a moved message looks like, how fast
-//! it may go, when a run pauses or stops by itself, and the state machine that reads,
+//! it is published, when a run pauses or stops automatically, and the state machine that reads,
 //! publishes, records and settles. The clock is an argument; the driver around the AMQP
 //! client is `broker::replay`.
 //!

@@ -29,7 +29,7 @@ const EASYNETQ_ENVELOPE: &str = "EasyNetQ.SystemMessages.Error";
 /// The largest envelope that is opened, in bytes.
 const MAX_ENVELOPE: usize = 1 << 20;
 
-/// Who wrote down where a message came from.
+/// What recorded the origin of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OriginSource {
     /// Redrive, at an earlier replay.
@@ -53,12 +53,12 @@ pub struct Origin {
     pub exchange: String,
     /// The routing key.
     pub routing_key: String,
-    /// Who says so.
+    /// What recorded this origin.
     pub witness: OriginSource,
 }
 
 impl Origin {
-    /// Whether the message as it is can go back there: an envelope can't.
+    /// Whether the message can be published to its origin unchanged: an envelope can't.
     #[must_use]
     pub fn is_direct(&self) -> bool {
         self.witness != OriginSource::EasyNetQ

@@ -1,4 +1,4 @@
-//! How far a run has come, and how it ends.
+//! The progress and the outcome of a run.
 
 use super::run::RunFence;
 
@@ -11,13 +11,13 @@ pub struct Counts {
     pub matched: u64,
     /// Messages moved: confirmed, recorded and settled.
     pub replayed: u64,
-    /// Messages that the target routed nowhere; they stayed.
+    /// Messages that the target could not route; they were left in the queue.
     pub unroutable: u64,
     /// Publishes that the broker refused; tried again.
     pub nacked: u64,
     /// Messages that went to the queue for those replayed too often.
     pub quarantined: u64,
-    /// Messages that can't be published any more; they stayed.
+    /// Messages that can't be published any more; they were left in the queue.
     pub unmovable: u64,
     /// The first ten of those, by message id or position.
     pub unmovable_messages: Vec<String>,
@@ -74,9 +74,9 @@ impl Checkpoint {
 /// How a worker's part in a run is over.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunEnd {
-    /// The run is finished for good.
+    /// The run is finished and can't be resumed.
     Finished(ReplayOutcome),
-    /// The worker was told to stop: nothing is unacknowledged, and another worker may go on
+    /// The worker was asked to stop: nothing is unacknowledged, and another worker may resume
     /// from the last checkpoint.
     Interrupted,
 }
@@ -97,11 +97,11 @@ pub enum Activity {
 pub enum ReplayOutcome {
     /// Every selected message was moved.
     Completed,
-    /// It reached the end, but some messages stayed, or may have left the queue in another way.
+    /// It reached the end, but some messages are still in the queue, or may have left it in another way.
     CompletedWithFailures,
     /// A user cancelled it.
     Cancelled,
-    /// A guard ended it for good, with the reason in words.
+    /// A guard ended it permanently, for this reason.
     Stopped(String),
     /// The target took no messages.
     Unroutable,

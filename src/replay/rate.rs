@@ -1,4 +1,4 @@
-//! How fast messages may go: a token bucket that fills at the pace's rate, in batches with
+//! The rate limit of a run: a token bucket that fills at the pace's rate, in batches with
 //! pauses between them.
 //!
 //! Over a minute without pauses the rate is kept within 3 %, since what a late timer missed
@@ -96,7 +96,7 @@ impl RateLimit {
         self.left -= 1;
         if self.left == 0 && !self.pace.pause.is_zero() {
             self.resume = now + self.pace.pause;
-            // What a pause lasts is not made up for.
+            // A pause earns no tokens.
             self.tokens = 0.0;
             self.filled = self.resume;
         }

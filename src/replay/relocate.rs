@@ -1,7 +1,7 @@
 //! The form of a message that is kept in a temporary queue while its own queue is recreated.
 //!
-//! All of it stays, bit for bit, but what the broker would act upon once more, would refuse, or
-//! counts itself.
+//! The message is kept bit for bit, except for what the broker would act upon again, would refuse, or counts
+//! itself.
 
 use super::message::{HeaderValue, Properties};
 use super::origin::header::USER_ID;
@@ -22,7 +22,7 @@ pub fn relocate(properties: Properties) -> Properties {
         let known = headers.get_or_insert_default();
         known.entry(USER_ID.to_owned()).or_insert_with(|| HeaderValue::Text(user.into_bytes()));
     }
-    // Its channel is not ours, and the broker refuses it from another.
+    // Its channel belongs to another client, and the broker refuses it on any other channel.
     let reply_to = properties.reply_to.filter(|queue| queue != DIRECT_REPLY);
     Properties { headers, reply_to, user_id: None, ..properties }
 }

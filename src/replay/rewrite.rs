@@ -1,7 +1,7 @@
-//! What a moved message looks like: everything stays but the lists on this page.
+//! Rewrites a moved message: everything is kept except what the lists in this module name.
 //!
-//! Guarantees: the body and every property and header that no list names stay bit for bit;
-//! what comes out can be published, or [`Unmovable`] says why not. Left out: what only the
+//! Guarantees: the body and every property and header that no list names are kept bit for bit;
+//! the result can be published, or [`Unmovable`] reports why not. Left out: what only the
 //! broker knows, such as a body above its own limit.
 
 use super::death;
@@ -26,7 +26,7 @@ pub mod header {
     pub const ON_FAILURE: &str = "x-redrive-on-failure";
 }
 
-/// Headers that tell how the message got here, or that would misroute it.
+/// Headers that record how the message got here, or that would misroute it.
 pub const STRIPPED: [&str; 16] = [
     "CC",
     "BCC",
@@ -58,7 +58,7 @@ pub const RETRY_COUNTERS: [&str; 7] = [
     "NServiceBus.FLRetries",
 ];
 
-/// The name that stands for "answer on this channel", which no other channel can do.
+/// The pseudo-queue of direct reply-to, which is valid only on the requester's own channel.
 pub(super) const DIRECT_REPLY: &str = "amq.rabbitmq.reply-to";
 
 /// The longest time to live that the broker takes, in milliseconds.
@@ -87,7 +87,7 @@ pub struct PublishAddress<'a> {
 pub enum Purpose {
     /// To be worked on again.
     Replay,
-    /// To be put aside: this is no replay, so its count stays.
+    /// To be moved to the queue for messages replayed too often: this is not a replay, so its count is unchanged.
     PutAside,
 }
 
@@ -118,10 +118,10 @@ pub fn replays(message: &Message) -> u64 {
 
 /// The message as it will be published at `now`, in milliseconds since 1970.
 ///
-/// Where the headers fit into a frame without ours alone, those of the origin are left out.
+/// If only Redrive's headers make the headers exceed a frame, those that record the origin are left out.
 ///
 /// # Errors
-/// [`Unmovable`], for a message that stays where it is.
+/// [`Unmovable`], for a message that is left in the queue.
 pub fn rewrite(
     message: Message,
     to: PublishAddress<'_>,
@@ -205,7 +205,7 @@ fn ours(message: &Message, purpose: Purpose, rewriting: &Rewriting, id: String, 
     headers
 }
 
-/// Where the message first came from. What an earlier replay wrote stays as a whole.
+/// The first origin of the message. The headers of an earlier replay are kept as a whole.
 fn origins(message: &Message) -> HeaderTable {
     let mut headers = HeaderTable::new();
     let mut add = |name: &str, value: Option<HeaderValue>| {

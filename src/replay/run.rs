@@ -59,7 +59,7 @@ pub struct Rewriting {
     pub idempotency: Option<IdempotencyHeader>,
     /// How often one message may be replayed.
     pub max_replays: u32,
-    /// The queue for those that were replayed too often; without it they stay.
+    /// The queue for messages replayed too often; without it they are left in the origin queue.
     pub replay_limit_queue: Option<String>,
 }
 
@@ -89,14 +89,14 @@ pub struct RunRamp {
     pub factor: u32,
 }
 
-/// When a run pauses or stops by itself. May change during a run.
+/// When a run pauses or stops automatically. May change during a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunGuard {
-    /// Pause when so many percent of the last `sample` came back.
+    /// Pause when this percentage of the last `sample` messages has returned.
     pub stop_on_return_percent: u32,
     /// How many of the last moved messages count.
     pub sample: u32,
-    /// Messages that must have come back before the percentage counts.
+    /// Messages that must have returned before the percentage counts.
     pub min_returns: u32,
     /// How it tests whether the failures are over.
     pub canary: RunCanary,
@@ -106,7 +106,7 @@ pub struct RunGuard {
     pub require_consumers: bool,
     /// Stop when so many messages found no queue.
     pub max_unroutable: u32,
-    /// How long to wait after the last message before counting those that came back.
+    /// How long to wait after the last message before counting returned messages.
     pub wait_for_returns: Duration,
 }
 
@@ -117,11 +117,11 @@ pub struct RunCanary {
     pub messages: u32,
     /// How long to wait before each test.
     pub after: Duration,
-    /// Failed tests before it stops for good.
+    /// Failed tests before it stops permanently.
     pub tries: u32,
 }
 
-/// How far a run may go.
+/// The limits of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// The most messages to move: of the selection, and of the approval.
@@ -139,10 +139,10 @@ pub struct Limits {
     pub resources: ReadResources,
 }
 
-/// What decides how many messages a run requests at once, beside its window.
+/// What decides how many messages a run requests at once, in addition to its window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadResources {
-    /// The most bytes of selected messages in memory. A larger message is there alone.
+    /// The most bytes of selected messages in memory. A larger message is held alone.
     pub bytes: u64,
     /// The mean size of selected messages, by the plan; 0 if it is unknown.
     pub mean_size: u64,
@@ -168,7 +168,7 @@ impl Default for ReadResources {
     }
 }
 
-/// Where reading stops: what comes later stands behind the fence.
+/// The end marker of a replay, where reading stops: messages that arrive later are behind the fence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RunFence {
     /// Messages ready at the start, by a passive declaration.
@@ -180,7 +180,7 @@ pub struct RunFence {
 /// What is to become of a message that was read.
 #[derive(Clone, Debug, PartialEq)]
 pub enum MessageDecision {
-    /// Publish it; the flag says that it goes to the queue for messages replayed too often.
+    /// Publish it; the flag selects the queue for messages replayed too often.
     Publish {
         /// The message as it will be.
         message: Box<Outgoing>,
@@ -198,11 +198,11 @@ pub enum MessageDecision {
 pub enum KeptReason {
     /// The selection does not want it.
     NotSelected,
-    /// It was moved by this run before, and came back.
+    /// This run moved it before, and it returned.
     Returned,
-    /// It died after the fence.
+    /// It was dead-lettered after the fence.
     BehindFence,
-    /// With `to: origin`: where it came from is unknown, or not allowed.
+    /// With `to: origin`: its origin is unknown, or not allowed.
     UnknownOrigin,
     /// It was replayed too often, and there is no queue for such messages.
     TooManyReplays,
@@ -219,6 +219,6 @@ pub struct ReplayControls {
     pub guard: RunGuard,
     /// Why nothing may move for now, in words; nothing stays unacknowledged meanwhile.
     pub hold: Option<String>,
-    /// End it for good.
+    /// End the run permanently.
     pub cancel: bool,
 }

@@ -16,11 +16,11 @@ pub(crate) enum ConnectionFilesError {
     Unreadable {
         /// Its path.
         file: String,
-        /// What the system said.
+        /// The operating system's error.
         #[source]
         source: std::io::Error,
     },
-    /// What stands there is no connection.
+    /// The files do not describe a valid connection.
     #[error("{directory} holds no connection: {source}")]
     Invalid {
         /// Its path.

@@ -92,7 +92,7 @@ impl InProcessWorkers {
         self.lock().inherited.insert(uid);
     }
 
-    /// Stops a run, so that nothing stays unacknowledged, and says whether it is over.
+    /// Stops a run, so that nothing remains unacknowledged, and returns whether it has ended.
     pub(crate) fn stop(&self, uid: &str) -> bool {
         let runs = &mut self.lock().by_uid;
         let Some(run) = runs.get(uid) else { return true };
@@ -124,7 +124,7 @@ impl InProcessWorkers {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The task of a run that has ended and was not looked at yet.
+    /// The task of a run that has ended and whose result was not read yet.
     fn take_finished(&self, uid: &str) -> Option<JoinHandle<Result<WorkerEnd, String>>> {
         let mut runs = self.lock();
         let run = runs.by_uid.get_mut(uid).filter(|run| run.again_at.is_none() && run.task.is_finished())?;

@@ -1,8 +1,7 @@
 //! Runs replays: one code path, in the pod of a Job or inside the operator.
 //!
 //! What it is: a worker reads its DlqReplay and its RetryPipeline, locks the queue,
-//! drives the engine, obeys live edits, writes `status.progress` and the audit trail, and says at
-//! the end how it went.
+//! drives the engine, applies live edits, writes `status.progress` and the audit trail, and reports the outcome.
 //!
 //! What it guarantees: a run that has ended never starts again; a worker that is stopped leaves
 //! nothing unacknowledged, and the next one continues from the last checkpoint.

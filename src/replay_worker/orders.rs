@@ -10,9 +10,9 @@ use crate::replay::run::{RunGuard, RunPace};
 /// Whether a worker continues, and with which orders.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Directive {
-    /// Go on like this, or wait as the orders say.
+    /// Continue with these controls, which may require a pause.
     Go(ReplayControls),
-    /// End for good.
+    /// End the run permanently.
     End(OrderedEnd),
 }
 
@@ -24,7 +24,7 @@ pub(crate) struct OrderedEnd {
 }
 
 /// The directive that follows from the current replay and pipeline; `None` stands for a deleted one. `has_trail`
-/// says whether there is a durable audit trail.
+/// is whether there is a durable audit trail.
 pub(crate) fn directive(
     replay: Option<&DlqReplay>,
     pipeline: Option<&RetryPipeline>,
@@ -64,9 +64,8 @@ pub(crate) fn directive(
     }
 }
 
-/// A replay with settings that can be carried out, whatever was edited while it runs: never faster
-/// than its pipeline lets it by now, and with the defaults where it can't be done as it says, for
-/// which [`directive`] holds it.
+/// A replay with valid settings, whatever was edited while it runs: never faster than its pipeline currently
+/// allows, and with the defaults in place of invalid settings, for which [`directive`] pauses it.
 pub(super) fn in_force(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> DlqReplaySpec {
     let mut spec = slowed(spec, policy);
     if spec.to_pace(policy).is_err() {
@@ -89,7 +88,7 @@ fn slowed(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> DlqReplaySpec {
     spec
 }
 
-/// How fast it may go and when it stops.
+/// The pace and the circuit breaker settings of the run.
 fn numbers(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> Result<(RunPace, RunGuard), String> {
     match (spec.to_pace(policy), spec.to_guard()) {
         (Ok(pace), Ok(guard)) => Ok((pace, guard)),

@@ -1,7 +1,7 @@
 //! `status.progress`: the worker's part of the status, under its own field manager.
 //!
 //! Written at most once a second, and only where it differs. A checkpoint is written before it
-//! returns: what it says must be durable before the next message moves.
+//! returns: its content must be durable before the next message moves.
 
 use std::sync::Mutex;
 use std::sync::PoisonError;
@@ -29,7 +29,7 @@ const APART: Duration = Duration::from_secs(1);
 /// and include these changes, so a separate write would only delay them.
 const WRITE_INTERVAL: Duration = Duration::from_millis(1_500);
 
-/// What a worker has to say, and what it has said.
+/// The progress that a worker has to report, and what it has already reported.
 pub(super) struct Progress {
     api: Api<DlqReplay>,
     name: String,
@@ -46,7 +46,7 @@ struct WrittenProgress {
 }
 
 impl Progress {
-    /// Goes on from what the replay's status says.
+    /// Resumes from the replay's status.
     pub(super) fn new(client: &Client, replay: &DlqReplay, total: i64) -> Self {
         let progress = replay.status.as_ref().and_then(|status| status.progress.clone()).unwrap_or_default();
         Self {
@@ -163,7 +163,7 @@ impl Progress {
     }
 }
 
-/// Where an earlier worker of the same run came to.
+/// The checkpoint of an earlier worker of the same run.
 fn checkpoint_of(progress: &ReplayProgress) -> Option<Checkpoint> {
     let fence = progress.fence.as_ref()?;
     let time = fence.time.0.as_millisecond().max(0).unsigned_abs();
@@ -227,7 +227,7 @@ fn time_left(messages: i64, rate: f64) -> Option<api::Duration> {
     (seconds < 86_400.0 * 3_650.0).then(|| api::Duration::from_secs(seconds as i64))
 }
 
-/// How many messages there are to move, as far as the plan tells.
+/// How many messages there are to move, according to the plan.
 pub(super) fn total(replay: &DlqReplay) -> i64 {
     replay.planned_matches().into_iter().chain(replay.message_limit()).min().unwrap_or(i64::MAX)
 }

@@ -15,7 +15,7 @@ use crate::broker::replay::ReplayControls;
 /// The orders for a worker, kept up to date until this is dropped.
 pub(super) struct ReplaySupervision {
     pub(super) orders: watch::Receiver<ReplayControls>,
-    /// Cancelled once the run is to end for good.
+    /// Cancelled once the run is to end permanently.
     pub(super) ended: CancellationToken,
     requested_end: Arc<OnceLock<OrderedEnd>>,
     /// Aborted when dropped.

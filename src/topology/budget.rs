@@ -1,6 +1,6 @@
 //! How much of its resource's status the names of a pipeline may take.
 //!
-//! Status lists what a pipeline has on its broker by full names, so that people can
+//! Status lists what a pipeline has on its broker by full names, so that users can
 //! search for them. Together with the longest messages it must stay below 64 KiB,
 //! which is for the names to bear: they are the only part that a user makes long.
 
@@ -8,7 +8,7 @@ use super::pipeline::Pipeline;
 use super::problem::Problem;
 use super::spec::Mode;
 
-/// Most bytes that names may take in a status, with what stands around them.
+/// The most bytes that names may take in a status, including the JSON around them.
 const MAX_BYTES: usize = 50_300;
 
 /// Around a name in the inventory: quotes and a comma.
@@ -73,7 +73,7 @@ fn retry(pipeline: &Pipeline) -> SizeShare {
             count += 1;
             bytes += counted(&name);
             if application {
-                // Its name stays, and the contract says where it leads to.
+                // Its name is kept, and the contract names its target.
                 bytes += promised(&name) + in_json(&pipeline.spec.source.queue);
                 bytes -= listed(&name) / 2;
             }

@@ -1,12 +1,12 @@
-//! What a broker tells of its changes, and which of them are worth a read.
+//! The changes that a broker reports, and which of them require a read.
 //!
-//! A change says when to read and who did it, and never what there is: whatever is told here,
-//! a read of the vhost decides. So it does no harm to take one change too many for important,
-//! and one that is passed over is found by the next poll.
+//! A change determines when to read and names its author, but never gives the current state: only a read of the
+//! vhost does. So treating an irrelevant change as relevant does no harm, and the next poll finds one that was
+//! missed.
 //!
-//! Two questions are answered: whether a change is our own, by what is being written ([`OwnWrites`]),
-//! since the name of a user can't tell; and whether it concerns any pipeline ([`PipelineObjects`]). Both
-//! remember names as hashes, so that a thousand pipelines cost little.
+//! Two questions are answered: whether Redrive made a change, based on its current writes ([`OwnWrites`]), since
+//! the user name is not enough; and whether it concerns any pipeline ([`PipelineObjects`]). Both store names as
+//! hashes, so that a thousand pipelines cost little.
 
 mod authors;
 mod own_writes;
@@ -30,31 +30,31 @@ pub struct BrokerEvent {
     pub vhost: String,
     /// What was done.
     pub change: BrokerChange,
-    /// The broker's user who did it, where the broker tells.
+    /// The broker user who made the change, if the broker reports it.
     pub by: Option<String>,
 }
 
 /// What was done to an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BrokerChange {
-    /// A queue or exchange is there that was not.
+    /// A queue or exchange was created.
     Declared(Destination),
     /// A queue or exchange is gone.
     Deleted(Destination),
-    /// A binding was made, or made again. Its arguments are not told.
+    /// A binding was created, or declared again. Its arguments are not reported.
     Bound(Binding),
-    /// A binding is gone, by itself or with one of its ends. Its arguments are not told.
+    /// A binding was deleted, alone or with its source or destination. Its arguments are not reported.
     Unbound(Binding),
     /// A policy or operator policy of this name was written.
     PolicySet(String),
     /// A policy or operator policy of this name was removed.
     PolicyCleared(String),
-    /// The vhost itself came or went.
+    /// The vhost itself was created or deleted.
     Vhost,
 }
 
 impl BrokerChange {
-    /// What a step of ours will be told as.
+    /// The change that the broker will report for a step.
     #[must_use]
     pub fn of(step: &Step) -> Self {
         match step {
@@ -71,8 +71,8 @@ impl BrokerChange {
         }
     }
 
-    /// What stands for it among hashes. A binding's arguments don't count: rules that differ in
-    /// them alone are written as often as they are told.
+    /// The hash of the change. A binding's arguments don't count: bindings that differ only in them are reported as
+    /// often as they are written.
     fn hash(&self) -> u64 {
         match self {
             Self::Declared(object) => hash(&(0, object)),

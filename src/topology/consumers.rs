@@ -15,7 +15,7 @@ const MAX_HOLDING_TIME: Duration = Duration::from_secs(45);
 /// Where a handler was slower than that, it gets so many times longer.
 const MORE_TIME: u32 = 4;
 
-/// How long a crashed consumer may take to come back: Kubernetes restarts a container within five minutes.
+/// How long a crashed consumer may take to reconnect: Kubernetes restarts a container within five minutes.
 const LONGEST_RESTART: Duration = Duration::from_secs(330);
 
 /// Observations in a row that make a mistake certain.
@@ -121,7 +121,7 @@ struct QueueHistory {
     consumers: Option<BTreeSet<String>>,
     /// Observations in a row of consumers that requeue.
     requeues: u32,
-    /// Messages came back too often while the consumers were not known.
+    /// Messages were redelivered too often while the consumers were not known.
     has_burst: bool,
     /// Observations in a row of consumers that end while they hold messages.
     restarts: u32,
@@ -151,8 +151,8 @@ impl ConsumerHistory {
         suspects.into_iter().cloned().collect()
     }
 
-    /// Takes in what was observed. Queues that are not there are forgotten; a suspect whose consumers
-    /// were not read stays as it was. `now` is what any clock says that only goes forward.
+    /// Records an observation. Queues that no longer exist are forgotten; a suspect whose consumers were not read
+    /// is unchanged. `now` comes from any monotonic clock.
     pub fn observe(
         &mut self,
         now: Duration,
@@ -199,7 +199,7 @@ fn is_automatic(consumers: &[Consumer]) -> bool {
     consumers.iter().any(|consumer| !consumer.acknowledges)
 }
 
-/// How often a message can come back by retries in this time, with the statistics' delay.
+/// How often retries can redeliver a message in this time, with the statistics' delay.
 fn possible_retries(delays: &[Duration], within: Duration) -> i64 {
     let mut delays = delays.to_vec();
     delays.sort_unstable();
@@ -302,7 +302,7 @@ impl QueueHistory {
         }
     }
 
-    /// Counts observations of messages that came back more often than retries explain.
+    /// Counts observations of messages that were redelivered more often than retries explain.
     fn observe_requeues(
         &mut self,
         before: &WorkQueue,

@@ -20,8 +20,8 @@
 //! `Q.return.N` brings back what has waited in tier N, and `Q.return.replay` what a replay moves.
 //!
 //! Two slots, because a change of the chain must reach the messages in one atomic
-//! step: the new generation is built beside the old one, bound to the slot that is
-//! not in use, and comes into use by one bind or one unbind. A headers exchange
+//! step: the new generation is built in addition to the old one, bound to the slot that is
+//! not in use, and activated by one bind or one unbind. A headers exchange
 //! can't do that itself, since it routes to *every* binding that matches. The end
 //! of the chain is part of the generation, so that another DLQ is such a change too.
 
@@ -78,7 +78,7 @@ pub struct DesiredQueue {
 }
 
 impl DesiredQueue {
-    /// Whether a policy of ours says where its dead letters go, so that they are lost without it.
+    /// Whether a Redrive policy sets its dead-letter exchange, so that dead letters are lost without it.
     #[must_use]
     pub fn needs_policy(&self) -> bool {
         self.role == QueuePurpose::Source && !self.queue.arguments.contains_key("x-dead-letter-exchange")
@@ -100,7 +100,7 @@ pub struct DesiredExchange {
     pub exchange: Exchange,
     /// Whether other pipelines may own it too: only the user's exchange.
     pub shared: bool,
-    /// Whether every binding of it is ours, so that others are drift.
+    /// Whether Redrive manages all its bindings, so that any other binding is drift.
     pub closed: bool,
     /// Its generation.
     pub generation: u32,
@@ -179,7 +179,7 @@ pub fn holding_queues(pipeline: &Pipeline, facts: &BrokerFacts) -> Vec<Queue> {
     builder.desired.queues.into_iter().map(|wanted| wanted.queue).collect()
 }
 
-/// A queue that takes messages for a while: safe, whatever the one is that it stands in for.
+/// A temporary queue: it has safe settings, whatever those of the queue that it replaces.
 #[must_use]
 pub(super) fn temporary_queue(name: String, group_size: Option<i64>) -> Queue {
     holding_queue(name, QueueType::Quorum, group_size)
@@ -234,14 +234,14 @@ impl Builder<'_> {
         Destination::Queue(self.in_use(&self.pipeline.dlq))
     }
 
-    /// The name of a holding queue, or of its stand-in.
+    /// The name of a holding queue, or of its temporary queue.
     fn in_use(&self, queue: &str) -> String {
         self.generations.stand_ins.in_use(queue)
     }
 
-    /// DLQ, quarantine and parking lot: they end the line, so nothing may leave
-    /// them by itself. Without `x-delivery-limit: -1` merely reading a quorum DLQ
-    /// destroys messages on 4.3, which carries the count over.
+    /// DLQ, quarantine and parking lot: they are final destinations, so no message may leave them automatically.
+    /// Without `x-delivery-limit: -1` merely reading a quorum DLQ destroys messages on 4.3, which carries the count
+    /// over.
     fn holding_queues(&mut self) {
         let names = self.pipeline.names();
         let dead_letter = &self.pipeline.spec.dead_letter;

@@ -69,12 +69,12 @@ fn missing(key: &ObjectKey) -> Option<Difference> {
     match key {
         ObjectKey::Queue(_) => Some(Difference::new(key, "is missing; the messages that it held are gone")),
         ObjectKey::Exchange(_) => Some(Difference::new(key, "is missing")),
-        // The steps tell.
+        // These are derived from the steps.
         ObjectKey::Policy(_) | ObjectKey::Binding { .. } => None,
     }
 }
 
-/// What a step undoes; declarations are among what is missing, markers by themselves.
+/// The difference that a step repairs; declarations are reported with the missing objects, markers separately.
 fn undone(step: &Step, is_known: impl Fn(&str) -> bool) -> Option<Difference> {
     match step {
         // The owner exchange belongs to no pipeline, and is in no inventory.
@@ -108,9 +108,9 @@ struct Causes<'a> {
     declared: BTreeSet<Destination>,
     /// Objects that another user has deleted and declared again, without their bindings.
     bare: BTreeSet<Destination>,
-    /// Old generations drain or go.
+    /// Old generations are being drained or deleted.
     migrates: bool,
-    /// A chain is built beside one that is damaged.
+    /// A new chain is being built to replace a damaged one.
     switches: bool,
 }
 
@@ -132,7 +132,7 @@ impl<'a> Causes<'a> {
             bare: candidates
                 .filter(|object| is_bare(object, &comparison.desired, context.observed))
                 .collect(),
-            // An old generation's rules go when its messages have gone.
+            // An old generation's bindings are removed once it is drained.
             migrates: !comparison.plan.draining.is_empty() || steps().any(removes),
             switches: steps().any(rebuilds_routing),
         }
@@ -142,7 +142,7 @@ impl<'a> Causes<'a> {
         self.comparison.plan.steps.iter()
     }
 
-    /// Whether a step undoes something by itself.
+    /// Whether a step repairs a difference of its own, not a consequence of another one.
     fn is_cause(&self, planned: &PlannedStep) -> bool {
         match &planned.step {
             Step::Bind(binding) => {
@@ -189,7 +189,7 @@ impl<'a> Causes<'a> {
         first == Some(found) && is_whole
     }
 
-    /// Whether we may have made a binding that is not wanted any more.
+    /// Whether Redrive may have created a binding that is not wanted any more.
     fn may_be_ours(&self, binding: &Binding) -> bool {
         let pipeline = self.context.pipeline;
         let key = binding.destination.key();
@@ -210,7 +210,7 @@ impl<'a> Causes<'a> {
             external_source(self.context, self.comparison).filter(|source| self.bare.contains(source));
         let mut found: Vec<Difference> = bare.into_iter().chain(&source).map(declared_again).collect();
         if self.declared.contains(&Destination::Exchange(OWNER_EXCHANGE.to_owned())) {
-            // That it is missing says it all.
+            // It is reported as missing, which is enough.
             return found;
         }
         if unmarked.len() > FEW_MARKERS {
@@ -273,7 +273,7 @@ fn external_source(context: &ComparisonInput<'_>, comparison: &Diff) -> Option<D
     (source.ownership == SourceOwnership::External && is_bound).then_some(object)
 }
 
-/// Whether a step is part of building a chain beside the damaged one.
+/// Whether a step is part of building a chain to replace the damaged one.
 fn rebuilds_routing(planned: &PlannedStep) -> bool {
     let in_chain = planned.stage < Stage::Slot && planned.stage > Stage::Tier;
     in_chain && matches!(planned.step, Step::CreateExchange { .. })

@@ -186,7 +186,7 @@ fn one_char_per_byte(text: &str) -> String {
     text.bytes().map(character).collect()
 }
 
-/// Escapes what stands between `\Q` and `\E`, which only the broker's engine knows.
+/// Escapes the text between `\Q` and `\E`, which only the broker's engine supports.
 fn without_quotes(pattern: &str) -> String {
     let mut out = String::with_capacity(pattern.len());
     let mut rest = pattern;

@@ -1,9 +1,8 @@
-//! Which generation of each retry queue and of the chain to use, and what stands in for others.
+//! Chooses the generation of each retry queue and of the chain, and the temporary queues.
 //!
-//! What can't be changed in place is built beside the old one under a new name,
-//! and the old one goes when it is drained. The choice is made afresh each time
-//! from what exists, so that an operator that was killed at any point continues
-//! where it stopped, and a reverted edit returns to what is still there.
+//! An object that can't be changed in place is created again under a new name, and the old one is deleted when it
+//! is drained. The choice is recomputed each time from the existing objects, so that an operator that was killed at
+//! any point continues where it stopped, and a reverted edit returns to the objects that still exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +27,7 @@ pub struct Generations {
     pub chain: u32,
     /// Numbers of removed tiers whose messages may still be on their way.
     pub retired: BTreeSet<u32>,
-    /// What stands in for queues that are known by name.
+    /// The temporary queues for queues whose names must not change.
     pub stand_ins: TemporaryQueues,
 }
 
@@ -72,7 +71,7 @@ pub fn wanted(
         stand_ins: temporary_queues::choose(pipeline, facts, observed, inventory, edited),
         ..Generations::default()
     };
-    // In mode Application the client knows the names, so they must stay.
+    // In mode Application the client knows the names, so they must not change.
     if pipeline.spec.mode == Mode::Broker {
         for tier in &pipeline.tiers {
             generations.tiers.insert(tier.number, tier_generation(pipeline, tier, observed, inventory));
@@ -108,10 +107,10 @@ fn tier_generation(pipeline: &Pipeline, tier: &Tier, observed: &Observed, invent
         .map_or_else(|| fresh(&known, |generation| existing(generation) > 0), |(_, generation)| generation)
 }
 
-/// The first generation that is neither known nor in the way of anything. Names
-/// of generations that are gone are used again, so that they stay short.
+/// The first generation that is not known and conflicts with no existing object. Names of deleted generations are
+/// reused, so that they remain short.
 fn fresh<T>(known: &BTreeMap<u32, T>, exists: impl Fn(u32) -> bool) -> u32 {
-    // At first, what is in the way must be reported and not be passed over.
+    // For the first generation, a conflicting object must be reported, not skipped.
     if known.is_empty() {
         return 1;
     }
@@ -121,7 +120,7 @@ fn fresh<T>(known: &BTreeMap<u32, T>, exists: impl Fn(u32) -> bool) -> u32 {
 }
 
 /// The tier's queues by generation: those in the inventory, and those that are
-/// marked as ours where the inventory was lost.
+/// marked as the pipeline's if the inventory was lost.
 fn known_tier_queues<'a>(
     pipeline: &Pipeline,
     tier: &Tier,
@@ -245,7 +244,7 @@ fn rule_fits(rule: &Binding, stage: Stage, observed: &Observed) -> bool {
     observed.has_binding(rule) || !observed.bindings_from(&rule.source).any(conflicts)
 }
 
-/// Removed tiers that must still be led back and guarded: a queue of theirs
+/// Removed tiers that still need their return and guard bindings: one of their queues
 /// exists, or the source may hold a message that came from one.
 fn retired(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory) -> BTreeSet<u32> {
     let names = pipeline.names();

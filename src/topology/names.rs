@@ -31,16 +31,16 @@ pub fn generation_of(base: &str, name: &str) -> Option<u32> {
     (number > 1 && number.to_string() == digits).then_some(number)
 }
 
-/// Ends the names of queues that stand in for another while that is recreated.
+/// The suffix of a temporary queue, which replaces another queue while that is recreated.
 const TEMPORARY_SUFFIX: &str = ".moving";
 
-/// The name of a queue that stands in for another.
+/// The name of the temporary queue for a queue.
 #[must_use]
 pub fn temporary_queue(queue: &str, number: u32) -> String {
     generation(&format!("{queue}{TEMPORARY_SUFFIX}"), number)
 }
 
-/// The queue that one of this name stands in for.
+/// The queue that a temporary queue of this name replaces.
 #[must_use]
 pub fn replaced_queue(queue: &str) -> Option<&str> {
     let (original, _) = queue.rsplit_once(TEMPORARY_SUFFIX)?;
@@ -50,7 +50,7 @@ pub fn replaced_queue(queue: &str) -> Option<&str> {
 /// Expands `{queue}`, `{attempt}` and `{delay}`.
 #[must_use]
 pub fn expand(template: &str, queue: &str, attempt: u32, delay: &str) -> String {
-    // One pass, so that a queue called "{attempt}" stays what it is.
+    // One pass, so that a queue called "{attempt}" is not expanded again.
     let mut out = String::with_capacity(template.len() + queue.len());
     let mut rest = template;
     while let Some(start) = rest.find('{') {

@@ -23,8 +23,8 @@ pub struct BrokerFacts {
 }
 
 impl BrokerFacts {
-    /// Whether deliveries are counted over the whole walk (4.3 and newer) and
-    /// not per stay in a queue.
+    /// Whether a message's delivery count carries over between queues (4.3 and newer) instead of restarting in
+    /// each.
     #[must_use]
     pub fn counts_deliveries_across_queues(&self) -> bool {
         self.version >= (4, 3, 0)
@@ -44,7 +44,7 @@ pub struct ObservedQueue {
     pub kind: QueueType,
     /// Whether it survives a restart of the broker.
     pub durable: bool,
-    /// Whether it goes away with its last consumer.
+    /// Whether it is deleted when its last consumer is gone.
     pub auto_delete: bool,
     /// Whether it belongs to one connection.
     pub exclusive: bool,
@@ -54,7 +54,7 @@ pub struct ObservedQueue {
     pub totals: Totals,
 }
 
-/// Message counts; `None` means that the broker did not say.
+/// Message counts; `None` means that the broker did not report one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Totals {
     /// Ready, unacknowledged, delayed and waiting for dead-lettering together.
@@ -73,7 +73,7 @@ impl Totals {
         Some(self.messages? - self.ready? - self.unacknowledged?)
     }
 
-    /// Whether the broker said that nothing at all is in the queue. A missing
+    /// Whether the broker reported that the queue holds no messages at all. A missing
     /// count is no proof.
     #[must_use]
     pub fn proven_empty(self) -> bool {
@@ -107,7 +107,7 @@ pub struct ObservedExchange {
     pub kind: String,
     /// Whether it survives a restart of the broker.
     pub durable: bool,
-    /// Whether it goes away with its last binding.
+    /// Whether it is deleted when its last binding is removed.
     pub auto_delete: bool,
     /// Whether clients are kept from publishing to it.
     pub internal: bool,
@@ -133,8 +133,7 @@ impl ObservedExchange {
 pub struct Observed {
     /// Queues by name.
     pub queues: BTreeMap<String, ObservedQueue>,
-    /// Those of them that have lost too many of their nodes: they are there, and nobody
-    /// can tell what they hold.
+    /// Those of them that have lost too many of their nodes: they exist, but their message counts are unknown.
     pub unavailable: BTreeSet<String>,
     /// Exchanges by name.
     pub exchanges: BTreeMap<String, ObservedExchange>,
@@ -180,8 +179,8 @@ impl Observed {
         self.set_bindings(bindings);
     }
 
-    /// What there is after steps that declare, bind, unbind or write policies; other
-    /// steps change nothing here. No binding is both made and taken away.
+    /// Applies steps that declare, bind, unbind or write policies; other steps change nothing here. No binding is
+    /// both created and removed.
     pub fn advance<'a>(&mut self, steps: impl IntoIterator<Item = &'a Step>) {
         let mut bindings = std::mem::take(&mut self.bindings);
         let mut unbound = BTreeSet::new();
@@ -315,7 +314,7 @@ impl KeyIndex {
         Self(found)
     }
 
-    /// The places of a key. Two keys may have the same hash: `is_it` says whether the key at a place is the right one.
+    /// The positions of a key. Two keys may have the same hash: `is_it` checks whether the key at a position matches.
     fn find(&self, key: &(impl Hash + ?Sized), is_it: impl Fn(usize) -> bool) -> Range<usize> {
         let wanted = hash(key);
         let begin = self.0.partition_point(|(hash, _)| *hash < wanted);

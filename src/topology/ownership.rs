@@ -2,7 +2,7 @@
 //!
 //! A marker is a binding from the internal exchange [`OWNER_EXCHANGE`] to a queue
 //! or exchange; its arguments name the owner. It survives a restore of the
-//! Kubernetes cluster and tells two operators apart. Only where inventory *and*
+//! Kubernetes cluster and distinguishes two operators. Only where inventory *and*
 //! marker agree is anything ever deleted. A policy's name is its marker.
 
 use std::borrow::Cow;
@@ -18,7 +18,7 @@ use super::spec::Identity;
 pub enum RecordState {
     /// About to be declared; recorded before the first write.
     Intended,
-    /// Declared by us.
+    /// Declared by Redrive.
     Created,
     /// Existed before and was taken over; never deleted unless asked for.
     Adopted,
@@ -77,8 +77,8 @@ pub fn marker(owner: &Identity, object: Destination) -> Binding {
     marker_with(owner_arguments(owner), object)
 }
 
-/// The binding that marks an object which was there before. The difference must
-/// survive the loss of a status, since what was adopted is not ours to delete.
+/// The binding that marks an object which existed before. The difference must survive the loss of a status, since
+/// Redrive must not delete adopted objects.
 #[must_use]
 pub fn adopted_marker(owner: &Identity, object: Destination) -> Binding {
     marker_with(adopted_arguments(owner), object)
@@ -146,7 +146,7 @@ pub(super) fn markers<'a>(observed: &'a Observed, object: &Destination) -> impl 
     observed.bindings_to(object).filter(|binding| binding.source == OWNER_EXCHANGE)
 }
 
-/// Reads the owner out of a marker; `None` where it is none of ours.
+/// Reads the owner from a marker; `None` if the binding is not a Redrive marker.
 #[must_use]
 pub fn owner_of(marker: &Binding) -> Option<Identity> {
     owner_fields(marker).map(identity)
@@ -182,7 +182,7 @@ pub fn with_marked(recorded: &Inventory, observed: &Observed, owner: &Identity) 
             inventory.insert(key, ObjectRecord { state, generation: 1 });
         }
     }
-    // The name of a policy is its marker. Those of a status that is there are in it.
+    // The name of a policy is its marker. If a status exists, it already lists the policies.
     if recorded.is_empty() || !owner.previous_owners.is_empty() {
         let policies = observed.policies.iter().filter(|policy| is_policy_of(owner, policy));
         for policy in policies {
@@ -212,7 +212,7 @@ fn policy_prefix([cluster, namespace, name]: [&str; 3]) -> String {
 
 /// Ownership markers that are missing on recorded objects, because a user deleted the exchange
 /// `redrive.owner` or a single binding. An object without any binding was deleted and declared again by
-/// somebody else, and isn't marked.
+/// another client, and isn't marked.
 #[must_use]
 pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity) -> Vec<Binding> {
     let markers = PipelineMarkers::new(owner);
@@ -235,14 +235,14 @@ pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity)
     lost.collect()
 }
 
-/// What the markers of an object say.
+/// The ownership of an object according to its markers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MarkerOwnership {
     /// It has no marker.
     Unmarked,
-    /// It is ours, and of `others` as well.
+    /// The pipeline owns it, and so do `others`.
     Owned {
-        /// Whether it was there before us.
+        /// Whether it existed before the pipeline.
         adopted: bool,
         /// Further owners.
         others: Vec<Identity>,
@@ -285,7 +285,7 @@ impl MarkerOwnership {
         is_created && !self.has_others()
     }
 
-    /// Whether a marker says that it is ours, or was.
+    /// Whether a marker names the pipeline as its current or previous owner.
     #[must_use]
     pub fn is_owned(&self) -> bool {
         matches!(self, Self::Owned { .. } | Self::Inherited { .. })

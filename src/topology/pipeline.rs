@@ -209,7 +209,7 @@ impl PipelineNames<'_> {
         self.return_number(exchange).is_some() || self.replays().as_deref() == Some(exchange)
     }
 
-    /// Leads what comes in past the source, while that is recreated.
+    /// Diverts incoming messages from the source while that is recreated.
     #[must_use]
     pub fn divert(&self) -> String {
         names::temporary_queue(self.queue, 1)

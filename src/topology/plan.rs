@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::model::{Binding, Exchange, ObjectKey, Policy, Queue, write_args};
 
 /// The order of writes. Whatever messages could reach next exists before them;
-/// what they could still need goes last.
+/// what they could still need is deleted last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub enum Stage {
     /// The exchange that markers hang on, and markers that are missing.
@@ -27,8 +27,8 @@ pub enum Stage {
     Rest,
     /// Retry queues, shards and return exchanges.
     Tier,
-    /// Rules for what asks for the DLQ. Where a chain in use has lost rules, the
-    /// first to be asked come back first, or a later one would take their messages.
+    /// Bindings for messages that request the DLQ. If a chain in use has lost bindings, those evaluated first are
+    /// restored first, or a later one would take their messages.
     Dead,
     /// Quarantine rules.
     Category,
@@ -42,9 +42,9 @@ pub enum Stage {
     First,
     /// The two slots, without their binding; rules that the chain lost.
     Slot,
-    /// A chain comes into use.
+    /// A chain is activated.
     Activate,
-    /// The chain before it goes out of use.
+    /// The previous chain is deactivated.
     Deactivate,
     /// The source queue, or the policy that makes an External one dead-letter.
     Source,
@@ -58,7 +58,7 @@ pub enum Stage {
     Unbind,
     /// Bindings that feed a work queue are removed before it is recreated.
     Divert,
-    /// The source queue goes before what it dead-letters to, and so does the
+    /// The source queue is deleted before what it dead-letters to, and so is the
     /// policy that makes an External one dead-letter.
     RemoveSource,
     /// Queues that hold nothing any more.
@@ -72,21 +72,21 @@ pub enum Stage {
 /// One write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Step {
-    /// Declares a queue and marks it as ours.
+    /// Declares a queue and adds its ownership marker.
     CreateQueue {
         /// The queue.
         queue: Queue,
         /// The binding that marks it.
         marker: Binding,
     },
-    /// Declares an exchange and marks it as ours.
+    /// Declares an exchange and adds its ownership marker.
     CreateExchange {
         /// The exchange.
         exchange: Exchange,
         /// The binding that marks it; `None` for the owner exchange itself.
         marker: Option<Binding>,
     },
-    /// Marks an object that exists already as ours.
+    /// Adds an ownership marker to an existing object.
     Mark(Binding),
     /// Takes a marker away.
     Unmark(Binding),
@@ -262,7 +262,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Whether nothing is to be written and nothing is in the way.
+    /// Whether nothing is to be written and nothing blocks the plan.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.steps.is_empty() && self.blocked.is_empty() && self.draining.is_empty()

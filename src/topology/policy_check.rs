@@ -71,7 +71,7 @@ pub fn alternate_by_policy(exchange: &str, index: &PolicyIndex) -> Option<Unsafe
     })
 }
 
-/// Keys of a policy overridden by ours that ours does not set and that lose no messages.
+/// Keys of an overridden policy that Redrive's policy does not set and that lose no messages.
 #[must_use]
 pub fn harmless_keys(queue: &DesiredQueue, ours: &Policy, hidden: &Policy) -> Vec<(String, Arg)> {
     let dangers = unmergeable(queue, hidden);
@@ -81,7 +81,7 @@ pub fn harmless_keys(queue: &DesiredQueue, ours: &Policy, hidden: &Policy) -> Ve
     keys.map(|(key, value)| (key.clone(), value.clone())).collect()
 }
 
-/// Keys of a source's own policy that ours can't take over.
+/// Keys of a source's own policy that can't be merged into Redrive's policy.
 #[must_use]
 pub fn unmergeable(source: &DesiredQueue, policy: &Policy) -> Vec<UnsafePolicyKey> {
     let its_own = ["message-ttl", "max-length", "max-length-bytes"];
@@ -138,7 +138,7 @@ impl<'a> WantedPolicy<'a> {
                 matches!(value, Arg::Int(limit) if *limit >= 0)
                     .then_some("drops messages that were read and returned too often")
             }
-            // The application's own counts for an External source without a limit of ours.
+            // The application's limit applies to an External source for which Redrive sets none.
             "delivery-limit" => self
                 .cuts_attempts(value)
                 .then_some("treats failing messages as poison before all their retries are used"),
@@ -146,8 +146,8 @@ impl<'a> WantedPolicy<'a> {
         }
     }
 
-    /// Whether a limit of the source's deliveries is below ours, or below the broker's default
-    /// where that is wanted. An External source without a limit of ours keeps its own.
+    /// Whether a delivery limit of the source is below Redrive's, or below the broker's default where that is
+    /// wanted. An External source for which Redrive sets no limit keeps its own.
     fn cuts_attempts(&self, value: &Arg) -> bool {
         let ours = by_argument(&self.queue.queue.arguments, "delivery-limit")
             .or_else(|| self.ours.and_then(|policy| number(policy.definition.get("delivery-limit"))));
@@ -164,7 +164,7 @@ impl<'a> WantedPolicy<'a> {
         )
     }
 
-    /// Whether a foreign limit is below ours, or stands where we set none. The
+    /// Whether a foreign limit is below Redrive's, or is set where Redrive sets none. The
     /// broker applies the lowest of argument, policy and operator policy.
     fn lowers(&self, key: &str, value: &Arg) -> bool {
         let ours = [

@@ -1,21 +1,21 @@
 //! Recreates the work queue, and queues that clients publish to, under the same names.
 //!
-//! Their arguments can't be changed, and others know the names. What is published to the user's
-//! exchanges is led to a stand-in, in one step and with one way for each message at every moment;
-//! then all that is in the source and its retry queues is moved there. With nothing left to
-//! consume, nothing fails and no client publishes to a retry queue, so that a proof that all are
-//! empty lasts. The queues that differ are deleted, and the usual comparison declares them:
+//! Their arguments can't be changed, and clients know the names. Messages published to the user's exchanges are
+//! diverted to a temporary queue, in one step and with one route for each message at every moment; then all
+//! messages in the source and its retry queues are moved there. With nothing left to consume, nothing fails and no
+//! client publishes to a retry queue, so that a proof that all are empty remains valid. The queues that differ are
+//! deleted, and the usual comparison declares them:
 //!
 //! ```text
 //! E -> Q                            as before
 //! E -> Q.moving -> Q                Q.moving is a fanout exchange; Q gets one copy, by two ways
 //! E -> Q.moving --alternate exchange--> Q.moving.aside -> queue Q.moving     one unbind
 //! Q, retry queues ==> queue Q.moving; proven empty, then deleted, then declared
-//! E -> Q.moving -> Q                one bind; then E -> Q as before, and the rest goes
+//! E -> Q.moving -> Q                one bind; then E -> Q as before, and the rest is deleted
 //! queue Q.moving ==> Q
 //! ```
 //!
-//! Which of these is the present is read from what exists. It takes consent: what is published to
+//! The current step is derived from the existing objects. It needs consent: what is published to
 //! `Q` by its name alone finds no queue for a moment, and its consumers are cancelled.
 
 use std::collections::BTreeSet;
@@ -40,7 +40,7 @@ pub(super) struct Recreation<'a> {
     pub(super) tiers: BTreeSet<String>,
 }
 
-/// Whether one is under way: its stand-in is there.
+/// Whether a recreation is in progress: its temporary queue exists.
 pub(super) fn is_under_way(context: &ComparisonInput<'_>) -> bool {
     let source = &context.pipeline.spec.source.queue;
     is_owned(context, &Destination::Queue(names::temporary_queue(source, 1)))
@@ -155,7 +155,7 @@ impl Recreation<'_> {
         }
     }
 
-    /// Leads what comes in to the stand-in.
+    /// Diverts incoming messages to the temporary queue.
     fn divert(&self, plan: &mut Plan) {
         let ComparisonInput { pipeline, observed, .. } = self.context;
         let (names, source) = (pipeline.names(), &pipeline.spec.source.queue);
@@ -181,7 +181,7 @@ impl Recreation<'_> {
         }
     }
 
-    /// Bindings by which messages come to the source for the first time.
+    /// Bindings by which messages first reach the source.
     fn inflow(&self) -> impl Iterator<Item = &Binding> {
         let ComparisonInput { pipeline, observed, .. } = self.context;
         let names = pipeline.names();
@@ -193,7 +193,7 @@ impl Recreation<'_> {
         })
     }
 
-    /// Whether it is the pipeline's, so that it is bound again or goes by the user's own wish.
+    /// Whether the pipeline manages the binding, so that it is restored or was removed from the spec by the user.
     fn comes_back(&self, binding: &Binding) -> bool {
         is_listed(self.context, binding) || self.is_recorded(binding)
     }
@@ -211,7 +211,7 @@ impl Recreation<'_> {
         all.filter(|queue| self.context.observed.queues.contains_key(queue)).collect()
     }
 
-    /// What fails waits with what has not failed yet; what has ended waits by itself.
+    /// Retry queues share the source's temporary queue; each final queue, such as the DLQ, has its own.
     fn move_from(&self, queue: &str) -> Move {
         let source = self.context.pipeline.spec.source.queue.as_str();
         let replaced_queue = if self.ends_the_line(queue) { queue } else { source };
@@ -242,8 +242,8 @@ impl Recreation<'_> {
     }
 }
 
-/// The way back: what takes the place of a queue that is there again, before and after the user's
-/// own bindings come back.
+/// Ends the diversion: routes messages to the recreated queue again, before and after the user's own bindings are
+/// restored.
 pub(super) fn rejoin(context: &ComparisonInput<'_>, plan: &mut Plan) {
     let ComparisonInput { pipeline, observed, .. } = context;
     let (names, source) = (pipeline.names(), Destination::Queue(pipeline.spec.source.queue.clone()));

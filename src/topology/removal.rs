@@ -1,9 +1,7 @@
-//! What goes: objects that a pipeline does not want any more, and all of them
-//! when the pipeline itself goes.
+//! Deletes the objects that a pipeline does not want any more, and all of them when the pipeline itself is deleted.
 //!
-//! Something is deleted only where inventory and marker agree that it is ours,
-//! where it is proven empty, and where nothing leads to it. Adopted objects are
-//! let go, not deleted.
+//! An object is deleted only if inventory and marker agree that the pipeline owns it, it is proven empty, and
+//! nothing routes to it. Adopted objects are released, not deleted.
 
 mod obsolete;
 mod references;
@@ -24,15 +22,15 @@ use references::RemovedObjects;
 /// What a removal needs to know; never a valid specification.
 #[derive(Clone, Copy, Debug)]
 pub struct Removal<'a> {
-    /// Whose objects go.
+    /// The pipeline whose objects are deleted.
     pub identity: &'a Identity,
     /// The source queue, to which the recorded bindings lead.
     pub source: &'a str,
-    /// What status says we have.
+    /// The objects that the status lists.
     pub inventory: &'a Inventory,
     /// What the vhost holds.
     pub observed: &'a Observed,
-    /// Whether adopted objects go as well.
+    /// Whether adopted objects are deleted as well.
     pub delete_adopted: bool,
 }
 
@@ -51,10 +49,9 @@ impl Removal<'_> {
             .collect()
     }
 
-    /// The queues that must be proven empty before anything goes: those that would be
-    /// deleted, and recorded ones that do not work. Of a queue whose nodes are down the
-    /// broker may not show the marker (measured on 4.0.5, once the other nodes have
-    /// restarted), and that it is not seen to be ours makes it no less full.
+    /// The queues that must be proven empty before anything is deleted: those that would be deleted, and recorded
+    /// ones that are unavailable. The broker may not show the marker of a queue whose nodes are down (measured on
+    /// 4.0.5, once the other nodes have restarted), and such a queue may still hold messages.
     #[must_use]
     pub fn queues_to_prove(&self) -> Vec<&str> {
         let mut queues = self.queues();
@@ -104,8 +101,8 @@ impl Removal<'_> {
         })
     }
 
-    /// Cuts the inflow: the user's bindings go, everything else stays. Those that
-    /// were there before us go only where adopted objects do, or with their queue.
+    /// Stops the inflow: removes the user's bindings and keeps everything else. Bindings that existed before the
+    /// pipeline are removed only if adopted objects are deleted, or with their queue.
     #[must_use]
     pub fn unbind(&self) -> Plan {
         let mut plan = Plan::default();
@@ -139,7 +136,7 @@ impl Removal<'_> {
         self.observed.bindings_to(&diversion).filter(|binding| binding.source != OWNER_EXCHANGE).collect()
     }
 
-    /// Puts the inflow back where a removal can't go on: to the source, or while a recreation has deleted that, to
+    /// Restores the inflow if a removal can't continue: to the source, or while a recreation has deleted that, to
     /// its temporary queue.
     #[must_use]
     pub fn rebind(&self) -> Plan {
@@ -163,7 +160,7 @@ impl Removal<'_> {
         plan
     }
 
-    /// Deletes all that is ours: what holds messages first, policies last.
+    /// Deletes all objects that the pipeline owns: what holds messages first, policies last.
     #[must_use]
     pub fn delete(&self) -> Plan {
         let mut plan = self.unbind();
@@ -174,8 +171,8 @@ impl Removal<'_> {
         plan
     }
 
-    /// A policy outlives the queue that it protects. That of a source that stays
-    /// goes before all else: while it stands, the source dead-letters to us.
+    /// A policy outlives the queue that it protects. That of a source that is kept is deleted first: while it
+    /// exists, the source dead-letters to the pipeline's objects.
     fn delete_policies(&self, plan: &mut Plan) {
         if self.is_taken_over() {
             return;

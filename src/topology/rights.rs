@@ -1,6 +1,6 @@
 //! Which names of a broker a namespace may use, where several namespaces share its user.
 //!
-//! The broker can't tell the tenants of one user apart, so that its owner says who may use what:
+//! The broker can't distinguish the tenants of one user, so its owner defines who may use what:
 //!
 //! ```text
 //! shop=/shop:orders.+carts.,/shop-eu; billing=/billing
@@ -20,7 +20,7 @@ use std::fmt;
 
 use super::pipeline::Pipeline;
 
-/// What separates the parts of a text of grants, and so stands encoded inside of names.
+/// The separators in a text of grants, which are therefore encoded inside names.
 const SEPARATORS: &str = "%,;:=+";
 
 /// Whether a list of namespaces, separated by commas, names this one. Blanks around the names do
@@ -34,7 +34,7 @@ pub fn lists_namespace(list: &str, namespace: &str) -> bool {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Grants(BTreeMap<String, BTreeMap<String, GrantScope>>);
 
-/// How far a grant on a vhost goes.
+/// The scope of a grant on a vhost.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GrantScope {
     /// Every name.
@@ -101,7 +101,7 @@ impl Grants {
         Ok(grants)
     }
 
-    /// How far a namespace's grant on a vhost goes; `None`: there is none.
+    /// The scope of a namespace's grant on a vhost; `None` if there is no grant.
     #[must_use]
     pub fn reach(&self, namespace: &str, vhost: &str) -> Option<&GrantScope> {
         self.0.get(namespace)?.get(vhost)
@@ -141,7 +141,7 @@ impl fmt::Display for Grants {
     }
 }
 
-/// A vhost, and how far a grant on it goes.
+/// A vhost, and the scope of a grant on it.
 type GrantedVhost = (String, GrantScope);
 
 fn read_entry(entry: &str) -> Result<(String, Vec<GrantedVhost>), &'static str> {
@@ -198,7 +198,7 @@ fn decode(text: &str) -> Result<String, &'static str> {
     String::from_utf8(bytes).map_err(|_| "holds encoded bytes that are no text in UTF-8: correct them")
 }
 
-/// A name as it stands in a text of grants.
+/// Encodes a name for a text of grants.
 #[must_use]
 pub fn encode(name: &str) -> String {
     let mut encoded = String::with_capacity(name.len());

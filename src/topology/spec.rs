@@ -56,7 +56,7 @@ pub struct PipelineSpec {
     pub retry_group_size: Option<i64>,
     /// Where messages end that no retry can help.
     pub dead_letter: DeadLetterSpec,
-    /// Where the tunable numbers go.
+    /// Where the tunable values are set.
     pub settings: SettingsSpec,
     /// For an External source that has a policy already: merge its keys.
     pub merge_policy: bool,
@@ -80,7 +80,7 @@ impl SourceOwnership {
         self != Self::External
     }
 
-    /// Whether the application may declare the queue, so that all settings go by policy.
+    /// Whether the application may declare the queue, so that all settings are applied by policy.
     #[must_use]
     pub fn uses_policy(self) -> bool {
         self != Self::Managed
@@ -113,7 +113,7 @@ pub struct SourceSpec {
     /// Whether bindings that are not listed are drift.
     pub exclusive_bindings: bool,
     /// Crashes and requeues before a message counts as poison (quorum only);
-    /// `None` where the user said nothing.
+    /// `None` if the user did not set it.
     pub delivery_limit: Option<i64>,
 }
 
@@ -195,7 +195,7 @@ pub struct JitterSpec {
 pub struct DeadLetterSpec {
     /// Template of the DLQ's name.
     pub template: String,
-    /// How long messages stay, in milliseconds; `None`: for ever.
+    /// How long messages are kept, in milliseconds; `None`: for ever.
     pub retention: Option<i64>,
     /// Type of the DLQ, the quarantine queues and the parking lot.
     pub kind: QueueType,
@@ -220,7 +220,7 @@ pub struct QuarantineSpec {
     pub headers: Args,
 }
 
-/// Where the tunable numbers go.
+/// Where the tunable values are set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SettingsSpec {
     /// Into policies, which can be changed at any time.

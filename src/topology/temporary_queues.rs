@@ -1,9 +1,9 @@
-//! Queues that are known by their name, and stand-ins for them while they are recreated.
+//! Temporary queues, which replace queues whose names must not change while those are recreated.
 //!
-//! Type and arguments of a queue can't be changed, and people know the DLQ, the quarantine
-//! queues and the parking lot by name. So another queue, `Q.moving`, takes what comes in while
-//! the messages of the old one are moved there; once that is proven empty it is deleted and
-//! declared as wanted, the same happens the other way round, and the stand-in goes:
+//! Type and arguments of a queue can't be changed, and users know the DLQ, the quarantine queues and the parking
+//! lot by name. So another queue, `Q.moving`, receives new messages while those of the old one are moved there;
+//! once that is proven empty it is deleted and declared as wanted, the same happens in reverse, and the temporary
+//! queue is deleted:
 //!
 //! ```text
 //! chain -> Q (old)                     messages wait in Q
@@ -27,10 +27,10 @@ use super::ownership::{Inventory, RecordState, marker_ownership};
 use super::plan::Move;
 use super::validate::Pipeline;
 
-/// An edit may come while the stand-in of the one before, which differs, still holds messages.
+/// An edit may arrive while the previous edit's temporary queue, which differs, still holds messages.
 const CANDIDATES: u32 = 4;
 
-/// Queues of a pipeline that are known by name, and what stands in for them now.
+/// Queues of a pipeline that are known by name, and their current temporary queues.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TemporaryQueues(BTreeMap<String, String>);
 
@@ -42,7 +42,7 @@ impl TemporaryQueues {
     }
 }
 
-/// The stand-ins that are needed.
+/// Chooses the temporary queues that are needed.
 pub(super) fn choose(
     pipeline: &Pipeline,
     facts: &BrokerFacts,
@@ -50,7 +50,7 @@ pub(super) fn choose(
     inventory: &Inventory,
     edited: bool,
 ) -> TemporaryQueues {
-    // Without a chain the source's own arguments say where dead letters go.
+    // Without a chain the source's own arguments set the dead-letter route.
     if !pipeline.has_routing() {
         return TemporaryQueues::default();
     }
@@ -80,7 +80,7 @@ fn asks_for_another(mismatches: &[SettingMismatch]) -> bool {
     mismatches.iter().any(|found| found.key == "x-queue-type") || (!mismatches.is_empty() && of_fields())
 }
 
-/// Whether a queue exists that we declared, and that no other pipeline owns.
+/// Whether a queue exists that this pipeline declared, and that no other pipeline owns.
 fn is_deletable(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory, queue: &str) -> bool {
     let recorded = inventory.get(&ObjectKey::Queue(queue.to_owned()));
     let object = Destination::Queue(queue.to_owned());
@@ -90,13 +90,13 @@ fn is_deletable(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory,
         && marker_ownership(observed, &object, &pipeline.identity).is_owned_alone()
 }
 
-/// Whether a queue of ours stands in for another, now or until it is proven empty.
+/// Whether the pipeline has a temporary queue, in use or not yet proven empty.
 pub(crate) fn is_any(inventory: &Inventory) -> bool {
     inventory.keys().any(|key| matches!(key, ObjectKey::Queue(name) if names::replaced_queue(name).is_some()))
 }
 
-/// Where the messages of a queue go that is wanted no more: a holding queue's to the one that
-/// holds them from now on. `None` for every other queue, which drains by itself or stays.
+/// The destination for the messages of a queue that is no longer wanted: for a holding queue, its successor. `None`
+/// for every other queue, which drains without a move or is kept.
 pub(super) fn destination(
     pipeline: &Pipeline,
     observed: &Observed,
@@ -134,12 +134,12 @@ fn replacement_queue(desired: &[DesiredQueue], queue: &str) -> Option<String> {
         (QueuePurpose::ParkingLot, Some(HoldingQueueKind::Parking)) => true,
         _ => false,
     };
-    // A quarantine or parking lot that nothing replaces keeps what people put there.
+    // A quarantine or parking lot that nothing replaces keeps the messages that users put there.
     let wanted = named.or_else(|| desired.iter().find(|wanted| is_for(&wanted.role)))?;
     Some(wanted.queue.name.clone())
 }
 
-/// What is declared beside a DLQ.
+/// The holding queues that are declared in addition to a DLQ.
 pub(super) enum HoldingQueueKind<'a> {
     Quarantine(&'a str),
     Parking,

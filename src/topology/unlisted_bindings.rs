@@ -47,7 +47,7 @@ pub fn are_lost(queue: &str, plan: &Plan) -> bool {
     })
 }
 
-/// The routes that are still lost, and those of the `present` bindings. `is_whole` says whether `observed` has all
+/// The routes that are still lost, and those of the `present` bindings. `is_whole` is whether `observed` has all
 /// exchanges of the vhost.
 #[must_use]
 pub fn routes(

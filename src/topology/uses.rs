@@ -1,7 +1,7 @@
-//! Every name that a pipeline can ever declare is short enough and stands for one thing.
+//! Every name that a pipeline can ever declare is short enough and identifies one object.
 //!
 //! Later generations of a retry queue or chain get names of their own, so those
-//! are looked at as well: a DLQ called `orders.retry.0.g2` would be in the way of
+//! are checked as well: a DLQ called `orders.retry.0.g2` would conflict with
 //! the second generation of `orders.retry.0`.
 
 use std::collections::BTreeMap;

@@ -20,7 +20,7 @@ fn key_of(error: &EndpointError) -> &'static str {
 }
 
 fn pem(kind: &str) -> String {
-    // Only its shape is looked at here; TLS looks at the rest.
+    // Only the format is checked here; the TLS library checks the content.
     format!("-----BEGIN {kind}-----\nMAA=\n-----END {kind}-----\n")
 }
 

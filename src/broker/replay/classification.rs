@@ -21,12 +21,12 @@ pub(super) struct MessageContent {
     pub(super) outgoing: Option<Arc<OutgoingPublish>>,
     /// What was read, without its body, where records are kept.
     pub(super) original: Option<Arc<Message>>,
-    /// Where it goes.
+    /// The exchange and routing key that it is published to.
     pub(super) went: Option<(String, String)>,
     pub(super) replay_id: Option<String>,
 }
 
-/// A classified message. What stays has no content any more.
+/// A classified message. The content of one that is left in the queue has been dropped.
 #[derive(Debug)]
 pub(super) struct ClassifiedMessage {
     pub(super) tag: Tag,
@@ -35,7 +35,7 @@ pub(super) struct ClassifiedMessage {
     pub(super) content: Option<MessageContent>,
 }
 
-/// What comes out of the classifier's thread, in the order in which it went in.
+/// The output of the classifier's thread, in the order of its input.
 #[derive(Debug)]
 pub(super) enum ClassifierOutput {
     /// With the memory that the reader has reserved for them.

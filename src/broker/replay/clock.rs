@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A wall clock that never goes back: it is asked once, and counts from there.
+/// A monotonic wall clock: it reads the system time once, and counts from there.
 #[derive(Clone, Copy)]
 pub(super) struct WallClock {
     began: Duration,
@@ -23,7 +23,7 @@ impl WallClock {
         self.began + self.at.elapsed()
     }
 
-    /// When a moment comes, for timers.
+    /// Converts a time of this clock to an `Instant`, for timers.
     pub(super) fn instant(&self, moment: Duration) -> Instant {
         self.at + moment.saturating_sub(self.began)
     }

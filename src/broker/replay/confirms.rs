@@ -34,7 +34,7 @@ pub(super) enum PublishResult {
     Refused,
 }
 
-/// A confirm as it came, with the replay id of whatever return it carries.
+/// A confirm as received, with the replay id of the return that it carries, if any.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ReceivedConfirm {
     pub(super) number: u64,
@@ -61,7 +61,7 @@ impl PendingPublishes {
         self.pending.insert(number, PendingPublish { id, returned: false });
     }
 
-    /// Takes confirms in the order in which they came, all that came so far.
+    /// Handles all confirms received so far, in order of arrival.
     pub(super) fn handle_confirms(&mut self, came: Vec<ReceivedConfirm>) -> Vec<(u64, PublishResult)> {
         for id in came.iter().filter_map(|came| came.carries.as_deref()) {
             self.mark_returned(id);
@@ -117,7 +117,7 @@ impl PendingPublishes {
     }
 }
 
-/// Numbers of publishes to look at: new ones, written ones, confirmed ones, in their order.
+/// Numbers of the publishes to check: new, written and confirmed ones, each in order.
 #[derive(Default)]
 struct PublishNumbers {
     numbers: Mutex<VecDeque<u64>>,
@@ -149,7 +149,7 @@ impl Wake for Alarm {
 /// From a publish to its confirm.
 type Publish = Pin<Box<dyn Future<Output = lapin::Result<Confirmation>> + Send>>;
 
-/// The client's confirms under way, in the order in which they come.
+/// The client's outstanding confirms, in order of arrival.
 #[derive(Default)]
 pub(super) struct Confirms {
     waiting: HashMap<u64, (Publish, Waker)>,
@@ -174,8 +174,7 @@ impl Confirms {
         self.waiting.is_empty()
     }
 
-    /// All confirms that came so far. Whatever came before one of them is among them or was
-    /// taken before.
+    /// All confirms received so far. Any confirm that arrived before one of them is included or was taken earlier.
     ///
     /// # Errors
     /// Where the channel is gone, and with it every confirm.

@@ -1,4 +1,4 @@
-//! Between the AMQP client's types and ours, without a loss either way: every type of header
+//! Lossless conversions between the AMQP client's types and Redrive's: every type of header
 //! that the client knows has its own in [`HeaderValue`].
 
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ pub fn message(delivery: Delivery) -> Message {
     }
 }
 
-/// The client's properties as ours.
+/// Converts the client's properties to Redrive's type.
 pub fn properties(from: &BasicProperties) -> Properties {
     let text = |value: &Option<ShortString>| value.as_ref().map(|text| text.as_str().to_owned());
     Properties {
@@ -79,7 +79,7 @@ pub fn short(text: String) -> Result<ShortString, TooLong> {
     ShortString::try_new(text).map_err(|_| TooLong)
 }
 
-/// Our properties as the client's.
+/// Converts Redrive's properties to the client's type.
 ///
 /// # Errors
 /// [`TooLong`] where a name or a text fits no frame.

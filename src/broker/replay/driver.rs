@@ -2,7 +2,7 @@
 //!
 //! It never waits for anything but the next event: whatever takes time runs as a future of
 //! its own, and its end is an event. Content is kept here by tag, from its classification until
-//! the message is settled or stays.
+//! the message is settled or left in the queue.
 
 mod returns;
 mod tasks;
@@ -29,9 +29,9 @@ use crate::replay::engine::{CommandNumber, Engine, EngineCommand, EngineEvent, T
 use crate::replay::outcome::{Checkpoint, RunEnd};
 use crate::replay::run::ReplayControls;
 
-/// How often a report is made at most.
+/// The minimum interval between reports.
 const REPORT_EACH: Duration = Duration::from_millis(200);
-/// Events that are taken before the orders are looked at again.
+/// The most events that are handled before the orders are checked again.
 const AT_ONCE: usize = 64;
 
 type DriverAnswer = Pin<Box<dyn Future<Output = FinishedTask> + Send>>;
@@ -41,7 +41,7 @@ enum FinishedTask {
     /// Of a session that may be gone by now.
     OfSession(u32, EngineEvent),
     Kept(EngineEvent),
-    /// Messages that came back, by a session; `None` if there was none.
+    /// The count of returned messages, from a session; `None` if there was none.
     Counted(CommandNumber, returns::ReturnCount),
     Recorded(CommandNumber, Vec<Tag>, Result<(), String>),
 }
@@ -106,7 +106,7 @@ impl<R: Journal> Driver<R> {
         }
     }
 
-    /// Runs until the engine says that it is over.
+    /// Runs until the engine reports the end of the run.
     ///
     /// # Errors
     /// Where the broker can't be reached as it is meant to, and trying again won't help.
@@ -254,7 +254,7 @@ impl<R: Journal> Driver<R> {
         Ok(())
     }
 
-    /// Both connections go, whichever of them was lost.
+    /// Drops both connections, whichever of them was lost.
     fn lose(&mut self) {
         self.contents.clear();
         self.returns.clear();

@@ -1,18 +1,17 @@
 //! Reads a queue and returns everything: order, bodies and depth are the same afterwards.
 //!
-//! It consumes without acknowledging, a portion at a time, each under a consumer of its own on
-//! a channel of its own; the consumer is cancelled when its portion is there. Only when all is
-//! read the channels are closed, the first one first, each when the messages of the one before
-//! are back: what comes back with its channel goes to the front of the queue, in order. Of a
-//! message that was looked at nothing is kept but the count.
+//! It consumes without acknowledging, a portion at a time, each with its own consumer and channel; the consumer is
+//! cancelled when its portion has arrived. Only after all messages are read are the channels closed, in order, each
+//! once the messages of the previous one are requeued: closing a channel requeues its messages at the front of the
+//! queue, in order. Of an examined message only the count is kept.
 //!
 //! Returns by `basic.nack` don't keep the order: 4.0.5 puts messages behind all others or
 //! before them, by how many returns are under way, and 4.3.6 mixes the returns of several
 //! consumers once more than a few thousand are (both seen).
 //!
-//! Guarantees: nothing is acknowledged, whatever happens; what is held when an error ends the
-//! read comes back with the channel. The broker's counters of deliveries rise, which is why a
-//! queue with a delivery limit must not be read: the plan's findings say so beforehand.
+//! Guarantees: nothing is acknowledged, whatever happens; if an error ends the read, closing the channel requeues
+//! the held messages. The broker's delivery counts rise, which is why a queue with a delivery limit must not be
+//! read: the plan's findings report that beforehand.
 //!
 //! Left out: streams, which have their own way of being read.
 
@@ -43,10 +42,10 @@ const MAX_CHANNELS: u16 = 1_000;
 /// Bytes of bodies that the broker loads for a portion, by the average so far.
 const PORTION_BYTES: u64 = 16 << 20;
 
-/// How long nothing may come before it asks whether there is anything left.
+/// The time without a delivery after which it checks whether messages are left.
 const SILENCE: Duration = Duration::from_secs(2);
 
-/// How long nothing may come although messages are ready.
+/// The longest time without a delivery while messages are ready.
 const STALLED: Duration = Duration::from_secs(30);
 
 /// How long returned messages may take until they are counted as ready.
@@ -68,7 +67,7 @@ pub struct Examination<'a> {
     pub queue: &'a str,
     /// The most messages to read.
     pub most: u64,
-    /// How long the broker lets the consumer hold messages, where it takes such a wish (see
+    /// The consumer timeout to request, if the broker supports that (see
     /// `Facts::takes_timeout`).
     pub hold: Option<Duration>,
 }
@@ -76,7 +75,7 @@ pub struct Examination<'a> {
 /// Why a queue can't be examined.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ExamineError {
-    /// The queue went away, or its node did.
+    /// The queue was deleted, or its node went down.
     #[error("the queue {queue:?} ended the read: it was deleted, or its node stopped")]
     Ended {
         /// The queue.
@@ -88,7 +87,7 @@ pub enum ExamineError {
         /// The queue.
         queue: String,
     },
-    /// Messages are ready, but none come.
+    /// Messages are ready, but none is delivered.
     #[error(
         "the queue {queue:?} has messages but delivers none: check for a single active consumer, or an overloaded broker"
     )]
@@ -96,7 +95,7 @@ pub enum ExamineError {
         /// The queue.
         queue: String,
     },
-    /// Everything else that a broker may say.
+    /// Any other broker error.
     #[error(transparent)]
     Broker(#[from] BrokerError),
 }
@@ -108,9 +107,8 @@ struct HeldChannel {
 }
 
 impl Examination<'_> {
-    /// Hands each message to `each`, in the queue's order, and returns them all. Says how many
-    /// there were: as many as were ready at the start, at most `most`, or fewer where somebody
-    /// else took some.
+    /// Passes each message to `each`, in the queue's order, and requeues them all. Returns their number: as many as
+    /// were ready at the start, at most `most`, or fewer if another consumer took some.
     ///
     /// # Errors
     /// [`ExamineError`]; `each` may have seen a part of the messages by then.
@@ -181,7 +179,7 @@ impl Examination<'_> {
         }
         let tag = consumer.tag().ok_or_else(|| self.ended())?;
         let cancel = channel.basic_cancel(tag, BasicCancelOptions::default());
-        // What came between the last count and the cancellation.
+        // Deliveries that arrived between the last count and the cancellation.
         let rest = async {
             while let Some(delivery) = consumer.next().await {
                 each(delivery.map_err(|error| self.sort(error))?);

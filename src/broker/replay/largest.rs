@@ -1,8 +1,8 @@
 //! The largest body that the broker takes, as far as it was met.
 //!
-//! Nothing tells it beforehand: the broker closes the channel on a publish that is larger, with
-//! a sentence that names its limit. What is under way on that channel is in doubt then, so that
-//! the limit is learnt once, and larger messages stay from then on.
+//! The broker does not report it beforehand: it closes the channel on a larger publish, with a reason that names
+//! its limit. Publishes in flight on that channel are then in doubt, so the limit is learnt once, and larger
+//! messages are left in the queue from then on.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,7 +1,7 @@
 //! The lock on an origin queue: an exclusive queue that lives as long as our connection.
 //!
-//! It stops a second replay of the same queue from whatever cluster it comes, and it tells
-//! that what a dead worker held is back, since both end with the dead worker's connection.
+//! It prevents a second replay of the same queue from any cluster. It also proves that the messages of a crashed
+//! worker were requeued, since closing that worker's connection releases both.
 
 use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::FieldTable;
@@ -79,7 +79,7 @@ pub async fn acquire(
     }
 }
 
-/// Gives the lock back at once: with the connection it would go a moment later. A failure is
+/// Releases the lock at once; closing the connection would release it a moment later. A failure is
 /// ignored, since the connection is about to close anyway.
 pub async fn unlock(connection: &Connection, queue: &str) {
     let _ = timeout(REQUEST_TIMEOUT, release(connection, queue)).await;

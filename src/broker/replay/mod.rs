@@ -1,13 +1,13 @@
 //! Replays on the broker: the driver around the AMQP client.
 //!
 //! The pure `replay` decides, this module does: one connection reads, another publishes,
-//! since alarms block publishers only. The AMQP client reconnects nothing by itself; the
+//! since alarms block publishers only. The AMQP client does not reconnect automatically; the
 //! driver opens both again where one is lost.
 //!
-//! One loop (`driver`) talks to the engine and never waits. Beside it: a task that reads, one
+//! One loop (`driver`) calls the engine and never waits. In addition there are a task that reads, one
 //! that publishes and takes confirms, and the classifier's thread. Between them are bounded
 //! channels; what the broker may send is bounded by the prefetch, and what is kept of a
-//! message that stays is one byte or two.
+//! message that is left in the queue is one or two bytes.
 
 mod classification;
 mod clock;
@@ -67,7 +67,7 @@ pub struct ReplaySource {
 pub struct MovedMessage {
     /// What was read, without its body.
     pub message: Arc<Message>,
-    /// Where it went; the target's exchange and routing key, or nothing for a discard.
+    /// The exchange and routing key that it was published to; `None` for a discard.
     pub went: Option<(String, String)>,
     /// Its replay id.
     pub replay_id: Option<String>,
@@ -98,12 +98,12 @@ pub struct Assignment<J> {
     pub return_exchange: Option<String>,
     /// Selects and rewrites the messages.
     pub classifier: J,
-    /// How far it may go.
+    /// The limits of the run.
     pub limits: Limits,
-    /// Where an earlier worker of the same run came to; without it the fence is set now.
+    /// The checkpoint of an earlier worker of the same run; without it the fence is set now.
     pub checkpoint: Option<Checkpoint>,
-    /// What was ready when the run was planned: with the fence it tells how many messages
-    /// arrive anyhow. Without it none are expected.
+    /// The ready messages when the run was planned: together with the fence this gives the usual arrival rate.
+    /// Without it no arrivals are expected.
     pub planned: Option<RunFence>,
     /// The one queue that the target reaches, where it is known: its depth and its consumers
     /// count. For [`ReplayTarget::Queue`] that queue is taken.
@@ -128,7 +128,7 @@ pub struct RunReport {
     pub rate: f64,
 }
 
-/// Messages and news that may wait between two tasks.
+/// The capacity of a channel between two tasks, in messages or signals.
 const BETWEEN: usize = 16;
 
 /// How long a task that was woken waits for company, where much is under way. Woken for each

@@ -13,7 +13,7 @@ use crate::broker::{BrokerError, amqp};
 const FIRST_WAIT: Duration = Duration::from_millis(500);
 /// The longest.
 const LONGEST_WAIT: Duration = Duration::from_secs(15);
-/// How long the lock of a worker that died may outlive it: until the broker misses its
+/// How long the lock of a crashed worker may outlive it: until the broker misses its
 /// heartbeats, which takes up to three intervals of 60 s (`rabbit_heartbeat:start_heartbeat_receiver/4`).
 const LOCK_PATIENCE: Duration = Duration::from_secs(190);
 
@@ -30,7 +30,7 @@ pub(super) struct SessionOpening {
 }
 
 impl SessionOpening {
-    /// `resumes` says that a worker before may have left its lock behind.
+    /// `resumes` is true if an earlier worker may have left its lock behind.
     pub(super) fn new(resumes: bool) -> Self {
         Self { under_way: None, sessions: 0, closing: None, had_lock: resumes }
     }

@@ -2,7 +2,7 @@
 //! the queues it reaches, alarms.
 //!
 //! Guarantees: nothing is written; policies count, not only arguments. Left out: what it
-//! means, which `replay::plan::preflight` says.
+//! means, which `replay::plan::preflight` decides.
 
 mod effective;
 mod return_exchange;
@@ -24,7 +24,7 @@ const MAX_HOPS: usize = 16;
 /// The version from which on a consumer may bring its own timeout.
 const OWN_TIMEOUT: (u32, u32, u32) = (4, 3, 0);
 
-/// Where to look.
+/// Reads the facts for the preflight checks from a broker.
 #[derive(Clone, Copy)]
 pub struct PreflightReader<'a> {
     /// The management API.

@@ -32,7 +32,7 @@ const AT_ONCE: usize = 256;
 /// With so many under way, one confirm more or less waits for others.
 const MANY: usize = 64;
 
-/// A message as it goes over the wire, kept until its result is known.
+/// A message as it is published, kept until its result is known.
 #[derive(Debug)]
 pub(super) struct OutgoingPublish {
     exchange: ShortString,
@@ -69,7 +69,7 @@ pub(super) enum Published {
     Refused(Tag, Arc<OutgoingPublish>),
 }
 
-/// Opens the channel and publishes what comes until `parcels` ends or the channel is gone.
+/// Opens the channel and publishes its input until `parcels` ends or the channel is closed.
 pub(super) struct Publisher {
     channel: Arc<Channel>,
     confirms: Confirms,
@@ -107,7 +107,7 @@ impl Publisher {
         })
     }
 
-    /// Works until no more parcels can come.
+    /// Runs until the input channel is closed.
     ///
     /// # Errors
     /// Where the channel or its connection is gone; what was under way may have arrived.
@@ -196,8 +196,7 @@ impl Publisher {
         Ok(settled.collect())
     }
 
-    /// Adds publishes to those under way; the client gets them, in this order, with the next
-    /// look at what came.
+    /// Adds publishes to those in flight; the client gets them, in this order, at the next poll for confirms.
     fn publish(&mut self, batch: &mut Vec<(Tag, Arc<OutgoingPublish>)>) {
         for (tag, outgoing) in batch.drain(..) {
             self.last += 1;

@@ -53,8 +53,8 @@ impl QueueCounter {
         Self { connection, channel: Mutex::new(None), site, target, management: OnceLock::new() }
     }
 
-    /// Messages ready in the origin queue, once at least so many are there, or after ten
-    /// seconds: the broker may take a moment to put back what was held.
+    /// Ready messages in the origin queue, once there are at least `expected`, or after ten seconds: the broker may
+    /// take a moment to requeue held messages.
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] where there is no such queue, and every error of a
@@ -90,8 +90,8 @@ impl QueueCounter {
         ask(&self.site, &format!("read the queue {:?}", self.site.queue), read).await
     }
 
-    /// Returns channels one after the other: the next only once the broker shows what the one
-    /// before held, so that they come to stand in this order.
+    /// Requeues the messages of one channel after the other: the next only once the broker counts those of the
+    /// previous one, so that they are queued in this order.
     ///
     /// # Errors
     /// As above.
@@ -108,7 +108,7 @@ impl QueueCounter {
         Ok(())
     }
 
-    /// Messages ready in the origin queue, and what the target looks like, where it is known.
+    /// Ready messages in the origin queue, and the state of the target queue, if known.
     ///
     /// # Errors
     /// As above.

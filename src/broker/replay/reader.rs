@@ -22,10 +22,10 @@ use crate::replay::run::RunFence;
 /// before that is so, and keeps what is above its limit of commands until then.
 const CARRIED_OUT: Duration = Duration::from_millis(20);
 
-/// Deliveries that go to the classifier at once.
+/// The most deliveries in one batch for the classifier.
 const AT_ONCE: usize = 128;
 
-/// Bytes of bodies between the reader and the engine. A larger batch is there alone.
+/// The most bytes of bodies between the reader and the engine. A larger batch is admitted alone.
 pub(super) const UNCLASSIFIED_BYTES: u32 = 4 << 20;
 
 /// Commands for the reading task.
@@ -42,7 +42,7 @@ pub(super) enum ReaderCommand {
 pub(super) enum ReaderOutput {
     /// Messages of one consumer, ascending.
     Messages(Vec<(Tag, Delivery)>),
-    /// The consumer is cancelled, and everything that it brought came before this.
+    /// The consumer is cancelled, and all its deliveries precede this signal.
     Cancelled,
 }
 
@@ -125,7 +125,7 @@ pub(super) struct ReaderTask {
     pub(super) connection: Arc<ReadingConnection>,
     pub(super) channels: Channels,
     pub(super) queue: ShortString,
-    /// Milliseconds that the broker may wait for an acknowledgement, where it can be told.
+    /// The consumer timeout in milliseconds, if the broker allows setting it.
     pub(super) consumer_timeout: Option<u64>,
     pub(super) session: u32,
     pub(super) cases: mpsc::Sender<ClassifierInput>,
@@ -178,7 +178,7 @@ impl From<lapin::Error> for ReadingEnd {
 }
 
 impl ReaderTask {
-    /// Reads as told until the orders end or something is lost.
+    /// Executes read commands until their channel is closed or the read is interrupted.
     pub(super) async fn run(self, mut orders: mpsc::Receiver<ReaderCommand>) -> ReadingEnd {
         let mut active: Option<ActiveConsumer> = None;
         loop {
@@ -253,7 +253,7 @@ impl ReaderTask {
         Ok(self.connection.consume(&channel, self.queue.clone(), tag.into(), arguments).await?)
     }
 
-    /// Brings a delivery, and what else comes within a moment: one wake-up for all.
+    /// Forwards a delivery together with those that arrive shortly after it: one wake-up for all.
     async fn bring(&self, first: Delivery, active: &mut ActiveConsumer) -> Result<(), ReadingEnd> {
         let mut messages = Vec::with_capacity(AT_ONCE);
         messages.push((active.tag(&first), first));

@@ -30,7 +30,7 @@ impl ReturnExchange {
         *exchange == self.name && !self.is_gone.load(Ordering::Relaxed)
     }
 
-    /// Exchange and routing key for a message that was to go to this exchange, if it has to go past it.
+    /// Exchange and routing key for a message addressed to this exchange, if it has to bypass it.
     pub(super) fn detour(&self, exchange: &ShortString) -> Option<(ShortString, ShortString)> {
         let is_past = *exchange == self.name && self.is_gone.load(Ordering::Relaxed);
         is_past.then(|| (ShortString::default(), self.queue.clone()))

@@ -38,7 +38,7 @@ const PUBLISHES: usize = 16_384;
 /// Each order to the reader comes after a window that was read.
 const READS: usize = 64;
 
-/// What the connections tell besides messages.
+/// What the connections report in addition to messages.
 #[derive(Debug)]
 pub(super) enum SessionSignal {
     Blocked,
@@ -49,7 +49,7 @@ pub(super) enum SessionSignal {
     Published(Vec<Published>),
 }
 
-/// Where a session's news go.
+/// The channels to which a session sends its output.
 #[derive(Clone)]
 pub(super) struct SessionSenders {
     pub(super) cases: mpsc::Sender<ClassifierInput>,
@@ -62,9 +62,9 @@ pub(super) struct SessionSettings {
     pub(super) site: ReplaySource,
     /// The queue whose depth and consumers count.
     pub(super) target: Option<String>,
-    /// Counts the messages that came back.
+    /// Counts replayed messages that returned to the origin queue.
     pub(super) returns: Arc<ReturnSearch>,
-    /// Milliseconds that the broker may wait for an acknowledgement, where it can be told.
+    /// The consumer timeout in milliseconds, if the broker allows setting it.
     pub(super) consumer_timeout: Option<u64>,
     pub(super) lines: SessionSenders,
     pub(super) largest: MessageSizeLimit,

@@ -1,4 +1,4 @@
-//! Whether all parts of an installation are there and work together.
+//! Checks that all parts of an installation exist and work together.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

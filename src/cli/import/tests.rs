@@ -254,7 +254,7 @@ fn what_springs_binder_declares_is_told_and_not_described() {
         .classic("orders.billing.dlq")
         .bind("orders", "orders.billing", "#")
         .bind("DLX", "orders.billing.dlq", "orders.billing")
-        // autoBindDlq with dlqTtl and dlqDeadLetterExchange empty: it goes round.
+        // autoBindDlq with dlqTtl and dlqDeadLetterExchange empty: messages loop.
         .queue(
             QueueType::Classic,
             "orders.stock",

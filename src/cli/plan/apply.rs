@@ -93,7 +93,7 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
         .to_owned())
 }
 
-/// Plans a pipeline, or says what blocks it.
+/// Plans a pipeline, or reports what blocks it.
 fn plan(
     manifest: &Manifest,
     broker_state: &PlanBroker,

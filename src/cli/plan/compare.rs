@@ -194,7 +194,7 @@ fn difference(
         adopt: manifest.spec.adopt,
         proven_empty: &proven_empty.collect(),
         contested: &BTreeMap::new(),
-        // A file is taken for an edit: no status says that it was carried out before.
+        // A file is treated as an edit: there is no status to show that it was applied before.
         edited: true,
         consent: manifest.consent.as_deref(),
         inventory_is_own: false,

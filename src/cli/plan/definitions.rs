@@ -17,7 +17,7 @@ struct Definitions<'a> {
     policies: BTreeMap<(&'a str, &'a str), Value>,
 }
 
-/// All objects of the pipelines, without ownership markers: no operator looks after them.
+/// All objects of the pipelines, without ownership markers: no operator manages them.
 pub(super) fn definitions(report: &PlanReport) -> Value {
     let mut definitions = Definitions::default();
     for planned in &report.pipelines {

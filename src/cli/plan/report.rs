@@ -104,7 +104,7 @@ pub(super) struct BrokerReport {
 }
 
 impl PlannedPipeline {
-    /// Without `--broker` no changes are known: the outcome only says whether the file is valid.
+    /// Without `--broker` no changes are known: the outcome only reports whether the file is valid.
     fn outcome(&self) -> CommandOutcome {
         if !self.plan.blocked.is_empty() {
             CommandOutcome::Failed

@@ -236,7 +236,7 @@ mod tests {
         assert_eq!(next(&running(2), 3), [""; 0]);
         assert_eq!(next(&running(3), 12), ["3 moved, 9 read"]);
         assert_eq!(next(&running(3), 30), [""; 0]);
-        // The result says it.
+        // The result reports it.
         assert_eq!(lines.next(&replay("Completed", Some(9), Value::Null), true, at(60)), [""; 0]);
     }
 

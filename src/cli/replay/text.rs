@@ -226,7 +226,7 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary) -> Stri
     }
     let selected = ended.selected.unwrap_or(ended.matched);
     if selected == 0 && ended.replayed == 0 {
-        // It was refused before it read the queue, or selected nothing: the message says which.
+        // It was refused before it read the queue, or selected nothing: the message reports which.
         return out;
     }
     row(&mut out, "Selected", &number(selected));

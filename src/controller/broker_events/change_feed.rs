@@ -43,7 +43,7 @@ struct ChangeFeedState {
     /// Since when changes wait.
     since: Option<Instant>,
     changed: ChangedPipelines,
-    /// Whether events come at present.
+    /// Whether events are currently received.
     is_open: bool,
     /// What concerns each pipeline, by UID.
     known: HashMap<String, PipelineObjects>,
@@ -100,13 +100,13 @@ impl ChangeFeed {
         self.notify.notify_one();
     }
 
-    /// Events come from now on.
+    /// Records that events are received from now on.
     pub(super) fn open(&self) {
         self.forget_authors();
         self.state().is_open = true;
     }
 
-    /// No events come any more.
+    /// Records that events are no longer received.
     pub(super) fn close(&self) {
         self.forget_authors();
         self.state().is_open = false;
@@ -135,7 +135,7 @@ impl ChangeFeed {
         std::mem::take(&mut state.changed)
     }
 
-    /// Notes what concerns a pipeline, before its vhost is read. That is kept while no events come, so that the first
+    /// Records a pipeline's objects, before its vhost is read. They are kept while no events arrive, so that the first
     /// change after a gap is known to concern it.
     pub(crate) fn set_pipeline_objects(&self, uid: &str, known: PipelineObjects) {
         self.state().known.insert(uid.to_owned(), known);

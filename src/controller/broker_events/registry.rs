@@ -43,8 +43,8 @@ impl BrokerEvents {
         brokers.by_address.entry(address.to_owned()).or_default().change_feed(vhost)
     }
 
-    /// How drift is detected on a broker, once that is known. `may_listen` says whether the pipeline that asks may be
-    /// the reason to read its events.
+    /// How drift is detected on a broker, once that is known. `may_listen` is whether the calling pipeline may
+    /// cause the broker's events to be read.
     pub(crate) fn detection(&self, address: &str, may_listen: bool) -> Option<Detection> {
         let brokers = self.lock();
         let broker = brokers.by_address.get(address).map(|broker| broker.state().listening.clone());
@@ -167,12 +167,12 @@ impl ListenedBroker {
         self.mark_all_changed();
     }
 
-    /// No events come for the moment. What pipelines report of it stays.
+    /// Events are temporarily not received. The detection method that pipelines report is unchanged.
     pub(super) fn disconnected(&self) {
         self.for_each_feed(ChangeFeed::close);
     }
 
-    /// No events come until a user changes something.
+    /// Events can't be received until a user changes something.
     pub(super) fn can_not_listen(&self, why: String) {
         self.for_each_feed(ChangeFeed::close);
         self.set(Listening::Known(Detection::Polling(why)));

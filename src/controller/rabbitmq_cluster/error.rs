@@ -113,7 +113,7 @@ pub(crate) enum ClusterError {
         /// Its key.
         field: &'static str,
     },
-    /// What it says can't be used.
+    /// Its content can't be used.
     #[error("{role} of the RabbitmqCluster {key} can't be used: {source}")]
     Unusable {
         /// Which cluster.
@@ -130,7 +130,7 @@ pub(crate) enum ClusterError {
     Unknown {
         /// Which cluster.
         key: ClusterName,
-        /// What the reader says.
+        /// The deserialization error.
         #[source]
         source: serde_json::Error,
     },
@@ -141,7 +141,7 @@ pub(crate) enum ClusterError {
         key: ClusterName,
         /// What was asked for.
         what: &'static str,
-        /// What the API server said.
+        /// The API server's error.
         #[source]
         source: Box<kube::Error>,
     },
@@ -157,7 +157,7 @@ pub(crate) enum ClusterError {
     },
 }
 
-/// Where a value that can't be used stands.
+/// Where an unusable value was found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
     /// The annotation with the management API's address.

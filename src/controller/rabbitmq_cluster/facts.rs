@@ -29,7 +29,7 @@ impl std::fmt::Display for ClusterName {
     }
 }
 
-/// All that the operator goes by: two clusters with equal facts are no news to any pipeline.
+/// All fields that the operator uses: a change that leaves them equal affects no pipeline.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct ClusterFacts {
     pub(crate) key: ClusterName,
@@ -39,7 +39,7 @@ pub(crate) struct ClusterFacts {
     pub(crate) is_going: bool,
     /// Whether it has no nodes at present.
     pub(crate) is_scaled_to_zero: bool,
-    /// The Secret with its user, and the namespace that the cluster operator says it is in.
+    /// The Secret with its user, and that Secret's namespace as the cluster operator reports it.
     pub(crate) credentials: Option<Reference>,
     /// Whether its user is kept in Vault and in no Secret.
     pub(crate) has_vault_user: bool,
@@ -51,9 +51,9 @@ pub(crate) struct ClusterFacts {
     pub(crate) path_prefix: String,
     /// The vhost with the exchange of events, where one is configured.
     pub(crate) events_vhost: Option<String>,
-    /// The management API's address, where its owner says so.
+    /// The management API's address, if the cluster's owner has set it.
     pub(crate) uri: Option<String>,
-    /// The AMQP address, where its owner says so.
+    /// The AMQP address, if the cluster's owner has set it.
     pub(crate) amqp_uri: Option<String>,
     /// Which namespaces may refer to it.
     pub(crate) allowed_namespaces: String,
@@ -61,7 +61,7 @@ pub(crate) struct ClusterFacts {
     pub(crate) grants: String,
 }
 
-/// A name, and the namespace that was written beside it.
+/// A name, and the namespace that was specified with it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Reference {
     pub(crate) name: String,
@@ -206,7 +206,7 @@ impl NamedObject {
 }
 
 /// A value of a `rabbitmq.conf`: one key a line, the last one counts, `#` begins a comment, and a
-/// value may stand in single quotes.
+/// value may be enclosed in single quotes.
 fn configured(config: &str, wanted: &str) -> Option<String> {
     let mut values = config.lines().rev().filter_map(|line| {
         let (key, value) = line.split_once('=')?;

@@ -22,7 +22,7 @@ pub(crate) struct ClusterReferences {
     pub(crate) authority: Option<String>,
     /// The Secret with the server's certificate, if `authority` is another one.
     pub(crate) certificate: Option<String>,
-    /// The Service; none where annotations say both addresses.
+    /// The Service; `None` if annotations set both addresses.
     pub(crate) service: Option<String>,
 }
 
@@ -39,10 +39,10 @@ pub(crate) struct ClusterData {
     pub(crate) ports: BTreeMap<String, u16>,
 }
 
-/// Says what to read, if the cluster can be used at all.
+/// Returns the objects to read, if the cluster can be used at all.
 ///
 /// # Errors
-/// Why it can't be used, or what it does not say yet.
+/// Why it can't be used, or what it does not report yet.
 pub(crate) fn needs(facts: &ClusterFacts) -> Result<ClusterReferences, ClusterError> {
     let key = || facts.key.clone();
     if facts.is_going {
@@ -82,7 +82,7 @@ fn own(facts: &ClusterFacts, reference: &Reference) -> Result<String, ClusterErr
 /// Puts the endpoint together.
 ///
 /// # Errors
-/// What is missing or malformed, where it stands, and what to do about it.
+/// What is missing or malformed, where, and what to do about it.
 pub(crate) fn endpoint(
     facts: &ClusterFacts,
     needs: &ClusterReferences,

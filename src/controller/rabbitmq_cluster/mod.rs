@@ -4,8 +4,7 @@
 //! A cluster is read once in half a poll interval however many pipelines refer to it, and again
 //! once the watch shows a change in what matters. Service and Secrets are read by name and never
 //! listed or watched; what changes in them is found by a poll, or at the first refusal.
-//! Where the cluster operator is not installed, nothing is there to refer to, and the operator
-//! runs all the same.
+//! If the cluster operator is not installed, there are no clusters to refer to, and Redrive still runs.
 
 mod error;
 mod facts;
@@ -62,7 +61,7 @@ struct KnownCluster {
     read: Option<Instant>,
     /// The endpoint by those facts, and when it was read.
     endpoint: Option<(Arc<ClusterFacts>, Arc<Endpoint>, Instant)>,
-    /// The last endpoint, for deletions that come after a Secret's.
+    /// The last endpoint, for pipelines that are deleted after a Secret was.
     last: Option<Arc<Endpoint>>,
 }
 
@@ -90,7 +89,7 @@ impl Clusters {
         Self { client, fresh_for, memory: Mutex::default(), reading: Mutex::default() }
     }
 
-    /// What a cluster says, as it is known.
+    /// The facts of a cluster, as currently known.
     pub(crate) async fn facts(&self, key: &ClusterName) -> Result<Arc<ClusterFacts>, ClusterError> {
         if let Some(facts) = self.fresh_facts(key) {
             return Ok(facts);

@@ -81,7 +81,7 @@ async fn watch(client: &Client, namespace: Option<String>, wake: &ClusterWatch) 
     }
 }
 
-/// Waits until the kind is there and may be listed. A watch would find that out as well, and warn
+/// Waits until the kind is served and may be listed. A watch would find that out as well, and warn
 /// about it each time.
 async fn possible(api: &Api<DynamicObject>) {
     let (mut wait, mut is_told) = (FIRST, false);
@@ -139,8 +139,7 @@ fn is_impossible(error: &watcher::Error) -> bool {
 }
 
 impl ClusterWatch {
-    /// The clusters that an event says something new of. `listed` is what a list has shown so
-    /// far.
+    /// The clusters that a watch event changes. `listed` is what a list has returned so far.
     fn changed_clusters(
         &self,
         event: Event<DynamicObject>,

@@ -7,7 +7,7 @@ use crate::api::{JsonObject, RetryPipeline, RetryPipelineSpec};
 use crate::topology::model::ObjectKey;
 use crate::topology::ownership::Inventory;
 
-/// The fields that say what is on the broker.
+/// The fields that determine the objects on the broker.
 const PARTS: [&str; 5] = ["source", "retry", "deadLetter", "settings", "mergePolicy"];
 
 /// These fields, without the bindings, which the inventory lists.

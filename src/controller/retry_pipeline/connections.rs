@@ -59,7 +59,7 @@ async fn changed(
     found
 }
 
-/// The present connection; nothing if it can't be read, or if the RabbitmqCluster says something new.
+/// The current connection; `None` if it can't be read, or if the RabbitmqCluster has changed.
 async fn fingerprint(
     reference: &BrokerReference,
     context: &Context,

@@ -34,8 +34,8 @@ pub(super) async fn ensure(
     Ok(Arc::new(set_finalizers(&context.client, &*object, finalizers).await?))
 }
 
-/// Lets a deletion go on. Our own status writes have moved the version, so a
-/// conflict is looked at again at once.
+/// Removes the finalizer. The operator's own status writes have changed the resource version, so a conflict is
+/// retried at once.
 pub(super) async fn release(object: &RetryPipeline, context: &Context) -> Result<(), WriteError> {
     let mut object = Arc::new(object.clone());
     for _ in 0..ATTEMPTS {

@@ -1,8 +1,7 @@
-//! Never to work on a status older than the one that we have written ourselves.
+//! Prevents a reconciliation from using a status older than the operator's last write.
 //!
-//! The store learns of our own writes through the watch, a moment later. Whoever
-//! decides by an inventory that lacks the last write would take what was just
-//! removed for lost, or choose a generation that is gone.
+//! The store receives the operator's own writes through the watch, a moment later. A reconciliation whose inventory
+//! lacks the last write would treat an object that was just removed as lost, or choose a deleted generation.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};

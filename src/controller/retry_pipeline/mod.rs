@@ -115,7 +115,7 @@ pub(crate) fn on_error(_: Arc<GuardedPipeline>, error: &Infallible, _: Arc<Conte
     match *error {}
 }
 
-/// When to reconcile again; as an error if something is in the way.
+/// When to reconcile again; an error if the pipeline is blocked.
 type Reconciled = Result<Action, Action>;
 
 /// How metrics call it.
@@ -384,8 +384,7 @@ pub(crate) fn uid(object: &RetryPipeline) -> String {
     object.uid().unwrap_or_default()
 }
 
-/// What a deletion's waits are counted under: failures before it say nothing about how
-/// often it may be tried.
+/// The backoff key of a deletion: failures before the deletion must not delay its retries.
 fn deletion_backoff_key(object: &RetryPipeline) -> String {
     format!("{} deletion", uid(object))
 }

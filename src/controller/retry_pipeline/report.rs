@@ -1,4 +1,4 @@
-//! Tells what came of a pass: status where it differs, events on transitions.
+//! Reports the result of a reconciliation: the status if it differs, events on transitions.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Mutex, PoisonError};
@@ -27,10 +27,9 @@ pub(crate) struct Reported(Mutex<HashMap<String, ReportedDrift>>);
 
 #[derive(Debug, Default)]
 struct ReportedDrift {
-    /// What it differs in: found again at every check, it is news only once. Unknown after
-    /// a start.
+    /// The open differences: every check finds them again, but each is reported only once. Unknown after a restart.
     open: Option<BTreeSet<String>>,
-    /// News that the API server would not take: once repaired, no check finds it again.
+    /// New drift that the API server did not accept: once it is repaired, no check finds it again.
     unreported: Vec<DetectedDrift>,
     /// How many were repaired since the start.
     repaired: i64,
@@ -56,7 +55,7 @@ impl Reported {
         reported.get(uid).map(numbers).unwrap_or_default()
     }
 
-    /// The findings that are news, given what status said before.
+    /// The findings that are new compared with the previous status.
     fn new_drift(
         &self,
         object: &RetryPipeline,
@@ -79,7 +78,7 @@ impl Reported {
         new_drift
     }
 
-    /// Keeps news for the next time.
+    /// Keeps new drift for the next report.
     fn keep_for_later(&self, object: &RetryPipeline, mut new_drift: Vec<DetectedDrift>) {
         new_drift.truncate(MOST_UNREPORTED);
         let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -92,8 +91,8 @@ impl Reported {
     }
 }
 
-/// Whether the condition Drifted says so already: by name, or whole, where it
-/// could not name all.
+/// Whether the condition Drifted already reports the finding: by name, or by an identical message if that could not
+/// name all findings.
 fn is_in_status(object: &RetryPipeline, finding: &str, condition_updates: &[ConditionUpdate]) -> bool {
     let drifted = |kind: &str| kind == PipelineCondition::Drifted.as_str();
     let said = object.status.iter().flat_map(|status| &status.conditions);
@@ -123,8 +122,7 @@ pub(super) async fn report_state(
     Ok(())
 }
 
-/// Whether findings, which have events of their own, tell all that keeps a pipeline from being
-/// Ready.
+/// Whether findings, which have events of their own, cover everything that keeps a pipeline from being Ready.
 fn is_reported_as_drift(found: &PipelineState) -> bool {
     let open = found.drift.iter().filter(|finding| finding.is_open());
     let reported: Vec<String> = open.map(ToString::to_string).collect();
@@ -146,7 +144,7 @@ async fn publish_finding(object: &RetryPipeline, finding: &DetectedDrift, contex
         .await;
 }
 
-/// Who did it, unless the finding itself says so.
+/// The user who made the change, unless the finding already names them.
 fn author(finding: &DetectedDrift) -> Option<&str> {
     let user = finding.by.as_deref().filter(|user| user.len() <= update_status::MAX_USER)?;
     (!finding.what.starts_with("the user ")).then_some(user)
@@ -174,7 +172,7 @@ pub(super) async fn report_obstacle(
     save(object, &next, context).await
 }
 
-/// Reports a pipeline that is to be left alone; Ready stays as it was.
+/// Reports a suspended pipeline; Ready is unchanged.
 pub(super) async fn report_suspended(object: &RetryPipeline, context: &Context) -> Result<(), WriteError> {
     let mut next = object.status.clone().unwrap_or_default();
     let mut condition_updates = conditions::of_suspended();
@@ -252,7 +250,7 @@ pub(super) fn forget(object: &RetryPipeline, context: &Context) {
     context.convergence.forget(&uid(object));
 }
 
-/// An event that lists what stays on the broker, if anything does.
+/// An event that lists the objects kept on the broker, if any.
 pub(super) async fn left_behind(object: &RetryPipeline, context: &Context, why: &str) {
     let inventory = inventory::read(object);
     let names: Vec<String> = inventory.keys().map(ToString::to_string).collect();
@@ -270,7 +268,7 @@ pub(super) async fn left_behind(object: &RetryPipeline, context: &Context, why: 
     orphaned(object, context, kind, why, &names).await;
 }
 
-/// An event that lists some of what stays on the broker.
+/// An event that lists some of the objects kept on the broker.
 pub(super) async fn orphaned(
     object: &RetryPipeline,
     context: &Context,

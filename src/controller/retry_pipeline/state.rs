@@ -70,7 +70,7 @@ impl PipelineState {
         self.interruption.is_some() && self.retired_queues.iter().any(waits)
     }
 
-    /// Whether the broker is as the specification says.
+    /// Whether the broker matches the spec.
     pub(crate) fn is_applied(&self) -> bool {
         let declared = self.blocked.iter().all(|blocked| blocked.by.concerns_messages_alone());
         self.complete && declared && self.unsupported.is_empty()

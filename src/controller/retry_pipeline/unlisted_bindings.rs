@@ -75,8 +75,8 @@ impl UnlistedBindings {
     }
 }
 
-/// With `Report` Redrive restores nothing by itself. On a cluster of another namespace its user may bind more than the
-/// owner's grant allows.
+/// With `Report` Redrive restores nothing automatically. On a cluster of another namespace its user may bind more
+/// than the owner's grant allows.
 fn may_restore(object: &RetryPipeline) -> bool {
     let is_own = match &object.spec.broker {
         Broker::SecretRef(_) => true,

@@ -71,7 +71,7 @@ pub(super) fn status_after(
         found.retired_queues.iter().filter_map(|queue| depth(&queue.role, &queue.name, queue.ready));
     status.queues = wanted.chain(retired).take(MAX_QUEUES).collect();
     status.pending_plan = found.pending.as_ref().map(pending_plan);
-    // While it is being found out, what is said stays.
+    // While the detection method is not yet known, the reported one is kept.
     status.drift_detection = found.detection.as_ref().map(detection).or(status.drift_detection);
     status.unlisted_bindings.clone_from(&found.unlisted);
     status.cleanup = None;
@@ -223,7 +223,7 @@ fn detection(detection: &Detection) -> DriftDetection {
     }
 }
 
-/// Counts findings that are news.
+/// Counts new findings.
 pub(super) fn drift(before: Option<Drift>, new_drift: &[DetectedDrift]) -> Option<Drift> {
     let Some(last) = new_drift.last() else { return before };
     let count = before.map_or(0, |drift| drift.count) + i64::try_from(new_drift.len()).unwrap_or(0);

@@ -24,7 +24,7 @@ use super::writer::{PLANS, Writer};
 use crate::topology::effective::PolicyIndex;
 use crate::topology::plan::{Plan, Stage, Step};
 
-/// How long a batch takes in requests that come late.
+/// How long a batch accepts late requests.
 const JOINING: Duration = Duration::from_secs(20);
 
 /// How long it waits for them before it removes policies.
@@ -41,7 +41,7 @@ struct BatchPart {
 }
 
 impl BatchPart {
-    /// Adds a part. A read of the whole vhost stands for the ones before it, which are dropped: a large vhost takes
+    /// Adds a part. A read of the whole vhost replaces the ones before it, which are dropped: a large vhost takes
     /// megabytes.
     fn add_to(mut self, parts: &mut Vec<Self>) {
         if self.state.as_ref().is_some_and(|state| state.only.is_none()) {

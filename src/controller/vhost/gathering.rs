@@ -14,7 +14,7 @@ use super::worker::VhostWorker;
 use super::{BATCH, lock};
 
 /// How long no request may have come to any worker, for one that has a single request, and for one that has more. A
-/// request that comes a little later still joins the batch, as `batch` says.
+/// request that comes a little later still joins the batch; see `batch`.
 const ALONE: Duration = Duration::from_millis(25);
 const IN_COMPANY: Duration = Duration::from_millis(40);
 
@@ -33,7 +33,7 @@ const TRIGGERED: Duration = Duration::from_millis(500);
 /// How long it waits in all.
 const GATHERING: Duration = Duration::from_secs(5);
 
-/// Pipelines that came to any worker to be declared.
+/// Pipelines that any worker has received for declaration.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Arrivals {
     last: Option<Instant>,
@@ -89,7 +89,7 @@ impl VhostWorker {
                 }
             }
         }
-        // Those that did not come are suspended, or can't be read.
+        // Pipelines that sent no request are suspended, or can't be read.
         self.triggered.clear();
         batch
     }
@@ -101,7 +101,7 @@ impl VhostWorker {
             request.reader.own_objects = None;
             self.serves_trigger = true;
         } else {
-            // What the poll has read may be older than the edit that this one comes for.
+            // The poll's read may be older than the edit that caused this request.
             self.polled = None;
         }
         batch.push(request);

@@ -74,7 +74,7 @@ pub(crate) enum VhostError {
     /// The vhost is gone for certain: two reads agree. Only a deletion gets this.
     #[error("the vhost is gone")]
     VhostGone {
-        /// The broker that says so.
+        /// The broker that reported it.
         broker_id: Option<String>,
     },
     /// Another process or pipeline has changed the same object in the same moment.
@@ -106,7 +106,7 @@ pub(crate) struct VhostWorkerContext {
     pub(crate) settings: WorkerSettings,
 }
 
-/// What tells workers apart: nothing that was read is shared between credentials.
+/// Identifies a worker: nothing that was read is shared between credentials.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct WorkerKey {
     endpoint: String,

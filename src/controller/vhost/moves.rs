@@ -152,7 +152,7 @@ impl Moves {
         MoveReport { failed: failed.collect(), at_work: moves.iter().filter(is_at_work).cloned().collect() }
     }
 
-    /// Whether messages are moved from this queue, or were a moment ago: the broker tells of a
+    /// Whether messages are moved from this queue, or were a moment ago: the broker reports a
     /// consumer some seconds late.
     pub(super) fn consumes_from(&self, queue: &str) -> bool {
         let is_under_way = self.under_way.keys().any(|moved| moved.from == queue);

@@ -69,7 +69,7 @@ pub(crate) struct VhostState {
 /// A worker declares the first queue of a batch when every reconciliation has used or dropped its observation. So
 /// no caller keeps one for longer than it takes to compare and to record, or asks for another one meanwhile.
 pub(crate) struct Observation {
-    // Dropped before the turn, so that the worker can go on with it.
+    // Dropped before the turn, so that the worker can continue with it.
     pub(crate) state: Arc<VhostState>,
     turn: WritePermit,
 }
@@ -162,7 +162,7 @@ struct WritePermit {
 impl WritePermit {
     fn send(&self, decision: Decision) {
         if let Some(decisions) = &self.decisions {
-            // Fails if the worker has ended, and then the answer says so.
+            // Fails if the worker has ended, which the answer then reports.
             let _ = decisions.send(decision);
         }
     }

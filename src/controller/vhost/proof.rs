@@ -1,7 +1,7 @@
 //! Proof that a queue is empty.
 //!
 //! A count may lag, and some of what a queue holds is in no ready count at all. So
-//! a queue counts as empty only if the broker says so twice, ten seconds apart, in
+//! a queue counts as empty only if the broker reports that twice, ten seconds apart, in
 //! the totals (ready, unacknowledged, waiting for dead-lettering) and in a passive
 //! declaration. A count that the broker leaves out proves nothing.
 
@@ -16,7 +16,7 @@ use crate::topology::observed::Observed;
 /// How far apart the two checks must be.
 pub(crate) const APART: Duration = Duration::from_secs(10);
 
-/// After this time a first check says nothing any more about a second one: the queue
+/// After this time a first check no longer counts towards a second one: the queue
 /// may have been in use in between.
 const STALE: Duration = Duration::from_secs(120);
 
@@ -25,7 +25,7 @@ const STALE: Duration = Duration::from_secs(120);
 pub(super) struct Proofs(HashMap<String, Instant>);
 
 /// What a check of some queues has shown. A queue that is in neither was seen empty,
-/// and is to be looked at again.
+/// and must be checked again.
 #[derive(Debug, Default)]
 pub(crate) struct Emptiness {
     /// Proven empty.

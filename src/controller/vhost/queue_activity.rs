@@ -22,7 +22,7 @@ const REPORT_UNAVAILABLE_AFTER: Duration = Duration::from_secs(30);
 #[derive(Clone, Debug)]
 pub(crate) struct WatchedQueues {
     pub(crate) work_queue: String,
-    /// Whether its status lists what follows: before that, nothing can be said of its consumers.
+    /// Whether its status lists what follows: until then, its consumers can't be evaluated.
     pub(crate) has_status: bool,
     pub(crate) retry_queues: Vec<String>,
     pub(crate) delays: Vec<Duration>,
@@ -76,7 +76,7 @@ pub(super) struct ActivityWatch {
     consumers: ConsumerChecks,
     /// What the consumers of work queues do with their messages.
     consumer_history: ConsumerHistory,
-    /// Queues that delay what is requeued, which looks like dead letters that wait.
+    /// Queues that delay requeued messages, which the counts do not distinguish from pending dead letters.
     delaying: BTreeSet<String>,
     current: Arc<QueueActivity>,
     /// Whether nothing was read yet.
@@ -129,7 +129,7 @@ impl ActivityWatch {
     }
 }
 
-/// What a poll reads of queues, beside the objects of the vhost.
+/// What a poll reads of queues, in addition to the objects of the vhost.
 pub(super) struct ActivityReading {
     pipelines: Vec<WatchedQueues>,
     consumers: Result<broker::VhostConsumers, BrokerError>,
@@ -162,7 +162,7 @@ impl VhostWorker {
         ActivityReading { pipelines, consumers, counts }
     }
 
-    /// Takes in what a read of the vhost shows of its queues. What can't be read stays as it was.
+    /// Updates the queues' activity from a read of the vhost. Values that can't be read are kept.
     pub(super) async fn update_activity(&mut self, observed: &Observed, reading: ActivityReading) {
         let ActivityReading { pipelines, consumers, counts } = reading;
         // Before moves that have ended since are forgotten: their consumers were there.
@@ -288,7 +288,7 @@ fn work_queue(
     Some((watched.work_queue.clone(), queue))
 }
 
-/// Takes off what is delayed; where the broker does not say how much that is, nothing is known.
+/// Subtracts delayed messages; if the broker does not report their number, the result is unknown.
 fn without_delayed(
     counts: &mut BTreeMap<String, i64>,
     delaying: &BTreeSet<String>,

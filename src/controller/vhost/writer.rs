@@ -21,7 +21,7 @@ use crate::controller::broker_events::{BrokerEvents, ChangeFeed};
 pub(super) const PLANS: usize = 2 * IN_FLIGHT;
 const STEPS: usize = PLANS;
 
-/// What came of a declaration.
+/// The result of a declaration.
 type Declaration = Result<Declared, VhostError>;
 
 /// An AMQP connection that is opened at its first use.
@@ -204,8 +204,8 @@ impl Writer {
         cell.get_or_init(declare).await.clone()
     }
 
-    /// Marks what we have just declared. Where it was there already, another client
-    /// was faster: it is not ours, and the next check decides.
+    /// Marks an object that was just declared. If it already existed, another client was faster: Redrive did not
+    /// create it, and the next check decides.
     async fn mark_new(&self, declared: Declared, marker: &Binding) -> Result<(), VhostError> {
         debug_assert_eq!(marker.source, OWNER_EXCHANGE);
         if declared == Declared::Existed {

@@ -16,7 +16,7 @@ fn guard() -> RunGuard {
     }
 }
 
-/// A check at a queue of 1,000 of which so many moved, and so many came back.
+/// A check of a queue of 1,000 messages, of which `moved` were moved and `back` returned.
 fn look(moved: u64, back: u64, held: u64, second: u64) -> OriginQueueCheck {
     OriginQueueCheck {
         ready: 1_000 - moved - held + back,
@@ -73,7 +73,7 @@ fn what_arrives_anyhow_does_not_count() {
 #[test]
 fn messages_that_are_under_way_to_us_are_no_returns_when_they_are_seen() {
     let mut breaker = started(0.0);
-    // 54 were sent to us and not seen yet: neither ready nor held.
+    // 54 were delivered and not processed yet: neither ready nor held.
     breaker.record_check(OriginQueueCheck { ready: 846, held: 50, ..look(50, 0, 0, 1) });
     breaker.record_check(look(100, 0, 100, 2));
     assert_eq!(breaker.returns(50), 0);

@@ -1,4 +1,4 @@
-//! After too many came back: a wait with nothing held, a few messages as a test, a decision.
+//! The canary test after too many messages returned: a wait with nothing held, a few test messages, a decision.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::replay::outcome::ReplayOutcome;
 /// How long a test is watched at most, once its messages are moved.
 const WATCH: Duration = Duration::from_secs(30);
 
-/// Where a test stands. `failed` counts the tests before it; a passed one wipes them out.
+/// The state of a test. `failed` counts the failed tests before it; a passed one resets the count.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum CanaryTest {
     /// Messages move, and no test is needed.
@@ -24,7 +24,7 @@ pub(super) enum CanaryTest {
     Waiting { until: Duration, failed: u32, why: String },
     /// The test's messages move.
     Sending { left: u32 },
-    /// Whether they come back shows for a while.
+    /// Waits for a while to see whether the test messages return.
     Watching(WatchedTest),
 }
 
@@ -89,7 +89,7 @@ impl Engine {
         }
     }
 
-    /// Evaluates a test by what came back since its pass began.
+    /// Evaluates a test by the messages that returned since its pass began.
     pub(super) fn evaluate_canary(&mut self, check: OriginQueueCheck, now: Duration) {
         let CanaryTest::Watching(watch) = self.canary else { return };
         let since = now.saturating_sub(self.pass.began);

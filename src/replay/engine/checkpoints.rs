@@ -1,4 +1,4 @@
-//! What outlives a worker: a checkpoint before messages go, which counts them as possibly moved.
+//! The state that outlives a worker: a checkpoint before messages are published counts them as possibly moved.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use super::event::{CommandNumber, EngineCommand, millis};
 use super::retry::RepeatedAttempt;
 use crate::replay::outcome::Checkpoint;
 
-/// Checkpoints come no faster.
+/// The minimum interval between checkpoints.
 const EVERY: Duration = Duration::from_secs(1);
 
 /// The last checkpoint, and what it allows.
@@ -50,7 +50,7 @@ impl Checkpoints {
         self.used += 1;
     }
 
-    /// Nothing more is sent without another checkpoint: the last one says that the run is
+    /// Nothing more is sent without another checkpoint: the last one records that the run is
     /// settled, or does not count duplicates that are possible since.
     pub(super) fn use_up(&mut self) {
         (self.allowance, self.used) = (0, 0);
@@ -84,7 +84,7 @@ impl Engine {
         let pace = &self.orders.pace;
         let allowance = u64::from(pace.batch.max(pace.per_second.saturating_mul(2)));
         let Some(mut checkpoint) = self.checkpoint(allowance) else { return false };
-        // A worker that dies in its first batch must not begin the deadline again.
+        // A worker that crashes in its first batch must not restart the deadline.
         checkpoint.started.get_or_insert(millis(now));
         let (order, window) = (self.next_order(), checkpoint.in_flight);
         let open = self.flow.open;

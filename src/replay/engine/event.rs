@@ -24,7 +24,7 @@ pub struct CommandNumber(pub u64);
 /// A decision without the message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PublishOutcome {
-    /// Publish it; the flag says that it goes to the queue for messages replayed too often.
+    /// Publish it; the flag selects the queue for messages replayed too often.
     Publish {
         /// Whether it goes to the queue for those replayed too often.
         over_limit: bool,
@@ -43,21 +43,20 @@ pub enum PublishOutcome {
 /// What the engine works with from the start.
 #[derive(Clone, Debug)]
 pub struct Setup {
-    /// How far the run may go.
+    /// The limits of the run.
     pub limits: Limits,
     /// Pace, guard and holds at the start.
     pub orders: ReplayControls,
-    /// Where an earlier worker came to.
+    /// The checkpoint of an earlier worker.
     pub checkpoint: Option<Checkpoint>,
-    /// What was ready when the run was planned: with the fence it tells how many messages
-    /// arrive anyhow.
+    /// The ready messages when the run was planned: together with the fence this gives the usual arrival rate.
     pub planned: Option<RunFence>,
 }
 
 /// What the driver reports.
 #[derive(Clone, Debug, PartialEq)]
 pub enum EngineEvent {
-    /// The origin queue can be read, and so many are ready; nothing of ours is unacknowledged.
+    /// The origin queue can be read, and so many are ready; this run holds no unacknowledged messages.
     Opened {
         /// Messages ready.
         ready: u64,
@@ -118,7 +117,7 @@ pub enum EngineEvent {
     Tick,
 }
 
-/// What a count of returned messages came to.
+/// The result of a count of returned messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Counted {
     /// So many of this run are in the origin queue again.
@@ -146,8 +145,7 @@ pub enum EngineCommand {
         /// So many should be ready, once the broker has taken back what was held before.
         expected: u64,
     },
-    /// Consume on this new channel, after cancelling the consumer before; what that one
-    /// brought stays unacknowledged.
+    /// Consume on this new channel, after cancelling the previous consumer, whose deliveries remain unacknowledged.
     Consume {
         /// The pass that messages read from now on belong to.
         pass: u32,

@@ -1,10 +1,10 @@
-//! The messages around the fence: which of those that move may have come after it.
+//! Estimates which of the moved messages may have arrived after the fence.
 //!
-//! A queue doesn't say when a message came. It is served in order, so that what stands behind
-//! as many messages as are surely left came later. Two things blur that. A crash or a lost
-//! connection leaves some messages uncounted: so many more are read than are left. And a
-//! connection that is lost while what came back before is being read again puts the read ones
-//! behind the others, so that a later message, read ahead, may come to stand in front.
+//! A queue doesn't report when a message arrived. It delivers in order, so a message that follows as many messages
+//! as are certainly left arrived later. Two things make that inexact. A crash or a lost connection leaves some
+//! messages uncounted: that many more are read than are left. And a connection that is lost while previously
+//! requeued messages are being read again puts the read ones behind the others, so that a later message, read
+//! ahead, may end up in front.
 
 use std::cmp::min;
 
@@ -15,11 +15,11 @@ use super::pass::Pass;
 pub(super) struct FenceEstimate {
     /// Messages that may be gone from the origin queue without being counted.
     doubt: u64,
-    /// Whether later messages may stand anywhere.
+    /// Whether later messages may be at any position.
     scattered: bool,
     /// The most messages that a pass has read and did not take up.
     read_ahead: u64,
-    /// Messages that surely stand before the fence, as this pass began.
+    /// Messages that were certainly before the fence when this pass began.
     certain: u64,
     /// Later messages that this pass may still move.
     possible: u64,
@@ -65,7 +65,7 @@ impl FenceEstimate {
         self.doubt + allowed
     }
 
-    /// A pass was cut off. `back` is what had come back before it.
+    /// Records an interrupted pass. `back` is the number of messages requeued before it.
     pub(super) fn cut_off(&mut self, pass: &Pass, back: u64, uncounted: u64) {
         self.doubt += uncounted;
         self.read_ahead = self.read_ahead.max(pass.taken - pass.read);

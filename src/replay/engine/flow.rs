@@ -12,7 +12,7 @@ use super::retry::RepeatedAttempt;
 use super::{Engine, PATIENCE};
 use crate::replay::outcome::ReplayOutcome;
 
-/// How long what is recorded waits for company, to be acknowledged in one word.
+/// How long recorded messages wait, so that one acknowledgement covers several.
 const ACK_AFTER: Duration = Duration::from_millis(5);
 /// What is on its way.
 #[derive(Debug, Default)]
@@ -144,7 +144,7 @@ impl Engine {
         if let CanaryTest::Sending { left } = &mut self.canary {
             *left -= 1;
         }
-        // Discards need no answer to go on.
+        // Discards need no confirm to continue.
         self.record(now);
     }
 
@@ -282,7 +282,7 @@ impl Engine {
         }
         let acked = self.ledger.acks(&mut self.out);
         if acked.total() == 0 {
-            // All of it stands behind one that is still under way.
+            // All of them are behind a message that is still in flight.
             return;
         }
         self.flow.unacked_since = (self.ledger.recorded() > 0).then_some(now);
@@ -303,7 +303,7 @@ impl Engine {
         self.counts.beyond_fence += self.fence_estimate.moved(sure.beyond);
     }
 
-    /// What waits to be published waits for the next pass.
+    /// Defers pending publishes to the next pass.
     pub(super) fn defer_publishes(&mut self) {
         for tag in std::mem::take(&mut self.flow.waiting) {
             if let Some(slot) = self.ledger.slot(tag) {

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::event::{EngineCommand, Tag};
 
-/// Single acknowledgements that go at once. A quorum queue's channel passes on 32 commands and
+/// The most single acknowledgements sent at once. A quorum queue's channel passes on 32 commands and
 /// keeps what comes above until some of them are carried out; what it keeps is lost with it.
 const SINGLES: usize = 16;
 
@@ -33,7 +33,7 @@ pub(super) struct LedgerSlot {
     pub(super) over_limit: bool,
     /// It needs no publish.
     pub(super) discard: bool,
-    /// It may stand behind the fence.
+    /// It may be behind the fence.
     pub(super) beyond: bool,
 }
 
@@ -130,10 +130,9 @@ impl Ledger {
         self.channels.iter().map(|channel| channel.recorded.len() as u64).sum()
     }
 
-    /// Acknowledgements for what is recorded: one for a whole prefix, one each for what
-    /// stands behind a held message or a refused one, which may have to wait for the place
-    /// that these take up. What stands behind one that is still under way waits for it, and
-    /// only a few go one by one at once.
+    /// Acknowledgements for recorded messages: one for a whole prefix, and one each for those behind a held message
+    /// or a refused one, which may have to wait for the space that they take up. Messages behind one that is still
+    /// in flight wait for it, and only a few single acknowledgements are sent at once.
     pub(super) fn acks(&mut self, commands: &mut Vec<EngineCommand>) -> AcknowledgedMessages {
         let mut acked = AcknowledgedMessages::default();
         let mut singles = SINGLES;

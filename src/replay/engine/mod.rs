@@ -1,7 +1,7 @@
 //! The state machine of a run: what to read, publish, record and settle, and when.
 //!
-//! It is told what happened ([`EngineEvent`]) and says what to do ([`EngineCommand`]); it knows tags, fates
-//! and counts, never a message. A run is a row of *passes*: each opens the origin queue, reads
+//! It receives events ([`EngineEvent`]) and returns commands ([`EngineCommand`]); it knows tags, outcomes
+//! and counts, never a message. A run is a series of *passes*: each opens the origin queue, reads
 //! up to the fence, and ends with nothing unacknowledged, because the run is over, is held, or
 //! lost a connection.
 //!
@@ -148,7 +148,7 @@ impl Engine {
         self.breaker = CircuitBreaker::new(usual);
     }
 
-    /// Takes events that came together, and says what to do about them. `now` never goes back.
+    /// Handles a batch of events, and produces the commands for them. `now` never decreases.
     pub fn step(
         &mut self,
         events: impl IntoIterator<Item = EngineEvent>,

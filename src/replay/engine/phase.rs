@@ -15,7 +15,7 @@ pub(super) enum EnginePhase {
     Closed { opening: bool },
     /// A pass is under way.
     Moving,
-    /// Nothing more is published, and what is under way comes to its end until then.
+    /// Nothing more is published, and messages in flight have until this time to settle.
     Settling(AfterPass, Duration),
     /// What was held is being returned, and this flush makes sure of it.
     Returning(AfterPass, CommandNumber),

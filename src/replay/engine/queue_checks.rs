@@ -14,8 +14,8 @@ use crate::replay::breaker::OriginQueueCheck;
 const EACH: Duration = Duration::from_secs(1);
 /// How often it checks at most, however short the batches are.
 const AT_MOST_EACH: Duration = Duration::from_millis(20);
-/// How long nothing may be ready and nothing come until the queue counts as read. What is ready is
-/// no longer counted once it is on its way to us; and a quorum queue without a leader counts none.
+/// The time without ready messages or deliveries after which the queue counts as read. A message is no longer
+/// counted as ready once it is being delivered; and a quorum queue without a leader counts none.
 const SILENCE: Duration = Duration::from_secs(10);
 
 /// What is known from checks, and what is asked.

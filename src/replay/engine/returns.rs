@@ -1,4 +1,4 @@
-//! Tells messages of this run that came back from other dead letters.
+//! Distinguishes returned messages of this run from other dead letters.
 //!
 //! The breaker only sees how many messages arrive. Before that pauses a run or fails a test, the messages are
 //! counted that carry the run's headers.
@@ -26,13 +26,13 @@ pub(super) struct WatchedTest {
 /// What the number of arrivals suggests, until the messages are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ReturnEstimate {
-    /// So many of the last sample came back.
+    /// The number of returned messages in the last sample.
     Sample(u64),
-    /// So many messages of a test came back.
+    /// The number of test messages that returned.
     Test(u64, WatchedTest),
 }
 
-/// Messages of this run that came back.
+/// Messages of this run that returned to the origin queue.
 #[derive(Debug, Default)]
 pub(super) struct Returns {
     /// As many as the last count has found.
@@ -51,7 +51,7 @@ impl Returns {
         new
     }
 
-    /// How many came back while the last `sample` messages moved.
+    /// How many messages returned while the last `sample` messages moved.
     fn add(&mut self, moved: u64, new: u64, sample: u32) -> u64 {
         self.counts.push_back((moved, new));
         self.counts.retain(|(at, _)| at + u64::from(sample) > moved);
@@ -60,13 +60,13 @@ impl Returns {
 }
 
 impl Engine {
-    /// Forgets what came back so far, after a test that went well.
+    /// Resets the count of returned messages, after a successful canary test.
     pub(super) fn forget_returns(&mut self) {
         self.breaker.forget();
         self.returns.counts.clear();
     }
 
-    /// The messages that came back are counted.
+    /// Handles the result of a count of returned messages.
     pub(super) fn returns_counted(&mut self, order: CommandNumber, counted: Counted, now: Duration) {
         let CanaryTest::Checking { suspicion, asked: Some((asked, since)) } = self.canary else { return };
         if asked != order || self.phase != EnginePhase::Resting {

@@ -33,9 +33,9 @@ pub struct QueueFacts {
     /// Deliveries after which it gives a message up; `None` for the broker's default, a
     /// negative number for no limit. A classic queue has none.
     pub delivery_limit: Option<i64>,
-    /// Its consumers; `None` where the broker did not say.
+    /// Its consumers; `None` if the broker did not report them.
     pub consumers: Option<u64>,
-    /// Messages ready; `None` where the broker did not say.
+    /// Ready messages; `None` if the broker did not report them.
     pub ready: Option<u64>,
     /// The most messages it holds.
     pub max_length: Option<i64>,
@@ -66,7 +66,7 @@ pub struct Routes {
     /// Their names, with what is known of each; `None` for a queue that does not exist any
     /// more.
     pub queues: BTreeMap<String, Option<QueueFacts>>,
-    /// Why there may be others: an exchange that looks at headers, or another one for each
+    /// Why there may be others: an exchange that routes by headers, or another one for each
     /// message.
     pub unknown: Option<String>,
 }
@@ -78,7 +78,7 @@ pub enum TargetFacts {
     Queue(String, Option<QueueFacts>),
     /// An exchange; `None` where it does not exist.
     Exchange(String, Option<ExchangeFacts>, Routes),
-    /// The exchanges that messages may go back to, those alone that exist.
+    /// The origin exchanges that messages may be published to; only those that exist.
     Origin(Vec<ExchangeFacts>),
     /// Nowhere.
     Discard,
@@ -128,15 +128,14 @@ pub struct PreflightFacts {
 }
 
 impl PreflightFacts {
-    /// Whether the consumer that reads the origin queue may say how long it holds messages: a
-    /// classic queue refuses the wish.
+    /// Whether the consumer of the origin queue may set its own consumer timeout: a classic queue refuses that.
     #[must_use]
     pub fn takes_timeout(&self) -> bool {
         self.own_timeout && self.origin_queue.as_ref().is_some_and(|queue| queue.kind == QueueKind::Quorum)
     }
 
     /// For how long the broker lets a message of the origin queue be held, as far as can be seen;
-    /// nothing from 4.3 on, where the consumer of a quorum queue says so itself, and classic queues
+    /// `None` from 4.3 on, where the consumer of a quorum queue sets its own timeout, and classic queues
     /// have no timeout (release notes of 4.3.0). A limit in the broker's own configuration shows
     /// nowhere: where it is shorter, the consumer is cut off, and the run begins to read again.
     #[must_use]

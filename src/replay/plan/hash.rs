@@ -2,7 +2,7 @@
 //!
 //! It covers what the approver consents to: the immutable specification, pace and guard with every
 //! default filled in, the queues that the target reaches, and which checks found something.
-//! It ignores what changes by itself: how many messages there are, their ages and histogram,
+//! It ignores what changes without an edit: how many messages there are, their ages and histogram,
 //! the expected duration, and the numbers inside the sentences of findings.
 
 use std::fmt::Write as _;

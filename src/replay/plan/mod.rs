@@ -1,5 +1,5 @@
-//! What a replay would do, before anything moves: what stands in the queue, where it would go,
-//! what speaks against it, how long it takes.
+//! What a replay would do, before anything moves: the queued messages, their targets, the preflight findings and
+//! the expected duration.
 //!
 //! Everything here is computed from what was observed; reading the broker is
 //! `broker::replay`'s.
@@ -26,11 +26,11 @@ pub struct PlannedReplay {
     pub in_source: u64,
     /// What the read showed; `None` where a finding forbids reading.
     pub summary: Option<Summary>,
-    /// Whether more messages stand in the queue than may be read.
+    /// Whether the queue holds more messages than may be read.
     pub scan_limit_reached: bool,
     /// The queues that the target reaches.
     pub routes: Vec<String>,
-    /// What speaks against it, the gravest first.
+    /// The preflight findings, the most severe first.
     pub findings: Vec<PreflightFinding>,
     /// How long it takes at the pace given.
     pub expected: Option<Duration>,
@@ -38,7 +38,7 @@ pub struct PlannedReplay {
     pub hash: String,
 }
 
-/// What a plan is made for.
+/// The input of a plan.
 #[derive(Clone, Debug)]
 pub struct PlanInput<'a> {
     /// The immutable part of the specification, in one fixed form.

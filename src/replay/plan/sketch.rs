@@ -66,7 +66,7 @@ impl ValueSketch {
         self.by_count.insert((error + 1, name));
     }
 
-    /// The rarest value goes; its count is the error of the one that takes its place.
+    /// Evicts the rarest value; its count is the error of the one that takes its place.
     fn make_room(&mut self) -> u64 {
         self.replaced = true;
         let Some((count, name)) = self.by_count.pop_first() else { return 0 };

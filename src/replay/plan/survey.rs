@@ -73,7 +73,7 @@ pub struct Summary {
     pub matching_bytes: u64,
     /// Of these, those that would go to the queue for messages replayed too often.
     pub over_limit: u64,
-    /// Of these, those that would stay, by reason.
+    /// Of these, those that would be left in the queue, by reason.
     pub left: BTreeMap<KeptReason, u64>,
     /// Messages on which the expression failed; they don't match.
     pub failures: u64,
@@ -240,7 +240,7 @@ fn age(message: &Message, fence: RunFence) -> &'static str {
 }
 
 impl Summary {
-    /// Matching messages that would stay where they are.
+    /// Matching messages that would be left in the queue.
     #[must_use]
     pub fn left_behind(&self) -> u64 {
         let stays = [KeptReason::UnknownOrigin, KeptReason::TooManyReplays, KeptReason::Unmovable];

@@ -1,4 +1,4 @@
-//! A plan as text, for people.
+//! A plan as human-readable text.
 
 use std::fmt;
 

@@ -72,7 +72,7 @@ fn an_edit_takes_effect_at_once_and_ends_the_batch() {
 }
 
 proptest! {
-    /// Whatever is waited for, the burst that follows is a batch, or what timers can't tell apart.
+    /// After any wait, the burst is at most a batch, or the messages within the timers' resolution.
     #[test]
     fn no_burst_exceeds_a_batch(per_second in 1u32..100_000, batch in 1u32..2_000, idle in 0u64..100_000) {
         let mut rate = RateLimit::new(pace(per_second, batch), Duration::ZERO);

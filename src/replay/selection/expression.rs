@@ -5,9 +5,8 @@
 //! so is its work on each message, which is known beforehand ([`cost`]): where it could be too
 //! much, the expression fails on that message. What fails on a message does not match it.
 //!
-//! Left out: stopping an evaluation half-way. The interpreter counts no steps and asks nobody
-//! whether to go on, and a thread can't be ended from outside: a deadline would only leave it
-//! behind, still at work.
+//! Left out: stopping an evaluation half-way. The interpreter has no step counter and no cancellation hook, and a
+//! thread can't be ended from outside: after a deadline it would keep running.
 
 mod check;
 mod convert;
@@ -67,7 +66,7 @@ impl std::fmt::Display for ExpressionError {
 impl std::error::Error for ExpressionError {}
 
 impl Expression {
-    /// Compiles an expression; `allow_body` says whether it may read bodies.
+    /// Compiles an expression; `allow_body` is whether it may read bodies.
     ///
     /// # Errors
     /// [`ExpressionError`] at the first place that can't be used.
@@ -135,7 +134,7 @@ fn syntax(source: &str, errors: &cel::ParseErrors) -> ExpressionError {
     };
     let number = |number: isize| usize::try_from(number).unwrap_or(1).max(1);
     let place = ExpressionPosition { line: number(first.pos.0), column: number(first.pos.1) };
-    // The parser lists all that could stand here; the first line says what does.
+    // The parser lists all tokens that it expected; keep only the one that it found.
     let words = first.msg.lines().next().unwrap_or_default();
     let words = words.split(" expecting ").next().unwrap_or_default();
     error_at(source, place, format!("the expression is no CEL: {words}"))

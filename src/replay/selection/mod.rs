@@ -1,6 +1,6 @@
 //! Which messages a replay moves: those for which every given part holds.
 //!
-//! Guarantees: no message, however odd, makes it fail; what can't be told, such as the age of
+//! Guarantees: no message, however odd, makes it fail; what can't be determined, such as the age of
 //! a message without any time, does not match. Limits of a run, such as how many messages it
 //! moves at most, are the engine's.
 
@@ -25,9 +25,9 @@ pub struct Criteria {
     /// Headers with the exact text each must have; numbers and truths as they print. `x-error-type`
     /// stands for the headers of client frameworks as well.
     pub headers: BTreeMap<String, String>,
-    /// Why the message died last: any of these.
+    /// Why the message was last dead-lettered: any of these.
     pub reasons: BTreeSet<String>,
-    /// The queue in which it died first: any of these.
+    /// The queue that first dead-lettered it: any of these.
     pub first_death_queues: BTreeSet<String>,
     /// The routing key that it was first published with, else that it has: any of these topic
     /// patterns.
@@ -50,7 +50,7 @@ pub struct CompiledSelection {
     expression: Option<Expression>,
 }
 
-/// What a selection says of a message.
+/// The result of a selection for one message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SelectionAnswer {
     /// It is selected.
@@ -62,7 +62,7 @@ pub enum SelectionAnswer {
 }
 
 impl CompiledSelection {
-    /// Makes criteria ready; `allow_body` says whether the expression may read bodies.
+    /// Compiles criteria; `allow_body` is whether the expression may read bodies.
     ///
     /// # Errors
     /// [`ExpressionError`], with the place in the text and what to write instead.

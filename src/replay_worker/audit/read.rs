@@ -4,7 +4,7 @@ use super::record::AuditRecord;
 use super::trail::{STREAM, Stream};
 use crate::broker::{AddressGuard, ReadingConnection, amqp, stream};
 
-/// Hands each record of a replay to `see`, the oldest first, and says how many there were.
+/// Passes each record of a replay to `see`, the oldest first, and returns their number.
 ///
 /// # Errors
 /// A sentence, where the stream does not exist or can't be read.

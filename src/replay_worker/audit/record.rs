@@ -1,4 +1,4 @@
-//! What one record says.
+//! The content of one audit record.
 
 use std::collections::BTreeMap;
 
@@ -62,7 +62,7 @@ pub(crate) struct AuditSubject {
     /// Headers that may be kept.
     #[serde(skip)]
     pub(crate) headers: Vec<String>,
-    /// Where messages go that were replayed too often.
+    /// The queue for messages that were replayed too often.
     #[serde(skip)]
     pub(crate) replay_limit_queue: Option<String>,
 }
@@ -78,9 +78,9 @@ pub(crate) struct AuditRecord {
     pub(crate) message_id: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) replay_id: Option<String>,
-    /// Where the message was first published, else what it came with when it was read.
+    /// Where the message was first published, or else its exchange and routing key when it was read.
     pub(crate) origin: AuditedRoute,
-    /// Where it went; nothing where it was deleted.
+    /// Where it was published; `None` if it was deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) target: Option<AuditedRoute>,
     pub(crate) outcome: AuditedResult,
@@ -161,7 +161,7 @@ fn time(millis: u64) -> String {
     time.unwrap_or(Timestamp::UNIX_EPOCH).to_string()
 }
 
-/// A header as JSON, shortened where it is a text; what is no text is told by its kind.
+/// A header as JSON: a text is shortened; a value that is not text is reported by its type.
 fn json(value: &HeaderValue) -> Json {
     match value {
         HeaderValue::Bool(value) => json!(value),

@@ -70,7 +70,7 @@ pub(crate) enum Recorded {
     InStream,
     /// There is no audit stream.
     WithoutStream,
-    /// The audit stream took none, for this reason. They stand on standard output only.
+    /// The audit stream accepted none, for this reason. The records are on standard output only.
     Refused(String),
 }
 
@@ -94,7 +94,7 @@ impl AuditTrail {
     pub(crate) async fn record(&self, entries: &[MovedMessage]) -> Result<Recorded, String> {
         let records: Vec<AuditRecord> =
             entries.iter().map(|entry| AuditRecord::new(&self.about, entry)).collect();
-        // The durable copy first: a line about what then stays would tell of a move that never was.
+        // The durable copy first: if that fails, a printed line would report a move that never happened.
         let recorded = self.kept(&records).await?;
         if self.print {
             print(&records)?;

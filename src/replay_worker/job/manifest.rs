@@ -1,4 +1,4 @@
-//! What a worker's Job says: its pod, and the files of the run's Secret in it.
+//! The manifest of a worker's Job: its pod, and the files of the run's Secret in it.
 
 use kube::ResourceExt;
 use serde_json::{Value, json};
@@ -29,7 +29,7 @@ const GRACE: i64 = 30;
 /// The user that the image runs as.
 const USER: i64 = 65_532;
 
-/// How Jobs are made.
+/// The settings from which Jobs are created.
 #[derive(Clone, Debug)]
 pub(crate) struct JobTemplate {
     pub(crate) namespace: String,
@@ -142,7 +142,7 @@ fn pod(shape: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secret:
 }
 
 /// One directory of the run's Secret. All keys are optional, since not every broker has them all,
-/// but the user's name: pods wait until the Secret is there.
+/// except the user's name: pods wait until the Secret exists.
 fn volume(directory: &str, secret: &str) -> Value {
     json!({
         "name": directory,

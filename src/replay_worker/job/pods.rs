@@ -21,7 +21,7 @@ const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
 impl Jobs {
     /// Why no pod of a Job runs, as far as Kubernetes reports it. An operator without the rights to read pods and
-    /// events, as earlier versions had them, can't tell.
+    /// events, as earlier versions had them, can't determine that.
     pub(super) async fn start_problem(&self, job: &Job) -> Option<String> {
         let ready = job.status.as_ref().and_then(|status| status.ready).unwrap_or(0);
         let age = job.creation_timestamp().map(|created| Timestamp::now().duration_since(created.0));

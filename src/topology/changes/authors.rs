@@ -6,12 +6,12 @@ use std::sync::Arc;
 use super::{BrokerChange, BrokerEvent};
 use crate::topology::names::OWNER_EXCHANGE;
 
-/// No more objects are remembered; the older half goes then.
+/// The most objects that are remembered; at this limit the older half is dropped.
 const MOST: usize = 1_024;
 
 /// The user of the last change of each object, by the object's name as findings have it.
 ///
-/// As long as every change is heard, the last one is the author of what a check finds. Once
+/// As long as every change is received, the last one is the author of what a check finds. Once
 /// changes may have been missed, forget all.
 #[derive(Clone, Debug, Default)]
 pub struct ChangeAuthors {
@@ -44,7 +44,7 @@ impl ChangeAuthors {
         self.last.insert(object, (user.clone(), self.changes));
     }
 
-    /// Who changed an object last. Of a binding the arguments were not told, and stand at its end.
+    /// Who changed an object last. A binding's arguments, at the end of its name, were not reported.
     #[must_use]
     pub fn of(&self, object: &str) -> Option<String> {
         let ends = object.match_indices(" {").map(|(end, _)| end).filter(|_| object.starts_with("binding "));

@@ -1,4 +1,4 @@
-//! What we are writing ourselves.
+//! Tracks Redrive's own writes, to recognize their events.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -7,19 +7,19 @@ use super::{BrokerChange, hash};
 use crate::topology::model::Destination;
 use crate::topology::plan::Step;
 
-/// So long after it was written a change may be told. What is not told by then was there
-/// already, and must not hide another user's change for longer.
+/// The longest time between a write and its event. A write without an event by then changed nothing, and must not
+/// hide another user's change any longer.
 const LATEST: Duration = Duration::from_secs(30);
 
-/// Changes that are about to be told of us, each as often as it was written.
+/// Redrive's own changes whose events are still expected, each as often as it was written.
 ///
-/// Times are what any clock says that only goes forward.
+/// Times come from any monotonic clock.
 #[derive(Clone, Debug, Default)]
 pub struct OwnWrites {
     written: HashMap<u64, ExpectedChange>,
-    /// What we have deleted takes its bindings along, which are told one by one.
+    /// Objects that Redrive deleted. Their bindings are deleted with them, and reported one by one.
     deleted: HashMap<u64, Duration>,
-    /// When what is overdue was last let go.
+    /// When expired entries were last removed.
     cleared: Duration,
 }
 
@@ -45,7 +45,7 @@ impl OwnWrites {
         *written = ExpectedChange { times: written.times + 1, until };
     }
 
-    /// Whether a change is one of ours. Each of them counts once.
+    /// Whether Redrive made this change. Each write matches once.
     pub fn is_own(&mut self, change: &BrokerChange, now: Duration) -> bool {
         let key = change.hash();
         if let Some(written) = self.written.get_mut(&key).filter(|written| written.until > now) {

@@ -2,8 +2,8 @@ use super::*;
 
 const QUEUE: &str = "orders";
 
-/// What a work queue looks like: deliveries, of them again, messages that are held, that wait for
-/// a retry, that were requeued, that were given back, and the consumers.
+/// The figures of a work queue: deliveries, redeliveries, messages that are held, that wait for a retry, that were
+/// requeued, that were given back, and the consumers.
 type WorkQueueFigures = (i64, i64, i64, i64, i64, i64, &'static [&'static str]);
 
 fn consumer(id: &str) -> Consumer {
@@ -43,7 +43,7 @@ fn mistakes(observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerMistake>> {
 
 #[test]
 fn retries_are_no_mistake_however_many_there_are() {
-    // All of 1,000 messages fail, and come back at once.
+    // All of 1,000 messages fail, and are redelivered at once.
     let observed: &[WorkQueueFigures] = &[
         (0, 0, 0, 0, 0, 0, &["a"]),
         (1_000, 0, 0, 1_000, 0, 0, &["a"]),

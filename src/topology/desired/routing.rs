@@ -52,7 +52,7 @@ impl Builder<'_> {
     }
 
     /// From each tier to the next one above it. The same rule serves tiers that
-    /// were removed: their messages go on, and never down.
+    /// were removed: their messages move on to a later tier, never to an earlier one.
     fn ladder_rules(&mut self, ladder: &str) {
         let tiers = &self.pipeline.tiers;
         for number in self.return_numbers() {
@@ -63,7 +63,7 @@ impl Builder<'_> {
         }
     }
 
-    /// What came back and found no way up must not start over.
+    /// A retried message that matches no later tier must not start over.
     fn guard_rules(&mut self, guard: &str, rest: &str) {
         for number in self.return_numbers() {
             let returned = returned_match(&self.pipeline.names().returns(number));
@@ -94,7 +94,7 @@ fn match_all<'a>(headers: impl IntoIterator<Item = (&'a str, Arg)>) -> Args {
     headers.into_iter().chain([mode]).map(|(key, value)| (key.to_owned(), value)).collect()
 }
 
-/// Matches a rejection of a message that came back through a return exchange.
+/// Matches a rejection of a message that was routed through a return exchange.
 /// The broker stamps both headers itself and overwrites what a producer forged.
 fn returned_match(exchange: &str) -> Args {
     match_all([

@@ -34,7 +34,7 @@ impl Builder<'_> {
         self.queue(Stage::Source, QueuePurpose::Source, queue, 1);
     }
 
-    /// A source whose application may declare it: all but the type goes by policy.
+    /// A source whose application may declare it: everything except the type is set by policy.
     fn source_with_policy(&mut self) {
         let source = &self.pipeline.spec.source;
         let arguments = Args::from([("x-queue-type".to_owned(), Arg::from(source.kind.as_str()))]);
@@ -59,8 +59,8 @@ impl Builder<'_> {
         self.desired.queues.push(DesiredQueue { stage: Stage::Source, role, queue, declared, generation: 1 });
     }
 
-    /// What a consumer requeues by mistake comes back after a second and not at once. What a lost
-    /// connection held still does.
+    /// Messages that a consumer requeues by mistake are redelivered after a second. Those of a lost connection are
+    /// still redelivered at once.
     fn slow_requeues(&self, definition: &mut Args) {
         let is_native = matches!(self.pipeline.spec.mode, Mode::Native { .. });
         if self.pipeline.spec.source.kind == QueueType::Quorum && self.facts.has_delayed_retry() && !is_native
@@ -70,7 +70,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Where the source's dead letters go, as policy keys.
+    /// The source's dead-letter route, as policy keys.
     fn dead_letter_way(&self) -> Args {
         let mut way = Args::new();
         if self.pipeline.has_routing() {
@@ -132,8 +132,8 @@ impl Builder<'_> {
 /// The limit to set on the source, or `None` where the broker's default is right.
 ///
 /// From 4.3 on one count follows a message from queue to queue and is checked on
-/// every requeue, so the whole walk needs room for `limit` failures at each stay
-/// and one per rejection. Before, each stay counts for itself.
+/// every requeue, so the limit must allow `limit` failures in each attempt and one per rejection. Before 4.3, the
+/// count restarts each time the message enters the queue.
 #[must_use]
 pub fn delivery_limit(pipeline: &Pipeline, facts: &BrokerFacts) -> Option<i64> {
     let source = &pipeline.spec.source;

@@ -14,7 +14,7 @@ use super::{ComparisonInput, DiffBuilder};
 
 impl DiffBuilder<'_> {
     /// Binds where both ends are usable, and unbinds what the spec does not list; never
-    /// to or from what is not ours.
+    /// to or from an object that the pipeline does not own.
     pub(super) fn bindings(&mut self, desired: &Desired) {
         let extra = self.extra_bindings(desired);
         for wanted in &desired.bindings {
@@ -25,7 +25,7 @@ impl DiffBuilder<'_> {
             let binding = &wanted.binding;
             let source = Destination::Exchange(binding.source.clone());
             let usable = self.is_usable(&source) && self.is_usable(&binding.destination);
-            // A fanout copies to all that it is bound to, so the wrong target goes
+            // A fanout copies to all that it is bound to, so the wrong target is unbound
             // first, and the next comparison binds the right one.
             let would_copy = binding.arguments == Args::new()
                 && wanted.stage != Stage::Spread
@@ -40,7 +40,7 @@ impl DiffBuilder<'_> {
         }
     }
 
-    /// The way back must stand before the way there; only a source that does not
+    /// The return route must exist before the route to the retry queue; only a source that does not
     /// exist yet can't be bound so early.
     fn stage_of(&self, wanted: Stage) -> Stage {
         let source = &self.context.pipeline.spec.source.queue;
@@ -65,7 +65,7 @@ impl DiffBuilder<'_> {
         let key =
             ObjectKey::Binding { exchange: binding.source.clone(), routing_key: binding.routing_key.clone() };
         if observed.has_binding(binding) {
-            // What was bound before us is not ours to unbind.
+            // Redrive does not remove a binding that existed before the pipeline.
             let state = match self.known(&key) {
                 Some(RecordState::Created | RecordState::Intended | RecordState::Deleting) => {
                     RecordState::Created
@@ -105,7 +105,7 @@ impl DiffBuilder<'_> {
         let others = |slot: &str, wanted: &Binding| -> Vec<Binding> {
             observed.bindings_from(slot).filter(|found| *found != wanted).cloned().collect()
         };
-        // What is no chain at all goes first, so that no message is left with it alone.
+        // Targets that are not a chain are unbound first, so that no message is routed only to them.
         let names = self.context.pipeline.names();
         let is_chain = |found: &Binding| match &found.destination {
             Destination::Exchange(name) => names.chain_generation(name).is_some(),
@@ -124,7 +124,7 @@ impl DiffBuilder<'_> {
             unbind(plan, Stage::Deactivate, alternate_all);
         } else if !head_others.is_empty() {
             // Another chain is in use at the head: prepare the alternate slot, which
-            // nothing reaches, then let the head go.
+            // nothing reaches, then unbind the head.
             unbind(plan, Stage::Slot, alternate_others);
             if !alternate_is_bound {
                 plan.push(Stage::Activate, Step::Bind(at_alternate));
@@ -179,7 +179,7 @@ impl DiffBuilder<'_> {
             is_internal && inventory.contains_key(&ObjectKey::Exchange(name.clone()))
         };
         let before = inventory.keys().filter_map(|key| match key {
-            // What leads past the source goes as that comes back.
+            // The exchange that diverts from the source is removed when the source is recreated.
             ObjectKey::Exchange(name) if is_routing(name) && *name != pipeline.names().divert() => {
                 Some(Destination::Exchange(name.clone()))
             }
@@ -203,13 +203,13 @@ impl DiffBuilder<'_> {
         into.filter(is_strange).cloned()
     }
 
-    /// Whether a return exchange leads to the source; those go with their exchange.
+    /// Whether this binds a return exchange to the source; such bindings are deleted with their exchange.
     fn is_return(&self, binding: &Binding) -> bool {
         self.context.pipeline.names().is_return(&binding.source)
     }
 }
 
-/// A chain must be clean before it comes into use.
+/// A chain must have no extra bindings when it is activated.
 fn extra_stage(exchange: &DesiredExchange) -> Stage {
     if is_routing_stage(exchange.stage) { Stage::Slot } else { Stage::Unbind }
 }

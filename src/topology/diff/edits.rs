@@ -1,9 +1,9 @@
 //! Edits that ask for what can't be changed in place.
 //!
-//! An object with our marker never comes to differ by itself: arguments can't be changed,
-//! and a user who deletes it and declares it again removes the marker. Where one differs from a specification
-//! that was not carried out yet, the edit asks for it. Such an edit is refused whole, field
-//! by field and before anything of it is written, so that messages go their ways as before.
+//! An object with the pipeline's marker can't drift: arguments can't be changed, and a user who deletes it and
+//! declares it again removes the marker. If one differs from a spec that was not applied yet, the edit is the
+//! cause. Such an edit is refused as a whole, field by field and before any of it is written, so that messages are
+//! routed as before.
 
 use super::super::desired::{Desired, QueuePurpose};
 use super::super::model::{Arg, Destination, ObjectKey};
@@ -71,7 +71,7 @@ impl<'a> DiffBuilder<'a> {
         }
     }
 
-    /// Refuses the edit by which an object of ours differs; `false` where it is none.
+    /// Refuses the edit that makes an owned object differ; `false` if no edit is the cause.
     pub(super) fn refuse_edit(
         &mut self,
         key: &ObjectKey,
@@ -193,7 +193,7 @@ impl<'a> DiffBuilder<'a> {
         self.own_queues().any(|(_, way)| way == RetryQueueTarget::Client)
     }
 
-    /// Retry queues of ours, wanted or not, and where they lead to.
+    /// The pipeline's retry queues, wanted or not, and their targets.
     pub(super) fn own_queues(&self) -> impl Iterator<Item = (&'a ObjectKey, RetryQueueTarget)> + use<'a> {
         let context = self.context;
         let names = context.pipeline.names();
@@ -244,7 +244,7 @@ impl<'a> DiffBuilder<'a> {
         }
     }
 
-    /// Which field takes a client's queue away. With `{delay}` in the template it stays.
+    /// The field whose edit renames a client's queue. With `{delay}` in the template the queue is kept.
     fn renamed(&self, key: &ObjectKey) -> Option<EditedField> {
         let (spec, tiers) = (&self.context.pipeline.spec, &self.context.pipeline.tiers);
         if spec.retry_template.contains("{delay}") {
@@ -309,7 +309,7 @@ impl<'a> DiffBuilder<'a> {
     }
 }
 
-/// Where a retry queue of ours leads to.
+/// The target of a retry queue that the pipeline owns.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum RetryQueueTarget {
     /// Through a return exchange: the broker routes the retries.
@@ -365,7 +365,7 @@ fn argument_field(role: &QueuePurpose, key: &str) -> Option<&'static str> {
     })
 }
 
-/// Whether `settings` decides where this number goes.
+/// Whether `settings` decides where this value is set.
 fn is_setting(role: &QueuePurpose, key: &str) -> bool {
     let moves = [
         "x-max-length",

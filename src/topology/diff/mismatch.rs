@@ -19,7 +19,7 @@ pub struct SettingMismatch {
 }
 
 /// Compares a queue's immutable settings. A queue type that the broker filled in
-/// by itself is no difference.
+/// as a default is not a difference.
 #[must_use]
 pub fn queue_mismatches(wanted: &Queue, found: &ObservedQueue) -> Vec<SettingMismatch> {
     let mut mismatches = Vec::new();

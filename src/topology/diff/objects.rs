@@ -1,4 +1,4 @@
-//! Queues and exchanges: whether they are there, as wanted, and ours.
+//! Queues and exchanges: whether they exist, match the spec, and are owned by the pipeline.
 
 use super::super::desired::{Desired, DesiredExchange, DesiredQueue, QueuePurpose};
 use super::super::model::{Arg, Args, Destination, ObjectKey, Queue, QueueType};
@@ -178,7 +178,7 @@ impl DiffBuilder<'_> {
             ObjectOwner::ThisPipeline(state) => state,
         };
         if !mismatches.is_empty() && !self.refuse_edit(key, existing.role, mismatches) {
-            // It is ours and does its work, and nothing that we know of asks for it.
+            // The pipeline owns it and it works, and no known edit explains the difference.
             self.block(BlockedBy::ArgumentMismatch, key, describe_mismatches(mismatches));
             self.unequal.insert(object.name().to_owned());
         }
@@ -229,10 +229,10 @@ impl DiffBuilder<'_> {
                 ObjectOwner::NotResponding
             }
             MarkerOwnership::Unmarked if !equal => ObjectOwner::Unequal,
-            // Declared by us a moment ago, and killed before the marker was written.
+            // Redrive declared it a moment ago, and was killed before it wrote the marker.
             MarkerOwnership::Unmarked if known == Some(RecordState::Intended) && existing.untouched => ours(false),
-            // Another user deleted and declared it again, or took the marker away: it
-            // is used, but nothing that we can't prove to be ours is deleted.
+            // Another user deleted and declared it again, or removed the marker: it is used, but Redrive deletes
+            // nothing without proof of ownership.
             MarkerOwnership::Unmarked if recorded || self.context.adopt || existing.by_application => ours(true),
             MarkerOwnership::Unmarked => ObjectOwner::Conflict(
                 "exists already and belongs to no pipeline: set adopt: true to take it over, or use another name"
@@ -241,7 +241,7 @@ impl DiffBuilder<'_> {
         }
     }
 
-    /// Reports a new temporary queue that does not respond, and says whether all do.
+    /// Reports a new temporary queue that does not respond, and returns whether all respond.
     pub(super) fn check_temporary_queues(&mut self) -> bool {
         let unavailable = self.context.observed.unavailable.iter();
         let temporary = unavailable.filter(|name| replaced_queue(name).is_some());
@@ -267,7 +267,7 @@ fn advice(wanted: &DesiredQueue, found: &ObservedQueue) -> String {
     String::new()
 }
 
-/// How an application comes to declare a queue of a type that is not the vhost's default.
+/// Advice on how an application declares a queue of a type that is not the vhost's default.
 #[must_use]
 pub fn default_type_advice(kind: QueueType, vhost: &str) -> String {
     format!(

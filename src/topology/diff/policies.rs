@@ -1,4 +1,4 @@
-//! Policies: ours, and those of others that hide them or are dangerous.
+//! Policies: the pipeline's own, and foreign ones that override them or are dangerous.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::super::plan::{BlockedBy, Stage, Step};
 use super::super::policy_check::{self, UnsafePolicyKey};
 use super::{ComparisonInput, DiffBuilder};
 
-/// Puts a policy on which dead letters depend above all others, with what they say besides.
+/// Raises a policy on which dead letters depend above all others, and copies the overridden one's harmless keys.
 pub(super) fn raise_priority(context: &ComparisonInput<'_>, desired: &mut Desired) {
     let owner = &context.pipeline.identity;
     for queue in desired.queues.iter().filter(|queue| queue.is_shared()) {
@@ -94,7 +94,7 @@ impl DiffBuilder<'_> {
                 other.priority
             );
             self.block(by, format!("queue {}", wanted.queue), why);
-            // Ours must stand ready for the moment in which the other one goes.
+            // The pipeline's policy must already exist when the other one is deleted.
             return (!external).then_some(policy);
         }
         if external {
@@ -141,7 +141,7 @@ impl DiffBuilder<'_> {
             dangers.filter(|danger| ours(&danger.key).is_none()).map(|danger| danger.to_string()).collect();
         if let Some(keys) = (!differing.is_empty()).then(|| differing.join(", ")) {
             let move_from = if dead_letters {
-                // Without these keys alone, the queue would delete its dead letters until ours is written.
+                // Without these keys alone, the queue would delete its dead letters until Redrive's policy is written.
                 format!(
                     "stop the consumers, change the pattern of {:?} so that it does not match the queue, and start \
                      them once the pipeline is Ready",

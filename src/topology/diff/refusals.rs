@@ -1,4 +1,4 @@
-//! What is said of an edit that can't be carried out in place.
+//! The messages for an edit that can't be applied in place.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ impl RefusedEdit {
     }
 }
 
-/// Which of these fields no consent helps with; an empty text says no more than that.
+/// `Some` if one of these fields can't be changed even with consent; an empty text adds no detail.
 pub(super) fn obstacle(refusals: &RefusedEdits) -> Option<String> {
     [OWNERSHIP, EXCHANGE_TYPE].iter().any(|field| refusals.contains_key(field)).then(String::new)
 }
@@ -48,7 +48,7 @@ pub(super) fn describe(refusals: RefusedEdits, obstacle: &str) -> impl Iterator<
     })
 }
 
-/// What a person may consent to.
+/// The edit that a user may consent to.
 pub(super) fn pending(refusals: &RefusedEdits, us: &Identity, going: &BTreeSet<String>) -> PendingEdit {
     let changes: Vec<_> = refusals
         .iter()
@@ -65,7 +65,7 @@ pub(super) fn pending(refusals: &RefusedEdits, us: &Identity, going: &BTreeSet<S
     PendingEdit { hash: recreation::hash(us, &changes, going), why }
 }
 
-/// The sentences for a plan that waits for a person.
+/// The messages for a plan that waits for a user's consent.
 pub(super) fn awaits(refusals: RefusedEdits, pending: &PendingEdit) -> impl Iterator<Item = Blocked> {
     let hash = pending.hash.clone();
     refusals.into_iter().map(move |(field, refusal)| {

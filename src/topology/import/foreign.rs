@@ -196,11 +196,11 @@ fn managed_spec(
     }
 }
 
-/// A source whose arguments are its application's, and whose way a policy says.
+/// A source whose application sets its arguments, and whose dead-letter route a policy sets.
 fn external_spec(input: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> PipelineSpec {
     let source = SourceSpec { ownership: SourceOwnership::External, ..bare_source(name, queue.kind) };
     let other = input.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
-    // Ours must be above the one that is there.
+    // Redrive's policy needs a higher priority than the existing one.
     let priority = other.map_or(10, |policy| (policy.priority + 1).clamp(10, MAX_PRIORITY));
     PipelineSpec {
         source,

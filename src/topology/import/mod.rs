@@ -37,7 +37,7 @@ pub struct ImportInput<'a> {
     pub namespace: &'a str,
     /// The id of the Kubernetes cluster whose operator will own them.
     pub cluster: &'a str,
-    /// How many consumers each queue has, as far as the broker tells.
+    /// How many consumers each queue has, as far as the broker reports it.
     pub consumers: &'a BTreeMap<String, u64>,
     /// Queues that the user names as work queues.
     pub work_queues: &'a BTreeSet<String>,
@@ -46,13 +46,13 @@ pub struct ImportInput<'a> {
 /// A pipeline that describes a part of the vhost.
 #[derive(Clone, Debug)]
 pub struct ImportedPipeline {
-    /// Whether markers of Redrive say whose it is; otherwise name and namespace were chosen here.
+    /// Whether ownership markers name its owner; otherwise the import chose name and namespace.
     pub marked: bool,
     /// The checked pipeline.
     pub pipeline: Pipeline,
     /// What applying it with `adopt` would do.
     pub effect: AdoptionEffect,
-    /// What the broker does not tell, or what the description leaves out.
+    /// What the broker does not report, or what the description leaves out.
     pub remarks: Vec<String>,
 }
 
@@ -87,7 +87,7 @@ const MANIFEST: &str = "apply the manifest that it was created from";
 const TWICE: &str =
     "Pipelines of several clusters have this namespace and name: apply only the one of your own cluster.";
 
-/// A guess: what a pipeline may have looked like.
+/// A candidate for the spec of a pipeline.
 #[derive(Clone, Debug, PartialEq)]
 struct PipelineGuess {
     spec: PipelineSpec,
@@ -128,7 +128,7 @@ pub fn related_queues(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) ->
 struct TakenNames {
     /// Queues and exchanges, each with the pipeline's name.
     objects: BTreeMap<verify::Object, String>,
-    /// Queues that a sentence speaks of already.
+    /// Queues that a message already describes.
     described: BTreeSet<String>,
 }
 

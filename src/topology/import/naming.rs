@@ -23,8 +23,8 @@ pub(super) struct RetryQueueNaming {
     pub(super) order: Vec<usize>,
 }
 
-/// Finds the template; `first` is the number of the first tier where something else tells it, and
-/// then the tiers stand in their order already.
+/// Finds the template; `first` is the number of the first tier if it is known from elsewhere, and then the tiers
+/// are already in order.
 ///
 /// A template with `{delay}` is preferred: where both fit, the text of the delay would be taken for
 /// a number by chance.
@@ -109,12 +109,12 @@ fn fits(
     })
 }
 
-/// A template with the queue's name as a placeholder too, where it is there.
+/// A template with the queue's name as a placeholder too, if it occurs.
 fn template(queue: &str, before: &str, placeholder: &str, after: &str) -> String {
     format!("{}{placeholder}{}", of_queue(queue, before), of_queue(queue, after))
 }
 
-/// A name with `{queue}` for the queue's name, if that stands in it as a word of its own.
+/// A name with `{queue}` for the queue's name, if that occurs in it as a separate word.
 pub(super) fn of_queue(queue: &str, name: &str) -> String {
     let is_word = |at: &usize| {
         let continues = |character: Option<char>| character.is_some_and(char::is_alphanumeric);
@@ -130,7 +130,7 @@ fn occurrences(name: &str, text: &str) -> Vec<usize> {
     name.match_indices(text).map(|(at, _)| at).collect()
 }
 
-/// Where digits stand, from the last run to the first: the number is rarely in front.
+/// The positions of runs of digits, from the last to the first: the number is rarely in front.
 fn digit_runs(name: &str) -> Vec<(usize, usize)> {
     let mut runs = Vec::new();
     let mut begin = None;
@@ -149,7 +149,7 @@ fn digit_runs(name: &str) -> Vec<(usize, usize)> {
 }
 
 /// A name for the resource: what a queue's name leaves when only letters, digits, hyphens and dots
-/// may stay, at most 63 characters.
+/// are kept, at most 63 characters.
 #[must_use]
 pub fn resource_name(queue: &str) -> String {
     let plain = |character: char| match character.to_ascii_lowercase() {

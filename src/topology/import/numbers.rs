@@ -10,7 +10,7 @@ use super::super::spec::{Mode, SettingsSpec, SourceSpec};
 pub(super) struct SettingsPlace<'a> {
     arguments: Option<&'a Args>,
     policy: Option<&'a Policy>,
-    /// Keys that another policy gave to ours.
+    /// The policy whose keys were merged into Redrive's policy.
     merged: Option<&'a Policy>,
 }
 
@@ -19,7 +19,7 @@ impl<'a> SettingsPlace<'a> {
         Self { arguments: queue.map(|queue| &queue.arguments), policy, merged: None }
     }
 
-    /// Without what the other policy says as well.
+    /// Omits the keys that the other policy sets as well.
     pub(super) fn without(self, other: Option<&'a Policy>) -> Self {
         Self { merged: other, ..self }
     }
@@ -58,14 +58,14 @@ pub(super) fn ttl(queue: &ObservedQueue) -> Option<i64> {
     queue.arguments.get("x-message-ttl").and_then(integer)
 }
 
-/// Fills in what a source's numbers say, but for its limit of deliveries.
+/// Fills in a source's numeric settings, except for its delivery limit.
 pub(super) fn read_source(source: &mut SourceSpec, numbers: &SettingsPlace<'_>) {
     source.max_length = numbers.get("max-length");
     source.message_ttl = numbers.get("message-ttl");
     source.consumer_timeout = numbers.get("consumer-timeout");
 }
 
-/// The limit for one stay that leads to this limit on the source; `None` where the default does.
+/// The limit per attempt that results in this limit on the source; `None` where the default does.
 pub(super) fn delivery_limit(
     kind: QueueType,
     mode: Mode,
@@ -86,7 +86,7 @@ pub(super) fn delivery_limit(
     (per_stay != DEFAULT_DELIVERY_LIMIT && per_stay > 0).then_some(per_stay)
 }
 
-/// Where numbers are kept, as far as there are any: in policies of ours, or in the arguments.
+/// Where numeric settings are stored, if there are any: in Redrive's policies, or in the arguments.
 pub(super) fn settings(policies: &[Option<&Policy>], queues: &[Option<&ObservedQueue>]) -> SettingsSpec {
     const TUNABLE: [&str; 5] =
         ["x-max-length", "x-message-ttl", "x-consumer-timeout", "x-delayed-retry-min", "x-delivery-limit"];

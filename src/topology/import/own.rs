@@ -35,7 +35,7 @@ pub(super) struct OwnedObjects<'a> {
     pub(super) exchanges: BTreeSet<&'a str>,
 }
 
-/// Who has markers here, and on what. Resources of the same name that came after each other are one.
+/// The owners that markers name, and their objects. Successive resources of the same name count as one.
 pub(super) fn owners<'a>(input: &ImportInput<'a>) -> BTreeMap<Identity, OwnedObjects<'a>> {
     let mut found: BTreeMap<Identity, OwnedObjects<'a>> = BTreeMap::new();
     for marker in input.observed.bindings_from(OWNER_EXCHANGE) {
@@ -147,7 +147,7 @@ impl OwnedPipelineReader<'_> {
         Ok(guesses)
     }
 
-    /// The source, where its arguments are ours.
+    /// The source, if Redrive set its arguments.
     fn by_arguments(&self) -> Option<&ObservedQueue> {
         (self.ownership == SourceOwnership::Managed).then_some(self.source)
     }
@@ -221,7 +221,7 @@ impl OwnedPipelineReader<'_> {
         }
     }
 
-    /// The policy of an External source whose keys were merged into ours.
+    /// The policy of an External source whose keys were merged into Redrive's policy.
     fn other_policy(&self) -> Option<&Policy> {
         let matching = self.input.policies.user(self.queue, Subject::Queue(self.source.kind));
         matching.into_iter().find(|policy| !is_policy_of(self.owner, policy))
@@ -244,7 +244,7 @@ impl OwnedPipelineReader<'_> {
         Ok(tiers)
     }
 
-    /// The user's exchange and bindings; says what is left out.
+    /// Reads the user's exchange and bindings; returns what is left out.
     fn read_bindings(&self, source: &mut SourceSpec) -> Vec<String> {
         let names = PipelineNames::new(self.queue, "");
         let known = |name: &&&str| {
@@ -265,7 +265,7 @@ impl OwnedPipelineReader<'_> {
     }
 }
 
-/// Lists what is bound to a source; says what is left out.
+/// Lists what is bound to a source; returns what is left out.
 pub(super) fn read_bindings(input: &ImportInput<'_>, queue: &str, source: &mut SourceSpec) -> Vec<String> {
     let names = PipelineNames::new(queue, "");
     let to_source = Destination::Queue(queue.to_owned());

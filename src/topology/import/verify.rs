@@ -17,7 +17,7 @@ const REFUSED: &str = "the arguments of a queue can't be changed: stop the clien
      delete it once it is empty, declare it with the wanted arguments and its bindings, and start them again. Or leave \
      it as it is";
 
-/// What to do where a work queue can't stay as it is.
+/// What to do if a work queue can't be used unchanged.
 pub(super) const NEW_WORK_QUEUE: &str = "let the application declare a new quorum queue without x-dead-letter arguments, create a \
      RetryPipeline for it with source.ownership External, and once that is Ready, bind the new queue before you \
      unbind the old one. Consume from both until the old one is empty; messages that come while both are bound are in \
@@ -26,7 +26,7 @@ pub(super) const NEW_WORK_QUEUE: &str = "let the application declare a new quoru
 /// What to do where no manifest describes the existing topology.
 pub const BY_HAND: &str = "write a RetryPipeline by hand, or leave it as it is";
 
-/// What to do where a policy is in the way.
+/// What to do if a policy conflicts.
 const POLICY: &str =
     "change the pattern of that policy so that it does not match these queues, and import again";
 
@@ -173,7 +173,7 @@ fn instead(blocked: &[Blocked]) -> &'static str {
     }
 }
 
-/// An obstacle without what a plan says about obstacles in general.
+/// An obstacle without the general text that a plan adds to obstacles.
 fn short(blocked: &Blocked) -> String {
     blocked.to_string().replace("; it can't be changed in place and is left alone", "")
 }

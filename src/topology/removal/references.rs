@@ -1,4 +1,4 @@
-//! Which exchanges must stay because something that stays sends messages there.
+//! Finds the exchanges that must be kept because a remaining object sends messages to them.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use super::super::names::OWNER_EXCHANGE;
 use super::super::observed::Observed;
 use super::super::pipeline::PipelineNames;
 
-/// What is about to go.
+/// The objects that are about to be deleted.
 pub(super) struct RemovedObjects<'a> {
     pub(super) observed: &'a Observed,
     pub(super) exchanges: BTreeSet<&'a str>,
@@ -27,8 +27,8 @@ impl<'a> RemovedObjects<'a> {
         }
     }
 
-    /// The exchanges that must stay. An exchange that stays holds all those that
-    /// it leads to: half a chain would lose what enters it.
+    /// The exchanges that must be kept. A kept exchange keeps all those that it routes to: half a chain would lose
+    /// the messages that enter it.
     pub(super) fn held(&self) -> BTreeSet<&'a str> {
         if self.exchanges.is_empty() {
             return BTreeSet::new();
@@ -75,8 +75,7 @@ impl<'a> RemovedObjects<'a> {
         staying.filter_map(|(_, exchange)| self.target(&exchange.arguments, "alternate-exchange"))
     }
 
-    /// Whether an exchange that stays leads here, or a public exchange still leads
-    /// to something that stays.
+    /// Whether a kept exchange routes here, or a public exchange still routes to a kept object.
     fn is_bound(&self, name: &str) -> bool {
         let here = Destination::Exchange(name.to_owned());
         let mut inbound = self.observed.bindings_to(&here);

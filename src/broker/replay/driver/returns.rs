@@ -1,4 +1,4 @@
-//! Counts the messages that came back, if the engine asks for it.
+//! Counts replayed messages that returned to the origin queue, when the engine requests it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +36,7 @@ impl<R: Journal> Driver<R> {
     pub(super) fn counted(&self, answer: ReturnCount) -> Counted {
         match answer {
             Some((_, Ok(Some(returned)))) => Counted::Returned(returned),
-            // An error although the session lives would come again and again.
+            // An error in a session that is still open would recur indefinitely.
             Some((number, Err(_))) if !self.is_current(number) => Counted::Lost,
             Some(_) => Counted::TooMany,
             None => Counted::Lost,

@@ -12,7 +12,7 @@ pub(super) fn policies(observed: &Observed) -> PolicyIndex {
     PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref())
 }
 
-/// A queue without what only asking it tells.
+/// The facts of a queue, except those that need a request to the queue itself.
 pub(super) fn queue(name: &str, queue: &ObservedQueue, policies: &PolicyIndex) -> QueueFacts {
     let of = Sources::new(name, queue, policies);
     let flag = |key: &str| queue.arguments.get(key) == Some(&Arg::Bool(true));
@@ -38,7 +38,7 @@ pub(super) fn queue(name: &str, queue: &ObservedQueue, policies: &PolicyIndex) -
     }
 }
 
-/// Where an exchange sends what it can't route: its argument goes before its policy.
+/// The alternate exchange of an exchange: its argument takes precedence over its policy.
 pub(super) fn alternate(name: &str, exchange: &ObservedExchange, policies: &PolicyIndex) -> Option<String> {
     let tied = top_priority(policies.user(name, Subject::Exchange));
     let by_policy = || tied.iter().find_map(|policy| policy.definition.get("alternate-exchange"));
@@ -105,7 +105,7 @@ impl<'a> Sources<'a> {
     }
 
     /// Of several limits the least applies. A policy's limit beats an argument's -1 (seen on
-    /// both series); wherever a limit stands, it counts here, since doubts must forbid reading.
+    /// both series); a limit counts here wherever it is set, since any doubt must forbid reading.
     fn delivery_limit(&self) -> Option<i64> {
         let limits: Vec<i64> = self.numbers("delivery-limit").collect();
         let limited = limits.iter().copied().filter(|limit| *limit >= 0).min();

@@ -1,4 +1,4 @@
-//! Where one exchange leads a message, as far as its bindings tell.
+//! Where one exchange routes a message, as far as its bindings determine that.
 
 use std::collections::BTreeSet;
 

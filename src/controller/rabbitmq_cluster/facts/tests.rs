@@ -41,7 +41,7 @@ pub(crate) fn as_written() -> Value {
     })
 }
 
-/// Merges as RFC 7386 says.
+/// Applies a JSON merge patch (RFC 7386).
 pub(crate) fn merged(base: &mut Value, patch: Value) {
     match (base, patch) {
         (Value::Object(base), Value::Object(patch)) => {

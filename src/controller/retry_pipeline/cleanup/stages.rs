@@ -109,7 +109,7 @@ impl Deletion<'_> {
         self.put_back(reason, shortened(message)).await
     }
 
-    /// Records how far the deletion has come; its time starts with the stage.
+    /// Records the stage of the deletion; its time starts with the stage.
     async fn record(
         &self,
         stage: CleanupStage,

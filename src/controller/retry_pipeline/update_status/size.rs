@@ -1,5 +1,5 @@
 //! The largest status that a pipeline can have: as the controller writes it, for the largest
-//! specification that the checks let through, in the middle of a change, with the longest messages.
+//! specification that validation accepts, in the middle of a change, with the longest messages.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -114,7 +114,7 @@ fn task(mode: &str, ownership: &str, longest: Longest, length: usize) -> Option<
     PreparedPipeline::new(Arc::new(object), "5c7f0d8e-2f0e-4a44-9a30-3f1f6f0a5b11").ok()
 }
 
-/// The longest names that the checks let through; what refuses a name refuses longer ones too.
+/// The longest names that validation accepts; a check that refuses a name refuses longer ones too.
 fn largest(mode: &str, ownership: &str, longest: Longest) -> Option<(usize, PreparedPipeline)> {
     let lengths: Vec<usize> = (1..=255).collect();
     let allowed = lengths.partition_point(|length| task(mode, ownership, longest, *length).is_some());

@@ -1,7 +1,7 @@
 //! Findings: reasons against a run, or notes on it, before any message moves.
 //!
 //! Guarantees: pure, one finding for each thing found, in a fixed order; the name of a check
-//! never changes, and its sentence says what to do. Left out: what shows only when the run
+//! never changes, and its message names the next step. Left out: what shows only when the run
 //! begins, such as another client's exclusive consumer.
 
 mod messages;
@@ -49,7 +49,7 @@ pub struct RequestedRun {
     pub deadline: Duration,
 }
 
-/// Everything that speaks against a run, the gravest first. Without `summary` only what the
+/// All findings against a run, the most severe first. Without `summary` only what the
 /// objects show.
 #[must_use]
 pub fn findings(
@@ -92,7 +92,7 @@ impl PreflightFindings {
     }
 }
 
-/// A span as people write it.
+/// Formats a duration for users.
 fn span(span: Duration) -> String {
     names::duration(i64::try_from(span.as_millis()).unwrap_or(i64::MAX))
 }

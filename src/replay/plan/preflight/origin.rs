@@ -54,7 +54,7 @@ fn check_reading(queue: &QueueFacts, found: &mut PreflightFindings) {
     }
 }
 
-/// Whether messages could go while they are held, or when they come back.
+/// Checks whether messages could be lost while they are held, or when they are requeued.
 fn check_holding(queue: &QueueFacts, found: &mut PreflightFindings) {
     let name = &queue.name;
     let limited = queue.max_length.is_some() || queue.max_length_bytes.is_some();

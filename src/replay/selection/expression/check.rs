@@ -27,8 +27,8 @@ const PROPERTIES: [&str; 14] = [
     "appId",
 ];
 
-/// The functions there are; the loops `all`, `exists`, `exists_one`, `map` and `filter` and
-/// the question `has` are macros, which are gone when this looks.
+/// The available functions; the loops `all`, `exists`, `exists_one`, `map` and `filter` and the test `has` are
+/// macros, which are expanded before this check.
 const FUNCTIONS: [&str; 12] = [
     "size",
     "contains",
@@ -84,7 +84,7 @@ pub(super) struct UsedFields {
     pub(super) bodies: u64,
 }
 
-/// Checks a program, and says what it reads.
+/// Checks a program, and returns the fields that it reads.
 pub(super) fn check(program: &Program, allow_body: bool) -> Result<UsedFields, ExpressionProblem> {
     let mut check = ExpressionCheck { program, allow_body, uses: UsedFields::default(), bound: Vec::new() };
     let root = program.expression();
@@ -133,7 +133,7 @@ impl<'a> ExpressionCheck<'a> {
             self.uses.outside += 1;
             return Ok(());
         }
-        // What a loop goes over is named once, whatever follows.
+        // What a loop iterates over is named once, whatever follows.
         let is_repeated = !self.bound.is_empty();
         self.uses.inside += u64::from(is_repeated);
         self.uses.outside += u64::from(!is_repeated);

@@ -16,7 +16,7 @@ pub(super) fn headers(message: &Message) -> Cel {
     table(message.properties.headers.as_ref().unwrap_or(&HeaderTable::new()), 0)
 }
 
-/// The properties that are there, and the last exchange and routing key.
+/// The properties that are set, and the last exchange and routing key.
 pub(super) fn properties(message: &Message) -> Cel {
     let properties = &message.properties;
     let mut map = HashMap::new();
@@ -52,7 +52,7 @@ fn table(table: &HeaderTable, depth: usize) -> Cel {
     Cel::Map(Map { map: Arc::new(entries.collect()) })
 }
 
-/// Whole numbers become CEL's `int`, so that they compare with what people write.
+/// Whole numbers become CEL's `int`, so that they compare with integer literals.
 fn value(field: &HeaderValue, depth: usize) -> Cel {
     match field {
         HeaderValue::Bool(value) => Cel::Bool(*value),

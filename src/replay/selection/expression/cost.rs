@@ -1,7 +1,7 @@
 //! How much work an expression is at most on one message, known before it is evaluated.
 //!
-//! A step is one byte that one part of an expression looks at or copies; a number counts as
-//! eight. Each part looks at no more than what its own parts bring: the variables that are named
+//! A step is one byte that one part of an expression reads or copies; a number counts as
+//! eight. Each part reads no more than what its own parts produce: the variables that are named
 //! in it, as often as they are named, and its constants. Inside a loop that is so for each turn,
 //! but for the loop's own variable, whose values are all of the list together.
 
@@ -11,10 +11,10 @@ use crate::replay::message::{HeaderTable, HeaderValue, Message};
 /// The most steps on one message; where there could be more, the expression fails on it.
 pub(super) const MOST: u64 = 1 << 30;
 
-/// What a value takes besides its text.
+/// The cost of a value in addition to its text.
 const EACH: u64 = 8;
 
-/// Properties that a loop could go over.
+/// Properties that a loop could iterate over.
 const PROPERTIES: u64 = 16;
 
 /// The most steps that an expression of this length takes on this message.
@@ -23,7 +23,7 @@ pub(super) fn steps(uses: &UsedFields, length: u64, message: &Message) -> u64 {
     if uses.headers {
         message.properties.headers.iter().for_each(|headers| add_table(headers, &mut values, &mut bytes));
     }
-    // A list may stand in the expression itself, too.
+    // The expression itself may contain a list, too.
     let turns = if uses.loops { values + PROPERTIES + length } else { 0 };
     let repeated = bytes.saturating_mul(uses.inside).saturating_add(length).saturating_mul(turns);
     let once = bytes.saturating_mul(uses.outside).saturating_add(length);

@@ -19,7 +19,7 @@ pub(super) struct DeadLetterRoute<'a> {
     pub(super) exchange: &'a str,
     /// `None`: the message keeps its own.
     pub(super) key: Option<&'a str>,
-    /// The policy that says so; an argument otherwise.
+    /// The policy that sets the route; `None` if an argument does.
     pub(super) policy: Option<&'a Policy>,
 }
 
@@ -34,7 +34,7 @@ pub(in super::super) struct QueueGraph<'a> {
     pub(super) returns_via_exchange: BTreeMap<&'a str, Vec<&'a str>>,
     /// Queues that dead-letter to another one, where either may be the work queue.
     pub(super) unclear: BTreeMap<&'a str, &'a str>,
-    /// How long messages stay in a queue, by its argument or a policy.
+    /// The message TTL of each queue, from its argument or a policy.
     lifetimes: HashMap<&'a str, i64>,
     /// Queues in which client libraries delay messages.
     delays: Vec<DelayQueues<'a>>,
@@ -102,8 +102,8 @@ impl<'a> QueueGraph<'a> {
         for (name, route) in &self.dead_letter_routes {
             let is_straight = route.exchange.is_empty();
             for target in self.targets(route).into_iter().filter(|target| target != name) {
-                // Any work queue dead-letters to an exchange; one that only holds messages has a time for them, or they
-                // come from where they return to, by another exchange: work queues may share one.
+                // Any work queue dead-letters to an exchange; a retry queue has a message TTL, or its target
+                // dead-letters back to it through another exchange: work queues may share one.
                 let returns =
                     self.dead_letter_routes.get(target).is_some_and(|back| back.exchange != route.exchange)
                         && self.leads_to(target, name);
@@ -146,7 +146,7 @@ impl<'a> QueueGraph<'a> {
         self.dead_letter_routes.get(from).is_some_and(|route| self.targets(route).contains(&to))
     }
 
-    /// How long messages stay in a queue before they go on.
+    /// The message TTL of a queue.
     pub(super) fn lifetime(&self, name: &str) -> Option<i64> {
         self.lifetimes.get(name).copied()
     }
@@ -158,7 +158,7 @@ impl<'a> QueueGraph<'a> {
         self.tiers.get(queue).into_iter().flatten().copied().filter(|name| !has_argument(name)).collect()
     }
 
-    /// The queues that a way leads to, as far as that can be told without a message.
+    /// The queues that a route reaches, as far as that can be determined without a message.
     pub(super) fn targets(&self, route: &DeadLetterRoute<'a>) -> Vec<&'a str> {
         if route.exchange.is_empty() {
             let named = route.key.and_then(|key| self.observed.queues.get_key_value(key));
@@ -228,7 +228,7 @@ impl<'a> QueueGraph<'a> {
             && self.dead_letter_routes.keys().any(|other| *other != name && self.leads_to(other, name))
     }
 
-    /// The queue to which MassTransit moves failed messages by itself. It has an exchange of the same name.
+    /// The queue to which MassTransit itself moves failed messages. It has an exchange of the same name.
     pub(super) fn error_queue(&self, queue: &str) -> Option<&'a str> {
         let (name, _) = self.observed.queues.get_key_value(&format!("{queue}_error"))?;
         let is_bound =

@@ -43,7 +43,7 @@ pub(super) enum QueueRelation {
     Unclear,
 }
 
-/// What speaks for a work queue, beside its own dead-lettering.
+/// Evidence that a queue is a work queue, in addition to its own dead-lettering.
 pub(super) struct Evidence<'a> {
     input: ImportInput<'a>,
     /// Queues that an application routes messages to by an exchange.
@@ -59,12 +59,12 @@ impl<'a> Evidence<'a> {
         Self { input: *input, bound: routes.filter_map(|binding| queue_of(&binding.destination)).collect() }
     }
 
-    /// Whether the user or the names say that a queue only holds messages for the other one.
+    /// Whether the user or the names indicate that a queue only holds messages for the other one.
     pub(super) fn suggests_waiting(&self, from: &str, to: &str) -> bool {
         self.input.work_queues.contains(to) || by_names(from, to) == Some(QueueRelation::Waiting)
     }
 
-    /// The user's word counts most. Consumers, bindings, `structure` and names must not contradict each other.
+    /// The user's choice takes precedence. Consumers, bindings, `structure` and names must not contradict each other.
     pub(super) fn role(&self, from: &str, to: &str, structure: Option<QueueRelation>) -> QueueRelation {
         let is_named = |queue: &str| self.input.work_queues.contains(queue);
         if let Some(role) = one_of(is_named(from), is_named(to)) {

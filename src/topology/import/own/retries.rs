@@ -46,7 +46,7 @@ impl FoundRetries {
         }
     }
 
-    /// The possible retry settings of these tiers: names end in a generation, or only look so.
+    /// The possible retry settings of these tiers: a name's suffix may be a generation, or only resemble one.
     pub(super) fn of_steps(queue: &str, mode: Mode, steps: &[FoundTier]) -> Result<Vec<Self>, String> {
         let Some(one) = steps.first() else { return Ok(Vec::new()) };
         let (delays, jitter) = delays(steps).ok_or("its retry queues have delays that no jitter gives")?;
@@ -177,7 +177,7 @@ pub(in super::super) fn of_application<'a>(
 }
 
 /// The steps that have names of one template with `{delay}`, where not all of them have: under such
-/// a template clients may go on with queues of another one, which stay.
+/// a template clients may keep using queues of another one, which are not deleted.
 fn of_one_template(queue: &str, steps: &[FoundTier]) -> Vec<FoundTier> {
     let named = |step: &FoundTier| RetryQueueName {
         name: step.name.clone(),

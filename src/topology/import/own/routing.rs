@@ -17,7 +17,7 @@ const REASON: &str = "x-last-death-reason";
 const LAST_EXCHANGE: &str = "x-last-death-exchange";
 const MATCH: &str = "x-match";
 
-/// What the exchanges of a chain say.
+/// The routing that was read from the exchanges of a chain.
 #[derive(Clone, Debug)]
 pub(super) struct FoundRouting {
     pub(super) dlq: String,

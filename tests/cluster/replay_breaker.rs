@@ -71,7 +71,7 @@ async fn stops(version: &str, purpose: &str, rate: usize, batch: usize, sample: 
     world.leave().await;
 }
 
-/// T18
+/// T18: the circuit breaker pauses the replay within a sample and a batch, and a failed canary test stops it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_consumer_that_fails_everything_stops_it_within_a_sample_and_a_batch() {
     stops("43", "rb-43", 5, 10, 50).await;

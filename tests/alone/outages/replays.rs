@@ -141,7 +141,7 @@ async fn kills_lose_nothing(version: &str, purpose: &str, messages: usize, victi
     world.leave().await;
 }
 
-/// T27
+/// T27: no message is lost if a broker node is killed during a replay.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_killed_under_a_replay_loses_nothing() {
     // The queues were declared through it, so that it leads them.

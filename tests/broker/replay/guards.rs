@@ -19,7 +19,7 @@ async fn failing_work(vhost: &Vhost) {
     vhost.queue(WORK, QueueType::Quorum, arguments).await;
 }
 
-/// T17
+/// T17: the end marker keeps a replay from moving a message again after it returns to the DLQ.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_consumer_that_fails_everything_gets_each_message_once() {
     on_both("replay-fence", async |vhost| {
@@ -38,7 +38,7 @@ async fn a_consumer_that_fails_everything_gets_each_message_once() {
     .await;
 }
 
-/// T18
+/// T18: returned messages trip the circuit breaker, and a failed canary test stops the replay.
 #[tokio::test(flavor = "multi_thread")]
 async fn returns_pause_it_and_a_failed_test_stops_it() {
     on_both("replay-breaker", async |vhost| {
@@ -153,7 +153,7 @@ async fn nothing_leaves_while_the_audit_trail_fails() {
 mod alone {
     use super::*;
 
-    /// T25
+    /// T25: a memory alarm on the broker pauses the replay and does not count as a failure.
     #[tokio::test(flavor = "multi_thread")]
     async fn a_memory_alarm_pauses_it_and_counts_as_no_failure() {
         in_vhost(Version::V43, "replay-alarm", async |vhost| {

@@ -29,7 +29,7 @@ async fn fill(vhost: &Vhost, sizes: &[usize]) {
 mod alone {
     use super::*;
 
-    /// T23
+    /// T23: a message above the broker's current size limit is left in the DLQ, and the others are replayed.
     #[tokio::test(flavor = "multi_thread")]
     async fn what_is_too_large_by_now_stays_and_the_others_move() {
         on_both("replay-large", async |vhost| {

@@ -101,7 +101,7 @@ async fn impatient(vhost: &Vhost) -> Option<Setting> {
     sooner
 }
 
-/// T28
+/// T28: after a consumer timeout the replay reopens the queue and counts no message twice.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_consumer_that_times_out_is_reopened_and_nothing_counts_twice() {
     on_both("replay-timeout", async |vhost| {

@@ -28,7 +28,7 @@ async fn every_selected_message_moves_once_with_a_record_before_it_leaves() {
     .await;
 }
 
-/// T3
+/// T3: unroutable messages are left in the DLQ, and the run ends as Unroutable.
 #[tokio::test(flavor = "multi_thread")]
 async fn messages_that_find_no_queue_stay_where_they_are() {
     on_both("replay-unroutable", async |vhost| {
@@ -108,7 +108,7 @@ async fn a_missing_origin_queue_is_said_so() {
     .await;
 }
 
-/// T26
+/// T26: cancelling a replay at full speed neither loses nor duplicates messages.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cancel_at_full_speed_loses_and_doubles_nothing() {
     on_both("replay-cancel", async |vhost| {

@@ -21,7 +21,7 @@ const PACKED: &[u8] = &[
     0x2b, 0x51, 0xb2, 0x52, 0x30, 0x31, 0xaa, 0x05, 0x00, 0x2d, 0xd7, 0x10, 0x19, 0x0e, 0x00, 0x00, 0x00,
 ];
 
-/// T34
+/// T34: binary bodies match no body filter and are replayed unchanged.
 #[tokio::test(flavor = "multi_thread")]
 async fn bodies_that_are_no_text_match_no_filter_and_arrive_as_they_were() {
     const JSON: &[u8] = br#"{"tenant": 42}"#;
@@ -96,7 +96,7 @@ fn to_choosy() -> Asked {
     Asked { target, ..Asked::all() }
 }
 
-/// T33
+/// T33: messages that the target exchange can't route are counted as unroutable and left in the DLQ.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_an_exchange_drops_is_counted_and_stays() {
     on_both("replay-dropped", async |vhost| {
@@ -159,7 +159,7 @@ fn pasts() -> Vec<(BasicProperties, Vec<u8>)> {
     all.into_iter().enumerate().map(number).collect()
 }
 
-/// T38
+/// T38: a replay to the origin uses other libraries' headers, and skips messages without a usable origin.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_names_its_origin_goes_back_and_what_does_not_stays() {
     on_both("replay-pasts", async |vhost| {

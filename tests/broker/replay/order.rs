@@ -19,7 +19,7 @@ async fn odd_ones_leave(vhost: &Vhost, count: usize, window: u32) {
     assert_eq!(empty(vhost, WORK).await, (1..count).step_by(2).collect::<Vec<_>>());
 }
 
-/// T12
+/// T12: messages that a replay leaves in a classic queue keep their order.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_classic_queue_keeps_its_order() {
     on_both("replay-classic", async |vhost| {
@@ -29,7 +29,7 @@ async fn a_classic_queue_keeps_its_order() {
     .await;
 }
 
-/// T13
+/// T13: messages that a replay leaves in a quorum queue keep their order.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_quorum_queue_keeps_its_order() {
     on_both("replay-quorum", async |vhost| {
@@ -39,7 +39,7 @@ async fn a_quorum_queue_keeps_its_order() {
     .await;
 }
 
-/// T14
+/// T14: messages left in the queue keep their order when the replay reads it in several windows.
 #[tokio::test(flavor = "multi_thread")]
 async fn many_windows_keep_their_order() {
     on_both("replay-windows", async |vhost| {

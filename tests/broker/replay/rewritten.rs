@@ -143,7 +143,7 @@ async fn refused_with(vhost: &Vhost, properties: BasicProperties) -> String {
     confirm.await.unwrap_err().to_string()
 }
 
-/// T5
+/// T5: a message with another user's `user_id` is replayed with that value in a header instead.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_message_of_another_user_stops_none() {
     on_both("replay-user", async |vhost| {
@@ -192,7 +192,7 @@ async fn move_what_expires(vhost: &Vhost, keep: bool) -> u32 {
     panic!("it was gone every time before it was read");
 }
 
-/// T6
+/// T6: a replay removes the per-message TTL, unless it is set to keep it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_message_that_expires_soon_waits_for_its_consumer_unless_it_keeps_its_time() {
     on_both("replay-expires", async |vhost| {
@@ -207,7 +207,7 @@ async fn a_message_that_expires_soon_waits_for_its_consumer_unless_it_keeps_its_
     .await;
 }
 
-/// T9
+/// T9: Redrive counts replays although `x-death` restarts, and moves a message over the limit to another queue.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_third_replay_of_a_message_leads_aside_although_it_died_once_by_the_brokers_count() {
     on_both("replay-thrice", async |vhost| {

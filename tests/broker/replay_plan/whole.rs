@@ -143,7 +143,7 @@ async fn put(channel: &Channel, properties: BasicProperties, body: &[u8]) {
     assert!(matches!(confirm.await.unwrap(), Confirmation::Ack(None)), "it was routed");
 }
 
-/// T6
+/// T6: the plan warns if messages keep their per-message TTL.
 #[rstest]
 #[tokio::test]
 async fn a_time_to_live_that_is_kept_is_warned_of(#[values(V43, V40)] version: Version) {

@@ -303,6 +303,7 @@ impl<'a> DiffBuilder<'a> {
         if let Some(recreation) = recreation {
             let mut steps = repairs::of_dead_lettering(self.context, &self.plan.steps);
             steps.extend(repairs::for_publishers(&self.plan.steps, &steps));
+            steps.extend(takeover::replace_markers(self.context));
             self.withhold(steps);
             let (blocked, steps) =
                 (std::mem::take(&mut self.plan.blocked), std::mem::take(&mut self.plan.steps));

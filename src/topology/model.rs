@@ -369,6 +369,16 @@ pub enum ObjectKey {
 }
 
 impl ObjectKey {
+    /// The queue or exchange that it names.
+    #[must_use]
+    pub fn destination(&self) -> Option<Destination> {
+        match self {
+            Self::Queue(name) => Some(Destination::Queue(name.clone())),
+            Self::Exchange(name) => Some(Destination::Exchange(name.clone())),
+            Self::Policy(_) | Self::Binding { .. } => None,
+        }
+    }
+
     /// The object's own name; of a binding, its exchange's.
     #[must_use]
     pub fn name(&self) -> &str {

@@ -10,7 +10,7 @@ use super::super::ownership::{
     ExistingPipelines, Inventory, MarkerOwnership, PipelineMarkers, RecordState, describe, marker_ownership,
     markers, markers_of, owner_of,
 };
-use super::super::plan::BlockedBy;
+use super::super::plan::{BlockedBy, PlannedStep, Stage, Step};
 use super::super::spec::Identity;
 use super::super::validate::Pipeline;
 use super::objects::ObjectOwner;
@@ -42,6 +42,26 @@ pub(super) fn with_previous_owners<'a>(context: &ComparisonInput<'a>) -> Cow<'a,
     Cow::Owned(pipeline)
 }
 
+/// The steps that replace the markers of previous owners. Until then these may write to the objects, and delete them.
+pub(super) fn replace_markers(context: &ComparisonInput<'_>) -> Vec<PlannedStep> {
+    let ComparisonInput { pipeline, observed, inventory, .. } = *context;
+    let markers = PipelineMarkers::new(&pipeline.identity);
+    let mut steps = Vec::new();
+    for object in inventory.keys().filter_map(ObjectKey::destination) {
+        let MarkerOwnership::Inherited { adopted, stale, .. } =
+            marker_ownership(observed, &object, &pipeline.identity)
+        else {
+            continue;
+        };
+        let marker = markers.of(object, if adopted { RecordState::Adopted } else { RecordState::Created });
+        steps.push(PlannedStep { stage: Stage::Owner, step: Step::Mark(marker) });
+        steps.extend(
+            stale.into_iter().map(|marker| PlannedStep { stage: Stage::Unbind, step: Step::Unmark(marker) }),
+        );
+    }
+    steps
+}
+
 /// Deleted pipelines of this Kubernetes cluster that own queues which this pipeline needs.
 fn find_deleted_owners(
     pipeline: &Pipeline,
@@ -65,11 +85,7 @@ fn find_deleted_owners(
 /// The pipeline with the same name but another UID that owns an object which this one had created.
 fn find_new_owner(recorded: &Inventory, observed: &Observed, owner: &Identity) -> Option<Identity> {
     let created = recorded.iter().filter(|(_, record)| record.state == RecordState::Created);
-    let objects = created.filter_map(|(key, _)| match key {
-        ObjectKey::Queue(name) => Some(Destination::Queue(name.clone())),
-        ObjectKey::Exchange(name) => Some(Destination::Exchange(name.clone())),
-        ObjectKey::Policy(_) | ObjectKey::Binding { .. } => None,
-    });
+    let objects = created.filter_map(|(key, _)| key.destination());
     let markers = PipelineMarkers::new(owner);
     let mut objects = objects.filter(|object| !markers.are_on(object, RecordState::Created, observed));
     objects.find_map(|object| match marker_ownership(observed, &object, owner) {

@@ -165,16 +165,23 @@ impl Obsolete<'_> {
         }
     }
 
-    /// Whether a queue may hold messages that neither the broker nor another pipeline takes care of.
+    /// Whether a queue may hold or get messages that neither the broker nor another pipeline takes care of.
     fn keeps_messages(&self, object: &Destination) -> bool {
-        let ComparisonInput { pipeline, observed, .. } = self.context;
+        let ComparisonInput { pipeline, observed, inventory, .. } = self.context;
         let Destination::Queue(name) = object else { return false };
+        let ownership = marker_ownership(observed, object, &pipeline.identity);
+        let is_foreign = |binding: &Binding| {
+            binding.source != OWNER_EXCHANGE
+                && !inventory.contains_key(&ObjectKey::Exchange(binding.source.clone()))
+        };
+        // Totals are seconds old, so that a queue with a marker needs a proof, unless it serves others.
+        let needs_proof = ownership.is_owned() && !observed.bindings_to(object).any(is_foreign);
         observed.queues.get(name).is_some_and(|queue| {
-            queue.totals.messages != Some(0)
+            (needs_proof || queue.totals.messages != Some(0))
                 && *name != pipeline.spec.source.queue
                 && !queue.arguments.contains_key("x-dead-letter-exchange")
-                && !marker_ownership(observed, object, &pipeline.identity).has_others()
-                && !is_replaced(self.context, name, queue)
+                && !ownership.has_others()
+                && (ownership.is_owned() || !is_replaced(self.context, name, queue))
         })
     }
 

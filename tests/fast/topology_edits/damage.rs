@@ -11,7 +11,7 @@ use redrive::topology::validate::{Pipeline, validate};
 
 use super::bench::Bench;
 use super::recreations::{EDITS, TEMPORARY_QUEUES};
-use crate::lab::{checked, identity, orders};
+use crate::lab::{Lab, checked, identity, orders};
 use crate::routing::Fate;
 use crate::topology_edits::{Change, poison, with};
 use crate::ways::{deaths, ways};
@@ -265,9 +265,73 @@ fn a_category_that_is_removed_while_its_queue_is_recreated_is_reported_with_its_
     }
 }
 
+const QUEUE: &str = "orders.dlq.quarantine.poison";
+
+fn with_adopted_quarantine() -> Bench {
+    let mut bench = Bench::new(&with(&orders(), |spec| spec.dead_letter.quarantine = poison()), 1);
+    bench.lab.inventory.get_mut(&ObjectKey::Queue(QUEUE.into())).expect("recorded").state =
+        RecordState::Adopted;
+    let before = checked(bench.lab.applied.as_ref().expect("applied"));
+    bench.finish(&before);
+    bench
+}
+
+fn is_stranded(bench: &mut Bench, pipeline: &Pipeline) -> bool {
+    for _ in 0..8 {
+        bench.round(pipeline, usize::MAX);
+    }
+    let retired = retired_queues::list(&bench.lab.diff(pipeline), &bench.lab.world.observed);
+    retired.iter().any(|queue| queue.name == QUEUE && queue.strands_messages)
+}
+
+#[test]
+fn a_removed_adopted_quarantine_is_reported_after_the_pipeline_was_created_again() {
+    let mut bench = with_adopted_quarantine();
+    assert!(is_stranded(&mut bench, &checked(&orders())));
+    let pipeline = create_again(&mut bench, &orders());
+    assert!(is_stranded(&mut bench, &pipeline));
+}
+
+#[test]
+fn a_removed_adopted_quarantine_is_released_only_once_it_is_proven_empty() {
+    let (mut bench, after) = (with_adopted_quarantine(), checked(&orders()));
+    bench.lab.world.fill(QUEUE, 0);
+    bench.round(&after, usize::MAX);
+    bench.lab.proven_empty.clear();
+    bench.lab.world.fill(QUEUE, 1);
+    assert!(is_stranded(&mut bench, &after), "the totals were old");
+    bench.lab.world.fill(QUEUE, 0);
+    assert!(!is_stranded(&mut bench, &after));
+    assert_eq!(bench.lab.state(&ObjectKey::Queue(QUEUE.into())), None);
+    assert!(bench.lab.world.observed.queues.contains_key(QUEUE));
+}
+
+#[test]
+fn a_takeover_on_the_way_leaves_the_previous_owner_nothing_to_write_or_delete() {
+    for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
+        let before = with(&orders(), before);
+        let after = checked(&with(&before, edit));
+        for (rounds, cluster) in (1..8).flat_map(|rounds| [(rounds, "c1"), (rounds, "c2")]) {
+            let what = format!("{name}, {rounds} rounds, in {cluster}");
+            println!("{what}");
+            let mut bench = Bench::on_the_way(&before, &after, 7, rounds);
+            let mut old = Lab { inventory_is_own: true, ..bench.lab.clone() };
+            let mut pipeline = create_again(&mut bench, &after.spec);
+            pipeline.identity.cluster = cluster.into();
+            pipeline.identity.previous_owners = vec![["c1", "shop", "orders"].map(str::to_owned)];
+            bench.consent(&pipeline);
+            bench.round(&pipeline, usize::MAX);
+            old.world = bench.lab.world.clone();
+            assert_eq!(old.diff(&after).plan.steps, [], "{what}");
+            assert_eq!(old.removal(true, |removal| removal.delete()).steps, [], "{what}");
+            bench.finish(&pipeline);
+            assert_nothing_stranded(&bench, &pipeline, &what);
+        }
+    }
+}
+
 #[test]
 fn a_removed_quarantine_with_messages_is_reported_without_its_marker_and_without_its_nodes() {
-    const QUEUE: &str = "orders.dlq.quarantine.poison";
     for (kind, state) in
         [(QueueType::Classic, RecordState::Created), (QueueType::Quorum, RecordState::Adopted)]
     {

@@ -100,6 +100,34 @@ async fn a_new_work_queue_takes_over_from_one_that_dead_letters_by_its_arguments
 }
 
 #[tokio::test]
+async fn a_new_work_queue_takes_over_from_a_loop_in_which_messages_wait() {
+    let mut world = World::new("advice-loop").await;
+    let to = |queue: &str| json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue});
+    application(&world, "old", to("old.wait")).await;
+    let mut back = to("old");
+    back["x-message-ttl"] = json!(3_000);
+    declare(&world, "old.wait", back).await;
+    let wire = Wire::open(&world).await;
+    let old = wire.fail("old").await;
+    let advice = advice(&world).await;
+    assert!(advice.contains("until the old one and its retry queues are empty"), "{advice}");
+    world.start();
+    let published = publishing_during(&world, async {
+        let (broker, vhost) = (&world.broker, world.vhost.as_str());
+        declare(&world, QUEUE, json!({"x-queue-type": "quorum"})).await;
+        create_external(&world).await;
+        world.ready("orders").await;
+        broker.bind(vhost, "shop", "q", QUEUE, "created").await;
+        broker.unbind(vhost, "shop", "q", "old").await;
+    })
+    .await;
+    assert!(old.rejected() > 0);
+    old.stop().await;
+    wire.collect(&["old", QUEUE], published).await;
+    world.leave().await;
+}
+
+#[tokio::test]
 async fn a_pipeline_takes_over_from_a_policy() {
     let mut world = World::new("advice-policy").await;
     application(&world, QUEUE, json!({"x-queue-type": "quorum"})).await;

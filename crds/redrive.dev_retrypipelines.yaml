@@ -1267,6 +1267,10 @@ spec:
                 description: When this resource first took over the objects of another one.
                 format: date-time
                 type: string
+              takenOverFrom:
+                description: The UID of that other resource.
+                maxLength: 64
+                type: string
               unlistedBindings:
                 description: Up to 16 exchanges that others have bound to the work queue or the dead-letter queue.
                 items:

@@ -238,6 +238,18 @@ impl BrokerError {
         }
     }
 
+    /// Whether the broker is down, or refuses credentials that may be about to be replaced.
+    #[must_use]
+    pub fn is_outage(&self) -> bool {
+        matches!(
+            self,
+            Self::Unreachable { .. }
+                | Self::Timeout { .. }
+                | Self::ServerError { .. }
+                | Self::Unauthorized { .. }
+        )
+    }
+
     /// Whether other connection settings could help.
     #[must_use]
     pub fn concerns_connection(&self) -> bool {

@@ -75,7 +75,7 @@ pub(super) fn run(arguments: ReplayWorkerArguments) -> ExitCode {
     };
     let code = match runtime.block_on(serve(arguments)) {
         Ok(WorkerEnd::Finished) => CommandOutcome::Nothing.exit_code(),
-        Ok(WorkerEnd::Interrupted | WorkerEnd::Refused) => ExitCode::from(INTERRUPTED),
+        Ok(WorkerEnd::Interrupted | WorkerEnd::Disconnected) => ExitCode::from(INTERRUPTED),
         Err(why) => fail(why).exit_code(),
     };
     // A DNS lookup that hangs must not keep the process alive.
@@ -115,7 +115,7 @@ async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, String> {
     };
     let end = loop {
         let end = work(job.clone(), stop.clone()).await.map_err(|error| chain(&error))?;
-        if end != WorkerEnd::Refused {
+        if end != WorkerEnd::Disconnected {
             break end;
         }
         // The kubelet renews these files when their Secret changes.

@@ -138,7 +138,7 @@ impl InProcessWorkers {
         run.task.abort();
         run.again_at = Some(Instant::now());
         match result {
-            Ok(WorkerEnd::Finished | WorkerEnd::Interrupted | WorkerEnd::Refused) => {}
+            Ok(WorkerEnd::Finished | WorkerEnd::Interrupted | WorkerEnd::Disconnected) => {}
             Err(why) => {
                 tracing::warn!(uid, why, "a replay's worker failed");
                 run.failures += 1;

@@ -54,11 +54,22 @@ pub(crate) struct PlanFailure {
     pub(crate) message: String,
     /// Whether another attempt may succeed.
     pub(crate) again: bool,
+    /// Whether another address or other credentials could help.
+    pub(crate) concerns_connection: bool,
 }
 
 impl PlanFailure {
     fn for_good(reason: ReplayReason, message: impl Into<String>) -> Self {
-        Self { reason, message: message.into(), again: false }
+        Self { reason, message: message.into(), again: false, concerns_connection: false }
+    }
+
+    fn with_connection_source(mut self, pipeline: &RetryPipeline) -> Self {
+        if self.concerns_connection {
+            let own = pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.secret_ref.clone());
+            let broker = own.map_or_else(|| pipeline.spec.broker.clone(), api::Broker::SecretRef);
+            self.message = format!("{} ({})", self.message, broker.connection_source());
+        }
+        self
     }
 }
 
@@ -67,7 +78,8 @@ impl From<BrokerError> for PlanFailure {
         Self {
             reason: ReplayReason::PreflightFailed,
             message: error.to_string(),
-            again: error.is_transient(),
+            again: error.is_transient() || error.is_outage(),
+            concerns_connection: error.concerns_connection(),
         }
     }
 }
@@ -87,7 +99,8 @@ pub(crate) async fn make_plan(request: PlanRequest) -> Result<ReplayPlan, PlanFa
     let run = run(replay, pipeline)
         .map_err(|problems| PlanFailure::for_good(ReplayReason::InvalidSpec, problems.join("; ")))?;
     let management = Management::new(endpoint, guard.clone())?;
-    let mut plan = read(&run, &management, endpoint, guard, pipeline.spec.vhost()).await?;
+    let plan = read(&run, &management, endpoint, guard, pipeline.spec.vhost()).await;
+    let mut plan = plan.map_err(|failure| failure.with_connection_source(pipeline))?;
     plan.findings.truncate(MOST - 1);
     plan.findings.extend(check_audit(audit.as_ref(), guard).await);
     Ok(plan)

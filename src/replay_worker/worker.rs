@@ -31,8 +31,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long to wait between two attempts at something that failed.
 const AGAIN: Duration = Duration::from_secs(2);
 
-/// How long a worker whose credentials are refused waits until the next one reads them again.
-const CREDENTIALS_AGAIN: Duration = Duration::from_secs(10);
+/// How long a worker without a connection waits until the next one reads its Secret again.
+const CONNECT_AGAIN: Duration = Duration::from_secs(10);
 
 /// Reads of a pipeline that was just edited, until the worker fails.
 const READ_ATTEMPTS: usize = 5;
@@ -65,8 +65,8 @@ pub(crate) enum WorkerEnd {
     Finished,
     /// The worker was stopped. Another one continues the run.
     Interrupted,
-    /// The broker refuses the credentials. The run continues with those that its Secret has then.
-    Refused,
+    /// The broker can't be reached, or refuses the credentials. The run continues with what its Secret has then.
+    Disconnected,
 }
 
 /// Why a worker failed. Another worker may succeed.
@@ -120,9 +120,9 @@ pub(crate) async fn work(work: WorkerInput, stop: CancellationToken) -> Result<W
     };
     let worker =
         Worker { work: &work, replay: &replay, pipeline: &pipeline, progress: &progress, supervision };
-    let (result, is_refused) = match worker.run(&stop).await {
-        Err(WorkerError::Broker(error @ BrokerError::Unauthorized { .. })) => {
-            (worker.wait_for_credentials(&error, &stop).await, !stop.is_cancelled())
+    let (result, has_waited) = match worker.run(&stop).await {
+        Err(WorkerError::Broker(error)) if error.is_outage() => {
+            (worker.wait_for_broker(&error, &stop).await, !stop.is_cancelled())
         }
         other => (other?, false),
     };
@@ -130,7 +130,7 @@ pub(crate) async fn work(work: WorkerInput, stop: CancellationToken) -> Result<W
         WorkResult::Interrupted => {
             // It has settled: these numbers are exact, and the next worker continues from them.
             progress.write_now().await.map_err(WorkerError::Unrecorded)?;
-            Ok(if is_refused { WorkerEnd::Refused } else { WorkerEnd::Interrupted })
+            Ok(if has_waited { WorkerEnd::Disconnected } else { WorkerEnd::Interrupted })
         }
         WorkResult::Ended(outcome) => finish(&progress, outcome, &stop).await,
     }
@@ -249,10 +249,10 @@ impl Worker<'_> {
         }
     }
 
-    /// A password that is being replaced is no failure. The next worker starts with the newest Secret.
-    async fn wait_for_credentials(&self, refused: &BrokerError, halt: &CancellationToken) -> WorkResult {
-        self.pause(&refused.to_string());
-        if self.is_over_within(CREDENTIALS_AGAIN, halt).await {
+    /// A restart of the broker or a new password is no failure. The next worker starts with the newest Secret.
+    async fn wait_for_broker(&self, error: &BrokerError, halt: &CancellationToken) -> WorkResult {
+        self.pause(&error.to_string());
+        if self.is_over_within(CONNECT_AGAIN, halt).await {
             return self.early_end();
         }
         let started = self.progress.checkpoint_so_far().and_then(|checkpoint| checkpoint.started);
@@ -317,8 +317,14 @@ impl Worker<'_> {
             missing::count(self.work, self.replay, self.pipeline, self.progress).await;
         }
         let report = reports.borrow().clone();
-        let outcome = outcome::after_crash(&ended, &report.counts, self.replay.message_limit())
-            .unwrap_or_else(|| outcome_of(ended, self.supervision.requested_end(), self.replay));
+        let mut corrected = outcome::after_crash(&ended, &report.counts, self.replay.message_limit());
+        if corrected.is_none() && ended == ReplayOutcome::Completed {
+            self.progress.update(|progress| {
+                corrected = outcome::after_shrinking(self.replay, self.pipeline, progress)
+            });
+        }
+        let outcome =
+            corrected.unwrap_or_else(|| outcome_of(ended, self.supervision.requested_end(), self.replay));
         Ok(match is_at_end {
             true => self.with_returns(outcome, &searches, &report, halt).await,
             false => WorkResult::Ended(outcome),

@@ -17,7 +17,8 @@ async fn the_closed_port_is_named_until_the_secret_is_corrected() {
     let mut secret = world.secret();
     secret.insert("amqpUri", "amqp://127.0.0.1:1".to_owned());
     world.write_secret(&secret).await;
-    let closed = "127.0.0.1:1 can't be reached";
+    let closed =
+        "127.0.0.1:1 can't be reached: connection refused (address and credentials are from the Secret";
 
     world.edit("orders", json!({"retry": {"delays": ["3s"]}})).await;
     world.until("orders", "names the port", |pipeline| message(pipeline, "Ready").contains(closed)).await;

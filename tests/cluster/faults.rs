@@ -254,7 +254,6 @@ async fn another_broker_behind_the_same_secret_is_not_written_to() {
     assert_eq!(verdict(&pipeline, "Stalled"), "True BrokerChanged");
     world.writes_nothing("nothing is written to another broker", POLL * 3).await;
     assert!(other.names("queues", &world.vhost).await.is_empty());
-    // A deletion does not take the other broker's objects for ours either.
     world.edit("orders", json!({"deletionPolicy": "Delete"})).await;
     world.proxy.lead_to(&world.broker.address);
     world.ready("orders").await;

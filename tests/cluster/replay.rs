@@ -106,12 +106,18 @@ async fn a_classic_dead_letter_queue_is_read_as_well() {
 }
 
 #[tokio::test]
-async fn a_replay_that_selects_nothing_is_over_at_once() {
+async fn a_replay_that_selects_nothing_is_over_for_good() {
     let world = World::with_dead_letters("rp-empty", json!({}), 0).await;
     world.replay("r", json!({})).await;
     let replay = world.until_phase("r", "Completed").await;
     assert!(text_of(&replay, "Succeeded").contains("no message is selected"), "{replay:?}");
     assert!(replay.status.unwrap().admission.is_none());
+    world.until_replay("r", "is marked", |replay| replay.metadata.annotations.is_some()).await;
+    world.delete_replay("r").await;
+    world.until_replay_is_gone("r").await;
+    world.broker.fill(&world.vhost, DLQ, 3).await;
+    world.replay("r", json!({})).await;
+    world.until_phase("r", "AlreadyRun").await;
     world.leave().await;
 }
 

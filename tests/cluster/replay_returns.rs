@@ -85,3 +85,40 @@ async fn a_replay_that_fails_to_count_returned_messages_is_no_success() {
     assert!(text.contains("whether some came back is unknown") && text.contains(QUARANTINE), "{text}");
     world.leave().await;
 }
+
+/// A replay that has moved its messages, and waits for returns.
+async fn waiting_for_returns(world: &World, wait: &str) {
+    world.broker.fill(&world.vhost, DLQ, 3).await;
+    world.replay("r", json!({"guard": {"waitForReturns": wait}})).await;
+    world
+        .until_replay("r", "waits", |replay| text_of(replay, "Succeeded").contains("all messages have moved"))
+        .await;
+}
+
+#[tokio::test]
+async fn a_replay_that_is_cancelled_before_it_has_counted_returns_is_no_success() {
+    let world = World::with_dead_letters("ro-cancel", json!({}), 0).await;
+    let _working = Wire::open(&world).await.succeed(SOURCE).await;
+    waiting_for_returns(&world, "5m").await;
+    world.edit_replay("r", json!({"cancel": true})).await;
+    world.until_phase("r", "CompletedWithFailures").await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_quarantine_that_reading_would_empty_is_not_searched_for_returns() {
+    let mut world = with_quarantine("ro-unsafe").await;
+    world.broker.fill(&world.vhost, QUARANTINE, 2).await;
+    let _working = Wire::open(&world).await.succeed(SOURCE).await;
+    waiting_for_returns(&world, "15s").await;
+    // The next worker waits again, and finds the policy.
+    world.stop().await;
+    let policy = json!({"pattern": "quarantine.bad$", "priority": 90, "definition": {"delivery-limit": 0}});
+    world.broker.put(&["policies", &world.vhost, "limit"], policy).await;
+    world.broker.effective_policy(&world.vhost, QUARANTINE, "limit").await;
+    world.start();
+    let text = text_of(&world.until_phase("r", "CompletedWithFailures").await, "Succeeded");
+    assert!(text.contains("reading could delete them"), "{text}");
+    world.until_messages(&[(QUARANTINE, 2)]).await;
+    world.leave().await;
+}

@@ -51,6 +51,34 @@ async fn a_queue_that_is_purged_during_a_replay_makes_it_no_success() {
     world.leave().await;
 }
 
+async fn planned_and_suspended(purpose: &str) -> World {
+    let world = World::with_dead_letters(purpose, json!({}), LETTERS.into()).await;
+    world.replay("r", json!({"suspend": true, "pace": {"messagesPerSecond": 50}})).await;
+    world.until_phase("r", "Paused").await;
+    world
+}
+
+#[tokio::test]
+async fn a_queue_that_is_purged_between_plan_and_start_makes_the_replay_no_success() {
+    let world = planned_and_suspended("rs-before").await;
+    world.broker.purge(&world.vhost, DLQ).await;
+    world.until_messages(&[(DLQ, 0)]).await;
+    world.edit_replay("r", json!({"suspend": false})).await;
+    assert_eq!(summary(&world, "CompletedWithFailures").await.disappeared, Some(LETTERS.into()));
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn messages_that_another_replay_has_moved_since_the_plan_have_not_disappeared() {
+    let world = planned_and_suspended("rs-others").await;
+    world.replay("ten", json!({"select": {"limit": 10}})).await;
+    world.until_phase("ten", "Completed").await;
+    world.edit_replay("r", json!({"suspend": false})).await;
+    let summary = world.until_phase("r", "Completed").await.status.unwrap().summary.unwrap();
+    assert_eq!(summary.message, "40 messages were moved; other replays have moved the rest of the plan");
+    world.leave().await;
+}
+
 #[tokio::test]
 async fn newer_dead_letters_do_not_hide_a_purge() {
     let world = under_way("rs-refilled").await;

@@ -141,7 +141,10 @@ async fn the_annotation_takes_the_objects_once() {
 #[tokio::test]
 async fn a_replay_that_comes_to_a_new_cluster_with_its_pipeline_waits_for_an_approval() {
     let world = World::with_dead_letters("from-git", json!({}), 3).await;
-    // As in a new cluster, there is no record of any replay.
+    // As in a new cluster, only replays of other pipelines are recorded.
+    world.create_ready("bills", json!({})).await;
+    world.replay("other", json!({"pipelineRef": {"name": "bills"}, "ttlAfterFinished": "1s"})).await;
+    world.until_replay_is_gone("other").await;
     world.delete("orders").await;
     world.until_gone("orders").await;
     world.create_ready("orders", json!({})).await;
@@ -154,5 +157,20 @@ async fn a_replay_that_comes_to_a_new_cluster_with_its_pipeline_waits_for_an_app
         .edit_replay("r", json!({"approval": {"approvedBy": "second", "planHash": hash, "maxMessages": 3}}))
         .await;
     world.until_phase("r", "Completed").await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_replay_that_comes_with_a_renamed_pipeline_waits_for_an_approval() {
+    let world = World::with_dead_letters("new-name", json!({}), 3).await;
+    world.replay("r", json!({"select": {"limit": 1}, "ttlAfterFinished": "1s"})).await;
+    world.until_replay_is_gone("r").await;
+    let mut spec = json!(world.get("orders").await.spec);
+    spec["adopt"] = json!(true);
+    world.delete("orders").await;
+    world.until_gone("orders").await;
+    world.create_ready("orders-v2", spec).await;
+    world.replay("r", json!({"pipelineRef": {"name": "orders-v2"}, "select": {"limit": 1}})).await;
+    world.until_phase("r", "AwaitingApproval").await;
     world.leave().await;
 }

@@ -174,6 +174,22 @@ pub enum Broker {
     SecretRef(SecretRef),
 }
 
+impl Broker {
+    /// Where a user corrects address and credentials, for a message.
+    pub fn connection_source(&self) -> String {
+        match self {
+            Self::SecretRef(SecretRef { name }) => {
+                format!(
+                    "address and credentials are from the Secret {name}: uri, amqpUri, username, password"
+                )
+            }
+            Self::ClusterRef(cluster) => {
+                format!("address and credentials are from the RabbitmqCluster {}", cluster.name)
+            }
+        }
+    }
+}
+
 /// A RabbitmqCluster.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

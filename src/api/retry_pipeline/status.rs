@@ -71,6 +71,11 @@ pub struct RetryPipelineStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken_over: Option<Time>,
 
+    /// The UID of that other resource.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub taken_over_from: Option<String>,
+
     /// A hash of the annotation `redrive.dev/take-over`, once that is carried out. It has no further effect then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]

@@ -95,6 +95,9 @@ pub enum ExamineError {
         /// The queue.
         queue: String,
     },
+    /// Its settings forbid reading it.
+    #[error("{0}")]
+    Unsafe(String),
     /// Any other broker error.
     #[error(transparent)]
     Broker(#[from] BrokerError),

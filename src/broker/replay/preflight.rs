@@ -91,6 +91,16 @@ impl PreflightReader<'_> {
         })
     }
 
+    /// Observes one queue that is about to be read.
+    ///
+    /// # Errors
+    /// As [`Self::facts`].
+    pub async fn queue(&self, name: &str) -> Result<Option<QueueFacts>, BrokerError> {
+        let names = ObjectNames { queues: [name.to_owned()].into(), ..ObjectNames::default() };
+        let observed = self.management.read_objects(self.vhost, &names).await?;
+        Ok(self.queues(&observed, names.queues, name).await?.remove(name))
+    }
+
     /// The queues of these names that exist, with counts. To publish to a queue takes no permission on it, so that only
     /// those of the origin must be exact.
     async fn queues(

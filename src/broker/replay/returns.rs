@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use super::examine::{Examination, ExamineError, HOLD};
+use super::preflight::PreflightReader;
 use super::{ReplaySource, lock};
-use crate::broker::{ReadingConnection, amqp};
+use crate::broker::{Management, ReadingConnection, amqp};
 use crate::replay::classifier::was_moved_by;
+use crate::replay::plan::preflight::danger_of_reading;
 use crate::replay::run::{Limits, RunFence};
 
 /// Where to look for returned messages.
@@ -57,6 +59,11 @@ impl ReturnSearch {
     pub async fn count(&self, fence: RunFence) -> Result<Option<u64>, ExamineError> {
         let ReplaySource { endpoint, guard, vhost, queue } = &self.site;
         let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?;
+        let management = Management::new(endpoint, guard.clone())?;
+        let reader = PreflightReader { management: &management, connection: &connection, endpoint, vhost };
+        if let Some(danger) = reader.queue(queue).await?.as_ref().and_then(danger_of_reading) {
+            return Err(ExamineError::Unsafe(danger));
+        }
         lock::acquire(&connection, endpoint, vhost, queue).await?;
         let returned = self.count_over(&connection, fence).await?;
         lock::unlock(&connection, queue).await;

@@ -207,7 +207,7 @@ pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress) ->
         let _ = write!(text, ", {} failed again", number(count));
     }
     if progress.beyond_fence > 0 {
-        let _ = write!(text, ", {} that arrived after the start", number(progress.beyond_fence));
+        let _ = write!(text, ", up to {} that arrived after the start", number(progress.beyond_fence));
     }
     if let Some(rate) = &progress.rate {
         let _ = write!(text, ", {}/s", clean(rate));
@@ -248,7 +248,7 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary) -> Stri
         }
     }
     if let Some(count) = progress.map(|progress| progress.beyond_fence).filter(|count| *count > 0) {
-        row(&mut out, "Newer", &format!("{}, which arrived after the start", number(count)));
+        row(&mut out, "Newer", &format!("up to {}, which arrived after the start", number(count)));
     }
     for message in progress.iter().flat_map(|progress| &progress.unmovable_messages) {
         let _ = writeln!(out, "can't be published again, and stays in the queue: {}", clean(message));

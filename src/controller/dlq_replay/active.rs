@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 
 use kube::ResourceExt;
 
-use super::{conditions, finalizer, history};
+use super::{finalizer, history};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, DlqReplayStatus, RetryPipelineStatus};
 
@@ -112,10 +112,12 @@ pub(super) fn unapproved<'a>(
 
 #[cfg(test)]
 mod tests {
+    use k8s_openapi::jiff::Timestamp;
     use serde_json::{Value, json};
 
     use super::*;
     use crate::api::annotations::REPLAY_FINALIZER;
+    use crate::api::conditions::Time;
 
     fn replay(name: &str, pipeline: &str, status: Value) -> DlqReplay {
         serde_json::from_value(json!({
@@ -188,6 +190,27 @@ mod tests {
         assert_eq!(ActiveReplays::default().claim(&b, [&ended, &running]), Err("a".to_owned()));
         assert_eq!(ActiveReplays::default().claim(&b, [&ended, &b]), Ok(()));
         assert_eq!(ActiveReplays::default().claim(&running, [&running]), Ok(()));
+    }
+
+    #[test]
+    fn the_oldest_waiting_replay_of_the_pipeline_is_next() {
+        let waiting = |name: &str, pipeline: &str, reason: &str, second: i64| {
+            let condition = json!({
+                "type": "Succeeded", "status": "Unknown", "reason": reason, "message": "",
+                "lastTransitionTime": "2026-01-01T00:00:00Z",
+            });
+            let mut replay = replay(name, pipeline, json!({"conditions": [condition]}));
+            replay.metadata.creation_timestamp = Some(Time(Timestamp::from_second(second).unwrap()));
+            replay
+        };
+        let all = [
+            waiting("ended", "orders", "Scheduled", 0),
+            waiting("elsewhere", "carts", "Scheduled", 1),
+            waiting("unapproved", "orders", "AwaitingApproval", 2),
+            waiting("younger", "orders", "Scheduled", 4),
+            waiting("older", "orders", "Scheduled", 3),
+        ];
+        assert_eq!(next_in_line(&all[0], all.iter()).unwrap().name_any(), "older");
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use k8s_openapi::jiff::Timestamp;
 use kube::runtime::controller::Action;
 
-use super::conditions::{self, ReplayConditionUpdate};
+use super::conditions::ReplayConditionUpdate;
 use super::{ReplayError, WorkerLauncher, finalizer, history, memory, run, uid, update_status};
 use crate::api::DlqReplay;
 use crate::api::conditions::ReplayReason;
@@ -24,8 +24,11 @@ const JUST_ENDED: Duration = Duration::from_secs(60);
 /// A replay with a summary.
 pub(super) async fn ended(object: &DlqReplay, context: &Context) -> Result<Action, ReplayError> {
     if finalizer::has(object) {
-        if let Some(record) = update_status::record(object) {
-            history::remember(&context.client, object, &record).await?;
+        let record = update_status::record(object);
+        if let Some(record) = &record {
+            history::remember(&context.client, object, record).await?;
+        }
+        if record.is_some() || has_selected_nothing(object) {
             memory::remember(object, context).await?;
         }
         if !stop(object, context).await? {
@@ -41,12 +44,19 @@ pub(super) async fn ended(object: &DlqReplay, context: &Context) -> Result<Actio
         return Ok(Action::await_change());
     }
     let has_run = object.status.as_ref().is_some_and(|status| status.admission.is_some());
-    if has_run && !history::is_marked(object) {
-        // It ended under an earlier version.
+    if (has_run || has_selected_nothing(object)) && !history::is_marked(object) {
+        // It has ended without a worker, or under an earlier version.
         finalizer::mark_as_run(&context.client, object).await?;
     }
     acknowledge(object, context).await?;
     expire(object, context).await
+}
+
+/// Such a replay must not move later messages. Its pipeline keeps no record of it, which would displace those that the
+/// budget counts.
+fn has_selected_nothing(object: &DlqReplay) -> bool {
+    let is_admitted = object.status.as_ref().is_some_and(|status| status.admission.is_some());
+    object.phase() == Some(ReplayReason::Completed) && !is_admitted && !object.spec.dry_run
 }
 
 /// Writes `observedGeneration` after an edit of an ended replay, for clients that wait for it.

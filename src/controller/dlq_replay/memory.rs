@@ -6,9 +6,11 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::jiff::SignedDuration;
 use kube::api::PostParams;
 use kube::{Api, ResourceExt};
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::history::spec_hash;
+use super::resolve;
 use crate::api::{DlqReplay, Finding, ReplayPlan, RetryPipeline, Severity};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
@@ -20,7 +22,7 @@ const KEY: &str = "hashes";
 /// The length of a hash in bytes.
 const LENGTH: usize = 8;
 
-/// Replays that are remembered: 160 KB.
+/// Hashes that are kept, one for each replay and one for each pipeline: 160 KB.
 const MOST: usize = 20_000;
 
 /// Immediate attempts to write a record, before the usual backoff.
@@ -34,8 +36,16 @@ const APPLIED_TOGETHER: SignedDuration = SignedDuration::from_mins(5);
 
 fn hash(replay: &DlqReplay) -> [u8; LENGTH] {
     let pipeline = &replay.spec.pipeline_ref.name;
-    // JSON delimits its strings, so no two lists give the same bytes.
-    let whole = serde_json::json!([replay.namespace(), pipeline, replay.name_any(), spec_hash(&replay.spec)]);
+    digest(&json!([replay.namespace(), pipeline, replay.name_any(), spec_hash(&replay.spec)]))
+}
+
+/// The entry which shows that the replays of the resource with this UID are recorded under this pipeline's name.
+fn pipeline_hash(pipeline: &RetryPipeline, uid: &str) -> [u8; LENGTH] {
+    digest(&json!([pipeline.namespace(), pipeline.name_any(), uid]))
+}
+
+/// JSON delimits its strings, so no two lists give the same bytes.
+fn digest(whole: &Value) -> [u8; LENGTH] {
     let mut hash = [0; LENGTH];
     hash.copy_from_slice(&Sha256::digest(whole.to_string())[..LENGTH]);
     hash
@@ -47,8 +57,12 @@ fn contains(hashes: &[u8], hash: &[u8]) -> bool {
 
 /// Whether a replay of this name and spec has run for a pipeline of this name.
 pub(super) async fn has_run(replay: &DlqReplay, context: &Context) -> Result<bool, WriteError> {
+    is_recorded(hash(replay), context).await
+}
+
+async fn is_recorded(hash: [u8; LENGTH], context: &Context) -> Result<bool, WriteError> {
     let found = allowed(written(api(context).get_opt(NAME)).await)?.flatten();
-    Ok(found.is_some_and(|found| contains(&hashes(&found), &hash(replay))))
+    Ok(found.is_some_and(|found| contains(&hashes(&found), &hash)))
 }
 
 /// A finding for a replay that came together with a pipeline whose earlier replays this cluster can't know.
@@ -62,9 +76,8 @@ pub(super) async fn doubt(
     if times.is_none_or(|(taken_over, created)| created.0.duration_since(taken_over.0) > APPLIED_TOGETHER) {
         return Ok(None);
     }
-    let records = allowed(written(api(context).get_opt(NAME)).await)?.flatten();
-    let is_known = status.take_over_hash.is_none()
-        && records.is_some_and(|records| records.creation_timestamp() <= pipeline.creation_timestamp());
+    let previous = status.taken_over_from.as_deref().unwrap_or_default();
+    let is_known = is_recorded(pipeline_hash(pipeline, previous), context).await?;
     let message = "this replay may have run for the previous owner of the queues, which the pipeline has just taken \
                    over. Replays that are created within five minutes of that need an approval";
     Ok((!is_known).then(|| Finding {
@@ -81,6 +94,8 @@ pub(super) fn doubt_in(plan: &ReplayPlan) -> Option<&str> {
 
 /// Remembers a replay that has run, once.
 pub(super) async fn remember(replay: &DlqReplay, context: &Context) -> Result<(), WriteError> {
+    let pipeline = resolve::pipeline(replay, context).await?;
+    let of_pipeline = pipeline.map(|pipeline| pipeline_hash(&pipeline, &pipeline.uid().unwrap_or_default()));
     let (api, hash) = (api(context), hash(replay));
     for _ in 0..ATTEMPTS {
         let Some(found) = allowed(written(api.get_opt(NAME)).await)? else { return Ok(()) };
@@ -90,7 +105,8 @@ pub(super) async fn remember(replay: &DlqReplay, context: &Context) -> Result<()
         if contains(&hashes, &hash) {
             return Ok(());
         }
-        hashes.extend(hash);
+        let of_pipeline = of_pipeline.filter(|known| !contains(&hashes, known));
+        hashes.extend(of_pipeline.into_iter().chain([hash]).flatten());
         hashes.drain(..hashes.len().saturating_sub(MOST * LENGTH));
         next.metadata.name = Some(NAME.to_owned());
         next.binary_data.get_or_insert_default().insert(KEY.to_owned(), ByteString(hashes));

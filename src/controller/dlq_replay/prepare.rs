@@ -147,8 +147,12 @@ async fn checked(object: &DlqReplay, context: &Context) -> PreparationResult<Ret
         }
         let age = object.creation_timestamp().map(|time| Timestamp::now().duration_since(time.0));
         let age = age.and_then(|age| Duration::try_from(age).ok()).unwrap_or_default();
-        // Both may have been created together.
-        if refusal::is_out_of_patience(age, context.replays.settings.patience) {
+        // Both may have been created together. An outage pauses a replay before its plan as it does later.
+        let mut patience = context.replays.settings.patience;
+        if pipeline.as_ref().is_some_and(refusal::waits_for_broker) {
+            patience = patience.max(object.spec.time_limit());
+        }
+        if refusal::is_out_of_patience(age, patience) {
             return end((reason, text));
         }
         return wait(ReplayConditionUpdate::waiting(ReplayReason::Planning, text), RECHECK);
@@ -217,7 +221,7 @@ async fn planned(
             update_status::save(object, next, &planning("the plan is complete"), context).await?;
             Ok(Action::requeue(Duration::ZERO))
         }
-        Some(Err(PlanFailure { reason, message, again: false })) => end((reason, message)),
+        Some(Err(PlanFailure { reason, message, again: false, .. })) => end((reason, message)),
         Some(Err(PlanFailure { message, .. })) => {
             replays.active.release(object);
             wait(planning(&message), context.backoff.next(&uid(object)).max(RECHECK))

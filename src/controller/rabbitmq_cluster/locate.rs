@@ -56,6 +56,8 @@ pub(crate) fn needs(facts: &ClusterFacts) -> Result<ClusterReferences, ClusterEr
         None if facts.has_vault_user => return Err(ClusterError::VaultOnly(key())),
         None => return Err(ClusterError::NoCredentials(key())),
     };
+    // Both are trusted: the cluster operator verifies clients with `caSecretName` (`ssl_options.cacertfile` in its
+    // `internal/resource/configmap.go`), which need not have signed the server's certificate.
     let mut secrets = facts.tls.iter().flat_map(|tls| [&tls.ca_secret, &tls.secret]).flatten().cloned();
     let (authority, certificate) = (secrets.next(), secrets.next());
     let service = match &facts.service {

@@ -155,10 +155,16 @@ async fn pass(object: &Arc<RetryPipeline>, context: &Context) -> Result<CleanupN
     match result {
         Ok(next) => Ok(next),
         Err(CleanupStop::Write(error)) => Err(error),
+        Err(CleanupStop::Obstacle(Obstacle::BrokerChanged { recorded, found })) => {
+            let message = format!(
+                "spec.broker leads to the broker {found}, but the objects to delete are on {recorded}: correct the \
+                 Secret or the RabbitmqCluster"
+            );
+            give_up_later(object, context, PipelineReason::BrokerChanged, message, true).await
+        }
         Err(CleanupStop::Obstacle(obstacle)) => {
             let (reason, message) = conditions::explain(object, &obstacle);
-            let bounded =
-                matches!(obstacle, Obstacle::Vhost(VhostError::Broker(_)) | Obstacle::BrokerChanged { .. });
+            let bounded = matches!(obstacle, Obstacle::Vhost(VhostError::Broker(_)));
             give_up_later(object, context, reason, message, bounded).await
         }
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use kube::ResourceExt;
 
+use super::conditions::describe_error;
 use super::drift::{blocked_drift, repairable_drift};
 use super::prepared::PreparedPipeline;
 use super::state::{DetectedDrift, PipelineState};
@@ -133,7 +134,7 @@ pub(super) async fn compare_and_prove(
     }
     let moves = &comparison.diff.plan.moves;
     comparison.state.blocked.extend(proof.moves.obstacles(moves));
-    let unasked = proof.queues.unasked.as_ref().map(ToString::to_string);
+    let unasked = proof.queues.unasked.as_ref().map(|error| describe_error(&pipeline.object, error));
     comparison.state.interruption = waits_for_nodes.or(unasked).or_else(|| proof.moves.interruption(moves));
     comparison
 }

@@ -6,7 +6,8 @@
 use super::obstacle::Obstacle;
 use super::state::PipelineState;
 use crate::api::conditions::{PipelineCondition, PipelineReason, put, shortened};
-use crate::api::{Broker, Condition, RetryPipeline};
+use crate::api::{Condition, RetryPipeline};
+use crate::broker::BrokerError;
 use crate::controller::vhost::VhostError;
 use crate::topology::consumers::ConsumerMistake;
 use crate::topology::plan::{Blocked, BlockedBy, Move};
@@ -278,11 +279,7 @@ pub(super) fn explain(object: &RetryPipeline, obstacle: &Obstacle) -> (PipelineR
         Obstacle::Unresolved(error) => (error.reason(), error.to_string()),
         Obstacle::Vhost(VhostError::Broker(error)) => (
             PipelineReason::from_word(error.reason()).unwrap_or(PipelineReason::Progressing),
-            if error.concerns_connection() {
-                format!("{error} ({})", connection_source(object))
-            } else {
-                error.to_string()
-            },
+            describe_error(object, error),
         ),
         Obstacle::Vhost(error) => (PipelineReason::Progressing, error.to_string()),
         Obstacle::Unrecorded(error) => (PipelineReason::Progressing, error.clone()),
@@ -297,13 +294,11 @@ pub(super) fn explain(object: &RetryPipeline, obstacle: &Obstacle) -> (PipelineR
     }
 }
 
-/// Where a user corrects address and credentials.
-fn connection_source(object: &RetryPipeline) -> String {
-    match &object.spec.broker {
-        Broker::SecretRef(secret) => format!("address and credentials are from the Secret {}", secret.name),
-        Broker::ClusterRef(cluster) => {
-            format!("address and credentials are from the RabbitmqCluster {}", cluster.name)
-        }
+/// An error of the broker, with the place where a user corrects the connection if that could help.
+pub(super) fn describe_error(object: &RetryPipeline, error: &BrokerError) -> String {
+    match error.concerns_connection() {
+        true => format!("{error} ({})", object.spec.broker.connection_source()),
+        false => error.to_string(),
     }
 }
 

@@ -11,13 +11,16 @@ use super::obstacle::Obstacle;
 use super::uid;
 use crate::api::RetryPipeline;
 use crate::api::annotations::TAKE_OVER;
-use crate::api::conditions::now;
+use crate::api::conditions::{cut, now};
 use crate::controller::Context;
 use crate::controller::events::EventKind;
 use crate::controller::patch_status::{patch_status, set};
 use crate::topology::ownership::owner_of;
 use crate::topology::plan::{Plan, Step};
 use crate::topology::spec::Identity;
+
+/// The longest UID that a status holds. Any user of the broker can write a marker with a longer one.
+const MAX_UID: usize = 64;
 
 /// The owner that the annotation names, unless it was carried out.
 pub(super) fn requested_owner(object: &RetryPipeline) -> Option<[String; 3]> {
@@ -57,8 +60,11 @@ pub(super) async fn record(
         _ => None,
     });
     let recorded = object.status.as_ref().and_then(|status| Some(status.taken_over.as_ref()?.0));
-    if previous.is_some() && recorded < object.creation_timestamp().map(|time| time.0) {
-        let steps = vec![set("takenOver", &json!(now()))];
+    if let Some(previous) = &previous
+        && recorded < object.creation_timestamp().map(|time| time.0)
+    {
+        let steps =
+            vec![set("takenOver", &json!(now())), set("takenOverFrom", &json!(cut(&previous.uid, MAX_UID)))];
         let written = patch_status(&context.client, object, object.status.is_some(), steps, true).await;
         written.map_err(|error| Obstacle::Unrecorded(format!("the takeover can't be recorded: {error}")))?;
     }

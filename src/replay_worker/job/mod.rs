@@ -88,11 +88,8 @@ impl Jobs {
         {
             return Ok(WorkerState::Failed(format!("{why}: {end}")));
         }
-        Ok(if state == WorkerState::Working && failed > 0 {
-            self.state_after_kills(&name).await
-        } else {
-            state
-        })
+        // `failed` leaves out pods that the kubelet has evicted.
+        Ok(if state == WorkerState::Working && !is_new { self.state_after_kills(&name).await } else { state })
     }
 
     /// Whether there is a Job that has not ended.

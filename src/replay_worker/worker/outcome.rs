@@ -1,7 +1,7 @@
 //! How a run ended, as the status reports it.
 
 use crate::api::conditions::{ReplayReason, now, shortened};
-use crate::api::{DlqReplay, ProgressOutcome};
+use crate::api::{DlqReplay, ProgressOutcome, ReplayProgress, RetryPipeline};
 use crate::replay::outcome::{Counts, ReplayOutcome};
 use crate::replay_worker::orders::OrderedEnd;
 
@@ -55,6 +55,36 @@ pub(super) fn outcome_of(
         ),
         ReplayOutcome::Failed(why) => outcome(ReplayReason::Failed, &why),
     }
+}
+
+/// Corrects a completed run that has moved less than its plan selects, because the queue had shrunk before its start.
+/// Unless other replays have moved the difference, it has disappeared.
+pub(super) fn after_shrinking(
+    replay: &DlqReplay,
+    pipeline: &RetryPipeline,
+    progress: &mut ReplayProgress,
+) -> Option<ProgressOutcome> {
+    let plan = replay.status.as_ref()?.plan.as_ref()?;
+    let expected = plan.matching.min(replay.message_limit().unwrap_or(i64::MAX));
+    let missing = (expected - progress.gone()).min(plan.in_source - progress.fence.as_ref()?.count);
+    if missing <= 0 {
+        return None;
+    }
+    let records = pipeline.status.iter().flat_map(|status| &status.replays);
+    let by_others: i64 =
+        records.filter(|record| record.finished >= plan.made).map(|record| record.moved).sum();
+    let moved = format!("{} messages were moved", progress.replayed);
+    if by_others >= missing {
+        return Some(outcome(
+            ReplayReason::Completed,
+            &format!("{moved}; other replays have moved the rest of the plan"),
+        ));
+    }
+    let disappeared = missing - by_others;
+    progress.disappeared = Some(disappeared);
+    let text =
+        format!("{moved}; {disappeared} more of the plan had disappeared from the queue before the start");
+    Some(outcome(ReplayReason::CompletedWithFailures, &text))
 }
 
 /// The outcome of a run that has reached its end, if an interrupted worker has left it unable to say that all have moved.

@@ -62,10 +62,9 @@ impl Worker<'_> {
     /// Another worker repeats the wait, unless the run was ordered to end.
     fn stopped(&self, reached: ProgressOutcome) -> WorkResult {
         match self.supervision.requested_end() {
-            Some(_) => WorkResult::Ended(with(
-                reached,
-                "the replay was ended before the messages that came back were counted",
-            )),
+            Some(_) => {
+                WorkResult::Ended(unknown(reached, "the replay was ended before they were counted", true))
+            }
             None => WorkResult::Interrupted,
         }
     }

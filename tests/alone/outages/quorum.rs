@@ -25,6 +25,15 @@ fn lonely(policy: &str) -> serde_json::Value {
     })
 }
 
+/// GitOps tools fail a rollout at `Stalled`, and users follow advice to delete.
+async fn until_it_waits_for_nodes(world: &World) {
+    let pipeline = world.until_reason("orders", "Blocked").await;
+    let text = message(&pipeline, "Ready");
+    assert!(text.contains("queue orders.queue.dlq") && text.contains("nodes"), "{text}");
+    assert!(!text.contains("delete"), "{text}");
+    assert!(!verdict(&pipeline, "Stalled").starts_with("True"), "{}", describe(&pipeline));
+}
+
 /// What the operator must do with a queue that is down: nothing, and say so. `proof` is for how
 /// many seconds the deletion must not go on after nodes have started again.
 async fn check_left_alone(version: &str, proof: u64) {
@@ -45,9 +54,7 @@ async fn check_left_alone(version: &str, proof: u64) {
     world.broker = nodes[0].clone();
     world.write_secret(&world.secret()).await;
     trio.kill(3).await;
-    let pipeline = world.until_reason("orders", "Blocked").await;
-    let text = message(&pipeline, "Ready");
-    assert!(text.contains("queue orders.queue.dlq") && text.contains("nodes"), "{}", describe(&pipeline));
+    until_it_waits_for_nodes(&world).await;
     world.proxy.forget();
     steadily("the queue is left alone", Duration::from_secs(4), async || {
         let writes = world.proxy.writes();

@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::{Node, Pod, PodStatus, Secret, ServiceAccount};
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
-use kube::api::{EvictParams, ListParams, PostParams};
+use kube::api::{EvictParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt};
 use redrive::controller::{AuditStream, WorkerMode};
 use serde::de::DeserializeOwned;
@@ -238,7 +238,17 @@ async fn a_worker_in_a_pod_waits_for_credentials_that_arrive_late() {
     world.leave().await;
 }
 
-async fn killed_twice(purpose: &str) -> World {
+/// As the kubelet does before it kills a pod on a node that is short of memory.
+async fn mark_as_evicted(world: &World) {
+    let pods: Api<Pod> = Api::namespaced(world.client.clone(), &world.namespace);
+    let condition = json!({"type": "DisruptionTarget", "status": "True", "reason": "TerminationByKubelet"});
+    let patch = Patch::Strategic(json!({"status": {"conditions": [condition]}}));
+    for pod in pods.list(&ListParams::default()).await.unwrap() {
+        pods.patch_status(&pod.name_any(), &PatchParams::default(), &patch).await.unwrap();
+    }
+}
+
+async fn killed_twice(purpose: &str, by_eviction: bool) -> World {
     let world = with_pods(purpose).await;
     world.broker.fill(&world.vhost, DLQ, 100).await;
     world
@@ -249,6 +259,9 @@ async fn killed_twice(purpose: &str) -> World {
     for text in ["was killed (it received SIGKILL)", "was killed twice (it received SIGKILL)"] {
         let before = moved(&replay);
         world.until_replay("r", "has moved more", |replay| moved(replay) > before).await;
+        if by_eviction {
+            mark_as_evicted(&world).await;
+        }
         assert!(Command::new("pkill").args(["-KILL", "-f", &worker]).status().unwrap().success());
         replay = world.until_replay("r", text, |replay| text_of(replay, "Succeeded").contains(text)).await;
     }
@@ -258,8 +271,8 @@ async fn killed_twice(purpose: &str) -> World {
 }
 
 #[tokio::test]
-async fn a_replay_that_is_cancelled_after_two_kills_counts_what_stayed() {
-    let world = killed_twice("rj-killcancel").await;
+async fn a_replay_that_is_cancelled_after_two_evictions_counts_what_stayed() {
+    let world = killed_twice("rj-killcancel", true).await;
     world.edit_replay("r", json!({"cancel": true})).await;
     let summary = world.until_phase("r", "Cancelled").await.status.unwrap().summary.unwrap();
     world.until_messages(&[(DLQ, summary.stayed.unwrap().unsigned_abs())]).await;
@@ -268,7 +281,7 @@ async fn a_replay_that_is_cancelled_after_two_kills_counts_what_stayed() {
 
 #[tokio::test]
 async fn a_replay_whose_worker_is_killed_twice_pauses_until_it_is_edited() {
-    let world = killed_twice("rj-killed").await;
+    let world = killed_twice("rj-killed", false).await;
     world.edit_replay("r", json!({"pace": {"messagesPerSecond": 100, "pauseBetweenBatches": null}})).await;
     world.until_phase("r", "Completed").await;
     world.until_messages(&[(DLQ, 0)]).await;

@@ -110,14 +110,18 @@ impl World {
     }
 
     pub(crate) async fn write_secret(&self, values: &BTreeMap<&'static str, String>) {
+        self.write_named_secret(SECRET, values).await;
+    }
+
+    pub(crate) async fn write_named_secret(&self, name: &str, values: &BTreeMap<&'static str, String>) {
         let secret = json!({
-            "apiVersion": "v1", "kind": "Secret", "metadata": {"name": SECRET}, "stringData": values,
+            "apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": values,
         });
         let secret: Secret = serde_json::from_value(secret).unwrap();
         let params = PostParams::default();
         // In place, as a rotation does it: there is no moment without a Secret.
-        if self.secrets().get_opt(SECRET).await.unwrap().is_some() {
-            self.secrets().replace(SECRET, &params, &secret).await.unwrap();
+        if self.secrets().get_opt(name).await.unwrap().is_some() {
+            self.secrets().replace(name, &params, &secret).await.unwrap();
         } else {
             self.secrets().create(&params, &secret).await.unwrap();
         }

@@ -129,7 +129,7 @@ fn what_moved_past_the_fence_is_told_while_it_runs_and_at_its_end() {
     let replay = replay(json!({}), status);
     let status = replay.status.as_ref().unwrap();
     let line = progress(&replay, status.progress.as_ref().unwrap());
-    assert_eq!(line, "20 moved, 20 read, 1,010 that arrived after the start");
+    assert_eq!(line, "20 moved, 20 read, up to 1,010 that arrived after the start");
     assert_golden("summary-past-fence.txt", &summary(&replay, status.summary.as_ref().unwrap()));
 }
 

@@ -11,7 +11,7 @@ mod target;
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use super::facts::PreflightFacts;
+use super::facts::{PreflightFacts, QueueFacts};
 use super::survey::Summary;
 use crate::replay::run::RunGuard;
 use crate::topology::names;
@@ -68,6 +68,19 @@ pub fn findings(
     // A stable sort: what was found first stays first among equals.
     findings.sort_by_key(|finding| Reverse(finding.severity));
     findings
+}
+
+/// Why reading a queue could delete its messages, or would never end.
+#[must_use]
+pub fn danger_of_reading(queue: &QueueFacts) -> Option<String> {
+    let mut found = PreflightFindings::default();
+    origin::check_reading(queue, &mut found);
+    origin::check_holding(queue, &mut found);
+    found
+        .0
+        .into_iter()
+        .find(|finding| finding.severity == PreflightSeverity::Error)
+        .map(|finding| finding.message)
 }
 
 /// The findings so far.

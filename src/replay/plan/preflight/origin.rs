@@ -31,7 +31,7 @@ pub(super) fn check(facts: &PreflightFacts, asked: &RequestedRun, found: &mut Pr
 }
 
 /// Whether reading and returning would destroy messages.
-fn check_reading(queue: &QueueFacts, found: &mut PreflightFindings) {
+pub(super) fn check_reading(queue: &QueueFacts, found: &mut PreflightFindings) {
     let name = &queue.name;
     let unlimited = queue.delivery_limit.is_some_and(|limit| limit < 0);
     if queue.kind == QueueKind::Quorum && !unlimited {
@@ -55,7 +55,7 @@ fn check_reading(queue: &QueueFacts, found: &mut PreflightFindings) {
 }
 
 /// Checks whether messages could be lost while they are held, or when they are requeued.
-fn check_holding(queue: &QueueFacts, found: &mut PreflightFindings) {
+pub(super) fn check_holding(queue: &QueueFacts, found: &mut PreflightFindings) {
     let name = &queue.name;
     let limited = queue.max_length.is_some() || queue.max_length_bytes.is_some();
     if limited && !queue.rejects {

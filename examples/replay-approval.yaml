@@ -9,6 +9,8 @@
 #   redrive approve orders-after-fix --max-messages 500 --watch
 #
 # Don't write spec.approval into the manifest. If you apply the manifest again, the approval is kept.
+#
+# Before Kubernetes 1.36, set spec.requestedBy to the user name that `kubectl auth whoami` prints.
 apiVersion: redrive.dev/v1alpha1
 kind: DlqReplay
 metadata:

@@ -10,6 +10,8 @@
 #
 # A moved message that fails again returns to the dead-letter queue at once, without retries (onFailure). You
 # therefore see failures within seconds.
+#
+# Before Kubernetes 1.36, set spec.requestedBy to the user name that `kubectl auth whoami` prints.
 apiVersion: redrive.dev/v1alpha1
 kind: DlqReplay
 metadata:

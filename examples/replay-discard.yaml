@@ -4,6 +4,8 @@
 # The pipeline must allow it, and another user must always approve:
 #
 #   replayPolicy: {allowedTargets: [WorkQueue, Quarantine, ParkingLot, Discard]}
+#
+# Before Kubernetes 1.36, set spec.requestedBy to the user name that `kubectl auth whoami` prints.
 apiVersion: redrive.dev/v1alpha1
 kind: DlqReplay
 metadata:

@@ -6,6 +6,8 @@
 # The same with the command redrive:
 #
 #   redrive replay orders --dry-run --wait --newer-than 1d --justification "dead letters since yesterday"
+#
+# Before Kubernetes 1.36, set spec.requestedBy to the user name that `kubectl auth whoami` prints.
 apiVersion: redrive.dev/v1alpha1
 kind: DlqReplay
 metadata:

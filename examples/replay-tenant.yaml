@@ -1,6 +1,8 @@
 # Moves the messages of one tenant. A message must match both conditions: `headers` compares exact texts, and
 # `expression` is a CEL expression. It can read bodies only if the pipeline sets replayPolicy.allowBody. All other
 # messages stay in the queue, in the same order.
+#
+# Before Kubernetes 1.36, set spec.requestedBy to the user name that `kubectl auth whoami` prints.
 apiVersion: redrive.dev/v1alpha1
 kind: DlqReplay
 metadata:

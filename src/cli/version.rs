@@ -53,10 +53,17 @@ async fn operators(cluster: &Cluster) -> Result<Vec<Operator>, String> {
     Ok(deployments(&cluster.connect().await?).await?.iter().map(Operator::new).collect())
 }
 
-/// The operators that the chart has installed.
+/// The operators that the chart has installed; for a user who may not list all, those of the user's namespace.
 pub(super) async fn deployments(cluster: &Connected) -> Result<Vec<Deployment>, String> {
-    let deployments = Api::<Deployment>::all(cluster.client.clone());
-    Ok(answered(deployments.list(&ListParams::default().labels(SELECTOR))).await?.items)
+    let labelled = ListParams::default().labels(SELECTOR);
+    let mut found = Api::<Deployment>::all(cluster.client.clone()).list(&labelled).await;
+    if matches!(&found, Err(kube::Error::Api(status)) if status.code == 403)
+        && let Ok(own) = cluster.api::<Deployment>().list(&labelled).await
+        && !own.items.is_empty()
+    {
+        found = Ok(own);
+    }
+    Ok(answered(async { found }).await?.items)
 }
 
 /// The vhost of an operator's audit stream, and the name of its Secret.

@@ -8,8 +8,10 @@ use kube::api::ListParams;
 use redrive::api::DlqReplay;
 use serde_json::{Value, json};
 
-use crate::support::eventually;
+use crate::kill::Process;
+use crate::support::replays::DLQ;
 use crate::support::world::World;
+use crate::support::{eventually, variable};
 
 async fn redrive(arguments: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
@@ -38,7 +40,7 @@ async fn a_pipeline_is_repaired_when_a_user_asks() {
 }
 
 #[tokio::test]
-async fn the_version_of_an_operator_is_that_of_its_deployment() {
+async fn the_version_is_printed_for_programs() {
     let printed: Value = serde_json::from_str(&redrive(&["version", "-o", "json"]).await).unwrap();
     assert_eq!(printed["client"], env!("CARGO_PKG_VERSION"));
     assert!(printed["operators"].is_array() && printed["error"].is_null(), "{printed}");
@@ -55,5 +57,16 @@ async fn a_replay_of_a_missing_pipeline_is_not_created() {
     assert_eq!(error, "error: retrypipelines.redrive.dev \"order\" not found\n");
     let replays = Api::<DlqReplay>::namespaced(world.client.clone(), &world.namespace);
     assert!(replays.list(&ListParams::default()).await.unwrap().items.is_empty());
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn an_operator_in_a_terminal_replays_without_further_flags() {
+    let world = World::new("terminal").await;
+    let _operator = Process::start(&world, &variable("KUBECONFIG"));
+    world.create_ready("orders", json!({})).await;
+    world.broker.fill(&world.vhost, DLQ, 2).await;
+    world.replay("r", json!({})).await;
+    world.until_phase("r", "Completed").await;
     world.leave().await;
 }

@@ -157,7 +157,7 @@ async fn prepared() -> World {
     world
 }
 
-/// What the variables of the pages stand for here, but for the replay.
+/// What the variables of the pages stand for here, but for the replay and the queue.
 fn variables(world: &World, tools: &Path) -> Vec<(&'static str, String)> {
     let broker = &world.broker;
     vec![
@@ -166,7 +166,6 @@ fn variables(world: &World, tools: &Path) -> Vec<(&'static str, String)> {
         ("NAMESPACE", world.namespace.clone()),
         ("OPERATOR_NAMESPACE", world.namespace.clone()),
         ("PIPELINE", "orders".to_owned()),
-        ("QUEUE", SOURCE.to_owned()),
         ("VHOST", world.vhost.clone()),
         ("AUDIT_VHOST", world.vhost.clone()),
         ("BROKER", format!("http://{}@{}", broker.user, broker.address)),
@@ -204,7 +203,9 @@ async fn every_command_works() {
     let (mut wrong, mut count, mut seen) = (Vec::new(), 0, BTreeSet::new());
     for page in pages() {
         let replay = furnish(&world, &page).await;
-        let variables: Vec<_> = fixed.iter().cloned().chain([("REPLAY", replay.clone())]).collect();
+        let queue = if page.name == "RedrivePoisonMessages" { QUARANTINE } else { SOURCE };
+        let of_page = [("REPLAY", replay.clone()), ("QUEUE", queue.to_owned())];
+        let variables: Vec<_> = fixed.iter().cloned().chain(of_page).collect();
         for block in &page.commands {
             count += 1;
             // An identical command for the same replay needs no second run.

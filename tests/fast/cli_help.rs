@@ -60,6 +60,12 @@ fn under_the_name_of_a_plugin_it_calls_itself_so() {
     fs::remove_dir_all(folder).unwrap();
 }
 
+#[test]
+fn the_plugin_is_a_program_of_the_package() {
+    let output = Command::new(env!("CARGO_BIN_EXE_kubectl-redrive")).arg("--help").output().unwrap();
+    assert!(String::from_utf8(output.stdout).unwrap().contains("Usage: kubectl redrive <COMMAND>"));
+}
+
 /// What bash completes after these words, with the script of `redrive completion bash`.
 fn completed(words: &[&str]) -> Vec<String> {
     let script = r#"

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -120,6 +121,32 @@ fn a_release_goes_through_its_life_and_leaves_definitions_and_pipelines_behind()
     }
 }
 
+/// The command of the quickstart, as it stands there.
+fn assert_quickstart_replay_is_admitted(namespace: &str) {
+    let page = include_str!("../../../docs/start/quickstart.md").replace("\n   ", "\n");
+    let (_, rest) = page.split_once("kubectl apply -f - ").unwrap();
+    let (document, _) = rest.split_once("kubectl wait").unwrap();
+    let script = format!("kubectl apply --dry-run=server --namespace {namespace} -f - {document}");
+    let output = Command::new("bash").args(["-c", &script]).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+/// Also to a user who has rights only in the operator's namespace.
+fn assert_version_is_shown(namespace: &str) {
+    kubectl::say(&["-n", namespace, "create", "role", "see", "--verb=list", "--resource=deployments"]);
+    kubectl::say(&["-n", namespace, "create", "rolebinding", "see", "--role=see", "--user=viewer"]);
+    let version = |user: &str| {
+        let arguments = ["version", "-n", namespace, "--as", user, "-o", "yaml"];
+        let output = Command::new(env!("CARGO_BIN_EXE_redrive")).args(arguments).output().unwrap();
+        serde_yaml::from_slice::<serde_json::Value>(&output.stdout).unwrap()
+    };
+    assert!(version("stranger")["error"].is_string());
+    let began = Instant::now();
+    while version("viewer")["operators"][0]["version"] != env!("CARGO_PKG_VERSION") {
+        assert!(began.elapsed() < PATIENCE, "{}", version("viewer"));
+    }
+}
+
 fn live(helm: Helm, earlier: &str) {
     // As whoever used the plain manifests before has them.
     kubectl::say(&["apply", "--server-side", "--force-conflicts", "--filename=crds/"]);
@@ -141,6 +168,8 @@ fn live(helm: Helm, earlier: &str) {
     assert!(told.contains("kubectl -n ") && told.contains("replicas is 0"), "{told}");
     assert!(!columns().contains(&COLUMN.to_owned()));
     until_forged_replay_is("who is another user", namespace);
+    assert_quickstart_replay_is_admitted(namespace);
+    assert_version_is_shown(namespace);
 
     release.run(&["upgrade", "redrive", CHART, "--set=replicas=0,metrics.port=9090,admission.mode=Warn"]);
     assert!(columns().contains(&COLUMN.to_owned()), "the definitions come with the release");

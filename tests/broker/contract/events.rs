@@ -25,7 +25,7 @@ async fn until(events: &mut EventConsumer, vhost: &str, last: &BrokerChange) -> 
     let all = async {
         while !told.iter().any(|news: &BrokerEvent| news.change == *last) {
             let heard = events.next().await.unwrap();
-            told.extend(heard.news.into_iter().filter(|news| news.vhost == vhost));
+            told.extend(heard.events.into_iter().filter(|event| event.vhost == vhost));
         }
     };
     tokio::time::timeout(PATIENCE, all).await.expect("the last change is told");
@@ -69,7 +69,7 @@ async fn each_change_is_told_with_its_vhost_and_user(#[values(V43, V40)] version
         for news in &told {
             assert_eq!(news.by.as_ref(), Some(&user), "{news:?}");
         }
-        let changes: Vec<BrokerChange> = told.into_iter().map(|news| news.change).collect();
+        let changes: Vec<BrokerChange> = told.into_iter().map(|event| event.change).collect();
         let expected = [
             BrokerChange::Declared(queue("q")),
             BrokerChange::Declared(exchange("e")),
@@ -101,7 +101,7 @@ async fn a_binding_that_is_made_again_is_told_again(#[values(V43, V40)] version:
         }
         v.queue("last", QueueType::Classic, []).await;
         let told = until(&mut events, &v.name, &BrokerChange::Declared(queue("last"))).await;
-        let count = |change: &BrokerChange| told.iter().filter(|news| news.change == *change).count();
+        let count = |change: &BrokerChange| told.iter().filter(|event| event.change == *change).count();
         assert_eq!(count(&BrokerChange::Declared(queue("q"))), 1);
         assert_eq!(count(&BrokerChange::Bound(binding("amq.topic", queue("q"), "k"))), 2);
     })
@@ -122,7 +122,8 @@ async fn a_queue_that_goes_takes_its_bindings_along_one_by_one(#[values(V43, V40
         v.queue("last", QueueType::Classic, []).await;
         let told = until(&mut events, &v.name, &BrokerChange::Declared(queue("last"))).await;
         let user = Some(version.endpoint().credentials.username);
-        let of = |change: &BrokerChange| told.iter().find(|news| news.change == *change).unwrap().by.clone();
+        let of =
+            |change: &BrokerChange| told.iter().find(|event| event.change == *change).unwrap().by.clone();
         assert_eq!(of(&BrokerChange::Deleted(queue("q"))), user);
         for key in ["a", "b"] {
             let by = of(&BrokerChange::Unbound(binding("amq.topic", queue("q"), key)));
@@ -257,7 +258,7 @@ mod alone {
             let (mut told, mut complete) = (0, true);
             while complete {
                 let heard = events.next().await.unwrap();
-                told += heard.news.iter().filter(|news| news.vhost == v.name).count();
+                told += heard.events.iter().filter(|event| event.vhost == v.name).count();
                 complete = heard.complete;
             }
             assert!(told < more as usize, "{told}");

@@ -236,7 +236,7 @@ impl Builder<'_> {
 
     /// The name of a holding queue, or of its temporary queue.
     fn in_use(&self, queue: &str) -> String {
-        self.generations.stand_ins.in_use(queue)
+        self.generations.temporary_queues.in_use(queue)
     }
 
     /// DLQ, quarantine and parking lot: they are final destinations, so no message may leave them automatically.

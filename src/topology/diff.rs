@@ -303,7 +303,7 @@ impl<'a> DiffBuilder<'a> {
         if let Some(recreation) = recreation {
             let mut steps = repairs::of_dead_lettering(self.context, &self.plan.steps);
             steps.extend(repairs::for_publishers(&self.plan.steps, &steps));
-            steps.extend(takeover::replace_markers(self.context));
+            steps.extend(repairs::of_markers(self.context, &self.plan.steps));
             self.withhold(steps);
             let (blocked, steps) =
                 (std::mem::take(&mut self.plan.blocked), std::mem::take(&mut self.plan.steps));
@@ -316,7 +316,8 @@ impl<'a> DiffBuilder<'a> {
             if let Some(applied) = self.context.applied {
                 return self.keep_applied(applied);
             }
-            let repairs = repairs::among(&self.plan.steps, self.context);
+            let mut repairs = repairs::among(&self.plan.steps, self.context);
+            repairs.extend(repairs::of_markers(self.context, &self.plan.steps));
             self.withhold(if conflict { Vec::new() } else { repairs });
         } else {
             recreation::rejoin(self.context, &mut self.plan);

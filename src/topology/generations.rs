@@ -28,7 +28,7 @@ pub struct Generations {
     /// Numbers of removed tiers whose messages may still be on their way.
     pub retired: BTreeSet<u32>,
     /// The temporary queues for queues whose names must not change.
-    pub stand_ins: TemporaryQueues,
+    pub temporary_queues: TemporaryQueues,
 }
 
 impl Default for Generations {
@@ -37,7 +37,7 @@ impl Default for Generations {
             tiers: BTreeMap::new(),
             chain: 1,
             retired: BTreeSet::new(),
-            stand_ins: TemporaryQueues::default(),
+            temporary_queues: TemporaryQueues::default(),
         }
     }
 }
@@ -68,7 +68,7 @@ pub fn wanted(
 ) -> Desired {
     let mut generations = Generations {
         retired: retired(pipeline, observed, inventory),
-        stand_ins: temporary_queues::choose(pipeline, facts, observed, inventory, edited),
+        temporary_queues: temporary_queues::choose(pipeline, facts, observed, inventory, edited),
         ..Generations::default()
     };
     // In mode Application the client knows the names, so they must not change.
@@ -255,8 +255,12 @@ fn retired(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory) -> B
     let source_empty = source.is_none_or(|queue| queue.totals.proven_empty());
     let returns = names.returns(0);
     let prefix = returns.strip_suffix('0').unwrap_or(&returns);
+    // An exchange that was deleted before the pipeline was created again is known only to its queues.
+    let recorded = inventory.keys().filter(|key| matches!(key, ObjectKey::Queue(_)));
+    let targets = recorded.filter_map(|key| dead_letter_exchange(observed.queues.get(key.name())?));
     known_exchanges(pipeline, observed, inventory, prefix)
         .into_iter()
+        .chain(targets)
         .filter_map(|exchange| Some((names.return_number(exchange)?, exchange)))
         .filter(|(number, _)| !in_use(*number))
         .filter(|(_, exchange)| !source_empty || is_dead_letter_target(observed, exchange))
@@ -266,6 +270,12 @@ fn retired(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory) -> B
 
 /// Whether a queue dead-letters to this exchange by its arguments.
 fn is_dead_letter_target(observed: &Observed, exchange: &str) -> bool {
-    let leads_here = |queue: &ObservedQueue| matches!(queue.arguments.get("x-dead-letter-exchange"), Some(Arg::Str(target)) if target == exchange);
-    observed.queues.values().any(leads_here)
+    observed.queues.values().any(|queue| dead_letter_exchange(queue) == Some(exchange))
+}
+
+fn dead_letter_exchange(queue: &ObservedQueue) -> Option<&str> {
+    match queue.arguments.get("x-dead-letter-exchange") {
+        Some(Arg::Str(exchange)) => Some(exchange),
+        _ => None,
+    }
 }

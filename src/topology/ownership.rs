@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::model::{Arg, Args, Binding, Destination, Exchange, ObjectKey, Policy};
-use super::names::OWNER_EXCHANGE;
+use super::names::{OWNER_EXCHANGE, replaced_queue};
 use super::observed::Observed;
 use super::spec::Identity;
 
@@ -212,27 +212,39 @@ fn policy_prefix([cluster, namespace, name]: [&str; 3]) -> String {
 
 /// Ownership markers that are missing on recorded objects, because a user deleted the exchange
 /// `redrive.owner` or a single binding. An object without any binding was deleted and declared again by
-/// another client, and isn't marked.
+/// another client, and isn't marked; unless it is part of a recreation, which removes its bindings.
 #[must_use]
 pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity) -> Vec<Binding> {
     let markers = PipelineMarkers::new(owner);
     let are_all_lost = !observed.exchanges.contains_key(OWNER_EXCHANGE);
     let lost = recorded.iter().filter_map(|(key, record)| {
-        let (object, is_there) = match key {
-            ObjectKey::Queue(name) => (Destination::Queue(name.clone()), observed.queues.contains_key(name)),
-            ObjectKey::Exchange(name) => {
-                (Destination::Exchange(name.clone()), observed.exchanges.contains_key(name))
-            }
-            ObjectKey::Policy(_) | ObjectKey::Binding { .. } => return None,
+        let object = key.destination()?;
+        let is_there = match &object {
+            Destination::Queue(name) => observed.queues.contains_key(name),
+            Destination::Exchange(name) => observed.exchanges.contains_key(name),
         };
         let is_known = matches!(record.state, RecordState::Created | RecordState::Adopted) && is_there;
         let is_lost = is_known
             && !markers.are_on(&object, record.state, observed)
             && marker_ownership(observed, &object, owner) == MarkerOwnership::Unmarked;
-        (is_lost && (are_all_lost || observed.bindings_to(&object).next().is_some()))
-            .then(|| markers.of(object, record.state))
+        let is_the_same = || {
+            are_all_lost
+                || observed.bindings_to(&object).next().is_some()
+                || is_in_recreation(key, recorded, observed)
+        };
+        (is_lost && is_the_same()).then(|| markers.of(object, record.state))
     });
     lost.collect()
+}
+
+/// Whether an object is a temporary queue, a queue that one replaces, or a client's retry queue in front of that.
+fn is_in_recreation(key: &ObjectKey, recorded: &Inventory, observed: &Observed) -> bool {
+    let ObjectKey::Queue(name) = key else { return false };
+    let Some(queue) = observed.queues.get(name).filter(|_| !observed.unavailable.contains(name)) else {
+        return false;
+    };
+    let mut replaced = recorded.keys().filter_map(|key| replaced_queue(key.name()));
+    replaced_queue(name).is_some() || replaced.any(|replaced| replaced == name || queue.leads_to(replaced))
 }
 
 /// The ownership of an object according to its markers.

@@ -109,7 +109,9 @@ pub(super) fn destination(
         return None;
     }
     let to = replacement_queue(desired, queue)?;
-    observed.queues.contains_key(&to).then(|| Move { from: queue.to_owned(), to })
+    // A queue of that name without the marker may be another user's.
+    let is_owned = marker_ownership(observed, &Destination::Queue(to.clone()), &pipeline.identity).is_owned();
+    is_owned.then(|| Move { from: queue.to_owned(), to })
 }
 
 /// Whether another queue has the part of this one, which ends the line.

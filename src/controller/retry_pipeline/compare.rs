@@ -185,7 +185,10 @@ fn pipeline_state(
         unlisted: Vec::new(),
         mistake: seen.mistakes.get(&pipeline.pipeline.spec.source.queue).copied(),
         ineffective: ineffective_setting(&pipeline.pipeline, &vhost.broker.facts),
-        at_most_once: diff::at_most_once_queues(&diff.desired).into_iter().map(str::to_owned).collect(),
+        at_most_once: diff::at_most_once_queues(&diff.desired, &vhost.observed)
+            .into_iter()
+            .map(str::to_owned)
+            .collect(),
     }
 }
 

@@ -6,6 +6,7 @@ use super::super::names::{OWNER_EXCHANGE, replaced_queue};
 use super::super::observed::ObservedQueue;
 use super::super::ownership::{self, MarkerOwnership, RecordState, describe, marker_ownership, markers_of};
 use super::super::plan::{BlockedBy, Stage, Step};
+use super::super::removal::is_replaced;
 use super::DiffBuilder;
 use super::mismatch::{
     SettingMismatch, describe_mismatches, exchange_mismatches, mismatches_in_role, shared_mismatches,
@@ -204,6 +205,8 @@ impl DiffBuilder<'_> {
         let equal = existing.mismatches.is_empty();
         let known = self.known(&existing.key);
         let recorded = matches!(known, Some(RecordState::Created | RecordState::Adopted));
+        let is_as_before_edit =
+            || existing.role.is_some() && is_replaced(self.context, existing.object.name()) == Some(false);
         let ours = |adopted: bool| {
             ObjectOwner::ThisPipeline(if adopted { RecordState::Adopted } else { RecordState::Created })
         };
@@ -228,7 +231,7 @@ impl DiffBuilder<'_> {
             MarkerOwnership::Unmarked if known == Some(RecordState::Intended) && !existing.responds => {
                 ObjectOwner::NotResponding
             }
-            MarkerOwnership::Unmarked if !equal => ObjectOwner::Unequal,
+            MarkerOwnership::Unmarked if !(equal || recorded && is_as_before_edit()) => ObjectOwner::Unequal,
             // Redrive declared it a moment ago, and was killed before it wrote the marker.
             MarkerOwnership::Unmarked if known == Some(RecordState::Intended) && existing.untouched => ours(false),
             // Another user deleted and declared it again, or removed the marker: it is used, but Redrive deletes

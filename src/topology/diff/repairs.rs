@@ -4,12 +4,12 @@
 use super::super::generations;
 use super::super::model::{Arg, Args, ObjectKey};
 use super::super::observed::ObservedExchange;
-use super::super::ownership::RecordState;
+use super::super::ownership::{self, RecordState};
 use super::super::plan::{PlannedStep, Stage, Step};
 use super::super::spec::Mode;
 use super::super::uses;
 use super::super::validate::Pipeline;
-use super::ComparisonInput;
+use super::{ComparisonInput, takeover};
 
 /// Repairs of the dead-letter routing while the work queue is recreated: that of the specification before. If it is
 /// unknown, as for a pipeline that was created again meanwhile, the part that both have in common is repaired, and
@@ -31,6 +31,9 @@ pub(super) fn of_dead_lettering(context: &ComparisonInput<'_>, wanted: &[Planned
     let leads = |planned: &PlannedStep| match planned.stage {
         Stage::UserExchange | Stage::UserBinding => is_repair(planned, &context),
         Stage::Return => has_source,
+        // The operator was killed between an earlier repair and its marker.
+        Stage::Owner => matches!(&planned.step, Step::Mark(marker)
+            if context.inventory.get(&marker.destination.key()).is_some_and(|record| record.state == RecordState::Intended)),
         stage => has_source && (Stage::DeadLetter..=Stage::Deactivate).contains(&stage),
     };
     // A missing queue is declared with its new arguments, so that it need not be recreated later.
@@ -109,15 +112,37 @@ pub(super) fn for_publishers(wanted: &[PlannedStep], repairs: &[PlannedStep]) ->
     wanted.iter().filter(adds).filter(|planned| !repairs.contains(planned)).cloned().collect()
 }
 
+/// Restores the markers of recorded objects, and replaces those of previous owners. Without its marker an object would
+/// be forgotten if the pipeline is created again.
+pub(super) fn of_markers(context: &ComparisonInput<'_>, wanted: &[PlannedStep]) -> Vec<PlannedStep> {
+    let is_lost = |planned: &&PlannedStep| {
+        matches!(&planned.step, Step::Mark(marker) if had(context, &marker.destination.key())
+            && ownership::markers(context.observed, &marker.destination).next().is_none())
+    };
+    wanted.iter().filter(is_lost).cloned().chain(takeover::replace_markers(context)).collect()
+}
+
+fn had(context: &ComparisonInput<'_>, key: &ObjectKey) -> bool {
+    context.inventory.get(key).is_some_and(|record| record.state != RecordState::Intended)
+}
+
 /// The steps that only declare what the pipeline had already.
 pub(super) fn among(steps: &[PlannedStep], context: &ComparisonInput<'_>) -> Vec<PlannedStep> {
-    steps.iter().filter(|planned| is_repair(planned, context)).cloned().collect()
+    let (mut repairs, withheld): (Vec<&PlannedStep>, Vec<_>) =
+        steps.iter().partition(|planned| is_repair(planned, context));
+    let builds_routing = |planned: &&PlannedStep| {
+        (Stage::DeadLetter..Stage::Activate).contains(&planned.stage)
+            && !matches!(planned.step, Step::Unbind(_))
+    };
+    if withheld.iter().any(builds_routing) {
+        // A chain that is not complete would hold dead letters.
+        repairs.retain(|planned| planned.stage != Stage::Activate);
+    }
+    repairs.into_iter().cloned().collect()
 }
 
 fn is_repair(planned: &PlannedStep, context: &ComparisonInput<'_>) -> bool {
-    let had = |key: &ObjectKey| {
-        context.inventory.get(key).is_some_and(|record| record.state != RecordState::Intended)
-    };
+    let had = |key: &ObjectKey| had(context, key);
     match &planned.step {
         Step::CreateExchange { exchange, .. } => had(&ObjectKey::Exchange(exchange.name.clone())),
         Step::CreateQueue { queue, .. } => had(&ObjectKey::Queue(queue.name.clone())),

@@ -7,11 +7,13 @@ use super::super::spec::{Mode, SettingsSpec};
 use super::super::validate::Pipeline;
 use super::mismatches_in_role;
 
-/// Whether a classic queue that the user chose keeps the pipeline from
-/// at-least-once, and which.
+/// The queues that keep the pipeline from at-least-once: classic by the specification, or on the broker.
 #[must_use]
-pub fn at_most_once_queues(desired: &Desired) -> Vec<&str> {
-    let classic = |queue: &&DesiredQueue| queue.queue.kind != QueueType::Quorum;
+pub fn at_most_once_queues<'a>(desired: &'a Desired, observed: &Observed) -> Vec<&'a str> {
+    let classic = |DesiredQueue { queue, .. }: &&DesiredQueue| {
+        queue.kind != QueueType::Quorum
+            || observed.queues.get(&queue.name).is_some_and(|found| found.kind == QueueType::Classic)
+    };
     desired.queues.iter().filter(classic).map(|queue| queue.queue.name.as_str()).collect()
 }
 

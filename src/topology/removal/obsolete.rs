@@ -7,7 +7,7 @@ use super::super::diff::{ComparisonInput, mismatches_in_role};
 use super::super::generations;
 use super::super::model::{Arg, Args, Binding, Destination, ObjectKey, Policy};
 use super::super::names::{OWNER_EXCHANGE, exact_pattern};
-use super::super::observed::{Observed, ObservedQueue};
+use super::super::observed::Observed;
 use super::super::ownership::{
     Inventory, MarkerOwnership, RecordState, adopted_marker, marker, marker_ownership, markers_of,
 };
@@ -146,7 +146,11 @@ impl Obsolete<'_> {
             }
             // Nothing proves that it is ours to delete, but its messages must not be forgotten.
             MarkerOwnership::Unmarked if state != RecordState::Intended && self.keeps_messages(object) => {
-                Err(ObsoleteDecision::Mark(adopted_marker(us, object.clone()), Vec::new()))
+                Err(match is_replaced(self.context, object.name()) {
+                    // Another user's messages are reported, but not moved.
+                    Some(true) => ObsoleteDecision::Keep,
+                    _ => ObsoleteDecision::Mark(adopted_marker(us, object.clone()), Vec::new()),
+                })
             }
             MarkerOwnership::Inherited { stale, others, adopted } if others.is_empty() => {
                 let wanted = if adopted { adopted_marker } else { marker };
@@ -165,7 +169,7 @@ impl Obsolete<'_> {
         }
     }
 
-    /// Whether a queue may hold or get messages that neither the broker nor another pipeline takes care of.
+    /// Whether a queue may hold or get messages of this pipeline that no other one takes care of.
     fn keeps_messages(&self, object: &Destination) -> bool {
         let ComparisonInput { pipeline, observed, inventory, .. } = self.context;
         let Destination::Queue(name) = object else { return false };
@@ -174,14 +178,14 @@ impl Obsolete<'_> {
             binding.source != OWNER_EXCHANGE
                 && !inventory.contains_key(&ObjectKey::Exchange(binding.source.clone()))
         };
+        let is_return_exchange = |target: &Arg| matches!(target, Arg::Str(target) if pipeline.names().return_number(target).is_some());
         // Totals are seconds old, so that a queue with a marker needs a proof, unless it serves others.
         let needs_proof = ownership.is_owned() && !observed.bindings_to(object).any(is_foreign);
         observed.queues.get(name).is_some_and(|queue| {
             (needs_proof || queue.totals.messages != Some(0))
                 && *name != pipeline.spec.source.queue
-                && !queue.arguments.contains_key("x-dead-letter-exchange")
+                && queue.arguments.get("x-dead-letter-exchange").is_none_or(is_return_exchange)
                 && !ownership.has_others()
-                && (ownership.is_owned() || !is_replaced(self.context, name, queue))
         })
     }
 
@@ -189,7 +193,7 @@ impl Obsolete<'_> {
     fn is_declared_like_ours(&self, object: &Destination) -> bool {
         let Destination::Queue(name) = object else { return false };
         let Some(queue) = self.context.observed.queues.get(name) else { return false };
-        if is_replaced(self.context, name, queue) {
+        if is_replaced(self.context, name) != Some(false) {
             return false;
         }
         let refuses = queue.arguments.get("x-overflow") == Some(&Arg::from("reject-publish"));
@@ -280,14 +284,13 @@ impl Obsolete<'_> {
     }
 }
 
-/// Whether a queue differs from the one that the specification applied last asks for.
-fn is_replaced(context: &ComparisonInput<'_>, name: &str, found: &ObservedQueue) -> bool {
-    let Some(pipeline) = (if context.edited { context.applied } else { Some(context.pipeline) }) else {
-        return true;
-    };
+/// Whether a queue differs from the one that the specification applied last asks for, if that is known.
+pub(in crate::topology) fn is_replaced(context: &ComparisonInput<'_>, name: &str) -> Option<bool> {
+    let found = context.observed.queues.get(name)?;
+    let pipeline = if context.edited { context.applied? } else { context.pipeline };
     let recorded = generations::recorded(&ComparisonInput { pipeline, ..*context });
     let wanted = recorded.queues.iter().find(|wanted| wanted.queue.name == name);
-    wanted.is_some_and(|wanted| !mismatches_in_role(wanted, found).is_empty())
+    Some(wanted.is_some_and(|wanted| !mismatches_in_role(wanted, found).is_empty()))
 }
 
 /// Whether a queue dead-letters here through the default exchange.

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use redrive::topology::model::{Destination, ObjectKey, QueueType};
+use redrive::topology::model::{Binding, Destination, ObjectKey, QueueType};
+use redrive::topology::names::OWNER_EXCHANGE;
 use redrive::topology::ownership::RecordState;
 use redrive::topology::queue_troubles::{QueueFindings, troubles};
 use redrive::topology::retired_queues;
@@ -14,7 +15,7 @@ use super::recreations::{EDITS, TEMPORARY_QUEUES};
 use crate::lab::{Lab, checked, identity, orders};
 use crate::routing::Fate;
 use crate::topology_edits::{Change, poison, with};
-use crate::ways::{deaths, ways};
+use crate::ways::{assert_returns, deaths, ways};
 use crate::world::{Write, writes};
 
 /// The resource with all its status is gone, and comes back under its old name.
@@ -160,6 +161,34 @@ fn damage_is_repaired_after_the_pipeline_was_created_again_on_the_way() {
                 &format!("{name}, {rounds} rounds, with the {manifest} manifest"),
             );
         }
+    }
+}
+
+#[test]
+fn a_return_exchange_that_was_deleted_before_the_pipeline_was_created_again_is_repaired_on_the_way() {
+    let (_, before, edit) = EDITS[4];
+    let before = with(&orders(), before);
+    let after = checked(&with(&before, edit));
+    let mut bench = Bench::on_the_way(&before, &after, 13, 1);
+    bench.lab.world.write(&Write::DeleteExchange("orders.return.0".into())).expect("deleted by hand");
+    let pipeline = create_again(&mut bench, &after.spec);
+    bench.round(&pipeline, usize::MAX);
+    assert_returns(&bench.lab.world, &pipeline);
+}
+
+#[test]
+fn a_marker_that_is_lost_on_the_way_does_not_end_the_recreation() {
+    for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
+        let before = with(&orders(), before);
+        let after = checked(&with(&before, edit));
+        let mut bench = Bench::on_the_way(&before, &after, 13, 2);
+        let is_of_queue = |marker: &Binding| {
+            marker.source == OWNER_EXCHANGE && matches!(marker.destination, Destination::Queue(_))
+        };
+        bench.lab.world.retain(|binding| !is_of_queue(binding));
+        println!("{name}");
+        bench.finish(&after);
+        assert_nothing_stranded(&bench, &after, name);
     }
 }
 

@@ -5,6 +5,7 @@ mod carried_out;
 mod damage;
 mod recreations;
 mod refused;
+mod series;
 
 use crate::lab::{Lab, checked};
 use crate::world::Write;

@@ -7,6 +7,7 @@ use crate::cli::units::span;
 use crate::topology::diff::{at_most_once_queues, default_type_advice};
 use crate::topology::model::QueueType;
 use crate::topology::names;
+use crate::topology::observed::Observed;
 use crate::topology::spec::{Mode, SettingsSpec, SourceOwnership};
 use crate::topology::validate::ineffective_setting;
 
@@ -59,7 +60,7 @@ impl Notes<'_> {
     }
 
     pub(super) fn queue_types(&mut self) {
-        let classic = at_most_once_queues(self.circumstances.desired).join(", ");
+        let classic = at_most_once_queues(self.circumstances.desired, &Observed::default()).join(", ");
         let spec = &self.pipeline().spec;
         if let Some(setting) = ineffective_setting(self.pipeline(), self.circumstances.facts) {
             self.warn("ineffective", format!("{setting}."));

@@ -49,13 +49,13 @@ pub(super) fn pipeline(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> 
     }
 }
 
-/// Whether a pipeline is not Ready because its broker is down, or its credentials are late.
+/// Whether a pipeline is not Ready because its broker is down or has just come back, or its credentials are late.
 pub(super) fn waits_for_broker(pipeline: &RetryPipeline) -> bool {
-    use PipelineReason::{BrokerUnreachable, Timeout, Unauthorized};
+    use PipelineReason::{BrokerUnreachable, Progressing, Timeout, Unauthorized};
     let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
     let ready = conditions.find(|one| one.type_ == PipelineCondition::Ready.as_str());
     let reason = ready.and_then(|ready| PipelineReason::from_word(&ready.reason));
-    matches!(reason, Some(BrokerUnreachable | Timeout | Unauthorized))
+    matches!(reason, Some(BrokerUnreachable | Progressing | Timeout | Unauthorized))
 }
 
 /// All fields of the spec that are invalid, or that the pipeline's policy forbids.

@@ -17,7 +17,7 @@ use crate::topology::diff::{self, ComparisonInput, Diff, diff};
 use crate::topology::drift;
 use crate::topology::observed::Observed;
 use crate::topology::ownership::Inventory;
-use crate::topology::plan::{Plan, PlannedStep, Step};
+use crate::topology::plan::{BlockedBy, Plan, PlannedStep, Step};
 use crate::topology::queue_troubles::{QueueTrouble, troubles};
 use crate::topology::retired_queues;
 use crate::topology::validate::{Unsupported, check_broker, ineffective_setting};
@@ -169,6 +169,7 @@ fn pipeline_state(
         // With nothing to write, the vhost holds what the comparison lists.
         inventory: if settled { diff.inventory.clone() } else { inventory.clone() },
         complete: settled && !diff.recreates,
+        has_markers: settled && diff.plan.blocked.iter().all(|blocked| blocked.by != BlockedBy::Conflict),
         blocked: blocked.chain(troubles).collect(),
         unsupported,
         draining: diff.plan.draining.clone(),

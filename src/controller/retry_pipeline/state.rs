@@ -21,6 +21,8 @@ pub(crate) struct PipelineState {
     pub(crate) inventory: Inventory,
     /// Whether nothing is left to write.
     pub(crate) complete: bool,
+    /// Whether the objects have the ownership markers of this resource.
+    pub(crate) has_markers: bool,
     /// What can't be done.
     pub(crate) blocked: Vec<Blocked>,
     /// What the broker can't do.

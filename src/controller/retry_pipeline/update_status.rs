@@ -55,6 +55,9 @@ pub(super) fn status_after(
     if found.is_applied() {
         status.applied_generation = object.metadata.generation;
         status.applied_spec = applied::write(&object.spec);
+    }
+    // Also while an edit waits, or this resource would replace the markers of the next owner again.
+    if found.has_markers {
         status.inventory_uid = object.uid();
     }
     status.take_over_hash = takeover::hash_after(object, found.is_applied());

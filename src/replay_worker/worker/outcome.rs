@@ -72,7 +72,7 @@ pub(super) fn after_shrinking(
     }
     let records = pipeline.status.iter().flat_map(|status| &status.replays);
     let by_others: i64 =
-        records.filter(|record| record.finished >= plan.made).map(|record| record.moved).sum();
+        records.filter(|record| record.finished > plan.made).map(|record| record.moved).sum();
     let moved = format!("{} messages were moved", progress.replayed);
     if by_others >= missing {
         return Some(outcome(

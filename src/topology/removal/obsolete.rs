@@ -147,8 +147,8 @@ impl Obsolete<'_> {
             // Nothing proves that it is ours to delete, but its messages must not be forgotten.
             MarkerOwnership::Unmarked if state != RecordState::Intended && self.keeps_messages(object) => {
                 Err(match is_replaced(self.context, object.name()) {
-                    // Another user's messages are reported, but not moved.
-                    Some(true) => ObsoleteDecision::Keep,
+                    // Another user has declared it.
+                    Some(true) => ObsoleteDecision::Forget,
                     _ => ObsoleteDecision::Mark(adopted_marker(us, object.clone()), Vec::new()),
                 })
             }

@@ -175,6 +175,7 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         broker_id: Some(long("b", 255)),
         inventory: inventory([&before, &desired]),
         complete: true,
+        has_markers: true,
         blocked: Vec::new(),
         unsupported: Vec::new(),
         draining: Vec::new(),

@@ -155,16 +155,20 @@ kube_start_etcd() {
 }
 
 kube_start_apiserver() {
-    local pki mutating_policies=()
+    local pki mutating_policies=() threads=()
     # On by default from 1.36 on, a beta version in 1.34, an alpha version in 1.33.
     case $(kube_origin) in
         release) mutating_policies=(--feature-gates MutatingAdmissionPolicy=true --runtime-config admissionregistration.k8s.io/v1beta1=true) ;;
         oldest) mutating_policies=(--feature-gates MutatingAdmissionPolicy=true --runtime-config admissionregistration.k8s.io/v1alpha1=true) ;;
     esac
+    # Before 1.36 it can crash if one thread compiles an admission policy while another evaluates one
+    # (kubernetes/kubernetes#135757), and tests install hundreds.
+    [ "$(kube_origin)" = source ] || threads=("GOMAXPROCS=${GOMAXPROCS:-1}")
     pki=$(pki)
     kube_audit_policy
     # Memory for time: it collects garbage a quarter as often.
-    daemon_runs kube-apiserver || daemon_start kube-apiserver env GOGC=400 "$(kube_bin)/kube-apiserver" \
+    daemon_runs kube-apiserver || daemon_start kube-apiserver env GOGC=400 "${threads[@]}" \
+        "$(kube_bin)/kube-apiserver" \
         --etcd-servers "http://127.0.0.1:$ETCD_PORT" \
         --bind-address "$API_ADDRESS" \
         --advertise-address "$API_ADDRESS" \

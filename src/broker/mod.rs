@@ -40,6 +40,7 @@ mod snapshot;
 pub(crate) mod stream;
 mod tls;
 mod topology_client;
+mod traffic;
 mod vhost_consumers;
 mod vhosts;
 mod wire;

@@ -5,7 +5,7 @@ mod manifest;
 mod read;
 mod text;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use super::{CommandOutcome, fail, print};
 use crate::api::{Broker, ClusterRef, SecretRef};
 use crate::broker::Endpoint;
 use crate::topology::effective::PolicyIndex;
-use crate::topology::import::{self, AdoptionEffect, ImportInput, ImportResult, UnfitQueue};
+use crate::topology::import::{self, AdoptionEffect, ImportInput, ImportResult, QueueClients, UnfitQueue};
 use crate::topology::observed::{BrokerFacts, Observed};
 use manifest::ImportedManifest;
 
@@ -26,8 +26,8 @@ The command recognises two structures:
 - work queues that dead-letter directly to a queue, with retry queues that
   return messages directly, as rabbitkit and many applications declare them.
 
-Consumers, bindings, TTLs and names show which queue is the work queue. If they
-contradict each other, the queue is reported: name it with --work-queue.
+Consumers, traffic, bindings, TTLs and names show which queue is the work queue.
+If they contradict each other, the queue is reported: name it with --work-queue.
 
 Comments above each manifest list what applying it would change on the broker.
 Standard error lists the other queues with dead-lettering, each with the reason
@@ -119,7 +119,7 @@ impl ImportRequest {
         &self,
         facts: &BrokerFacts,
         observed: &Observed,
-        consumers: &BTreeMap<String, u64>,
+        clients: &QueueClients,
         call: impl FnOnce(&ImportInput<'_>, &dyn Fn(&str) -> bool) -> T,
     ) -> T {
         let input = ImportInput {
@@ -128,7 +128,7 @@ impl ImportRequest {
             policies: &PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref()),
             namespace: &self.namespace,
             cluster: &self.cluster_id,
-            consumers,
+            clients,
             work_queues: &self.work_queues,
         };
         call(&input, &|queue| self.matches(queue))
@@ -188,7 +188,7 @@ pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
     };
     let read =
         async { read::vhost(&settings.endpoint, &settings.wanted).await.map_err(|error| error.to_string()) };
-    let (facts, observed, consumers) = match super::block_on(read) {
+    let (facts, observed, clients) = match super::block_on(read) {
         Ok(found) => found,
         Err(why) => return fail(why),
     };
@@ -196,7 +196,7 @@ pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
     if let Some(missing) = named.find(|queue| !observed.queues.contains_key(*queue)) {
         return fail(format!("--work-queue {missing}: the vhost has no such queue"));
     }
-    let (written, found) = describe(&settings.wanted, &facts, &observed, &consumers);
+    let (written, found) = describe(&settings.wanted, &facts, &observed, &clients);
     let saved = match &settings.output {
         Some(folder) if folder.is_dir() => save(folder, &written),
         Some(format) if format.as_os_str() == "json" => {
@@ -217,9 +217,9 @@ fn describe(
     wanted: &ImportRequest,
     facts: &BrokerFacts,
     observed: &Observed,
-    consumers: &BTreeMap<String, u64>,
+    clients: &QueueClients,
 ) -> (Vec<ImportedManifest>, ImportResult) {
-    let mut found = wanted.with_input(facts, observed, consumers, import::import);
+    let mut found = wanted.with_input(facts, observed, clients, import::import);
     let mut written = Vec::new();
     for described in std::mem::take(&mut found.pipelines) {
         match ImportedManifest::new(&described, &wanted.vhost, &wanted.broker) {

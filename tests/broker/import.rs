@@ -3,11 +3,12 @@
 
 use crate::command;
 
+use std::collections::BTreeSet;
 use std::process::Command;
 
 use crate::command::{Ended, feed};
 
-use crate::support::{Version, Vhost, in_vhost};
+use crate::support::{Version, Vhost, ack, eventually, in_vhost, requeue_by_reject};
 use lapin::options::{ExchangeDeclareOptions, QueueBindOptions, QueueDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, ExchangeKind};
@@ -225,6 +226,52 @@ async fn what_a_policy_says_takes_a_policy_of_ours(#[values(Version::V43, Versio
         let steps = planned(&vhost, &ended.out);
         assert_eq!(steps.len(), 1, "{steps:?}");
         assert!(steps[0].starts_with("~ policy "), "{steps:?}");
+    })
+    .await;
+}
+
+/// Clients that poll, such as Symfony Messenger, and those that are scaled to zero are no consumers of the broker.
+#[rstest]
+#[tokio::test]
+async fn traffic_shows_the_work_queue_without_consumers(
+    #[values(Version::V43, Version::V40)] version: Version,
+) {
+    in_vhost(version, "import-traffic", |vhost| async move {
+        let ttl = ("x-message-ttl", AMQPValue::LongInt(3_600_000));
+        for (from, to) in [("a", "b"), ("c", "d")] {
+            let route =
+                [("x-dead-letter-exchange", text("")), ("x-dead-letter-routing-key", text(to)), ttl.clone()];
+            queue(&vhost.channel, from, &route).await;
+            queue(&vhost.channel, to, &[]).await;
+        }
+        let ended = import(&vhost, &[]);
+        assert!(ended.err.contains("--work-queue a or --work-queue b"), "{}", ended.err);
+
+        // `a` dead-letters to the DLQ `b`, from which a user takes the message.
+        vhost.publish("", "a").await;
+        vhost.reject("a").await;
+        ack(vhost.wait("b").await).await;
+        // A message waits in the retry queue `c`, and a user looks at it.
+        vhost.publish("", "c").await;
+        requeue_by_reject(vhost.wait("c").await).await;
+        for work_queue in ["a", "d"] {
+            vhost.publish("", work_queue).await;
+            ack(vhost.wait(work_queue).await).await;
+        }
+        for (name, counter) in [("a", "ack"), ("b", "ack"), ("c", "get"), ("d", "ack")] {
+            let is_counted = async || vhost.raw_queue(name, "").await["message_stats"][counter] == 1;
+            eventually("the broker has counted it", is_counted).await;
+        }
+        let expected = BTreeSet::from(["a", "d"].map(str::to_owned));
+        let is_listed = async || vhost.management.queues_with_traffic(&vhost.name).await.unwrap() == expected;
+        eventually("the work queues have traffic", is_listed).await;
+
+        for arguments in [&[][..], &["--queue", "?"]] {
+            let ended = import(&vhost, arguments);
+            for line in ["# a with no retry queue and the dead-letter queue b.", "# d with 1 retry queue"] {
+                assert!(ended.out.contains(line), "{line} is not in {}{}", ended.out, ended.err);
+            }
+        }
     })
     .await;
 }

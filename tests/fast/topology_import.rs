@@ -5,14 +5,16 @@ use crate::lab;
 use crate::specs;
 use crate::world;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::bench::{Bench, Watch, check};
 use crate::lab::{Lab, checked};
 use crate::specs::{Fixed, edits, fixed, spec, version};
 use proptest::prelude::*;
 use redrive::topology::effective::PolicyIndex;
-use redrive::topology::import::{AdoptionEffect, ImportInput, ImportResult, ImportedPipeline, import};
+use redrive::topology::import::{
+    AdoptionEffect, ImportInput, ImportResult, ImportedPipeline, QueueClients, import,
+};
 use redrive::topology::model::{ApplyTo, Policy, QueueType};
 use redrive::topology::spec::{
     Delays, Identity, JitterSpec, Mode, PipelineSpec, SettingsSpec, SourceOwnership,
@@ -60,7 +62,7 @@ fn recognised(lab: &Lab) -> ImportResult {
         policies: &policies,
         namespace: "shop",
         cluster: "import",
-        consumers: &BTreeMap::new(),
+        clients: &QueueClients::default(),
         work_queues: &BTreeSet::new(),
     };
     import(&look, &|queue| queue == "orders")
@@ -226,7 +228,7 @@ fn pipelines_of_two_clusters_are_told_apart() {
         policies: &policies,
         namespace: "shop",
         cluster: "c1",
-        consumers: &BTreeMap::new(),
+        clients: &QueueClients::default(),
         work_queues: &BTreeSet::new(),
     };
     let ImportResult { pipelines, .. } = import(&look, &|_| true);

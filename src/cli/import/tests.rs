@@ -15,7 +15,7 @@ use crate::topology::observed::{ObservedExchange, ObservedQueue, Totals};
 struct TestVhost {
     observed: Observed,
     bindings: Vec<Binding>,
-    consumers: BTreeMap<String, u64>,
+    clients: QueueClients,
 }
 
 impl TestVhost {
@@ -124,7 +124,7 @@ impl TestVhost {
             version: (4, 3, 6),
             exchange_types: types.into_iter().map(str::to_owned).collect(),
         };
-        let (written, found) = describe(wanted, &facts, &self.observed, &self.consumers);
+        let (written, found) = describe(wanted, &facts, &self.observed, &self.clients);
         let report = text::report(&written, &found, self.observed.queues.len());
         (text::stream(&written), report, outcome(&written, &found))
     }

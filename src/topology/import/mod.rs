@@ -37,10 +37,20 @@ pub struct ImportInput<'a> {
     pub namespace: &'a str,
     /// The id of the Kubernetes cluster whose operator will own them.
     pub cluster: &'a str,
-    /// How many consumers each queue has, as far as the broker reports it.
-    pub consumers: &'a BTreeMap<String, u64>,
+    /// How clients use its queues.
+    pub clients: &'a QueueClients,
     /// Queues that the user names as work queues.
     pub work_queues: &'a BTreeSet<String>,
+}
+
+/// How clients use the queues of a vhost, as far as the broker reports it.
+#[derive(Clone, Debug, Default)]
+pub struct QueueClients {
+    /// How many consumers each queue has.
+    pub consumers: BTreeMap<String, u64>,
+    /// Queues that clients have both published to and consumed from. Clients only publish to a retry queue, and they
+    /// seldom do both with a DLQ.
+    pub traffic: BTreeSet<String>,
 }
 
 /// A pipeline that describes a part of the vhost.
@@ -111,7 +121,7 @@ pub fn import(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> ImportR
     found.finish()
 }
 
-/// The queues whose totals and consumers decide how the `wanted` ones are imported.
+/// The queues whose totals and clients decide how the `wanted` ones are imported.
 #[must_use]
 pub fn related_queues(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
     let mut related = foreign::QueueGraph::new(input).neighbours(input, wanted);

@@ -229,10 +229,19 @@ fn what_nothing_tells_is_asked() {
 #[test]
 fn consumers_and_names_that_disagree_are_asked_about() {
     let mut vhost = TestVhost::default().leading("orders", "orders.dlq").classic("orders.dlq");
-    vhost.consumers.insert("orders.dlq".to_owned(), 1);
+    vhost.clients.consumers.insert("orders.dlq".to_owned(), 1);
     let (out, err, _) = imported(vhost, None);
     assert_eq!(out, "");
     assert!(err.contains("--work-queue orders or --work-queue orders.dlq"), "{err}");
+}
+
+#[test]
+fn traffic_and_names_that_disagree_are_asked_about() {
+    let mut vhost = TestVhost::default().delay("orders.wait", "orders", 30_000).classic("orders");
+    vhost.clients.traffic.insert("orders.wait".to_owned());
+    let (out, err, _) = imported(vhost, None);
+    assert_eq!(out, "");
+    assert!(err.contains("--work-queue orders.wait or --work-queue orders"), "{err}");
 }
 
 #[test]
@@ -253,7 +262,7 @@ fn a_retry_queue_behind_an_exchange_needs_no_time_of_its_own() {
 #[test]
 fn queues_with_consumers_are_never_taken_for_retry_queues() {
     let mut vhost = TestVhost::default().delay("orders.express", "orders", 30_000).classic("orders");
-    vhost.consumers.extend([("orders.express".to_owned(), 2), ("orders".to_owned(), 1)]);
+    vhost.clients.consumers.extend([("orders.express".to_owned(), 2), ("orders".to_owned(), 1)]);
     let (out, err, _) = imported(vhost, None);
     assert_eq!(out, "");
     assert!(err.contains("--work-queue orders.express or --work-queue orders"), "{err}");

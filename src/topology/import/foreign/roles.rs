@@ -64,16 +64,19 @@ impl<'a> Evidence<'a> {
         self.input.work_queues.contains(to) || by_names(from, to) == Some(QueueRelation::Waiting)
     }
 
-    /// The user's choice takes precedence. Consumers, bindings, `structure` and names must not contradict each other.
+    /// The user's choice takes precedence. The evidence must not contradict itself: consumers, traffic, bindings,
+    /// `structure` and names.
     pub(super) fn role(&self, from: &str, to: &str, structure: Option<QueueRelation>) -> QueueRelation {
         let is_named = |queue: &str| self.input.work_queues.contains(queue);
         if let Some(role) = one_of(is_named(from), is_named(to)) {
             return role;
         }
         let has_consumers = |queue: &str| has_consumers(&self.input, queue);
-        let clients = one_of(has_consumers(from), has_consumers(to));
+        let consumers = one_of(has_consumers(from), has_consumers(to));
+        let has_traffic = |queue: &str| self.input.clients.traffic.contains(queue);
+        let traffic = one_of(has_traffic(from), has_traffic(to));
         let bindings = one_of(self.bound.contains(from), self.bound.contains(to));
-        let mut said = [clients, bindings, structure, by_names(from, to)].into_iter().flatten();
+        let mut said = [consumers, traffic, bindings, structure, by_names(from, to)].into_iter().flatten();
         let Some(first) = said.next() else { return QueueRelation::Unclear };
         let agree = said.all(|role| role == first);
         // Messages that only wait are not consumed.
@@ -91,7 +94,7 @@ pub(super) fn is_consumed(input: &ImportInput<'_>, queue: &str) -> bool {
 }
 
 fn has_consumers(input: &ImportInput<'_>, queue: &str) -> bool {
-    input.consumers.get(queue).is_some_and(|count| *count > 0)
+    input.clients.consumers.get(queue).is_some_and(|count| *count > 0)
 }
 
 /// The role if something holds for one of the two queues alone, as it does for work queues.

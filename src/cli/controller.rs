@@ -26,7 +26,14 @@ const SHORTEST_POLL: Duration = Duration::from_secs(1);
 #[derive(Debug, clap::Args)]
 pub(super) struct ControllerArguments {
     /// Watch only these namespaces. Repeat the flag or separate names by commas. Default: all.
-    #[arg(long, value_name = "NAMESPACE", env = "REDRIVE_WATCH_NAMESPACES", value_delimiter = ',')]
+    #[arg(
+        short = 'n',
+        long,
+        visible_alias = "namespace",
+        value_name = "NAMESPACE",
+        env = "REDRIVE_WATCH_NAMESPACES",
+        value_delimiter = ','
+    )]
     watch_namespace: Vec<String>,
 
     /// Cluster id stored in the ownership markers on the broker. Default: the UID of the

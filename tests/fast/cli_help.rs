@@ -1,10 +1,12 @@
 //! Help texts, and what a shell completes.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use crate::cli::redrive_with;
+use crate::command;
 
 pub(crate) fn help(arguments: &[&str]) -> String {
     let ended = redrive_with(&[arguments, &["--help"]].concat(), b"", &[]);
@@ -38,6 +40,42 @@ fn help_names_the_exit_codes_and_no_password() {
     assert_eq!(ended.code, 0);
     assert!(ended.out.contains("Exit codes:"));
     assert!(!ended.out.contains("hidden"), "{}", ended.out);
+}
+
+/// The first line of the operator's log, which comes before it contacts the cluster.
+fn first_log_line(arguments: &[&str]) -> String {
+    let kubeconfig = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("closed-{}", std::process::id()));
+    let config = serde_json::json!({
+        "apiVersion": "v1", "kind": "Config", "current-context": "closed",
+        "clusters": [{"name": "closed", "cluster": {"server": "http://127.0.0.1:1"}}],
+        "contexts": [{"name": "closed", "context": {"cluster": "closed", "user": ""}}],
+    });
+    fs::write(&kubeconfig, config.to_string()).unwrap();
+    let mut operator = command::redrive(arguments);
+    operator.env("KUBECONFIG", &kubeconfig).env_remove("NO_COLOR").stderr(Stdio::piped());
+    let mut operator = operator.spawn().unwrap();
+    let line = BufReader::new(operator.stderr.take().unwrap()).lines().next();
+    operator.kill().unwrap();
+    operator.wait().unwrap();
+    fs::remove_file(kubeconfig).unwrap();
+    line.unwrap().unwrap()
+}
+
+#[test]
+fn help_errors_and_logs_have_no_colour_codes_in_a_pipe() {
+    let error = redrive_with(&["plan", "--unknown"], b"", &[]).err;
+    for (text, word) in [(help(&[]), "Usage:"), (error, "error:"), (first_log_line(&["controller"]), "INFO")]
+    {
+        assert!(text.contains(word) && !text.contains('\u{1b}'), "{text:?}");
+    }
+}
+
+#[test]
+fn the_operator_takes_its_namespace_as_the_other_commands_do() {
+    for arguments in [["-n", "shop", "controller"], ["controller", "--namespace", "shop"]] {
+        let line = first_log_line(&arguments);
+        assert!(line.contains(r#"namespaces: ["shop"]"#), "{line}");
+    }
 }
 
 /// As kubectl runs a plugin: by a link of that name.

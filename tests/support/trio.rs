@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 /// The nodes, and the name of their development cluster.
 pub(crate) struct Trio {
-    name: String,
+    pub(crate) name: String,
     /// Management API and AMQP of each, as URIs with user and password.
     pub(crate) uris: Vec<(String, String)>,
 }

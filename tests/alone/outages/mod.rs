@@ -14,4 +14,5 @@ mod parts;
 mod quorum;
 mod recreation;
 mod replays;
+mod runbook;
 mod soak;

@@ -56,6 +56,7 @@ mod released;
 mod replay;
 mod replay_audit;
 mod replay_breaker;
+mod replay_channels;
 mod replay_consent;
 mod replay_control;
 mod replay_examples;

@@ -19,8 +19,6 @@ use crate::admission::{base, merged};
 use crate::support::eventually;
 use crate::support::kubernetes::{self, client_of};
 
-/// In the order in which they are installed: once the last one holds, all of them do, as the API
-/// server learns of policies one after the other.
 const MANIFESTS: [&str; 6] = [
     include_str!("../../../admission/replay-requester.yaml"),
     include_str!("../../../admission/replay-changed-by.yaml"),
@@ -114,8 +112,15 @@ impl Place {
     }
 
     /// Installs the policies, and waits until they hold.
+    ///
+    /// The API server learns of the policies of a kind in their order. Once the last of each kind holds, all do.
     pub(crate) async fn install(&self) {
-        for manifest in &self.manifests {
+        let is_probed = |manifest: &&Value| {
+            let name = manifest["metadata"]["name"].as_str().unwrap();
+            name.starts_with("replay-identity.") || name.starts_with("replay-requester.")
+        };
+        let (probed, others): (Vec<_>, Vec<_>) = self.manifests.iter().partition(is_probed);
+        for manifest in others.into_iter().chain(probed) {
             self.apply(manifest).await;
         }
         let stamps = self.manifests.iter().any(|manifest| manifest["kind"] == "MutatingAdmissionPolicy");

@@ -51,13 +51,13 @@ def channel():
         yield connection.channel()
 
 
-def fill(count, size):
+def fill(count, size, **headers):
     """Replaces the dead letters. One in 1,000 has the header `tenant: rare`."""
     with channel() as open_channel:
         for queue in (DLQ, "orders.queue"):
             open_channel.queue_purge(queue)
         for number in range(count):
-            properties = pika.BasicProperties(headers={"tenant": "usual" if number % 1000 else "rare"})
+            properties = pika.BasicProperties(headers=headers | {"tenant": "usual" if number % 1000 else "rare"})
             open_channel.basic_publish("", DLQ, b"x" * size, properties)
         while open_channel.queue_declare(DLQ, passive=True).method.message_count < count:
             time.sleep(0.2)
@@ -103,9 +103,22 @@ def with_operator(work):
     return seconds, peak
 
 
-def create_pipeline():
-    kubectl("apply", "-f", "-", text=pipeline("orders", replayPolicy={"maxRate": 1000}))
-    kubectl("wait", "--for=condition=Ready", "retrypipeline/orders", "--timeout=5m")
+def create_pipeline(name, **more):
+    kubectl("apply", "-f", "-", text=pipeline(name, **more))
+    kubectl("wait", "--for=condition=Ready", f"retrypipeline/{name}", "--timeout=5m")
+
+
+def delete(*what):
+    """Deletes resources, with an operator that removes their finalizers."""
+    with_operator(lambda: kubectl("delete", *what))
+
+
+def reconcile():
+    """Makes the operator compare the pipeline with its broker, by an edit that changes nothing there."""
+    edit = json.dumps({"spec": {"owner": {"team": f"t{time.time_ns()}"}}})
+    generation = kubectl("patch", "rp/orders", "--type=merge", "-p", edit, "-o", "jsonpath={.metadata.generation}")
+    kubectl("wait", f"--for=jsonpath={{.status.observedGeneration}}={generation}", "rp/orders", "--timeout=5m")
+    kubectl("wait", "--for=condition=Ready", "rp/orders", "--timeout=5m")
 
 
 def run_replays(count, **spec):
@@ -125,7 +138,7 @@ def prepared():
         keys = {"uri": API, "amqpUri": f"amqp://{AMQP.hostname}:{AMQP.port}"}
         keys |= {"username": HTTP.username, "password": HTTP.password}
         kubectl("create", "secret", "generic", "rabbit", *(f"--from-literal={key}={keys[key]}" for key in keys))
-        with_operator(create_pipeline)
+        with_operator(lambda: create_pipeline("orders", replayPolicy={"maxRate": 1000, "allowBody": True}))
         yield
     finally:
         subprocess.run(["kubectl", "delete", "namespace", NAME, "--wait=false"], stdout=subprocess.DEVNULL)

@@ -1,5 +1,6 @@
 """main.py PROGRAM: processor time and highest memory of the program as its input grows, as a Markdown table."""
 
+import json
 import tempfile
 import time
 
@@ -37,9 +38,13 @@ def manifests():
         keys = ", ".join(f"k{number}: v" for number in range(count))
         return f"a: &a {{{keys}}}\nb: [{', '.join(['*a'] * count)}]\n"
 
+    def config_maps(count):
+        return "\n---\n".join(['{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}'] * count)
+
     for what, sizes, text, code in [
         ("`plan -f`, pipelines", [200, 600, 2_000], pipelines, 0),
         ("the same, each with an error", [200, 600, 2_000], lambda count: pipelines(count, retri={}), 1),
+        ("`plan -f` refuses ConfigMaps", [2_000, 6_000, 20_000], config_maps, 1),
         ("`plan -f` refuses a map of N keys with N aliases", [2_000, 6_000, 20_000], aliases, 1),
         ("`plan -f` refuses nested lists", [10_000, 30_000, 1_000_000], lambda depth: "[" * depth, 1),
     ]:
@@ -60,8 +65,18 @@ def messages():
     rows([10_000, 100_000, 500_000], lambda count: lab.fill(count, 200), small)
     large = {"`inspect`, messages of 5 MB": inspect, "a replay of all of them": replay()}
     rows([10, 30, 100], lambda count: lab.fill(count, 5_000_000), large)
-    pattern = replay(dryRun=True, select={"expression": 'headers["tenant"].matches("^\\\\w{1,100}$")'})
-    rows([1_000, 3_000, 10_000], lambda count: lab.fill(count, 200), {"a dry run with a regular expression": pattern})
+
+
+def expressions():
+    def dry_run(what, expression):
+        return {what: replay(dryRun=True, select={"expression": expression})}
+
+    pattern = dry_run("a dry run with a regular expression", 'headers["tenant"].matches("^\\\\w{1,100}$")')
+    rows([1_000, 3_000, 10_000], lambda count: lab.fill(count, 200), pattern)
+    header = dry_run("the same, `(a*)*b` in headers of 100 KB", 'headers["text"].matches("(a*)*b")')
+    rows([200, 600, 2_000], lambda count: lab.fill(count, 200, text="a" * 100_000), header)
+    body = dry_run("a dry run with `contains` in bodies of 1 MB", 'string(body).contains("xy")')
+    rows([20, 60, 200], lambda count: lab.fill(count, 1_000_000), body)
 
 
 def small_replays():
@@ -72,6 +87,58 @@ def small_replays():
         results.append(lab.with_operator(lambda: lab.run_replays(count, select={"limit": 1})))
         durations.append(f"{time.monotonic() - start:.0f}")
     row(f"replays of one message, created at once; all have ended after {' / '.join(durations)} s", sizes, results)
+
+
+def finished_replays():
+    def add_dry_runs(count):
+        existing = len(lab.kubectl("get", "dlqreplays", "-o", "name").split())
+        lab.with_operator(lambda: lab.run_replays(count - existing, dryRun=True))
+
+    def start():
+        lab.reconcile()
+        # Nothing shows that the operator has read a finished replay.
+        time.sleep(5)
+
+    lab.delete("dlqreplays", "--all")
+    lab.fill(10, 200)
+    rows([30, 100, 300], add_dry_runs, {"the operator starts, finished replays": lambda: lab.with_operator(start)})
+    lab.delete("dlqreplays", "--all")
+
+
+def large_pipelines():
+    def create(delays):
+        """With half as many quarantine categories, and twice as many bindings."""
+        name = f"large{delays}"
+        bindings = [{"exchange": name, "routingKey": f"key{number}"} for number in range(2 * delays)]
+        source = {"queue": {"name": name}, "exchange": {"name": name, "type": "topic"}, "bindings": bindings}
+        categories = [f"c{number}" for number in range(delays // 2)]
+        quarantine = [{"category": category, "headers": {"x-opt-category": category}} for category in categories]
+        retry = {"delays": [f"{number + 1}s" for number in range(delays)]}
+        spec = {"source": source, "retry": retry, "deadLetter": {"quarantine": quarantine}, "deletionPolicy": "Delete"}
+        result = lab.with_operator(lambda: lab.create_pipeline(name, **spec))
+        lab.delete("retrypipeline", name)
+        return result
+
+    sizes = [4, 12, 32]
+    row("one pipeline until Ready: N delays, N/2 categories, 2N bindings", sizes, map(create, sizes))
+
+
+def large_inventories():
+    def add_unknown_queues(count):
+        names = [f"{number:0120}" for number in range(count)]
+        groups = [{"kind": "Queue", "state": "Created", "names": names[at : at + 500]} for at in range(0, count, 500)]
+        with tempfile.NamedTemporaryFile("w") as file:
+            json.dump([{"op": "add", "path": "/status/inventory/-", "value": group} for group in groups], file)
+            file.flush()
+            lab.kubectl("patch", "rp/orders", "--subresource=status", "--type=json", "--patch-file", file.name)
+
+    def repair():
+        result = lab.with_operator(lab.reconcile)
+        if "0" * 100 in lab.kubectl("get", "retrypipeline/orders", "-o", "json"):
+            raise RuntimeError("the status still has the unknown queues")
+        return result
+
+    rows([1_000, 3_000, 10_000], add_unknown_queues, {"the operator removes unknown queues from a status": repair})
 
 
 def declare_queues(count):
@@ -86,6 +153,7 @@ def queues():
     measurements = {
         "`import`, queues in the vhost": lambda: lab.command("import", "--vhost", lab.NAME, *lab.BROKER, codes=(0, 2)),
         "`plan --broker` there": lambda: plan(lab.pipeline("bills"), *lab.BROKER, codes=(0, 2)),
+        "the operator starts and compares one pipeline there": lambda: lab.with_operator(lab.reconcile),
     }
     rows([1_000, 3_000, 10_000], declare_queues, measurements)
 
@@ -94,5 +162,9 @@ print("| measured | input | processor seconds | highest memory, MiB |\n|---|---|
 manifests()
 with lab.prepared():
     messages()
+    expressions()
     small_replays()
+    finished_replays()
+    large_pipelines()
+    large_inventories()
     queues()

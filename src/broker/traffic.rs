@@ -1,15 +1,16 @@
-//! Queues that clients both publish to and consume from, by the broker's statistics.
+//! How many messages clients have published to queues and consumed from them, by the broker's statistics.
 //!
-//! The statistics count only what channels do: neither dead letters that arrive nor messages that expire. They begin
-//! again when the broker starts, are some seconds late, and are missing if the broker collects none.
+//! Only channels of AMQP 0.9.1 count (`?INCR_STATS` in `rabbit_channel.erl`): neither dead letters that arrive, nor
+//! clients of AMQP 1.0 or MQTT. The counts begin again when the broker starts, and are missing if it collects none.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::de::MapAccess;
 
 use super::error::BrokerError;
 use super::lenient::{Row, Scalar, take, take_table};
 use super::management::Management;
+use crate::topology::import::QueueTraffic;
 use crate::topology::model::{Arg, Args};
 
 const COLUMNS: &str = "?columns=name,message_stats.publish,message_stats.ack,message_stats.deliver_no_ack,message_stats.get_no_ack";
@@ -18,27 +19,26 @@ const COLUMNS: &str = "?columns=name,message_stats.publish,message_stats.ack,mes
 const CONSUMED: [&str; 3] = ["ack", "deliver_no_ack", "get_no_ack"];
 
 impl Management {
-    /// The queues of a vhost that clients have published to and consumed from.
+    /// The traffic of the queues of a vhost.
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] for a missing vhost, and every error of a connection.
-    pub async fn queues_with_traffic(&self, vhost: &str) -> Result<BTreeSet<String>, BrokerError> {
-        let mut found = BTreeSet::new();
-        self.list("queues", COLUMNS, vhost, |row: TrafficRow| found.extend(row.into_name_if_used())).await?;
+    pub async fn traffic(&self, vhost: &str) -> Result<BTreeMap<String, QueueTraffic>, BrokerError> {
+        let mut found = BTreeMap::new();
+        self.list("queues", COLUMNS, vhost, |row: TrafficRow| found.extend(row.into_traffic())).await?;
         Ok(found)
     }
 
-    /// The same among some queues, with one request for each.
+    /// The traffic of some queues, with one request for each.
     ///
     /// # Errors
     /// Every error of a connection.
-    pub async fn queues_with_traffic_among(
+    pub async fn traffic_of(
         &self,
         vhost: &str,
         queues: &BTreeSet<String>,
-    ) -> Result<BTreeSet<String>, BrokerError> {
-        let found = self.each("queues", COLUMNS, vhost, queues, TrafficRow::into_name_if_used).await?;
-        Ok(found.into_iter().collect())
+    ) -> Result<BTreeMap<String, QueueTraffic>, BrokerError> {
+        Ok(self.each("queues", COLUMNS, vhost, queues, TrafficRow::into_traffic).await?.into_iter().collect())
     }
 }
 
@@ -60,9 +60,13 @@ impl Row for TrafficRow {
 }
 
 impl TrafficRow {
-    fn into_name_if_used(self) -> Option<String> {
+    fn into_traffic(self) -> Option<(String, QueueTraffic)> {
         let statistics = self.statistics?;
-        let has_counted = |key: &str| matches!(statistics.get(key), Some(Arg::Int(1..)));
-        self.name.filter(|_| has_counted("publish") && CONSUMED.into_iter().any(has_counted))
+        let count = |key: &str| match statistics.get(key) {
+            Some(Arg::Int(count)) => u64::try_from(*count).unwrap_or_default(),
+            _ => 0,
+        };
+        let consumed = CONSUMED.into_iter().map(count).fold(0, u64::saturating_add);
+        Some((self.name?, QueueTraffic { published: count("publish"), consumed }))
     }
 }

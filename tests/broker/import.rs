@@ -3,7 +3,7 @@
 
 use crate::command;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::process::Command;
 
 use crate::command::{Ended, feed};
@@ -12,6 +12,7 @@ use crate::support::{Version, Vhost, ack, eventually, in_vhost, requeue_by_rejec
 use lapin::options::{ExchangeDeclareOptions, QueueBindOptions, QueueDeclareOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, ExchangeKind};
+use redrive::topology::import::QueueTraffic;
 use redrive::topology::model::ApplyTo;
 use redrive::topology::observed::Observed;
 use rstest::rstest;
@@ -251,20 +252,20 @@ async fn traffic_shows_the_work_queue_without_consumers(
         vhost.publish("", "a").await;
         vhost.reject("a").await;
         ack(vhost.wait("b").await).await;
-        // A message waits in the retry queue `c`, and a user looks at it.
-        vhost.publish("", "c").await;
-        requeue_by_reject(vhost.wait("c").await).await;
-        for work_queue in ["a", "d"] {
-            vhost.publish("", work_queue).await;
-            ack(vhost.wait(work_queue).await).await;
+        for _ in 0..20 {
+            for work_queue in ["a", "d"] {
+                vhost.publish("", work_queue).await;
+                ack(vhost.wait(work_queue).await).await;
+            }
+            // Messages wait in the retry queue `c`, and a user looks at them.
+            vhost.publish("", "c").await;
+            requeue_by_reject(vhost.wait("c").await).await;
         }
-        for (name, counter) in [("a", "ack"), ("b", "ack"), ("c", "get"), ("d", "ack")] {
-            let is_counted = async || vhost.raw_queue(name, "").await["message_stats"][counter] == 1;
-            eventually("the broker has counted it", is_counted).await;
-        }
-        let expected = BTreeSet::from(["a", "d"].map(str::to_owned));
-        let is_listed = async || vhost.management.queues_with_traffic(&vhost.name).await.unwrap() == expected;
-        eventually("the work queues have traffic", is_listed).await;
+        let expected = [("a", 21, 20), ("b", 0, 1), ("c", 20, 0), ("d", 20, 20)]
+            .map(|(queue, published, consumed)| (queue.to_owned(), QueueTraffic { published, consumed }));
+        let expected = BTreeMap::from(expected);
+        let is_counted = async || vhost.management.traffic(&vhost.name).await.unwrap() == expected;
+        eventually("the broker has counted what clients did", is_counted).await;
 
         for arguments in [&[][..], &["--queue", "?"]] {
             let ended = import(&vhost, arguments);

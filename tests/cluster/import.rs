@@ -7,6 +7,7 @@ use redrive::api::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::support::clusters::CLUSTER;
+use crate::support::proxy::Action;
 use crate::support::world::{World, describe, inventory};
 
 /// The manifests that describe this world's vhost.
@@ -230,8 +231,29 @@ async fn only_the_named_queue_and_those_around_it_are_counted() {
     world.proxy.forget();
     assert_eq!(import(&world, &["--queue", "orders"]).await, all[1..]);
     let mut counted: Vec<String> = world.proxy.seen().into_iter().map(|request| request.path).collect();
-    counted.retain(|path| path.contains("enable_queue_totals") || path.contains("consumers"));
-    assert_eq!(counted.len(), 2 * 6, "{counted:#?}");
+    counted.retain(|path| {
+        ["enable_queue_totals", "consumers", "message_stats"].iter().any(|part| path.contains(part))
+    });
+    assert_eq!(counted.len(), 3 * 6, "{counted:#?}");
     assert!(counted.iter().all(|path| path.contains("/orders")), "{counted:#?}");
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn statistics_that_can_not_be_listed_cost_only_a_warning() {
+    let world = World::new("import-statistics").await;
+    declare_rabbitkits(&world, "orders").await;
+    world.proxy.rule(|request| match request.path.contains("message_stats") {
+        true => Action::Answer(500, "Content-Type: text/plain", ""),
+        false => Action::Pass,
+    });
+    for arguments in [&[][..], &["--queue", "orders"]] {
+        let (manifests, report, code) = run_import(&world, arguments).await;
+        assert_eq!((manifests.len(), code), (1, Some(0)), "{report}");
+        assert!(
+            report.starts_with("warning: the import continues without the traffic of queues"),
+            "{report}"
+        );
+    }
     world.leave().await;
 }

@@ -1,8 +1,11 @@
 //! Reads the vhost to import.
 
+use std::collections::BTreeMap;
+use std::io::Write as _;
+
 use super::ImportRequest;
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
-use crate::topology::import::{QueueClients, related_queues};
+use crate::topology::import::{QueueClients, QueueTraffic, related_queues};
 use crate::topology::observed::{BrokerFacts, Observed};
 
 /// Up to so many queues are read one by one. For more, lists take fewer requests.
@@ -24,12 +27,19 @@ pub(super) async fn vhost(
         if related.len() <= MAX_SINGLE_READS {
             management.add_totals(vhost, &related, &mut observed).await?;
             let consumers = management.consumer_counts(vhost, &related).await?;
-            let traffic = management.queues_with_traffic_among(vhost, &related).await?;
+            let traffic = management.traffic_of(vhost, &related).await.unwrap_or_else(without_traffic);
             return Ok((facts, observed, QueueClients { consumers, traffic }));
         }
     }
     let observed = management.snapshot(vhost).await?;
     let consumers = management.consumers(vhost).await?.counts.unwrap_or_default();
-    let traffic = management.queues_with_traffic(vhost).await?;
+    let traffic = management.traffic(vhost).await.unwrap_or_else(without_traffic);
     Ok((facts, observed, QueueClients { consumers, traffic }))
+}
+
+/// Statistics are optional, and the first thing that a busy broker fails to list.
+fn without_traffic(error: BrokerError) -> BTreeMap<String, QueueTraffic> {
+    let _ =
+        writeln!(std::io::stderr(), "warning: the import continues without the traffic of queues: {error}");
+    BTreeMap::new()
 }

@@ -3,6 +3,7 @@
 //! `UPDATE_GOLDEN=1` rewrites the expected texts below `tests/golden/cli`.
 
 mod roles;
+mod traffic;
 
 use std::path::Path;
 

@@ -8,6 +8,7 @@
 //! Each result is a guess. It is checked by the comparison that the operator would make with `adopt`: the
 //! guess is right if the plan writes nothing but ownership markers ([`verify`]).
 
+mod clients;
 mod foreign;
 mod naming;
 mod numbers;
@@ -20,6 +21,7 @@ use super::effective::PolicyIndex;
 use super::observed::{BrokerFacts, Observed};
 use super::spec::{Identity, PipelineSpec};
 use super::validate::Pipeline;
+pub use clients::{QueueClients, QueueTraffic};
 pub use naming::resource_name;
 use verify::Refused;
 pub use verify::{AdoptionEffect, BY_HAND};
@@ -41,16 +43,6 @@ pub struct ImportInput<'a> {
     pub clients: &'a QueueClients,
     /// Queues that the user names as work queues.
     pub work_queues: &'a BTreeSet<String>,
-}
-
-/// How clients use the queues of a vhost, as far as the broker reports it.
-#[derive(Clone, Debug, Default)]
-pub struct QueueClients {
-    /// How many consumers each queue has.
-    pub consumers: BTreeMap<String, u64>,
-    /// Queues that clients have both published to and consumed from. Clients only publish to a retry queue, and they
-    /// seldom do both with a DLQ.
-    pub traffic: BTreeSet<String>,
 }
 
 /// A pipeline that describes a part of the vhost.

@@ -216,7 +216,7 @@ fn what_nothing_tells_is_asked() {
     let (out, err, outcome) = imported(vhost(), None);
     assert_eq!((out.as_str(), outcome), ("", CommandOutcome::Changes));
     assert!(
-        err.contains("  a (with b): dead-letters to b, and nothing shows which of them is the work queue"),
+        err.contains("  a (with b): dead-letters to b, and it is unclear which of them is the work queue"),
         "{err}"
     );
     assert!(err.contains("Name the work queue: --work-queue a or --work-queue b.\n"), "{err}");
@@ -233,15 +233,6 @@ fn consumers_and_names_that_disagree_are_asked_about() {
     let (out, err, _) = imported(vhost, None);
     assert_eq!(out, "");
     assert!(err.contains("--work-queue orders or --work-queue orders.dlq"), "{err}");
-}
-
-#[test]
-fn traffic_and_names_that_disagree_are_asked_about() {
-    let mut vhost = TestVhost::default().delay("orders.wait", "orders", 30_000).classic("orders");
-    vhost.clients.traffic.insert("orders.wait".to_owned());
-    let (out, err, _) = imported(vhost, None);
-    assert_eq!(out, "");
-    assert!(err.contains("--work-queue orders.wait or --work-queue orders"), "{err}");
 }
 
 #[test]

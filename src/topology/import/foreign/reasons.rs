@@ -92,7 +92,7 @@ impl UnfitReason {
                  get the same message again; those of a RetryPipeline dead-letter straight to the work queue"
             ),
             Self::Unclear(other) => format!(
-                "dead-letters to {other}, and nothing shows which of them is the work queue: {other} may be its \
+                "dead-letters to {other}, and it is unclear which of them is the work queue: {other} may be its \
                  dead-letter queue, or the work queue whose messages wait here"
             ),
             Self::Untimed(retries) => format!(

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::super::super::names::OWNER_EXCHANGE;
-use super::super::{ImportInput, naming};
+use super::super::{ImportInput, QueueClients, naming};
 use super::graph::queue_of;
 
 /// Words in the names of queues that hold messages for a time.
@@ -64,23 +64,19 @@ impl<'a> Evidence<'a> {
         self.input.work_queues.contains(to) || by_names(from, to) == Some(QueueRelation::Waiting)
     }
 
-    /// The user's choice takes precedence. The evidence must not contradict itself: consumers, traffic, bindings,
-    /// `structure` and names.
+    /// The user's choice takes precedence. Clients, bindings, `structure` and names must not contradict each other.
     pub(super) fn role(&self, from: &str, to: &str, structure: Option<QueueRelation>) -> QueueRelation {
         let is_named = |queue: &str| self.input.work_queues.contains(queue);
         if let Some(role) = one_of(is_named(from), is_named(to)) {
             return role;
         }
-        let has_consumers = |queue: &str| has_consumers(&self.input, queue);
-        let consumers = one_of(has_consumers(from), has_consumers(to));
-        let has_traffic = |queue: &str| self.input.clients.traffic.contains(queue);
-        let traffic = one_of(has_traffic(from), has_traffic(to));
+        let clients = by_clients(self.input.clients, from, to);
         let bindings = one_of(self.bound.contains(from), self.bound.contains(to));
-        let mut said = [consumers, traffic, bindings, structure, by_names(from, to)].into_iter().flatten();
+        let mut said = [clients, bindings, structure, by_names(from, to)].into_iter().flatten();
         let Some(first) = said.next() else { return QueueRelation::Unclear };
         let agree = said.all(|role| role == first);
         // Messages that only wait are not consumed.
-        if agree && !(first == QueueRelation::Waiting && has_consumers(from)) {
+        if agree && !(first == QueueRelation::Waiting && has_clients_consuming(self.input.clients, from)) {
             first
         } else {
             QueueRelation::Unclear
@@ -88,13 +84,21 @@ impl<'a> Evidence<'a> {
     }
 }
 
-/// Whether the user has named the queue as a work queue, or it has consumers.
+/// Whether the user has named the queue as a work queue, or clients consume from it.
 pub(super) fn is_consumed(input: &ImportInput<'_>, queue: &str) -> bool {
-    input.work_queues.contains(queue) || has_consumers(input, queue)
+    input.work_queues.contains(queue) || has_clients_consuming(input.clients, queue)
 }
 
-fn has_consumers(input: &ImportInput<'_>, queue: &str) -> bool {
-    input.clients.consumers.get(queue).is_some_and(|count| *count > 0)
+fn has_clients_consuming(clients: &QueueClients, queue: &str) -> bool {
+    clients.has_consumers(queue) || clients.is_processed(queue)
+}
+
+/// By connected consumers, or else by traffic. A DLQ can have traffic too, so that of `to` alone shows nothing.
+fn by_clients(clients: &QueueClients, from: &str, to: &str) -> Option<QueueRelation> {
+    one_of(clients.has_consumers(from), clients.has_consumers(to)).or_else(|| {
+        one_of(clients.is_processed(from), clients.is_processed(to))
+            .filter(|role| *role == QueueRelation::Work || clients.is_only_published_to(from))
+    })
 }
 
 /// The role if something holds for one of the two queues alone, as it does for work queues.

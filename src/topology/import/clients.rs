@@ -1,0 +1,44 @@
+//! How clients use the queues of a vhost: evidence for the roles of queues.
+
+use std::collections::BTreeMap;
+
+/// Fewer messages may be those of a user who has tried or repaired something.
+const LEAST_TRAFFIC: u64 = 20;
+
+/// Consumers and traffic of queues, as far as the broker reports them.
+#[derive(Clone, Debug, Default)]
+pub struct QueueClients {
+    /// How many consumers each queue has.
+    pub consumers: BTreeMap<String, u64>,
+    /// What clients have done since the broker's start.
+    pub traffic: BTreeMap<String, QueueTraffic>,
+}
+
+/// Messages that clients have published to a queue, and removed from it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct QueueTraffic {
+    /// Without dead letters of other queues.
+    pub published: u64,
+    /// Acknowledged, or taken without acknowledgement.
+    pub consumed: u64,
+}
+
+impl QueueClients {
+    pub(super) fn has_consumers(&self, queue: &str) -> bool {
+        self.consumers.get(queue).is_some_and(|count| *count > 0)
+    }
+
+    /// Whether clients publish to the queue and consume most of these messages, as with a work queue.
+    pub(super) fn is_processed(&self, queue: &str) -> bool {
+        self.significant_traffic(queue).is_some_and(|traffic| traffic.consumed > traffic.published / 2)
+    }
+
+    /// Whether clients publish to the queue and consume hardly anything, as with a retry queue.
+    pub(super) fn is_only_published_to(&self, queue: &str) -> bool {
+        self.significant_traffic(queue).is_some_and(|traffic| traffic.consumed <= traffic.published / 100)
+    }
+
+    fn significant_traffic(&self, queue: &str) -> Option<&QueueTraffic> {
+        self.traffic.get(queue).filter(|traffic| traffic.published >= LEAST_TRAFFIC)
+    }
+}

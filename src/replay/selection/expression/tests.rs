@@ -266,3 +266,15 @@ mod any {
         }
     }
 }
+
+#[test]
+fn a_regular_expression_is_not_compiled_for_each_message() {
+    let ticks = || procfs::process::Process::myself().unwrap().stat().unwrap().utime;
+    let start = ticks();
+    let compile = || Expression::new(r#"headers["x-tenant-id"].matches("^\\w{1,100}$")"#, false).unwrap();
+    let expressions = [compile(), compile(), compile()];
+    let compiled = ticks();
+    assert!((0..300).all(|_| expressions[0].holds(&message()) == Some(true)));
+    // In processor time. 300 compilations would take a hundred times as much as three.
+    assert!(ticks() - compiled < 10 * (compiled - start).max(1));
+}

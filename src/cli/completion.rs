@@ -29,12 +29,18 @@ const AFTER_HELP: &str = "\
 Add one of these lines to the configuration of your shell:
   source <(redrive completion bash)
   source <(redrive completion zsh)
-  redrive completion fish | source";
+  redrive completion fish | source
+
+They complete the command `redrive`. To complete the plugin of kubectl, save the
+script for `kubectl` on the PATH as the executable kubectl_complete-redrive.";
+
+/// kubectl passes the words after the plugin's name, and reads candidates in the format of fish.
+const KUBECTL_SCRIPT: &str = "#!/bin/sh\nREDRIVE_COMPLETE=fish exec kubectl-redrive -- redrive \"$@\"\n";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct CompletionArguments {
-    /// The shell.
+    /// The shell, or kubectl.
     shell: Shell,
 }
 
@@ -43,6 +49,7 @@ enum Shell {
     Bash,
     Zsh,
     Fish,
+    Kubectl,
 }
 
 pub(super) fn run(arguments: &CompletionArguments) -> CommandOutcome {
@@ -50,6 +57,7 @@ pub(super) fn run(arguments: &CompletionArguments) -> CommandOutcome {
         Shell::Bash => &Bash,
         Shell::Zsh => &Zsh,
         Shell::Fish => &Fish,
+        Shell::Kubectl => return print(KUBECTL_SCRIPT),
     };
     let mut script = Vec::new();
     match completer.write_registration(VARIABLE, "redrive", "redrive", "redrive", &mut script) {

@@ -1,11 +1,14 @@
 //! What a shell completes from the cluster.
 
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 use std::process::Command;
 
 use serde_json::json;
 
-use crate::support::eventually;
 use crate::support::world::World;
+use crate::support::{eventually, variable};
 
 #[tokio::test]
 async fn a_shell_completes_the_names_of_pipelines_in_the_namespace_that_is_typed() {
@@ -22,6 +25,28 @@ async fn a_shell_completes_the_names_of_pipelines_in_the_namespace_that_is_typed
         })
         .await;
     }
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn kubectl_completes_names_for_the_plugin() {
+    let world = World::new("plugin-completion").await;
+    world.create(world.manifest("orders", json!({}))).await;
+    let plugin = Path::new(env!("CARGO_BIN_EXE_kubectl-redrive"));
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(&world.namespace);
+    let script = folder.join("kubectl_complete-redrive");
+    fs::create_dir_all(&folder).unwrap();
+    fs::write(&script, Command::new(plugin).args(["completion", "kubectl"]).output().unwrap().stdout)
+        .unwrap();
+    fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).unwrap();
+    let path = format!("{}:{}:{}", folder.display(), plugin.parent().unwrap().display(), variable("PATH"));
+    eventually("kubectl completes the name", async || {
+        let typed = ["__complete", "redrive", "inspect", "-n", &world.namespace, "o"];
+        let output = Command::new("kubectl").args(typed).env("PATH", &path).output().unwrap();
+        if output.stdout.starts_with(b"orders\n") { Ok(()) } else { Err(format!("{output:?}")) }
+    })
+    .await;
+    fs::remove_dir_all(folder).unwrap();
     world.leave().await;
 }
 

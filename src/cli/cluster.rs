@@ -2,13 +2,14 @@
 //! as plain sentences.
 
 use std::error::Error;
+use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use http::{HeaderName, HeaderValue};
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::api::PostParams;
-use kube::config::{KubeConfigOptions, Kubeconfig};
+use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::core::Status;
 use kube::{Api, Client, Config};
 
@@ -107,7 +108,6 @@ impl Cluster {
     /// Reads the kubeconfig. Nothing is sent yet.
     pub(super) async fn connect(&self) -> Result<Connected, String> {
         let config = self.access.config().await?;
-        let _ = API_SERVER.set(config.cluster_url.to_string());
         let namespace = self.namespace.clone().unwrap_or_else(|| config.default_namespace.clone());
         let client = kubernetes::client(config).map_err(|error| chain(&error))?;
         Ok(Connected { client, namespace })
@@ -118,6 +118,7 @@ impl ClusterAccess {
     /// How the API server is reached. Nothing is sent yet.
     pub(super) async fn config(&self) -> Result<Config, String> {
         let mut config = apply_no_proxy(self.configured().await?);
+        let _ = API_SERVER.set(config.cluster_url.to_string());
         if let Some(user) = &self.impersonated {
             let user = HeaderValue::from_str(user).map_err(|_| format!("--as: {user:?} is no user name"))?;
             config.headers.push((HeaderName::from_static("impersonate-user"), user));
@@ -135,8 +136,23 @@ impl ClusterAccess {
             None if self.context.is_some() => {
                 Config::from_kubeconfig(&options).await.map_err(|error| chain(&error))
             }
-            None => Config::infer().await.map_err(|error| chain(&error)),
+            None => {
+                Config::infer().await.map_err(|error| missing_kubeconfig().unwrap_or_else(|| chain(&error)))
+            }
         }
+    }
+}
+
+/// The error outside a pod, if there is no kubeconfig.
+fn missing_kubeconfig() -> Option<String> {
+    let is_in_pod = std::env::var_os("KUBERNETES_SERVICE_HOST").is_some();
+    match Kubeconfig::read() {
+        Err(KubeconfigError::ReadConfig(error, file))
+            if error.kind() == ErrorKind::NotFound && !is_in_pod =>
+        {
+            Some(format!("there is no kubeconfig at {}: set KUBECONFIG or --kubeconfig", file.display()))
+        }
+        _ => None,
     }
 }
 
@@ -166,6 +182,14 @@ impl Connected {
 /// The API server's answer, or its error as one sentence.
 pub(super) async fn answered<T>(answer: impl Future<Output = Result<T, kube::Error>>) -> Result<T, String> {
     answer.await.map_err(|error| sentence(&error))
+}
+
+/// An error with its causes, in plain words if the cause is a call of the API server.
+pub(super) fn explain(error: &dyn Error) -> String {
+    match error.source().and_then(|cause| cause.downcast_ref()) {
+        Some(cause) => format!("{error}: {}", sentence(cause)),
+        None => chain(error),
+    }
 }
 
 fn sentence(error: &kube::Error) -> String {

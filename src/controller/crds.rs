@@ -51,7 +51,10 @@ pub(super) async fn is_served(apis: &[Api<GuardedPipeline>]) -> Result<(), Contr
     for api in apis {
         match api.list_metadata(&one).await {
             Ok(_) => return Ok(()),
-            Err(error) => outcome = Err(ControllerError::NotInstalled(error)),
+            Err(kube::Error::Api(status)) if status.code == 404 => {
+                outcome = Err(ControllerError::NotInstalled)
+            }
+            Err(source) => outcome = Err(ControllerError::Kubernetes { what: "RetryPipelines", source }),
         }
     }
     outcome
@@ -84,9 +87,12 @@ fn of_kind(crd: &CustomResourceDefinition, served: &Value) -> Vec<String> {
 /// Without the permission to read the schema, which every user has by default, the CRDs are not compared.
 fn unanswered(error: kube::Error, what: &'static str) -> Result<(), ControllerError> {
     match &error {
-        kube::Error::Api(status) if status.code == 404 => Err(ControllerError::NotInstalled(error)),
+        kube::Error::Api(status) if status.code == 404 => Err(ControllerError::NotInstalled),
         kube::Error::Api(status) if status.code == 403 => {
-            tracing::warn!(%error, "can't check whether the CRDs match this version of Redrive");
+            tracing::warn!(
+                error = status.message,
+                "can't check whether the CRDs match this version of Redrive"
+            );
             Ok(())
         }
         _ => Err(ControllerError::Kubernetes { what, source: error }),
@@ -165,7 +171,7 @@ mod tests {
             unanswered(kube::Error::Api(Box::new(status)), "the CRDs")
         };
         assert!(answer(403).is_ok());
-        assert!(matches!(answer(404), Err(ControllerError::NotInstalled(_))));
+        assert!(matches!(answer(404), Err(ControllerError::NotInstalled)));
         assert!(matches!(answer(500), Err(ControllerError::Kubernetes { .. })));
     }
 

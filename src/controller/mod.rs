@@ -114,7 +114,7 @@ pub(crate) struct Context {
 #[derive(Debug, thiserror::Error)]
 pub enum ControllerError {
     /// The API server does not answer as it should.
-    #[error("can't read {what} from the API server")]
+    #[error("can't read {what}")]
     Kubernetes {
         /// What was asked for.
         what: &'static str,
@@ -124,7 +124,7 @@ pub enum ControllerError {
     },
     /// The CRDs are missing or of another version.
     #[error("the API server does not serve the kind RetryPipeline: apply the CRDs in crds/ first")]
-    NotInstalled(#[source] kube::Error),
+    NotInstalled,
     /// The CRDs are those of an earlier version.
     #[error(
         "the API server's CRDs are older than this operator and would drop new fields: they lack {lacking}. Apply the \

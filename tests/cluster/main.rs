@@ -48,6 +48,7 @@ mod migrations_kill;
 mod names;
 mod odd_messages;
 mod operator_roles;
+mod operator_start;
 mod outages;
 mod own;
 

@@ -242,9 +242,13 @@ fn the_definitions_are_those_in_crds() {
 #[test]
 fn the_operator_says_why_it_can_not_start() {
     let nowhere = [("KUBECONFIG", "/nowhere/config"), ("HOME", "/nowhere")];
-    let ended = redrive_with(&["controller"], b"", &nowhere);
+    let mut operator = command::redrive(&["controller"]);
+    let ended = Ended::from(feed(operator.envs(nowhere).env_remove("KUBERNETES_SERVICE_HOST"), ""));
     assert_eq!(ended.code, 1);
-    assert!(ended.err.contains("error: failed to infer config"), "{}", ended.err);
+    assert_eq!(
+        ended.err,
+        "error: there is no kubeconfig at /nowhere/config: set KUBECONFIG or --kubeconfig\n"
+    );
 }
 
 #[test]

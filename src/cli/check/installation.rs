@@ -18,7 +18,7 @@ use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, amqp};
 use crate::cli::CommandOutcome;
 use crate::cli::broker_access::{self, AccessError, BrokerAccess};
 use crate::cli::causes::chain;
-use crate::cli::cluster::{Connected, answered};
+use crate::cli::cluster::{Connected, answered, explain};
 use crate::cli::replay::text::clean;
 use crate::cli::version;
 use crate::controller::check_crds_once;
@@ -100,7 +100,7 @@ pub(super) fn outcome(parts: &[CheckedPart]) -> CommandOutcome {
 async fn crds(cluster: &Connected) -> CheckedPart {
     let served = check_crds_once(&cluster.client).await;
     let served = served.map(|()| "they have all fields of this version".to_owned());
-    CheckedPart::of("CRDs", served.map_err(|error| chain(&error)))
+    CheckedPart::of("CRDs", served.map_err(|error| explain(&error)))
 }
 
 async fn admission_policies(cluster: &Connected) -> CheckedPart {

@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::stop_on_signals;
 use crate::cli::causes::chain;
-use crate::cli::cluster::ClusterAccess;
+use crate::cli::cluster::{ClusterAccess, explain};
 use crate::controller::{self, OperatorProcess, OperatorSettings};
 use crate::ops::admin::{self, Health, ProcessStage};
 use crate::ops::kubernetes;
@@ -63,14 +63,15 @@ pub(super) async fn serve(
     stop_on_signals(shutdown.clone())?;
     // Without a read timeout: a quiet watch is no error, and the controller bounds its own calls.
     let config = cluster.config().await?;
-    tracing::info!(version = env!("CARGO_PKG_VERSION"), ?settings, "the operator starts");
+    let (version, api_server) = (env!("CARGO_PKG_VERSION"), &config.cluster_url);
+    tracing::info!(version, %api_server, ?settings, "the operator starts");
     let (metrics, health) = (Metrics::default(), Health::default());
     arguments.answer(&metrics, &health, &shutdown).await?;
     let client = kubernetes::client_of_term(config.clone(), Term::unlimited(), metrics.calls.clone());
     let client = client.map_err(|error| chain(&error))?;
     // Before leader election: in an upgrade the old leader continues while CRDs are missing.
     tokio::select! {
-        checked = controller::check_crds(&client) => checked.map_err(|error| chain(&error))?,
+        checked = controller::check_crds(&client) => checked.map_err(|error| explain(&error))?,
         () = shutdown.cancelled() => return Ok(()),
     }
     match arguments.leader_elect {
@@ -78,7 +79,7 @@ pub(super) async fn serve(
         false => {
             health.reach(ProcessStage::Leads);
             let process = OperatorProcess { client, term: Term::unlimited(), metrics };
-            controller::run(process, settings, shutdown).await.map(|_| ()).map_err(|error| chain(&error))
+            controller::run(process, settings, shutdown).await.map(|_| ()).map_err(|error| explain(&error))
         }
     }
 }
@@ -134,7 +135,7 @@ async fn lead(
     let process = OperatorProcess { client, term, metrics };
     let outcome = tokio::select! {
         outcome = controller::run(process, settings, shutdown.clone()) =>
-            outcome.map(|_| ()).map_err(|error| chain(&error)),
+            outcome.map(|_| ()).map_err(|error| explain(&error)),
         // Running work is cancelled; the next leader continues it.
         () = leader.lead() => return Err("this process has lost the Lease: another one leads now".to_owned()),
     };

@@ -110,8 +110,6 @@
   values: '0x60'
 - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq.quarantine.poison",role="quarantine",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
   values: '0x60'
-- series: 'redrive_queue_max_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq.quarantine.poison",role="quarantine",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
-  values: '1000x60'
 - series: 'redrive_queue_nonempty_since_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq.quarantine.poison",role="quarantine",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
   values: '60x60'
 - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq.parking",role="parking-lot",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
@@ -124,8 +122,6 @@
   values: '0x60'
 - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq.parking",role="parking-lot",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
   values: '0x60'
-- series: 'redrive_queue_max_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq.parking",role="parking-lot",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
-  values: '1000x60'
 
 # The replay.
 - series: 'redrive_replay_info{resource_namespace="shop",replay="after-fix",pipeline="orders",owner="checkout",target="work-queue",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'

@@ -58,8 +58,7 @@ spec:
             limit'
         expr: |
           max by (resource_namespace, pipeline, owner, vhost, queue) (
-            redrive_queue_messages{role=~"dlq|quarantine|parking-lot"}
-              / redrive_queue_max_messages{role=~"dlq|quarantine|parking-lot"}
+            redrive_queue_messages{role="dlq"} / redrive_queue_max_messages{role="dlq"}
           ) > 0.8
         for: 2m
         labels:

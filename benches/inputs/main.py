@@ -80,7 +80,7 @@ def expressions():
 
 
 def small_replays():
-    sizes, results, durations = [10, 30], [], []
+    sizes, results, durations = [10, 30, 60], [], []
     for count in sizes:
         lab.fill(count, 200)
         start = time.monotonic()

@@ -224,9 +224,14 @@ async fn a_second_replay_waits_for_the_first_and_names_it() {
     world.replay("second", json!({"pace": {"messagesPerSecond": 100}})).await;
     let second = world.until_phase("second", "Scheduled").await;
     assert!(text_of(&second, "Succeeded").contains("the replay first of the same pipeline"), "{second:?}");
+    // Its status need not change whenever another one ends.
+    world.replay("third", json!({})).await;
+    let is_behind = |replay: &DlqReplay| text_of(replay, "Succeeded").contains("until the earlier replays");
+    world.until_replay("third", "waits behind the second", is_behind).await;
     world.edit_replay("first", json!({"cancel": true})).await;
     world.until_phase("first", "Cancelled").await;
     world.until_phase("second", "Completed").await;
+    world.until_phase("third", "Completed").await;
     world.until_messages(&[(DLQ, 0), (SOURCE, 40)]).await;
     world.leave().await;
 }

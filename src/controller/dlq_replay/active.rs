@@ -74,11 +74,25 @@ pub(super) fn next_in_line<'a>(
     replay: &DlqReplay,
     others: impl Iterator<Item = &'a DlqReplay>,
 ) -> Option<&'a DlqReplay> {
+    in_line(replay, others).min_by_key(|other| turn(other))
+}
+
+/// How many waiting replays of the same pipeline have their turn before this one.
+pub(super) fn ahead_in_line<'a>(replay: &DlqReplay, others: impl Iterator<Item = &'a DlqReplay>) -> usize {
+    in_line(replay, others).filter(|other| turn(other) < turn(replay)).count()
+}
+
+fn in_line<'a>(
+    replay: &DlqReplay,
+    others: impl Iterator<Item = &'a DlqReplay>,
+) -> impl Iterator<Item = &'a DlqReplay> {
     let waiting = others.filter(|other| other.phase() == Some(ReplayReason::Scheduled));
-    let waiting = waiting
-        .filter(|other| pipeline(other) == pipeline(replay) && other.metadata.uid != replay.metadata.uid);
-    // One with a start time may wait for that instead.
-    waiting.min_by_key(|other| (other.spec.not_before.is_some(), other.creation_timestamp()))
+    waiting.filter(|other| pipeline(other) == pipeline(replay) && other.metadata.uid != replay.metadata.uid)
+}
+
+/// The order of waiting replays. One with a start time may wait for that instead.
+fn turn(replay: &DlqReplay) -> impl Ord + use<> {
+    (replay.spec.not_before.is_some(), replay.creation_timestamp(), replay.name_any())
 }
 
 /// Whether a replay was admitted and has not ended, or its pipeline doesn't record the end yet. Until then the
@@ -211,6 +225,7 @@ mod tests {
             waiting("older", "orders", "Scheduled", 3),
         ];
         assert_eq!(next_in_line(&all[0], all.iter()).unwrap().name_any(), "older");
+        assert_eq!([0, 4, 3].map(|index| ahead_in_line(&all[index], all.iter())), [0, 1, 2]);
     }
 
     #[test]

@@ -21,6 +21,9 @@ const OUTDATED: (ReplayReason, &str) = (
     "spec.pace or spec.guard changed after the plan was made: create a new replay and have it approved",
 );
 
+/// The longest interval between checks of a replay that waits for its turn.
+const LONGEST_RECHECK: Duration = Duration::from_secs(60);
+
 /// The next step of a replay that has not started.
 enum PreparationStep {
     /// Set these conditions, and reconcile again after this time, or else on the next change.
@@ -105,7 +108,8 @@ async fn try_step(object: &DlqReplay, context: &Context) -> PreparationResult<Ac
         return Err(Box::new(PreparationEnd::At(PreparationStep::Wait(given.on(update), None))));
     }
     if let Err(other) = claim(object, context) {
-        return wait(given.on(scheduled(&other)), RECHECK);
+        let (update, again) = scheduled(object, &other, context);
+        return wait(given.on(update), again);
     }
     admit(object, &plan, context).await
 }
@@ -187,7 +191,8 @@ async fn planned(
     }
     let doubt = memory::doubt(object, &pipeline, context).await?;
     if let Err(other) = claim(object, context) {
-        return wait(scheduled(&other), RECHECK);
+        let (update, again) = scheduled(object, &other, context);
+        return wait(update, again);
     }
     let planning = |text: &str| ReplayConditionUpdate::waiting(ReplayReason::Planning, text);
     let failure = replays.plans.failure(&uid(object));
@@ -235,11 +240,19 @@ fn wait_until(object: &DlqReplay) -> Option<Duration> {
     Duration::try_from(left).ok().filter(|left| !left.is_zero())
 }
 
-fn scheduled(other: &str) -> ReplayConditionUpdate {
-    ReplayConditionUpdate::waiting(
-        ReplayReason::Scheduled,
-        format!("waiting until the replay {other} of the same pipeline has ended"),
-    )
+/// The condition of a replay that waits for the active one, and the time until its next check.
+///
+/// A replay that ends triggers the next. Those further back in the line check less often and name no replay: their
+/// requests and status writes would grow with the square of their number.
+fn scheduled(object: &DlqReplay, active: &str, context: &Context) -> (ReplayConditionUpdate, Duration) {
+    let others = context.replays.all();
+    let ahead = active::ahead_in_line(object, others.iter().filter_map(|other| other.0.as_ref().ok()));
+    let text = match ahead {
+        0 => format!("waiting until the replay {active} of the same pipeline has ended"),
+        _ => "waiting until the earlier replays of the same pipeline have ended".to_owned(),
+    };
+    let turns = u32::try_from(ahead + 1).unwrap_or(u32::MAX);
+    (ReplayConditionUpdate::waiting(ReplayReason::Scheduled, text), (RECHECK * turns).min(LONGEST_RECHECK))
 }
 
 fn claim(object: &DlqReplay, context: &Context) -> Result<(), String> {

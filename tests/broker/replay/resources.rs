@@ -100,8 +100,11 @@ mod alone {
         in_vhost(Version::V43, "move-alarm", async |vhost| {
             fill(&vhost, SIZE).await;
             vhost.queue("new", QueueType::Classic, []).await;
-            let mark = "set_vm_memory_high_watermark";
-            let alarm = Setting::by(Version::V43, &[mark, "absolute", "1MB"], &[mark, "absolute", "2GB"]);
+            // Not by the subcommand: on a busy machine its start can take longer than a move waits.
+            let mark = |bytes: u32| {
+                format!("vm_memory_monitor:set_vm_memory_high_watermark({{absolute, {bytes}}}).")
+            };
+            let alarm = Setting::change(Version::V43, &mark(1_000_000), &mark(2_000_000_000));
             let (endpoint, name) = (vhost.version.endpoint(), vhost.name.clone());
             let moving = tokio::spawn(async move {
                 let moved = Move { from: DLQ.into(), to: "new".into() };

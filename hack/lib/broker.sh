@@ -92,7 +92,7 @@ rabbit_command() {
     local node=$1 dir=/var/lib/rabbitmq/$1 version
     shift
     version=$(rabbit_version "$node")
-    printf '%s\n' unshare --mount "$HACK/lib/in-chroot" ro "$(broker_system "$version")" "$(rabbit_home "$node")" \
+    printf '%s\n' unshare --mount "$HACK/lib/in-chroot" "$(broker_system "$version")" "$(rabbit_home "$node")" \
         rabbitmq:rabbitmq env -i \
         PATH=/usr/lib/rabbitmq/bin:/usr/sbin:/usr/bin:/sbin:/bin \
         LANG=C.UTF-8 \
@@ -165,8 +165,9 @@ CONF
     if [[ $node = trio* ]]; then
         trio_cluster_configuration >>"$dir/rabbitmq.conf"
     fi
-    # The data stays with its owner; only what was just written needs one.
-    chown "$(rabbit_owner "$node")" "$home" "$home/.erlang.cookie" "$dir" "$dir"/*
+    chown "$(rabbit_owner "$node")" "$home" "$home/.erlang.cookie"
+    # Recursive, because a rebuilt system may have another user id than the one that wrote the data.
+    chown -R "$(rabbit_owner "$node")" "$dir"
 }
 
 # Erlang would start an epmd by itself, but one that nobody stops.

@@ -71,7 +71,7 @@ machine_packages_node() {
 }
 
 machine_packages_brokers() {
-    machine_packages debootstrap=debootstrap curl=curl
+    machine_packages mmdebstrap=mmdebstrap curl=curl
 }
 
 machine_require_go() {

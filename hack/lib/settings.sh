@@ -198,7 +198,7 @@ with_state_lock() {
 
 # with_cache_lock KEY COMMAND...: one process at a time fills a cache entry. The
 # children inherit the lock, so even when this script is killed the next one
-# waits until a debootstrap that is left over has ended.
+# waits until a leftover installation has ended.
 with_cache_lock() {
     local key=$1 lock
     shift

@@ -7,6 +7,9 @@
 
 readonly BROKER_PLUGINS="rabbitmq_management, rabbitmq_prometheus, rabbitmq_event_exchange, rabbitmq_shovel, rabbitmq_shovel_management, rabbitmq_random_exchange"
 
+# Erlang's schedulers spin before they sleep. On a busy machine rabbitmqctl then takes a minute to start.
+readonly NO_BUSY_WAIT="+sbwt none +sbwtdcpu none +sbwtdio none"
+
 # Suites that have the version, the best one first. Testing moves on to the next
 # version some day; unstable does so earlier.
 broker_suites() {
@@ -106,7 +109,8 @@ rabbit_command() {
         RABBITMQ_DIST_PORT="$(broker_port "$node" dist)" \
         ERL_EPMD_PORT="$(rabbit_epmd_port "$node")" \
         ERL_EPMD_ADDRESS=127.0.0.1 \
-        RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="+S 2:2 +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}" \
+        RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="+S 2:2 $NO_BUSY_WAIT -kernel inet_dist_use_interface {127,0,0,1}" \
+        RABBITMQ_CTL_ERL_ARGS="$NO_BUSY_WAIT" \
         RUNNING_UNDER_SYSTEMD=true \
         "$@"
 }

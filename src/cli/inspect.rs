@@ -14,8 +14,10 @@ use super::output::OutputFormat;
 use super::replay::{Ending, failed};
 
 const AFTER_HELP: &str = "\
-All messages stay in the queue, unchanged and in the same order. Only headers
-that the pipeline lists in replayPolicy.auditHeaders are shown.
+All messages stay in the queue, unchanged and in the same order. The output has
+their dead-letter reason, origin, age and error type, and the headers
+x-opt-category and x-error-stack-hash. Other headers are shown only if the
+pipeline lists them in replayPolicy.auditHeaders.
 
 The command uses the pipeline's Secret if you may read it. Otherwise give a
 broker user of your own with --broker, and the password in --password-file or

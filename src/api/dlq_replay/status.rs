@@ -14,7 +14,7 @@ pub struct DlqReplayStatus {
     /// The generation of the spec that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Succeeded, Approved, Running, Suspended, Stalled, Reconciling.
+    /// Succeeded, Approved, Running, Suspended, Stalled, Reconciling, Audited.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,

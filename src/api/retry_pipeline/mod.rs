@@ -53,7 +53,7 @@ use super::{is_false, rules, schema};
     transform = schema::spec
 )]
 pub struct RetryPipelineSpec {
-    /// The team that is responsible for this pipeline. Shown in alerts.
+    /// The team that is responsible for this pipeline. Alerts show only `team`, as the label `owner`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<Owner>,
 

@@ -20,7 +20,8 @@ const DEFAULT_TARGETS: [TargetKind; 3] =
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReplayPolicy {
-    /// Another user must approve each replay. Default false.
+    /// Another user must approve a replay that would exceed messagesWithoutApproval (by default 50
+    /// messages in 24 hours). Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub require_approval: bool,
 
@@ -44,7 +45,8 @@ pub struct ReplayPolicy {
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_body: bool,
 
-    /// Headers that may be shown in plans and written to the audit trail, at most 32.
+    /// Headers that may be shown in plans and written to the audit trail, at most 32. Plans always show
+    /// the error type, the dead-letter reason, and the original exchange and routing key.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 32),
@@ -102,7 +104,8 @@ pub enum TargetKind {
 /// Whether a replay needs a durable audit record of each moved message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum AuditLevel {
-    /// Records may get lost with the node's logs.
+    /// Without an audit stream the records are only in the replay worker's log, which is deleted with
+    /// its pod.
     #[default]
     BestEffort,
     /// Without a durable record nothing moves.

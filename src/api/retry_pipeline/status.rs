@@ -210,7 +210,7 @@ pub struct EffectiveDeadLetter {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct EffectiveReplayPolicy {
-    /// Whether another user must approve each replay.
+    /// Whether another user must approve a replay that would exceed messagesWithoutApproval.
     pub require_approval: bool,
     /// Messages that may move without approval within 24 hours; no limit without it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,5 +1,5 @@
 # Plans a replay of the dead letters since yesterday, and moves none. The operator reads the queue and writes the plan
-# to the status: the number of messages, why they failed, their target, problems, and the expected duration.
+# to the status: the number of messages, their error types, their target, problems, and the expected duration.
 #
 #   kubectl get dlqreplay orders-look -o jsonpath='{.status.plan}'
 #

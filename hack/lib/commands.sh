@@ -2,14 +2,18 @@
 # The commands that are about all parts at once.
 
 cmd_up() {
-    local what=${1:-all} start parts part ours=()
-    case $what in
-        kube) parts=(kubernetes) ;;
-        node) parts=(node) ;;
-        brokers) parts=(broker_43 broker_40) ;;
-        all) parts=(node broker_43 broker_40) ;;
-        *) die "usage: hack/dev up [kube|node|brokers|all]" ;;
-    esac
+    local what start parts=() part ours=()
+    for what in "${@:-all}"; do
+        case $what in
+            control-plane) parts+=(control_plane) ;;
+            kube) parts+=(kubernetes) ;;
+            node) parts+=(node) ;;
+            broker-43 | broker-40) parts+=("${what/-/_}") ;;
+            brokers) parts+=(broker_43 broker_40) ;;
+            all) parts+=(node broker_43 broker_40) ;;
+            *) die "usage: hack/dev up [control-plane|kube|node] [broker-43|broker-40|brokers], or hack/dev up all" ;;
+        esac
+    done
     start=$(now_ms)
     for part in "${parts[@]}"; do
         if part_is_external "$part"; then
@@ -36,7 +40,7 @@ cmd_up() {
 # What tests need beside a part that is not ours.
 part_needs() {
     case $1 in
-        broker_*) ;;
+        broker_* | control_plane) ;;
         *)
             mkdir -p "$CACHE"
             definitions_cache
@@ -53,9 +57,13 @@ part_says() {
 }
 
 # Each of these is a pipeline that runs beside the others, as they share nothing.
-up_kubernetes() { kube_up; }
-up_node() {
+up_control_plane() { kube_up; }
+up_kubernetes() {
     kube_up
+    definitions_cache
+}
+up_node() {
+    up_kubernetes
     node_up
 }
 up_broker_43() { broker_up 43; }
@@ -88,7 +96,7 @@ packages_together() {
     local pipeline
     for pipeline in "$@"; do
         case $pipeline in
-            kubernetes | node) machine_packages_kube ;;&
+            control_plane | kubernetes | node) machine_packages_kube ;;&
             node) machine_packages_node ;;
             broker_*) machine_packages_brokers ;;
         esac

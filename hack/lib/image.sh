@@ -43,8 +43,14 @@ image_exists() {
     [ -n "$(ctr_node images ls -q "name==$1")" ]
 }
 
+# The container that holds a pod's namespaces; it sleeps.
 image_pause() {
-    image_exists "$PAUSE_IMAGE" || image_make "$PAUSE_IMAGE" "$(kube_bin)/pause" --config.user 65535:65535
+    ! image_exists "$PAUSE_IMAGE" || return 0
+    machine_require_go
+    # With the flags of hack/gitops, so that Go compiles its runtime once.
+    CGO_ENABLED=0 go build -C "$HACK/kube" -trimpath -gcflags=all='-N -l -dwarf=false' -ldflags='-s -w' \
+        -o "$STATE/pause" ./pause
+    image_make "$PAUSE_IMAGE" "$STATE/pause" --config.user 65535:65535
 }
 
 # image_import LAYOUT puts the images of an OCI layout on the node, under their tags.

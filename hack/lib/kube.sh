@@ -69,18 +69,13 @@ kube_cache() {
 
 kube_cache_fill() {
     [ ! -d "$(kube_bin)" ] || return 0
-    machine_require_go
     rm -rf "$CACHE/kube.part"
     if [ "$(kube_origin)" = source ]; then
+        machine_require_go
         kube_build_all
     else
         kube_install "$(kube_version)"
     fi
-}
-
-# What containers of a pod share a network with; it sleeps.
-kube_build_pause() {
-    (cd "$HACK/kube" && CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o "$1/pause" ./pause)
 }
 
 kube_install() {
@@ -90,7 +85,6 @@ kube_install() {
         micromamba create --yes --prefix "$directory.part" --channel conda-forge --override-channels \
         "kubernetes-server=$version" "kubernetes-node=$version" "kubernetes-client=$version" \
         "etcd=$KUBE_RELEASED_ETCD"
-    kube_build_pause "$directory.part/bin"
     mv "$directory.part" "$directory"
 }
 
@@ -98,7 +92,6 @@ kube_build_all() {
     local part=$CACHE/kube.part name
     mkdir -p "$part"
     long_step "building Kubernetes $KUBE_BUILT (some minutes)" "$LOGS/kube-build.log" kube_build "$part/kube"
-    kube_build_pause "$part"
     for name in etcd kube-apiserver kube-controller-manager kube-scheduler kubelet kubectl; do
         ln -s kube "$part/$name"
     done
@@ -242,7 +235,6 @@ kube_has_service_account() {
 kube_up() {
     machine_packages_kube
     kube_cache
-    definitions_cache
     mkdir -p "$STATE/kube"
     pki_all
     step "etcd is ready at 127.0.0.1:$ETCD_PORT" kube_start_etcd

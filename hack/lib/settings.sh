@@ -144,7 +144,7 @@ external_broker() {
     [ -n "${!uri:-}" ] && [[ " ${REDRIVE_DEV_OURS:-} " != *" ${!uri} "* ]]
 }
 
-# part_is_external kubernetes|node|broker_VERSION
+# part_is_external control_plane|kubernetes|node|broker_VERSION
 part_is_external() {
     case $1 in
         broker_*) external_broker "${1#broker_}" ;;

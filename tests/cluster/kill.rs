@@ -294,24 +294,28 @@ async fn run(series: Series) {
         let mine = points.iter().skip(number).step_by(side_by_side);
         let (series, wanted) = (&series, &wanted);
         async move {
-            let mut met = 0;
+            let mut missed = Vec::new();
             for point in mine {
-                met += usize::from(stage.killed_after(series, *point).await);
+                if !stage.killed_after(series, *point).await {
+                    missed.push(*point);
+                }
                 stage.check(wanted, series, *point).await;
             }
             stage.leave().await;
-            met
+            missed
         }
     });
-    let met: usize = join_all(turns).await.into_iter().sum();
+    let missed = join_all(turns).await.concat();
+    let kills = points.len() - missed.len();
     println!(
-        "{}: {writes} writes, {by_kubernetes} of them on the API server; killed at {met} of {} points in {:.0?}",
+        "{}: {writes} writes, {by_kubernetes} of them on the API server; killed at {kills} of {} points in {:.0?}",
         series.name,
         points.len(),
         started.elapsed()
     );
-    // After the last write there is none to meet it at; a few more may fall together.
-    assert!(met + 3 >= points.len(), "{met} of {} points were met", points.len());
+    // No write follows the last one, and a run may need up to two writes fewer.
+    assert!(missed.iter().all(|point| point + 2 >= writes), "no kill after {missed:?} of {writes} writes");
+    assert!(kills >= FEW - 1, "only {kills} kills among {writes} writes");
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 use std::process::{Command, Stdio};
 
 use reqwest::Method;
+use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::support::broker::Broker;
@@ -38,9 +39,9 @@ impl OwnBrokers {
         .unwrap()
     }
 
-    async fn start() -> Self {
+    async fn start(version: &str) -> Self {
         let own = Self;
-        Self::develop(&["up", "brokers"]).await;
+        Self::develop(&["up", &format!("broker-{version}")]).await;
         own
     }
 
@@ -64,30 +65,29 @@ impl Drop for OwnBrokers {
 
 /// API-25: a drained node closes its listeners, that of the management API too. The edit waits, as
 /// for any broker that can't be reached, and is carried out once the node is back in service.
+#[rstest]
 #[tokio::test]
-async fn an_edit_waits_while_the_broker_is_drained() {
-    let _own = OwnBrokers::start().await;
-    for version in ["43", "40"] {
-        let broker = OwnBrokers::of(version).await;
-        let mut world = World::on(version, "drained").await;
-        world.broker.call(Method::DELETE, &["vhosts", &world.vhost], Value::Null).await;
-        world.proxy.lead_to(&broker.address);
-        world.broker = broker;
-        world.broker.create_vhost(&world.vhost).await;
-        world.let_in(&world.broker).await;
-        world.start();
-        world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
+async fn an_edit_waits_while_the_broker_is_drained(#[values("43", "40")] version: &str) {
+    let _own = OwnBrokers::start(version).await;
+    let broker = OwnBrokers::of(version).await;
+    let mut world = World::on(version, "drained").await;
+    world.broker.call(Method::DELETE, &["vhosts", &world.vhost], Value::Null).await;
+    world.proxy.lead_to(&broker.address);
+    world.broker = broker;
+    world.broker.create_vhost(&world.vhost).await;
+    world.let_in(&world.broker).await;
+    world.start();
+    world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
 
-        OwnBrokers::develop(&["broker", "ctl", version, "eval", "rabbit_maintenance:drain()."]).await;
-        world.edit("orders", json!({"retry": {"delays": ["1s", "2s"]}})).await;
-        let pipeline = world.until_reason("orders", "BrokerUnreachable").await;
-        assert_eq!(verdict(&pipeline, "Stalled"), "False Progressing");
-        assert_eq!(verdict(&pipeline, "Reconciling"), "True BrokerUnreachable");
+    OwnBrokers::develop(&["broker", "ctl", version, "eval", "rabbit_maintenance:drain()."]).await;
+    world.edit("orders", json!({"retry": {"delays": ["1s", "2s"]}})).await;
+    let pipeline = world.until_reason("orders", "BrokerUnreachable").await;
+    assert_eq!(verdict(&pipeline, "Stalled"), "False Progressing");
+    assert_eq!(verdict(&pipeline, "Reconciling"), "True BrokerUnreachable");
 
-        OwnBrokers::develop(&["broker", "ctl", version, "eval", "rabbit_maintenance:revive()."]).await;
-        let pipeline = world.ready("orders").await;
-        assert!(pipeline.status.unwrap().drift.is_none());
-        assert!(world.broker.exists("queues", &world.vhost, "orders.queue.retry.1").await);
-        world.leave().await;
-    }
+    OwnBrokers::develop(&["broker", "ctl", version, "eval", "rabbit_maintenance:revive()."]).await;
+    let pipeline = world.ready("orders").await;
+    assert!(pipeline.status.unwrap().drift.is_none());
+    assert!(world.broker.exists("queues", &world.vhost, "orders.queue.retry.1").await);
+    world.leave().await;
 }

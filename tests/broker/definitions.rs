@@ -31,10 +31,10 @@ async fn assert_retries(v: &Vhost) {
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_broker_with_the_definitions_retries_and_then_keeps_the_message(
-    #[values(V40, V43)] version: Version,
-) {
+async fn a_broker_with_the_definitions_retries_and_then_keeps_the_message(#[case] version: Version) {
     in_vhost(version, "definitions", async |v| {
         let definitions: Value = serde_json::from_str(&definitions(&v, version)).unwrap();
         let (status, answer) = v.raw("POST", "/definitions", Some(definitions)).await;

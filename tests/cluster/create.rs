@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Instant;
 
+use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::support::eventually;
@@ -276,9 +277,11 @@ async fn a_recreated_resource_takes_over_what_its_predecessor_left() {
     world.leave().await;
 }
 
-#[rstest::rstest]
+#[rstest]
+#[case::on_4_3("43")]
+#[case::differs_on_4_0("40")]
 #[tokio::test]
-async fn a_consumer_timeout_that_the_broker_ignores_is_reported(#[values("43", "40")] version: &str) {
+async fn a_consumer_timeout_that_the_broker_ignores_is_reported(#[case] version: &str) {
     let mut world = World::on(version, "timeout").await;
     world.start();
     let source = json!({"queue": {"type": "classic", "consumerTimeout": "1h"}});

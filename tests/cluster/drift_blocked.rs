@@ -128,8 +128,10 @@ async fn what_was_replaced_by_another_type_is_blocked_or_gets_a_successor(
 }
 
 #[rstest]
+#[case::on_4_3("43")]
+#[case::differs_on_4_0("40")]
 #[tokio::test]
-async fn a_consumer_on_a_retry_queue_is_told_with_its_user(#[values("43", "40")] version: &str) {
+async fn a_consumer_on_a_retry_queue_is_told_with_its_user(#[case] version: &str) {
     let mut table = Table::new(version, "kinds-consumer").await;
     let user = table.world.broker.user.clone();
     // Without `monitoring` the broker shows that somebody consumes, and not who.

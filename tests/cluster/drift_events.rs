@@ -25,8 +25,8 @@ async fn policy(broker: &Broker, vhost: &str, role: &str) -> String {
 }
 
 #[rstest]
-#[case("43")]
-#[case("40")]
+#[case::on_4_3("43")]
+#[case::differs_on_4_0("40")]
 #[tokio::test]
 async fn what_is_changed_by_hand_is_found_without_a_poll_with_who_did_it(#[case] version: &str) {
     let scene = Scene::settled(version, "ev-kinds", spec()).await;
@@ -57,8 +57,8 @@ async fn what_is_changed_by_hand_is_found_without_a_poll_with_who_did_it(#[case]
 
 /// The status of an edit is on its way, and the broker was looked at before the change.
 #[rstest]
-#[case("43")]
-#[case("40")]
+#[case::on_4_3("43")]
+#[case::on_4_0("40")]
 #[tokio::test]
 async fn what_is_changed_while_a_status_is_written_is_found_when_that_is_done(#[case] version: &str) {
     let mut scene = Scene::settled(version, "ev-busy", spec()).await;
@@ -89,8 +89,8 @@ async fn what_is_changed_while_a_status_is_written_is_found_when_that_is_done(#[
 }
 
 #[rstest]
-#[case("43")]
-#[case("40")]
+#[case::on_4_3("43")]
+#[case::on_4_0("40")]
 #[tokio::test]
 async fn a_queue_that_is_declared_again_bare_is_bound_again_without_a_poll(#[case] version: &str) {
     let scene = Scene::settled(version, "ev-bare", json!({})).await;
@@ -111,8 +111,8 @@ async fn a_queue_that_is_declared_again_bare_is_bound_again_without_a_poll(#[cas
 }
 
 #[rstest]
-#[case("43")]
-#[case("40")]
+#[case::on_4_3("43")]
+#[case::on_4_0("40")]
 #[tokio::test]
 async fn policies_of_others_are_found_and_found_gone_without_a_poll(#[case] version: &str) {
     let scene = Scene::settled(version, "ev-policies", spec()).await;

@@ -12,8 +12,8 @@ use crate::support::tls::Terminator;
 use crate::support::world::{POLL, verdict};
 
 #[rstest]
-#[case("43")]
-#[case("40")]
+#[case::on_4_3("43")]
+#[case::on_4_0("40")]
 #[tokio::test]
 async fn what_changes_while_nothing_is_heard_is_found_once_something_is_again(#[case] version: &str) {
     let scene = Scene::settled(version, "ev-gap", json!({})).await;

@@ -29,7 +29,7 @@ const ADDED: &str = ".return.replay";
 
 #[rstest]
 #[case::on_4_3("43")]
-#[case::on_4_0("40")]
+#[case::differs_on_4_0("40")]
 #[tokio::test]
 async fn pipelines_of_the_first_release_are_taken_over_as_they_are(#[case] version: &str) {
     let mut world = World::on(version, "released").await;

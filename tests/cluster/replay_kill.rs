@@ -4,6 +4,7 @@
 use std::time::{Duration, Instant};
 
 use redrive::api::DlqReplay;
+use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::kill::Process;
@@ -123,28 +124,27 @@ async fn kills_lose_nothing(version: &str, purpose: &str, messages: usize, kills
 }
 
 /// T2
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_is_killed_while_it_holds_messages_loses_none() {
-    for version in ["43", "40"] {
-        let pace = json!({"messagesPerSecond": 1, "batch": 10, "window": 100});
-        let (world, wire, mut run) = replay(version, "rk-holds", 100, pace).await;
-        let worker = run.start();
-        eventually("some have moved, and it holds the others", async || {
-            let (left, moved) = (wire.ready(DLQ).await, wire.ready(SOURCE).await);
-            if left == 0 && moved >= 10 { Ok(()) } else { Err(format!("{left} left, {moved} moved")) }
-        })
-        .await;
-        worker.kill();
-        eventually("what it held is back", async || {
-            let (left, moved) = (wire.ready(DLQ).await, wire.ready(SOURCE).await);
-            if left > 0 && left + moved >= 100 { Ok(()) } else { Err(format!("{left} left, {moved} moved")) }
-        })
-        .await;
-        world.edit_replay("r", json!({"pace": {"messagesPerSecond": 1_000}})).await;
-        let replay = finish(&world, &wire, &mut run).await;
-        check(&wire.copies(SOURCE).await, &run, &replay, 100, 100);
-        world.leave().await;
-    }
+async fn a_worker_that_is_killed_while_it_holds_messages_loses_none(#[values("43", "40")] version: &str) {
+    let pace = json!({"messagesPerSecond": 1, "batch": 10, "window": 100});
+    let (world, wire, mut run) = replay(version, "rk-holds", 100, pace).await;
+    let worker = run.start();
+    eventually("some have moved, and it holds the others", async || {
+        let (left, moved) = (wire.ready(DLQ).await, wire.ready(SOURCE).await);
+        if left == 0 && moved >= 10 { Ok(()) } else { Err(format!("{left} left, {moved} moved")) }
+    })
+    .await;
+    worker.kill();
+    eventually("what it held is back", async || {
+        let (left, moved) = (wire.ready(DLQ).await, wire.ready(SOURCE).await);
+        if left > 0 && left + moved >= 100 { Ok(()) } else { Err(format!("{left} left, {moved} moved")) }
+    })
+    .await;
+    world.edit_replay("r", json!({"pace": {"messagesPerSecond": 1_000}})).await;
+    let replay = finish(&world, &wire, &mut run).await;
+    check(&wire.copies(SOURCE).await, &run, &replay, 100, 100);
+    world.leave().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

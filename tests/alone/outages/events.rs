@@ -44,8 +44,8 @@ fn mode(pipeline: &RetryPipeline) -> Option<DetectionMode> {
 }
 
 #[rstest]
-#[case("43")]
-#[case("40")]
+#[case::on_4_3("43")]
+#[case::on_4_0("40")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_plugin_that_is_disabled_is_noticed_and_found_when_it_comes_back(#[case] version: &'static str) {
     let _alone = alone();

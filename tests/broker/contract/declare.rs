@@ -32,8 +32,10 @@ fn three(key: &str, wanted: &str, found: &str) -> (String, String, String) {
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn declaring_tells_created_existing_and_different_apart(#[values(V43, V40)] version: Version) {
+async fn declaring_tells_created_existing_and_different_apart(#[case] version: Version) {
     in_vhost(version, "declare", async |v| {
         let put = async |queue: &Queue| v.management.put_queue(&v.name, queue).await;
         let base = queue("q", QueueType::Quorum, [("x-message-ttl", 30_000.into())]);

@@ -54,8 +54,10 @@ async fn a_policy_limit_beats_an_argument_of_minus_one(#[values(V43, V40)] versi
 /// QQ-04: on 4.3 a nack with requeue is free and loops for ever; on 4.0 it
 /// counts like a reject.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_nack_with_requeue_is_counted_on_4_0_and_not_on_4_3(#[values(V43, V40)] version: Version) {
+async fn a_nack_with_requeue_is_counted_on_4_0_and_not_on_4_3(#[case] version: Version) {
     in_vhost(version, "nack", async |v| {
         v.queue("dead", QueueType::Quorum, []).await;
         let arguments = [
@@ -79,10 +81,10 @@ async fn a_nack_with_requeue_is_counted_on_4_0_and_not_on_4_3(#[values(V43, V40)
 /// The count of the walk: on 4.3 it comes along through dead-lettering, on 4.0
 /// it starts again in every queue.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn deliveries_are_counted_over_the_whole_walk_on_4_3_and_per_stay_on_4_0(
-    #[values(V43, V40)] version: Version,
-) {
+async fn deliveries_are_counted_over_the_whole_walk_on_4_3_and_per_stay_on_4_0(#[case] version: Version) {
     in_vhost(version, "walk", async |v| {
         v.exchange("dlx", "fanout", []).await;
         v.queue("dead", QueueType::Quorum, []).await;

@@ -46,8 +46,10 @@ fn binding(source: &str, destination: Destination, key: &str) -> Binding {
 
 /// Objects and names that need no care are told in this order, each with who did it.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn each_change_is_told_with_its_vhost_and_user(#[values(V43, V40)] version: Version) {
+async fn each_change_is_told_with_its_vhost_and_user(#[case] version: Version) {
     in_vhost(version, "told", async |v| {
         let mut events = listen(version).await;
         v.queue("q", QueueType::Quorum, []).await;
@@ -110,8 +112,10 @@ async fn a_binding_that_is_made_again_is_told_again(#[values(V43, V40)] version:
 
 /// The bindings of a queue that goes are told one by one; on 4.0 it is the broker that did that.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_queue_that_goes_takes_its_bindings_along_one_by_one(#[values(V43, V40)] version: Version) {
+async fn a_queue_that_goes_takes_its_bindings_along_one_by_one(#[case] version: Version) {
     in_vhost(version, "along", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         for key in ["a", "b"] {

@@ -23,8 +23,10 @@ fn documented() -> Vec<(String, BTreeSet<String>)> {
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn every_documented_series_is_there(#[values(V43, V40)] version: Version) {
+async fn every_documented_series_is_there(#[case] version: Version) {
     let uri = std::env::var(format!("REDRIVE_BROKER_{}_URI", version.series())).unwrap();
     if !std::env::var("REDRIVE_DEV_OURS").unwrap_or_default().contains(&uri) {
         eprintln!("left out: of a broker that is not ours the exporter's port may be out of reach");

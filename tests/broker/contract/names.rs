@@ -11,8 +11,10 @@ const NAMES: [&str; 14] =
     ["a/b", "a?b", "a#b", "100%", "%2F", "a+b", "a&b", "a b", "a;b", "zakaz-é", "注文", "it's", "get", "..."];
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn every_name_is_written_and_read_back_as_it_is(#[values(V43, V40)] version: Version) {
+async fn every_name_is_written_and_read_back_as_it_is(#[case] version: Version) {
     in_vhost(version, "names/ %é", async |v| {
         for name in NAMES {
             let queue = Queue { name: name.to_owned(), kind: QueueType::Classic, arguments: Args::new() };

@@ -89,8 +89,10 @@ async fn an_exact_pattern_applies_to_exactly_that_queue(#[values(V43, V40)] vers
 
 /// POL-08: stored and listed, and in effect nowhere.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn one_key_that_a_queue_type_does_not_know_disables_the_policy(#[values(V43, V40)] version: Version) {
+async fn one_key_that_a_queue_type_does_not_know_disables_the_policy(#[case] version: Version) {
     in_vhost(version, "unknown-key", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         let mixed = policy("^q\\z", [("max-age", "1D".into()), ("max-length", 5.into())]);
@@ -124,8 +126,10 @@ async fn unknown_keys_and_untyped_numbers_are_refused(#[values(V43, V40)] versio
 
 /// POL-11.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn delayed_retry_keys_are_refused_by_4_0_and_taken_by_4_3(#[values(V43, V40)] version: Version) {
+async fn delayed_retry_keys_are_refused_by_4_0_and_taken_by_4_3(#[case] version: Version) {
     in_vhost(version, "delayed-keys", async |v| {
         let delayed = policy(
             "^q\\z",
@@ -264,8 +268,10 @@ async fn a_policy_gives_no_time_to_live_to_messages_that_are_there(#[values(V43,
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn from_4_3_on_a_classic_queue_refuses_a_consumer_timeout(#[values(V43, V40)] version: Version) {
+async fn from_4_3_on_a_classic_queue_refuses_a_consumer_timeout(#[case] version: Version) {
     in_vhost(version, "timeout", async |v| {
         let arguments = [("x-consumer-timeout".to_owned(), 3_600_000.into())].into();
         let queue = Queue { name: "q".into(), kind: QueueType::Classic, arguments };

@@ -43,8 +43,10 @@ fn quorum(name: &str) -> Queue {
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_wrong_password_is_not_a_missing_permission(#[values(V43, V40)] version: Version) {
+async fn a_wrong_password_is_not_a_missing_permission(#[case] version: Version) {
     let endpoint = version.endpoint_as("nobody", "wrong");
     let error = Management::new(&endpoint, guard()).unwrap().overview().await.unwrap_err();
     assert!(matches!(error, BrokerError::Unauthorized { .. }), "{error:?}");
@@ -54,8 +56,10 @@ async fn a_wrong_password_is_not_a_missing_permission(#[values(V43, V40)] versio
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_user_without_a_tag_is_forbidden_and_not_unauthorized(#[values(V43, V40)] version: Version) {
+async fn a_user_without_a_tag_is_forbidden_and_not_unauthorized(#[case] version: Version) {
     in_vhost(version, "no-tag", async |v| {
         with_user(&v, "", true, async |management, _| {
             let error = management.overview().await.unwrap_err();
@@ -69,8 +73,10 @@ async fn a_user_without_a_tag_is_forbidden_and_not_unauthorized(#[values(V43, V4
 /// The tag `management` shows everything in a permitted vhost; policies take
 /// `policymaker`, and so does the cluster's identity.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn the_tag_management_reads_all_and_writes_all_but_policies(#[values(V43, V40)] version: Version) {
+async fn the_tag_management_reads_all_and_writes_all_but_policies(#[case] version: Version) {
     in_vhost(version, "tags", async |v| {
         with_user(&v, "management", true, async |management, user| {
             let overview = management.overview().await.unwrap();
@@ -109,8 +115,10 @@ async fn the_tag_management_reads_all_and_writes_all_but_policies(#[values(V43, 
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_name_outside_the_permission_is_forbidden_and_named(#[values(V43, V40)] version: Version) {
+async fn a_name_outside_the_permission_is_forbidden_and_named(#[case] version: Version) {
     in_vhost(version, "outside", async |v| {
         v.queue("theirs", QueueType::Quorum, []).await;
         with_user(&v, "management", true, async |management, user| {
@@ -133,8 +141,10 @@ async fn a_name_outside_the_permission_is_forbidden_and_named(#[values(V43, V40)
 
 /// NAM-08: a reserved name answers like a missing permission.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_reserved_name_is_forbidden_and_not_unauthorized(#[values(V43, V40)] version: Version) {
+async fn a_reserved_name_is_forbidden_and_not_unauthorized(#[case] version: Version) {
     in_vhost(version, "reserved", async |v| {
         let error = v.management.put_queue(&v.name, &quorum("amq.mine")).await.unwrap_err();
         assert!(matches!(error, BrokerError::Forbidden { .. }), "{error:?}");
@@ -154,8 +164,10 @@ async fn a_reserved_name_is_forbidden_and_not_unauthorized(#[values(V43, V40)] v
 /// such vhost" in its spelling only. Taken for absence, it would make every
 /// deletion a success.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_vhost_without_permission_is_forbidden_and_never_absent(#[values(V43, V40)] version: Version) {
+async fn a_vhost_without_permission_is_forbidden_and_never_absent(#[case] version: Version) {
     in_vhost(version, "hidden", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         with_user(&v, "policymaker", false, async |management, _| {
@@ -178,8 +190,10 @@ async fn a_vhost_without_permission_is_forbidden_and_never_absent(#[values(V43, 
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_missing_vhost_is_called_so_by_every_call(#[values(V43, V40)] version: Version) {
+async fn a_missing_vhost_is_called_so_by_every_call(#[case] version: Version) {
     let management = version.management();
     let vhost = "no-such-vhost";
     assert!(!management.vhost_exists(vhost).await.unwrap());
@@ -197,8 +211,10 @@ async fn a_missing_vhost_is_called_so_by_every_call(#[values(V43, V40)] version:
 
 /// VHO-05: AMQP fails while HTTP works on.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_connection_limit_is_a_quota(#[values(V43, V40)] version: Version) {
+async fn a_connection_limit_is_a_quota(#[case] version: Version) {
     in_vhost(version, "connections", async |v| {
         let path = format!("/vhost-limits/{}/max-connections", encode(&v.name));
         assert_eq!(v.raw("PUT", &path, Some(json!({"value": 0}))).await.0, 204);

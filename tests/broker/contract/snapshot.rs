@@ -8,8 +8,10 @@ use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn the_overview_proves_a_rabbit_and_names_its_version(#[values(V43, V40)] version: Version) {
+async fn the_overview_proves_a_rabbit_and_names_its_version(#[case] version: Version) {
     let management = version.management();
     let overview = management.overview().await.unwrap();
     assert_eq!(overview.facts.counts_deliveries_across_queues(), version == V43);
@@ -26,8 +28,10 @@ async fn the_overview_proves_a_rabbit_and_names_its_version(#[values(V43, V40)] 
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_snapshot_shows_configuration_at_once_and_typed(#[values(V43, V40)] version: Version) {
+async fn a_snapshot_shows_configuration_at_once_and_typed(#[case] version: Version) {
     in_vhost(version, "fresh", async |v| {
         v.exchange("x", "topic", [("alternate-exchange", "y".into())]).await;
         v.queue("q", QueueType::Quorum, [("x-message-ttl", 1_000.into())]).await;
@@ -54,8 +58,10 @@ async fn a_snapshot_shows_configuration_at_once_and_typed(#[values(V43, V40)] ve
 /// API-01, API-04: 4.3 shows the policy in effect and what it says; 4.0 shows
 /// its name, with totals only. The plain form shows it seconds later.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn without_statistics_the_policy_in_effect_shows_at_once(#[values(V43, V40)] version: Version) {
+async fn without_statistics_the_policy_in_effect_shows_at_once(#[case] version: Version) {
     in_vhost(version, "policy-field", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         v.policy("p", "^q\\z", ApplyTo::Queues, [("max-length", 5.into())]).await;
@@ -95,8 +101,10 @@ async fn a_tilde_in_the_key_of_a_binding_with_arguments_breaks_the_list(
 
 /// A key that repeats must not stop the decoder (API-22).
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn every_form_of_the_queue_list_is_decoded(#[values(V43, V40)] version: Version) {
+async fn every_form_of_the_queue_list_is_decoded(#[case] version: Version) {
     in_vhost(version, "forms", async |v| {
         v.queue("quorum", QueueType::Quorum, []).await;
         v.queue("classic", QueueType::Classic, []).await;
@@ -137,8 +145,10 @@ async fn a_passive_count_is_exact_and_quorum_totals_lag_by_a_tick(#[values(V43, 
 /// API-05: stuck dead letters are in no ready count, in `messages` of the
 /// totals, and in `messages_dlx` of the statistics.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_stuck_dead_letter_is_seen(#[values(V43, V40)] version: Version) {
+async fn a_stuck_dead_letter_is_seen(#[case] version: Version) {
     in_vhost(version, "stuck", async |v| {
         v.safe_queue("q", "no-such-exchange", [("x-message-ttl", 50.into())]).await;
         for _ in 0..3 {

@@ -52,9 +52,11 @@ fn with_headers(id: &str, headers: &[(&str, &str)]) -> BasicProperties {
 }
 
 #[rstest]
+#[case::on_4_3("43")]
+#[case::differs_on_4_0("40")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_that_always_crashes_its_consumer_ends_in_quarantine(
-    #[values("43", "40")] version: &str,
+    #[case] version: &str,
     #[values("Broker", "Application")] mode: &str,
     #[values("{policy: {}}", "{arguments: {}}")] settings: &str,
 ) {
@@ -77,9 +79,11 @@ async fn a_message_that_always_crashes_its_consumer_ends_in_quarantine(
 }
 
 #[rstest]
+#[case::on_4_3("43")]
+#[case::differs_on_4_0("40")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_that_crashes_within_the_limit_in_every_stay_still_walks_the_whole_ladder(
-    #[values("43", "40")] version: &str,
+    #[case] version: &str,
     #[values(Act::Reject, Act::Nack)] verb: Act,
 ) {
     let lab = Lab::new(Broker::of_version(version), "budget", LADDER).await;
@@ -96,10 +100,10 @@ async fn a_message_that_crashes_within_the_limit_in_every_stay_still_walks_the_w
 }
 
 #[rstest]
+#[case::on_4_3("43")]
+#[case::differs_on_4_0("40")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_message_that_begins_to_crash_after_a_retry_ends_in_quarantine(
-    #[values("43", "40")] version: &str,
-) {
+async fn a_message_that_begins_to_crash_after_a_retry_ends_in_quarantine(#[case] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "later", LADDER).await;
     let script = |seen: &Seen| if seen.before == 0 { Act::Reject } else { Act::Crash };
     let consumer = Consumer::start(&lab, "orders", 1, script);
@@ -241,9 +245,11 @@ async fn a_forged_past_does_not_shorten_a_poisonous_message_s_life(#[values("43"
 }
 
 #[rstest]
+#[case::on_4_3("43")]
+#[case::differs_on_4_0("40")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn requeued_rejections_count_towards_the_limit_and_requeued_nacks_only_before_4_3(
-    #[values("43", "40")] version: &str,
+    #[case] version: &str,
 ) {
     let lab = Lab::new(Broker::of_version(version), "requeue", LADDER).await;
     let consumer = Consumer::start(&lab, "orders", 1, |_| Act::Requeue);

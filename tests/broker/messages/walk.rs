@@ -164,8 +164,10 @@ async fn a_client_that_publishes_to_the_tiers_itself_gets_each_message_back_afte
 }
 
 #[rstest]
+#[case::on_4_3("43")]
+#[case::differs_on_4_0("40")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_message_that_succeeds_at_the_third_attempt_is_done(#[values("43", "40")] version: &str) {
+async fn a_message_that_succeeds_at_the_third_attempt_is_done(#[case] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "third", &ladder(POLICY)).await;
     let control = Control::start(&lab).await;
     let script = |seen: &Seen| if seen.before == 2 { Act::Ack } else { Act::Reject };

@@ -6,11 +6,11 @@ use std::time::Duration;
 use redrive::replay::outcome::{Activity, ReplayOutcome};
 use redrive::replay::run::RunCanary;
 use redrive::topology::model::QueueType;
+use rstest::rstest;
 
-use crate::replay::lab::{
-    DLQ, Setting, Start, WORK, empty, failing_consumer, fill, nothing_held, on_both, queues,
-};
-use crate::support::{Version, Vhost, eventually, in_vhost, throughout};
+use crate::replay::lab::{DLQ, Setting, Start, WORK, empty, failing_consumer, fill, nothing_held, queues};
+use crate::support::Version::{self, V40, V43};
+use crate::support::{Vhost, eventually, in_vhost, throughout};
 
 /// A work queue whose rejected messages come back to the dead-letter queue.
 async fn failing_work(vhost: &Vhost) {
@@ -20,9 +20,10 @@ async fn failing_work(vhost: &Vhost) {
 }
 
 /// T17: the end marker keeps a replay from moving a message again after it returns to the DLQ.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_consumer_that_fails_everything_gets_each_message_once() {
-    on_both("replay-fence", async |vhost| {
+async fn a_consumer_that_fails_everything_gets_each_message_once(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-fence", async |vhost| {
         failing_work(&vhost).await;
         fill(&vhost, DLQ, 1_000).await;
         let consumer = failing_consumer(&vhost).await;
@@ -39,9 +40,10 @@ async fn a_consumer_that_fails_everything_gets_each_message_once() {
 }
 
 /// T18: returned messages trip the circuit breaker, and a failed canary test stops the replay.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn returns_pause_it_and_a_failed_test_stops_it() {
-    on_both("replay-breaker", async |vhost| {
+async fn returns_pause_it_and_a_failed_test_stops_it(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-breaker", async |vhost| {
         failing_work(&vhost).await;
         fill(&vhost, DLQ, 1_000).await;
         let consumer = failing_consumer(&vhost).await;
@@ -68,9 +70,10 @@ async fn returns_pause_it_and_a_failed_test_stops_it() {
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_test_that_goes_well_lets_it_go_on() {
-    on_both("replay-canary", async |vhost| {
+async fn a_test_that_goes_well_lets_it_go_on(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-canary", async |vhost| {
         failing_work(&vhost).await;
         fill(&vhost, DLQ, 300).await;
         let consumer = failing_consumer(&vhost).await;
@@ -95,9 +98,10 @@ async fn a_test_that_goes_well_lets_it_go_on() {
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn it_waits_for_a_consumer_and_for_room_in_the_target() {
-    on_both("replay-target", async |vhost| {
+async fn it_waits_for_a_consumer_and_for_room_in_the_target(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-target", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 100).await;
         let mut start = Start::all(10).paced(200, 10);
@@ -125,9 +129,10 @@ async fn it_waits_for_a_consumer_and_for_room_in_the_target() {
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn nothing_leaves_while_the_audit_trail_fails() {
-    on_both("replay-audit", async |vhost| {
+async fn nothing_leaves_while_the_audit_trail_fails(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-audit", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 200).await;
         let start = Start::all(50);
@@ -156,7 +161,7 @@ mod alone {
     /// T25: a memory alarm on the broker pauses the replay and does not count as a failure.
     #[tokio::test(flavor = "multi_thread")]
     async fn a_memory_alarm_pauses_it_and_counts_as_no_failure() {
-        in_vhost(Version::V43, "replay-alarm", async |vhost| {
+        in_vhost(V43, "replay-alarm", async |vhost| {
             queues(&vhost, QueueType::Quorum).await;
             fill(&vhost, DLQ, 1_000).await;
             // So slow that it can't end before the broker knows of its shortage.
@@ -164,7 +169,7 @@ mod alone {
             worker.shows("messages moved", |report| report.counts.replayed >= 10).await;
             // Goes back whatever happens: until then no test on this broker can publish.
             let mark = "set_vm_memory_high_watermark";
-            let alarm = Setting::by(Version::V43, &[mark, "absolute", "1MB"], &[mark, "absolute", "2GB"]);
+            let alarm = Setting::by(V43, &[mark, "absolute", "1MB"], &[mark, "absolute", "2GB"]);
             worker
                 .shows(
                     "a pause",
@@ -185,9 +190,10 @@ mod alone {
     }
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deadline_ends_it_with_nothing_held() {
-    on_both("replay-deadline", async |vhost| {
+async fn a_deadline_ends_it_with_nothing_held(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-deadline", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 500).await;
         let mut start = Start::all(50).paced(5, 5);

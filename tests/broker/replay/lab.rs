@@ -24,17 +24,10 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{PATIENCE, Version, Vhost, eventually, guard, in_vhost};
+use crate::support::{PATIENCE, Version, Vhost, eventually, guard};
 
 pub(crate) const DLQ: &str = "orders.dlq";
 pub(crate) const WORK: &str = "orders";
-
-/// Runs a test on both series.
-pub(crate) async fn on_both<F: Future<Output = ()>>(name: &str, test: impl Fn(Vhost) -> F) {
-    for version in [Version::V43, Version::V40] {
-        in_vhost(version, name, &test).await;
-    }
-}
 
 /// Queues without a delivery limit, as a replay demands.
 pub(crate) async fn queues(vhost: &Vhost, dlq: QueueType) {

@@ -2,10 +2,12 @@
 
 use redrive::replay::outcome::{Activity, ReplayOutcome};
 use redrive::topology::model::QueueType;
+use rstest::rstest;
 
 use crate::replay::asked::{Asked, numbered, put, take_all};
-use crate::replay::lab::{self, DLQ, Setting, Start, WORK, nothing_held, on_both, queues};
-use crate::support::{Version, Vhost, encode};
+use crate::replay::lab::{self, DLQ, Setting, Start, WORK, nothing_held, queues};
+use crate::support::Version::{self, V40, V43};
+use crate::support::{Vhost, encode, in_vhost};
 
 /// Far above every other body in these tests, which share the broker.
 const LOWERED: usize = 1 << 20;
@@ -30,9 +32,10 @@ mod alone {
     use super::*;
 
     /// T23: a message above the broker's current size limit is left in the DLQ, and the others are replayed.
+    #[rstest]
     #[tokio::test(flavor = "multi_thread")]
-    async fn what_is_too_large_by_now_stays_and_the_others_move() {
-        on_both("replay-large", async |vhost| {
+    async fn what_is_too_large_by_now_stays_and_the_others_move(#[values(V43, V40)] version: Version) {
+        in_vhost(version, "replay-large", async |vhost| {
             queues(&vhost, QueueType::Quorum).await;
             let sizes = [10, LOWERED, LOWERED + 1, 10, 2 * LOWERED, 10];
             fill(&vhost, &sizes).await;
@@ -99,12 +102,17 @@ async fn loses_its_target(vhost: Vhost, internal: bool, refusal: &str) {
     assert_eq!(all, (0..300).collect::<Vec<_>>());
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn an_exchange_that_goes_ends_the_run_and_the_rest_stays() {
-    on_both("replay-gone", |vhost| loses_its_target(vhost, false, "no exchange 'shop'")).await;
+async fn an_exchange_that_goes_ends_the_run_and_the_rest_stays(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-gone", |vhost| loses_its_target(vhost, false, "no exchange 'shop'")).await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn an_exchange_that_takes_no_more_publishes_ends_the_run_and_the_rest_stays() {
-    on_both("replay-internal", |vhost| loses_its_target(vhost, true, "internal exchange 'shop'")).await;
+async fn an_exchange_that_takes_no_more_publishes_ends_the_run_and_the_rest_stays(
+    #[values(V43, V40)] version: Version,
+) {
+    in_vhost(version, "replay-internal", |vhost| loses_its_target(vhost, true, "internal exchange 'shop'"))
+        .await;
 }

@@ -6,17 +6,20 @@ use std::time::Duration;
 use redrive::broker::BrokerError;
 use redrive::replay::outcome::ReplayOutcome;
 use redrive::topology::model::QueueType;
+use rstest::rstest;
 use serde_json::Value;
 
 use crate::replay::lab::{
-    DLQ, Pick, Setting, Start, WORK, consumer_timeouts, empty, fill, nothing_held, on_both, queues,
+    DLQ, Pick, Setting, Start, WORK, consumer_timeouts, empty, fill, nothing_held, queues,
 };
-use crate::support::{Version, Vhost, encode, eventually, in_vhost};
+use crate::support::Version::{self, V40, V43};
+use crate::support::{Vhost, encode, eventually, in_vhost};
 
 /// T2
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn messages_survive_a_worker_that_dies_while_it_holds_them() {
-    on_both("replay-dies", async |vhost| {
+async fn messages_survive_a_worker_that_dies_while_it_holds_them(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-dies", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 100).await;
         let mut worker = Start::all(100).picking(Pick::Odd).paced(1, 10).go(&vhost);
@@ -53,8 +56,8 @@ async fn close_connections(vhost: &Vhost, name: &str) -> usize {
     closed
 }
 
-async fn survives_the_loss_of(connection: &str) {
-    on_both("replay-lost", async |vhost| {
+async fn survives_the_loss_of(version: Version, connection: &str) {
+    in_vhost(version, "replay-lost", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 1_000).await;
         // Long enough for the broker to list the connection, which takes it seconds.
@@ -78,20 +81,22 @@ async fn survives_the_loss_of(connection: &str) {
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn the_reading_connection_may_go_at_any_time() {
-    survives_the_loss_of("redrive replay: reads").await;
+async fn the_reading_connection_may_go_at_any_time(#[values(V43, V40)] version: Version) {
+    survives_the_loss_of(version, "redrive replay: reads").await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn the_publishing_connection_may_go_at_any_time() {
-    survives_the_loss_of("redrive replay: publishes").await;
+async fn the_publishing_connection_may_go_at_any_time(#[values(V43, V40)] version: Version) {
+    survives_the_loss_of(version, "redrive replay: publishes").await;
 }
 
 /// A dead-letter queue whose consumers may hold a message for three seconds; 4.0 looks for
 /// such ones once a minute, unless it is told otherwise.
 async fn impatient(vhost: &Vhost) -> Option<Setting> {
-    let sooner = (vhost.version == Version::V40).then(|| {
+    let sooner = (vhost.version == V40).then(|| {
         let set = |millis| format!("application:set_env(rabbit, channel_tick_interval, {millis}).");
         Setting::change(vhost.version, &set(500), &set(60_000))
     });
@@ -102,9 +107,12 @@ async fn impatient(vhost: &Vhost) -> Option<Setting> {
 }
 
 /// T28: after a consumer timeout the replay reopens the queue and counts no message twice.
+#[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_consumer_that_times_out_is_reopened_and_nothing_counts_twice() {
-    on_both("replay-timeout", async |vhost| {
+async fn a_consumer_that_times_out_is_reopened_and_nothing_counts_twice(#[case] version: Version) {
+    in_vhost(version, "replay-timeout", async |vhost| {
         let sooner = impatient(&vhost).await;
         fill(&vhost, DLQ, 60).await;
         // At this pace the last one would be held for half a minute, ten times what is allowed.
@@ -132,7 +140,7 @@ async fn a_consumer_that_times_out_is_reopened_and_nothing_counts_twice() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_consumer_that_sets_its_own_timeout_is_not_cut_off() {
-    in_vhost(Version::V43, "replay-own-timeout", async |vhost| {
+    in_vhost(V43, "replay-own-timeout", async |vhost| {
         let _ = impatient(&vhost).await;
         fill(&vhost, DLQ, 40).await;
         let mut start = Start::all(100).paced(5, 10);
@@ -147,9 +155,12 @@ async fn a_consumer_that_sets_its_own_timeout_is_not_cut_off() {
 }
 
 /// T28: 4.0 takes no wish from a consumer, and neither does a classic queue.
+#[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test(flavor = "multi_thread")]
-async fn where_the_timeout_can_not_be_set_everything_is_returned_in_time() {
-    on_both("replay-renewal", async |vhost| {
+async fn where_the_timeout_can_not_be_set_everything_is_returned_in_time(#[case] version: Version) {
+    in_vhost(version, "replay-renewal", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 60).await;
         let mut start = Start::all(100).picking(Pick::Odd).paced(5, 10);
@@ -170,9 +181,10 @@ async fn where_the_timeout_can_not_be_set_everything_is_returned_in_time() {
 }
 
 /// T36
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_second_replay_of_the_same_queue_is_refused() {
-    on_both("replay-lock", async |vhost| {
+async fn a_second_replay_of_the_same_queue_is_refused(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-lock", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 100).await;
         let mut first = Start::all(10).paced(1, 10).go(&vhost);

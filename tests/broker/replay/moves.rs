@@ -4,13 +4,18 @@ use std::time::Duration;
 
 use redrive::replay::outcome::{ReplayOutcome, RunEnd};
 use redrive::topology::model::QueueType;
+use rstest::rstest;
 
-use crate::replay::lab::{DLQ, Pick, Start, WORK, empty, fill, nothing_held, on_both, queues};
-use crate::support::{PATIENCE, eventually};
+use crate::replay::lab::{DLQ, Pick, Start, WORK, empty, fill, nothing_held, queues};
+use crate::support::Version::{self, V40, V43};
+use crate::support::{PATIENCE, eventually, in_vhost};
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn every_selected_message_moves_once_with_a_record_before_it_leaves() {
-    on_both("replay-all", async |vhost| {
+async fn every_selected_message_moves_once_with_a_record_before_it_leaves(
+    #[values(V43, V40)] version: Version,
+) {
+    in_vhost(version, "replay-all", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 1_500).await;
         let worker = Start::all(500).go(&vhost);
@@ -29,9 +34,10 @@ async fn every_selected_message_moves_once_with_a_record_before_it_leaves() {
 }
 
 /// T3: unroutable messages are left in the DLQ, and the run ends as Unroutable.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn messages_that_find_no_queue_stay_where_they_are() {
-    on_both("replay-unroutable", async |vhost| {
+async fn messages_that_find_no_queue_stay_where_they_are(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-unroutable", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         vhost.exchange("nowhere", "direct", []).await;
         fill(&vhost, DLQ, 1_000).await;
@@ -47,9 +53,10 @@ async fn messages_that_find_no_queue_stay_where_they_are() {
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn every_unroutable_message_is_counted_where_that_is_allowed() {
-    on_both("replay-all-unroutable", async |vhost| {
+async fn every_unroutable_message_is_counted_where_that_is_allowed(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-all-unroutable", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         vhost.exchange("nowhere", "direct", []).await;
         fill(&vhost, DLQ, 1_000).await;
@@ -65,9 +72,10 @@ async fn every_unroutable_message_is_counted_where_that_is_allowed() {
 }
 
 /// T15
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_filter_that_matches_nothing_ends_and_leaves_all_in_order() {
-    on_both("replay-none", async |vhost| {
+async fn a_filter_that_matches_nothing_ends_and_leaves_all_in_order(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-none", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 6_000).await;
         let (outcome, counts) = Start::all(500).picking(Pick::None).go(&vhost).finishes().await;
@@ -79,9 +87,10 @@ async fn a_filter_that_matches_nothing_ends_and_leaves_all_in_order() {
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn reading_and_moving_end_at_their_limits() {
-    on_both("replay-limits", async |vhost| {
+async fn reading_and_moving_end_at_their_limits(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-limits", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 1_000).await;
         let mut start = Start::all(50);
@@ -99,9 +108,10 @@ async fn reading_and_moving_end_at_their_limits() {
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_missing_origin_queue_is_said_so() {
-    on_both("replay-missing", async |vhost| {
+async fn a_missing_origin_queue_is_said_so(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-missing", async |vhost| {
         let (outcome, _) = Start::all(50).go(&vhost).finishes().await;
         assert_eq!(outcome, ReplayOutcome::Failed("the queue \"orders.dlq\" does not exist".to_owned()));
     })
@@ -109,9 +119,10 @@ async fn a_missing_origin_queue_is_said_so() {
 }
 
 /// T26: cancelling a replay at full speed neither loses nor duplicates messages.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cancel_at_full_speed_loses_and_doubles_nothing() {
-    on_both("replay-cancel", async |vhost| {
+async fn a_cancel_at_full_speed_loses_and_doubles_nothing(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-cancel", async |vhost| {
         const COUNT: usize = 15_000;
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, COUNT).await;
@@ -137,9 +148,10 @@ async fn a_cancel_at_full_speed_loses_and_doubles_nothing() {
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_is_told_to_stop_settles_and_another_goes_on() {
-    on_both("replay-stop", async |vhost| {
+async fn a_worker_that_is_told_to_stop_settles_and_another_goes_on(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-stop", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 600).await;
         let mut worker = Start::all(50).picking(Pick::Odd).paced(5, 20).go(&vhost);

@@ -6,10 +6,12 @@ use redrive::replay::message::{HeaderValue, Message};
 use redrive::replay::outcome::ReplayOutcome;
 use redrive::replay::run::ReplayTarget;
 use redrive::topology::model::QueueType;
+use rstest::rstest;
 
 use crate::replay::asked::{Asked, headers, numbered, put, take_all, text};
-use crate::replay::lab::{DLQ, Start, WORK, nothing_held, on_both, queues};
-use crate::support::Vhost;
+use crate::replay::lab::{DLQ, Start, WORK, nothing_held, queues};
+use crate::support::Version::{self, V40, V43};
+use crate::support::{Vhost, in_vhost};
 
 fn ids(messages: &[Message]) -> Vec<&str> {
     messages.iter().filter_map(|message| message.properties.message_id.as_deref()).collect()
@@ -22,10 +24,13 @@ const PACKED: &[u8] = &[
 ];
 
 /// T34: binary bodies match no body filter and are replayed unchanged.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn bodies_that_are_no_text_match_no_filter_and_arrive_as_they_were() {
+async fn bodies_that_are_no_text_match_no_filter_and_arrive_as_they_were(
+    #[values(V43, V40)] version: Version,
+) {
     const JSON: &[u8] = br#"{"tenant": 42}"#;
-    on_both("replay-bodies", async |vhost| {
+    in_vhost(version, "replay-bodies", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let bodies: [&[u8]; 6] = [PACKED, &[0xC3, 0x28, b'"', 0xFF], b"", JSON, br#"{"tenant": 4"#, &[0; 3]];
         for (number, body) in bodies.iter().enumerate() {
@@ -54,9 +59,10 @@ async fn bodies_that_are_no_text_match_no_filter_and_arrive_as_they_were() {
 }
 
 /// T33: what plugins and traces wrote.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn headers_of_plugins_go_and_those_of_traces_stay() {
-    on_both("replay-plugins", async |vhost| {
+async fn headers_of_plugins_go_and_those_of_traces_stay(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-plugins", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
         let written = headers([
@@ -97,9 +103,10 @@ fn to_choosy() -> Asked {
 }
 
 /// T33: messages that the target exchange can't route are counted as unroutable and left in the DLQ.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn what_an_exchange_drops_is_counted_and_stays() {
-    on_both("replay-dropped", async |vhost| {
+async fn what_an_exchange_drops_is_counted_and_stays(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-dropped", async |vhost| {
         choosy(&vhost).await;
         let (outcome, counts) = to_choosy().go(&vhost).finishes().await;
         assert_eq!(outcome, ReplayOutcome::CompletedWithFailures);
@@ -160,9 +167,10 @@ fn pasts() -> Vec<(BasicProperties, Vec<u8>)> {
 }
 
 /// T38: a replay to the origin uses other libraries' headers, and skips messages without a usable origin.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn what_names_its_origin_goes_back_and_what_does_not_stays() {
-    on_both("replay-pasts", async |vhost| {
+async fn what_names_its_origin_goes_back_and_what_does_not_stays(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-pasts", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         vhost.exchange("shop", "topic", []).await;
         vhost.bind("shop", WORK, "#", []).await;

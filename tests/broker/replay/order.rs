@@ -5,9 +5,11 @@ use lapin::options::{BasicConsumeOptions, BasicGetOptions};
 use lapin::types::FieldTable;
 use redrive::replay::outcome::{Activity, ReplayOutcome};
 use redrive::topology::model::QueueType;
+use rstest::rstest;
 
-use crate::replay::lab::{DLQ, Pick, Start, WORK, empty, fill, nothing_held, on_both, queues};
-use crate::support::Vhost;
+use crate::replay::lab::{DLQ, Pick, Start, WORK, empty, fill, nothing_held, queues};
+use crate::support::Version::{self, V40, V43};
+use crate::support::{Vhost, in_vhost};
 
 async fn odd_ones_leave(vhost: &Vhost, count: usize, window: u32) {
     fill(vhost, DLQ, count).await;
@@ -20,9 +22,10 @@ async fn odd_ones_leave(vhost: &Vhost, count: usize, window: u32) {
 }
 
 /// T12: messages that a replay leaves in a classic queue keep their order.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_classic_queue_keeps_its_order() {
-    on_both("replay-classic", async |vhost| {
+async fn a_classic_queue_keeps_its_order(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-classic", async |vhost| {
         queues(&vhost, QueueType::Classic).await;
         odd_ones_leave(&vhost, 100, 500).await;
     })
@@ -30,9 +33,12 @@ async fn a_classic_queue_keeps_its_order() {
 }
 
 /// T13: messages that a replay leaves in a quorum queue keep their order.
+#[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_quorum_queue_keeps_its_order() {
-    on_both("replay-quorum", async |vhost| {
+async fn a_quorum_queue_keeps_its_order(#[case] version: Version) {
+    in_vhost(version, "replay-quorum", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         odd_ones_leave(&vhost, 100, 500).await;
     })
@@ -40,9 +46,10 @@ async fn a_quorum_queue_keeps_its_order() {
 }
 
 /// T14: messages left in the queue keep their order when the replay reads it in several windows.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn many_windows_keep_their_order() {
-    on_both("replay-windows", async |vhost| {
+async fn many_windows_keep_their_order(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-windows", async |vhost| {
         for kind in [QueueType::Quorum, QueueType::Classic] {
             queues(&vhost, kind).await;
             odd_ones_leave(&vhost, 100, 20).await;
@@ -55,9 +62,10 @@ async fn many_windows_keep_their_order() {
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn holding_again_and_again_changes_no_order() {
-    on_both("replay-holds", async |vhost| {
+async fn holding_again_and_again_changes_no_order(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-holds", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 400).await;
         let mut worker = Start::all(20).picking(Pick::Odd).paced(5, 5).go(&vhost);
@@ -85,9 +93,12 @@ async fn holding_again_and_again_changes_no_order() {
 
 /// Why nothing here reads by `basic.get`: to a quorum queue each one is a consumer of its own, and
 /// what several held comes back in an order that nobody can tell.
+#[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test(flavor = "multi_thread")]
-async fn what_one_consumer_held_comes_back_in_order_and_what_was_fetched_does_not() {
-    on_both("replay-fetched", async |vhost| {
+async fn what_one_consumer_held_comes_back_in_order_and_what_was_fetched_does_not(#[case] version: Version) {
+    in_vhost(version, "replay-fetched", async |vhost| {
         const MESSAGES: u16 = 100;
         queues(&vhost, QueueType::Quorum).await;
         let sorted: Vec<usize> = (0..usize::from(MESSAGES)).collect();

@@ -15,11 +15,13 @@ use redrive::replay::outcome::ReplayOutcome;
 use redrive::replay::rewrite::header;
 use redrive::replay::run::{MessageDecision, RunFence};
 use redrive::topology::model::QueueType;
+use rstest::rstest;
 use serde_json::json;
 
 use crate::replay::asked::{Asked, every_type, numbered, put, take_all};
-use crate::replay::lab::{DLQ, Start, WORK, nothing_held, on_both, queues};
-use crate::support::{Vhost, encode, guard, throughout};
+use crate::replay::lab::{DLQ, Start, WORK, nothing_held, queues};
+use crate::support::Version::{self, V40, V43};
+use crate::support::{Vhost, encode, guard, in_vhost, throughout};
 
 /// What a replay adds, whatever the message is.
 const ADDED: [&str; 5] = [header::ID, header::COUNT, header::AT, header::REQUEST, header::ON_FAILURE];
@@ -73,9 +75,10 @@ fn same_but(arrived: &Message, published: &BasicProperties, added: &[&str]) {
 }
 
 /// T30
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn every_property_and_type_of_header_arrives_as_it_was() {
-    on_both("replay-types", async |vhost| {
+async fn every_property_and_type_of_header_arrives_as_it_was(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-types", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let user = vhost.version.endpoint().credentials.username.clone();
         let published = every_property(&user);
@@ -95,10 +98,11 @@ async fn every_property_and_type_of_header_arrives_as_it_was() {
 }
 
 /// T30, of a message that the broker has moved before.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn what_died_is_the_same_again_but_for_its_origin() {
+async fn what_died_is_the_same_again_but_for_its_origin(#[values(V43, V40)] version: Version) {
     use redrive::replay::origin::header::{EXCHANGE, KEYS, QUEUE, REASON, TIME};
-    on_both("replay-died", async |vhost| {
+    in_vhost(version, "replay-died", async |vhost| {
         dying(&vhost).await;
         vhost.queue("fresh", QueueType::Quorum, []).await;
         let published = numbered(0).with_headers(every_type()).with_priority(3);
@@ -144,9 +148,10 @@ async fn refused_with(vhost: &Vhost, properties: BasicProperties) -> String {
 }
 
 /// T5: a message with another user's `user_id` is replayed with that value in a header instead.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_message_of_another_user_stops_none() {
-    on_both("replay-user", async |vhost| {
+async fn a_message_of_another_user_stops_none(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-user", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let user = format!("app-{}-{:?}", std::process::id(), vhost.version);
         for number in 1..=10 {
@@ -193,9 +198,12 @@ async fn move_what_expires(vhost: &Vhost, keep: bool) -> u32 {
 }
 
 /// T6: a replay removes the per-message TTL, unless it is set to keep it.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_message_that_expires_soon_waits_for_its_consumer_unless_it_keeps_its_time() {
-    on_both("replay-expires", async |vhost| {
+async fn a_message_that_expires_soon_waits_for_its_consumer_unless_it_keeps_its_time(
+    #[values(V43, V40)] version: Version,
+) {
+    in_vhost(version, "replay-expires", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let millis = move_what_expires(&vhost, false).await;
         let longer = f64::from(millis) / 1e3 + 2.0;
@@ -208,9 +216,12 @@ async fn a_message_that_expires_soon_waits_for_its_consumer_unless_it_keeps_its_
 }
 
 /// T9: Redrive counts replays although `x-death` restarts, and moves a message over the limit to another queue.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn the_third_replay_of_a_message_leads_aside_although_it_died_once_by_the_brokers_count() {
-    on_both("replay-thrice", async |vhost| {
+async fn the_third_replay_of_a_message_leads_aside_although_it_died_once_by_the_brokers_count(
+    #[values(V43, V40)] version: Version,
+) {
+    in_vhost(version, "replay-thrice", async |vhost| {
         dying(&vhost).await;
         vhost.queue("aside", QueueType::Quorum, []).await;
         put(&vhost.channel, WORK, numbered(0), b"body").await;
@@ -277,9 +288,10 @@ impl MessageClassifier for Edited {
 }
 
 /// T32: the broker stores no message with this address, so that it comes in on the way.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn who_wants_an_answer_on_the_publishing_channel_stays() {
-    on_both("replay-reply", async |vhost| {
+async fn who_wants_an_answer_on_the_publishing_channel_stays(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-reply", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         for number in 0..4 {
             put(&vhost.channel, DLQ, numbered(number), b"body").await;
@@ -302,9 +314,10 @@ async fn who_wants_an_answer_on_the_publishing_channel_stays() {
 }
 
 /// T32: what an application really stores when it waits for an answer on its channel.
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stored_address_of_an_answer_stays_as_it_is() {
-    on_both("replay-stored-reply", async |vhost| {
+async fn a_stored_address_of_an_answer_stays_as_it_is(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "replay-stored-reply", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let options = BasicConsumeOptions { no_ack: true, ..BasicConsumeOptions::default() };
         let channel = vhost.connection.create_channel().await.unwrap();

@@ -71,8 +71,10 @@ fn work() -> ReplayTarget {
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn nothing_speaks_against_what_a_pipeline_declares(#[values(V43, V40)] version: Version) {
+async fn nothing_speaks_against_what_a_pipeline_declares(#[case] version: Version) {
     in_vhost(version, "right", async |v| {
         v.policy("p", "^dlq$", ApplyTo::Queues, [("delivery-limit", (-1).into())]).await;
         v.queue("dlq", QueueType::Quorum, []).await;
@@ -89,8 +91,10 @@ async fn nothing_speaks_against_what_a_pipeline_declares(#[values(V43, V40)] ver
 
 /// T1: what the policy in effect says counts, also a foreign one of higher priority.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_delivery_limit_forbids_reading(#[values(V43, V40)] version: Version) {
+async fn a_delivery_limit_forbids_reading(#[case] version: Version) {
     in_vhost(version, "limit", async |v| {
         v.queue("dlq", QueueType::Quorum, []).await;
         v.queue("work", QueueType::Quorum, []).await;
@@ -153,8 +157,10 @@ async fn comes_back(v: &Vhost, queue: &str) -> bool {
 
 /// T1: what the refusal is good for. The count comes along on 4.3, so that one look is enough.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn looking_at_what_died_of_its_deliveries_destroys_it(#[values(V43, V40)] version: Version) {
+async fn looking_at_what_died_of_its_deliveries_destroys_it(#[case] version: Version) {
     in_vhost(version, "destroyed", async |v| {
         died_of_its_deliveries(&v).await;
         let mut looks = 0;

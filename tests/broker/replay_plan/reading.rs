@@ -105,9 +105,11 @@ fn lasting(mut message: Message) -> Message {
 }
 
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
 async fn order_bodies_properties_and_depth_are_the_same_afterwards(
-    #[values(V43, V40)] version: Version,
+    #[case] version: Version,
     #[values(QueueType::Quorum, QueueType::Classic)] kind: QueueType,
 ) {
     in_vhost(version, "examine", async |v| {
@@ -165,8 +167,10 @@ async fn a_scan_that_ends_early_leaves_the_order_as_it_was(
 
 /// T1 and T2: without a limit no number of reads destroys anything, also not one that breaks off.
 #[rstest]
+#[case::on_4_3(V43)]
+#[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_message_survives_any_number_of_reads_and_a_broken_one(#[values(V43, V40)] version: Version) {
+async fn a_message_survives_any_number_of_reads_and_a_broken_one(#[case] version: Version) {
     in_vhost(version, "again", async |v| {
         readable(&v, "q", QueueType::Quorum).await;
         fill(&v, "q", 3).await;

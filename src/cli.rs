@@ -45,6 +45,7 @@ use std::time::Duration;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+pub use self::replay::text::plan as replay_plan_text;
 use self::steer::ReplayAction;
 
 /// The name under which kubectl runs this as `kubectl redrive`.

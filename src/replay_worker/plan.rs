@@ -8,8 +8,8 @@ use kube::ResourceExt;
 use super::audit::Stream;
 use crate::api::conditions::{ReplayReason, cut, now};
 use crate::api::{
-    self, Bucket, DlqReplay, Duration, Finding, HeaderBuckets, Histogram, ReplayPlan, ReplayRun,
-    RetryPipeline, RunName, Severity,
+    DlqReplay, Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayPlan, ReplayRun, RetryPipeline,
+    RunName, Severity,
 };
 use crate::broker::replay::examine::{Examination, ExamineError, HOLD};
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
@@ -18,22 +18,12 @@ use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, ReadingConn
 use crate::replay::classifier::ReplayClassifier;
 use crate::replay::plan::facts::PreflightFacts;
 use crate::replay::plan::preflight::{self, findings};
-use crate::replay::plan::sketch::TopValues;
-use crate::replay::plan::survey::{Summary, Survey};
+use crate::replay::plan::survey::Survey;
 use crate::replay::plan::{self, PlannedReplay};
 use crate::replay::rewrite::Wire;
 use crate::replay::run::{ReplayTarget, RunFence};
 use crate::replay::selection::CompiledSelection;
 use crate::topology::validate::Problem;
-
-/// The most findings and routes that a status holds.
-const MOST: usize = 64;
-
-/// The longest value in a histogram and name of a route, in bytes.
-const MAX_VALUE: usize = 255;
-
-/// The longest text of a finding, in bytes.
-const MAX_FINDING: usize = 1_024;
 
 /// What a plan is made from.
 pub(crate) struct PlanRequest {
@@ -101,7 +91,7 @@ pub(crate) async fn make_plan(request: PlanRequest) -> Result<ReplayPlan, PlanFa
     let management = Management::new(endpoint, guard.clone())?;
     let plan = read(&run, &management, endpoint, guard, pipeline.spec.vhost()).await;
     let mut plan = plan.map_err(|failure| failure.with_connection_source(pipeline))?;
-    plan.findings.truncate(MOST - 1);
+    plan.findings.truncate(MAX_PLAN_ITEMS - 1);
     plan.findings.extend(check_audit(audit.as_ref(), guard).await);
     Ok(plan)
 }
@@ -153,7 +143,8 @@ async fn read(
         limit: run.limits.messages,
         scan: run.limits.scan,
     };
-    let mut plan = status(PlannedReplay::new(&request, &facts, summary), run);
+    let mut plan = ReplayPlan::from(PlannedReplay::new(&request, &facts, summary));
+    plan.settings_hash = Some(settings_hash(run));
     plan.findings.extend(routing_keys);
     Ok(plan)
 }
@@ -214,7 +205,7 @@ pub(super) async fn check_again(
         tracing::warn!("{}", finding.message);
     }
     let routes: Vec<String> =
-        facts.target.routes().iter().take(MOST).map(|route| cut(route, MAX_VALUE)).collect();
+        facts.target.routes().iter().take(MAX_PLAN_ITEMS).map(|route| cut(route, MAX_PLAN_VALUE)).collect();
     let danger = dangers(run, &facts).or_else(|| {
         (routes != planned).then(|| {
             format!(
@@ -284,64 +275,4 @@ pub(crate) fn run(replay: &DlqReplay, pipeline: &RetryPipeline) -> Result<Replay
         (replay.namespace().unwrap_or_default(), replay.name_any(), replay.uid().unwrap_or_default());
     let name = RunName { namespace: &namespace, name: &name, uid: &uid };
     replay.spec.to_run(name, &checked, &policy).map_err(|problems| texts("", problems))
-}
-
-/// The plan as the status shows it.
-fn status(plan: PlannedReplay, run: &ReplayRun) -> ReplayPlan {
-    let count = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
-    let summary = plan.summary.unwrap_or_default();
-    ReplayPlan {
-        hash: plan.hash,
-        settings_hash: Some(settings_hash(run)),
-        made: now(),
-        in_source: count(plan.in_source),
-        matching: count(summary.matching),
-        matching_bytes: Some(count(summary.matching_bytes)),
-        route_count: i64::try_from(plan.routes.len()).unwrap_or(i64::MAX),
-        routes: plan.routes.iter().take(MOST).map(|route| cut(route, MAX_VALUE)).collect(),
-        colliding_ids: count(summary.colliding),
-        histogram: (summary.matching > 0).then(|| histogram(&summary)),
-        findings: plan.findings.iter().take(MOST).map(finding).collect(),
-        expected_duration: plan.expected.map(|time| {
-            // In whole seconds, and never nothing.
-            Duration::from_secs(i64::try_from(time.as_secs().max(1)).unwrap_or(i64::MAX))
-        }),
-    }
-}
-
-fn finding(found: &preflight::PreflightFinding) -> Finding {
-    Finding {
-        severity: match found.severity {
-            preflight::PreflightSeverity::Info => Severity::Info,
-            preflight::PreflightSeverity::Warning => Severity::Warning,
-            preflight::PreflightSeverity::Error => Severity::Error,
-        },
-        check: found.check.to_owned(),
-        message: cut(&found.message, MAX_FINDING),
-    }
-}
-
-fn histogram(summary: &Summary) -> Histogram {
-    let found = &summary.histogram;
-    let header =
-        |(name, top): &(String, TopValues)| HeaderBuckets { name: name.clone(), values: buckets(top) };
-    Histogram {
-        reasons: buckets(&found.reasons),
-        error_types: buckets(&found.error_types),
-        origins: buckets(&found.origins),
-        ages: buckets(&found.ages),
-        headers: found.headers.iter().map(header).collect(),
-    }
-}
-
-fn buckets(top: &TopValues) -> Vec<api::Bucket> {
-    let bucket = |value: &str, count: u64| Bucket {
-        value: cut(value, MAX_VALUE),
-        count: i64::try_from(count).unwrap_or(i64::MAX),
-    };
-    let mut buckets: Vec<Bucket> = top.values.iter().map(|one| bucket(&one.value, one.count)).collect();
-    if top.other > 0 {
-        buckets.push(bucket("other", top.other));
-    }
-    buckets
 }

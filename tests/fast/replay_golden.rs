@@ -1,4 +1,4 @@
-//! Plans of replays as text, one file per scenario in `tests/golden/replay`, and what their
+//! Plans of replays as the command line prints them, one file per scenario in `tests/golden/replay`, and what their
 //! hash covers.
 //!
 //! `UPDATE_GOLDEN=1 cargo test --test fast replay_golden::` writes them again; read the difference
@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use redrive::api::{DlqReplay, ReplayPlan};
+use redrive::cli::replay_plan_text;
 use redrive::replay::classifier::ReplayClassifier;
 use redrive::replay::message::{HeaderTable, HeaderValue, Message, Properties};
 use redrive::replay::plan::facts::{
@@ -19,14 +21,25 @@ use redrive::replay::plan::survey::Survey;
 use redrive::replay::plan::{PlanInput, PlannedReplay};
 use redrive::replay::rewrite::{Wire, header};
 use redrive::replay::run::{
-    FailureHandling, ReplayTarget, Rewriting, RunCanary, RunFence, RunGuard, RunPace, RunRamp,
+    FailureHandling, KeptReason, ReplayTarget, Rewriting, RunCanary, RunFence, RunGuard, RunPace, RunRamp,
 };
 use redrive::replay::selection::{CompiledSelection, Criteria};
+use serde_json::{Value, json};
 
 const FENCE: RunFence = RunFence { count: 1_000, time: 1_764_460_800_000 };
 
+/// Compares the text that reaches a user: by way of the status, through the command line.
 #[track_caller]
-fn golden(name: &str, text: &str) {
+fn golden(name: &str, to: &str, plan: PlannedReplay) {
+    let replay = json!({
+        "metadata": {"name": "orders-1", "namespace": "shop"},
+        "spec": {
+            "pipelineRef": {"name": "orders"}, "to": serde_yaml::from_str::<Value>(to).expect("YAML"),
+            "requestedBy": "requester@example.com", "justification": "the fix is deployed",
+        },
+    });
+    let replay: DlqReplay = serde_json::from_value(replay).expect("a replay");
+    let text = replay_plan_text(&replay, &ReplayPlan::from(plan));
     let path =
         PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden/replay").join(format!("{name}.txt"));
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
@@ -147,6 +160,12 @@ fn plan(facts: &PreflightFacts, survey: Option<&Survey>) -> PlannedReplay {
     PlannedReplay::new(&request, facts, survey.map(Survey::summary))
 }
 
+/// How many messages were read, and how many stay in the queue for each reason.
+fn read_and_left(survey: &Survey) -> (u64, BTreeMap<KeptReason, u64>) {
+    let summary = survey.summary();
+    (summary.examined, summary.left)
+}
+
 fn to_work() -> ReplayTarget {
     ReplayTarget::Queue("orders".into())
 }
@@ -155,7 +174,8 @@ fn to_work() -> ReplayTarget {
 fn everything_goes_back_to_the_work_queue() {
     let mut survey = survey(Criteria::default(), to_work());
     (0..120).for_each(|number| survey.observe(dead_letter(number)));
-    golden("work-queue", &plan(&facts(), Some(&survey)).to_string());
+    assert_eq!(read_and_left(&survey), (120, BTreeMap::new()));
+    golden("work-queue", "workQueue: {}", plan(&facts(), Some(&survey)));
 }
 
 #[test]
@@ -169,7 +189,8 @@ fn one_error_type_of_the_last_hour_is_selected() {
     };
     let mut survey = survey(criteria, to_work());
     (0..120).for_each(|number| survey.observe(dead_letter(number)));
-    golden("selected", &plan(&facts(), Some(&survey)).to_string());
+    assert_eq!(read_and_left(&survey), (120, BTreeMap::from([(KeptReason::NotSelected, 114)])));
+    golden("selected", "workQueue: {}", plan(&facts(), Some(&survey)));
 }
 
 #[test]
@@ -195,7 +216,9 @@ fn odd_messages_are_told_one_kind_by_another() {
     odd.into_iter().for_each(|message| survey.observe(message));
     let shop = ExchangeFacts { name: "shop".into(), internal: false, alternate: Some("unrouted".into()) };
     let facts = PreflightFacts { target: TargetFacts::Origin(vec![shop]), ..facts() };
-    golden("odd-messages", &plan(&facts, Some(&survey)).to_string());
+    let left = [(KeptReason::UnknownOrigin, 2), (KeptReason::TooManyReplays, 1), (KeptReason::Unmovable, 1)];
+    assert_eq!(read_and_left(&survey), (7, BTreeMap::from(left)));
+    golden("odd-messages", "origin: {}", plan(&facts, Some(&survey)));
 }
 
 #[test]
@@ -215,7 +238,7 @@ fn a_queue_that_reading_would_destroy_is_not_read() {
     let facts = PreflightFacts { origin_queue: Some(origin), target, alarms, own_timeout: false, ..facts() };
     let plan = plan(&facts, None);
     assert!(plan.is_refused());
-    golden("refused", &plan.to_string());
+    golden("refused", "exchange: {name: shop, routingKey: orders.created}", plan);
 }
 
 fn finding(severity: PreflightSeverity, check: &'static str, message: &str) -> PreflightFinding {

@@ -2,11 +2,13 @@
 
 mod counts;
 mod pace;
+mod plan;
 mod run;
 mod select;
 mod status;
 
 pub use pace::*;
+pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE};
 pub use run::{ReplayRun, RunName};
 pub use select::*;
 pub use status::*;

@@ -67,8 +67,9 @@ pub(in crate::cli) fn most(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
     limit.into_iter().chain(approved).fold(plan.matching, i64::min)
 }
 
-/// The plan of a replay.
-pub(in crate::cli) fn plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
+/// The plan of a replay, as `redrive replay` and `redrive approve` print it.
+#[must_use]
+pub fn plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     let mut out = head(replay);
     out.push('\n');
     row(&mut out, "In the queue", &number(plan.in_source));

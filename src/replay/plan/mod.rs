@@ -10,7 +10,6 @@ pub mod hash;
 pub mod preflight;
 pub mod sketch;
 pub mod survey;
-mod text;
 
 use std::time::Duration;
 

@@ -1,0 +1,79 @@
+//! Converts a plan to its form in the status, within the limits of the schema.
+
+use super::{Bucket, Finding, HeaderBuckets, Histogram, ReplayPlan, Severity};
+use crate::api::Duration;
+use crate::api::conditions::{cut, now};
+use crate::replay::plan::PlannedReplay;
+use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
+use crate::replay::plan::sketch::TopValues;
+use crate::replay::plan::survey::Summary;
+
+/// The maximum number of findings, and of routes, in a status.
+pub(crate) const MAX_PLAN_ITEMS: usize = 64;
+
+/// The longest value in a histogram and name of a route, in bytes.
+pub(crate) const MAX_PLAN_VALUE: usize = 255;
+
+/// The longest text of a finding, in bytes.
+pub(crate) const MAX_FINDING: usize = 1_024;
+
+impl From<PlannedReplay> for ReplayPlan {
+    fn from(plan: PlannedReplay) -> Self {
+        let count = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
+        let summary = plan.summary.unwrap_or_default();
+        Self {
+            hash: plan.hash,
+            settings_hash: None,
+            made: now(),
+            in_source: count(plan.in_source),
+            matching: count(summary.matching),
+            matching_bytes: Some(count(summary.matching_bytes)),
+            route_count: i64::try_from(plan.routes.len()).unwrap_or(i64::MAX),
+            routes: plan.routes.iter().take(MAX_PLAN_ITEMS).map(|route| cut(route, MAX_PLAN_VALUE)).collect(),
+            colliding_ids: count(summary.colliding),
+            histogram: (summary.matching > 0).then(|| histogram(&summary)),
+            findings: plan.findings.iter().take(MAX_PLAN_ITEMS).map(finding).collect(),
+            expected_duration: plan.expected.map(|time| {
+                // In whole seconds, and never nothing.
+                Duration::from_secs(i64::try_from(time.as_secs().max(1)).unwrap_or(i64::MAX))
+            }),
+        }
+    }
+}
+
+fn finding(found: &PreflightFinding) -> Finding {
+    Finding {
+        severity: match found.severity {
+            PreflightSeverity::Info => Severity::Info,
+            PreflightSeverity::Warning => Severity::Warning,
+            PreflightSeverity::Error => Severity::Error,
+        },
+        check: found.check.to_owned(),
+        message: cut(&found.message, MAX_FINDING),
+    }
+}
+
+fn histogram(summary: &Summary) -> Histogram {
+    let found = &summary.histogram;
+    let header =
+        |(name, top): &(String, TopValues)| HeaderBuckets { name: name.clone(), values: buckets(top) };
+    Histogram {
+        reasons: buckets(&found.reasons),
+        error_types: buckets(&found.error_types),
+        origins: buckets(&found.origins),
+        ages: buckets(&found.ages),
+        headers: found.headers.iter().map(header).collect(),
+    }
+}
+
+fn buckets(top: &TopValues) -> Vec<Bucket> {
+    let bucket = |value: &str, count: u64| Bucket {
+        value: cut(value, MAX_PLAN_VALUE),
+        count: i64::try_from(count).unwrap_or(i64::MAX),
+    };
+    let mut buckets: Vec<Bucket> = top.values.iter().map(|one| bucket(&one.value, one.count)).collect();
+    if top.other > 0 {
+        buckets.push(bucket("other", top.other));
+    }
+    buckets
+}

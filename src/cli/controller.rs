@@ -17,6 +17,7 @@ use super::cluster::ClusterAccess;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
 use super::{CommandOutcome, fail};
 use crate::api::Duration;
+use crate::controller::vhost::PROOF_INTERVAL;
 use crate::controller::{AuditStream, EventSettings, OperatorSettings, ReplaySettings, WorkerMode};
 use crate::ops::traces::Traces;
 
@@ -233,6 +234,7 @@ impl ControllerArguments {
             allow_local_brokers: self.allow_local_brokers,
             cluster_wide_rights: self.cluster_wide_rights,
             poll_interval: self.poll_interval.to_std(),
+            proof_interval: PROOF_INTERVAL,
             release_after: self.release_after.to_std(),
             stuck_after: self.stuck_after.to_std(),
             events: EventSettings {

@@ -270,6 +270,7 @@ fn context(
         triggers,
         settings: vhost::WorkerSettings {
             poll_interval: settings.poll_interval,
+            proof_interval: settings.proof_interval,
             stuck_after: settings.stuck_after,
             shutdown: shutdown.clone(),
         },

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::vhost::PROOF_INTERVAL;
 use super::{EventSettings, ReplaySettings};
 
 /// Settings of the operator, which don't change while it runs.
@@ -18,6 +19,9 @@ pub struct OperatorSettings {
     pub cluster_wide_rights: bool,
     /// How often a vhost is compared with what its pipelines want.
     pub poll_interval: Duration,
+    /// The time between the two checks that prove a queue empty. It has no flag: with less than the default, the
+    /// broker's totals may be too old to show a message in flight.
+    pub proof_interval: Duration,
     /// How long a deletion waits for a broker or Secret that can't be reached.
     pub release_after: Duration,
     /// How long dead letters may be held in a queue, none of them leaving, before that is a
@@ -37,6 +41,7 @@ impl Default for OperatorSettings {
             allow_local_brokers: false,
             cluster_wide_rights: false,
             poll_interval: Duration::from_secs(60),
+            proof_interval: PROOF_INTERVAL,
             release_after: Duration::from_secs(600),
             stuck_after: Duration::from_secs(300),
             events: EventSettings::default(),

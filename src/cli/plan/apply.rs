@@ -9,7 +9,7 @@ use super::{broker, local};
 use crate::broker::Endpoint;
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandOutcome, fail, print};
-use crate::controller::vhost::{APART, write_plan};
+use crate::controller::vhost::{PROOF_INTERVAL, write_plan};
 use crate::topology::model::Binding;
 use crate::topology::observed::Observed;
 
@@ -82,7 +82,7 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
                     return Ok(report(manifest, written, &planned, broker_state.vhost(vhost)?));
                 }
                 empty = still_empty;
-                tokio::time::sleep(APART).await;
+                tokio::time::sleep(PROOF_INTERVAL).await;
                 continue;
             }
         }

@@ -44,7 +44,7 @@ use self::state::{DetectedDrift, PipelineState};
 use super::api_server::WriteError;
 use super::backoff;
 use super::pipeline_name::PipelineName;
-use super::vhost::{APART, Observation, OwnObjects, VhostError, VhostReader, VhostState};
+use super::vhost::{Observation, OwnObjects, VhostError, VhostReader, VhostState};
 use super::{Context, GuardedPipeline};
 use crate::api::RetryPipeline;
 use crate::broker::Endpoint;
@@ -339,7 +339,7 @@ async fn report_result(
         context.convergence.end(&uid(object));
     }
     let next = match state.migrates() {
-        true => Action::requeue(APART + Duration::from_secs(1)),
+        true => Action::requeue(context.settings.proof_interval + Duration::from_secs(1)),
         false => Action::await_change(),
     };
     Ok(Ok(next))

@@ -27,7 +27,7 @@ mod writer;
 pub(crate) use observation::{
     EmptinessProof, Observation, ObserveRequest, OwnObjects, VhostReader, VhostState,
 };
-pub(crate) use proof::APART;
+pub(crate) use proof::PROOF_INTERVAL;
 pub(crate) use queue_activity::{QueueActivity, ReportedProblems, WatchedQueues};
 pub(crate) use writer::write_plan;
 
@@ -89,6 +89,7 @@ pub(crate) enum VhostError {
 #[derive(Clone, Debug)]
 pub(crate) struct WorkerSettings {
     pub(crate) poll_interval: Duration,
+    pub(crate) proof_interval: Duration,
     /// How long dead letters may be held before they count as stuck.
     pub(crate) stuck_after: Duration,
     pub(crate) shutdown: CancellationToken,

@@ -13,16 +13,20 @@ use crate::broker::management::IN_FLIGHT;
 use crate::broker::{AddressGuard, BrokerError, Endpoint, amqp};
 use crate::topology::observed::Observed;
 
-/// How far apart the two checks must be.
-pub(crate) const APART: Duration = Duration::from_secs(10);
+/// The default time between the two checks: twice the broker's interval for the totals of a quorum queue.
+pub(crate) const PROOF_INTERVAL: Duration = Duration::from_secs(10);
 
 /// After this time a first check no longer counts towards a second one: the queue
 /// may have been in use in between.
 const STALE: Duration = Duration::from_secs(120);
 
-/// When each queue was first seen empty, without a message since.
-#[derive(Debug, Default)]
-pub(super) struct Proofs(HashMap<String, Instant>);
+/// The proofs in progress in one vhost.
+#[derive(Debug)]
+pub(super) struct Proofs {
+    interval: Duration,
+    /// When each queue was first seen empty, without a message since.
+    empty_since: HashMap<String, Instant>,
+}
 
 /// What a check of some queues has shown. A queue that is in neither was seen empty,
 /// and must be checked again.
@@ -37,6 +41,10 @@ pub(crate) struct Emptiness {
 }
 
 impl Proofs {
+    pub(super) fn new(interval: Duration) -> Self {
+        Self { interval, empty_since: HashMap::new() }
+    }
+
     /// Checks queues once more: over one connection, however many there are.
     pub(super) async fn check(
         &mut self,
@@ -55,7 +63,7 @@ impl Proofs {
                 }
                 Some(found) if found.totals.proven_empty() => quiet.push(queue.clone()),
                 Some(found) => {
-                    self.0.remove(queue);
+                    self.empty_since.remove(queue);
                     emptiness.holding.insert(queue.clone(), found.totals.messages);
                 }
             }
@@ -99,17 +107,17 @@ impl Proofs {
         for (queue, answer) in answers.into_iter().flatten() {
             match answer.map(|found| found.map_or(0, |found| found.ready)) {
                 Ok(0) => {
-                    let since = self.0.entry(queue.clone()).or_insert_with(Instant::now);
+                    let since = self.empty_since.entry(queue.clone()).or_insert_with(Instant::now);
                     if since.elapsed() >= STALE {
                         *since = Instant::now();
                     }
                     // The totals are as old as the read that has shown them.
-                    if read.saturating_duration_since(*since) >= APART {
+                    if read.saturating_duration_since(*since) >= self.interval {
                         emptiness.empty.insert(queue);
                     }
                 }
                 Ok(count) => {
-                    self.0.remove(&queue);
+                    self.empty_since.remove(&queue);
                     emptiness.holding.insert(queue, Some(count.into()));
                 }
                 Err(error) => {
@@ -124,12 +132,12 @@ impl Proofs {
     /// Forgets what was seen of these queues.
     pub(super) fn forget(&mut self, queues: &[String]) {
         for queue in queues {
-            self.0.remove(queue);
+            self.empty_since.remove(queue);
         }
     }
 
     /// Forgets queues that are gone.
     pub(super) fn forget_missing(&mut self, observed: &Observed) {
-        self.0.retain(|queue, _| observed.queues.contains_key(queue));
+        self.empty_since.retain(|queue, _| observed.queues.contains_key(queue));
     }
 }

@@ -56,6 +56,7 @@ impl VhostWorker {
         management: Management,
     ) -> Self {
         let moves = Moves::new(&shared.worker_context.settings.shutdown);
+        let proofs = Proofs::new(shared.worker_context.settings.proof_interval);
         let changes = shared.worker_context.broker_events.change_feed(&endpoint.base_url(), &key.vhost);
         Self {
             shared,
@@ -63,7 +64,7 @@ impl VhostWorker {
             endpoint,
             management,
             broker: None,
-            proofs: Proofs::default(),
+            proofs,
             activity: ActivityWatch::default(),
             moves,
             changes,

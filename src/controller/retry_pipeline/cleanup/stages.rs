@@ -7,7 +7,6 @@ use kube::ResourceExt;
 
 use super::super::super::api_server::WriteError;
 use super::super::super::events::EventKind;
-use super::super::super::vhost::APART;
 use super::super::removal::{Deletion, RemovalResult, RemovalStep};
 use super::super::{conditions, report, update_status};
 use super::{CleanupNext, CleanupStop, since};
@@ -92,7 +91,7 @@ impl Deletion<'_> {
     async fn schedule_recheck(&self, stage: CleanupStage) -> Result<CleanupNext, CleanupStop> {
         let looked = Instant::now();
         self.record(stage, None).await?;
-        let wait = APART + Duration::from_millis(200);
+        let wait = self.context.settings.proof_interval + Duration::from_millis(200);
         Ok(CleanupNext::Wait(wait.saturating_sub(looked.elapsed())))
     }
 

@@ -233,7 +233,7 @@ spec:
                 description: 'For an External source that has a policy of its own: true merges the keys of that policy into Redrive''s policy until the pipeline is deleted, false (default) refuses the pipeline.'
                 type: boolean
               owner:
-                description: The team that is responsible for this pipeline. Shown in alerts.
+                description: The team that is responsible for this pipeline. Alerts show only `team`, as the label `owner`.
                 properties:
                   contact:
                     description: How to reach the team, such as a chat channel.
@@ -277,7 +277,7 @@ spec:
                     - Required
                     type: string
                   auditHeaders:
-                    description: Headers that may be shown in plans and written to the audit trail, at most 32.
+                    description: Headers that may be shown in plans and written to the audit trail, at most 32. Plans always show the error type, the dead-letter reason, and the original exchange and routing key.
                     items:
                       maxLength: 127
                       minLength: 1
@@ -297,7 +297,7 @@ spec:
                     minimum: 0.0
                     type: integer
                   requireApproval:
-                    description: Another user must approve each replay. Default false.
+                    description: Another user must approve a replay that would exceed messagesWithoutApproval (by default 50 messages in 24 hours). Default false.
                     type: boolean
                   secretRef:
                     description: 'A Secret with a separate broker user for replays, with the same keys as the pipeline''s. Default: the pipeline''s user.'
@@ -1044,7 +1044,7 @@ spec:
                         format: int64
                         type: integer
                       requireApproval:
-                        description: Whether another user must approve each replay.
+                        description: Whether another user must approve a replay that would exceed messagesWithoutApproval.
                         type: boolean
                     required:
                     - allowBody

@@ -602,7 +602,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               conditions:
-                description: Succeeded, Approved, Running, Suspended, Stalled, Reconciling.
+                description: Succeeded, Approved, Running, Suspended, Stalled, Reconciling, Audited.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

@@ -6,10 +6,10 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 
 use super::audit::Stream;
-use crate::api::conditions::{ReplayReason, cut, now};
+use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{
-    DlqReplay, Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayPlan, ReplayRun, RetryPipeline,
-    RunName, Severity,
+    Broker, DlqReplay, Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayPlan, ReplayRun,
+    RetryPipeline, RunName, Severity,
 };
 use crate::broker::replay::examine::{Examination, ExamineError, HOLD};
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
@@ -56,7 +56,7 @@ impl PlanFailure {
     fn with_connection_source(mut self, pipeline: &RetryPipeline) -> Self {
         if self.concerns_connection {
             let own = pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.secret_ref.clone());
-            let broker = own.map_or_else(|| pipeline.spec.broker.clone(), api::Broker::SecretRef);
+            let broker = own.map_or_else(|| pipeline.spec.broker.clone(), Broker::SecretRef);
             self.message = format!("{} ({})", self.message, broker.connection_source());
         }
         self

@@ -38,13 +38,13 @@ dev-status: ## show the parts of the development cluster, with addresses and log
 	@hack/dev status
 
 crds: ## generate crds/ from the types
-	@hack/step "writing crds/" env UPDATE_CRDS=1 cargo test --quiet --test fast crds::
+	@hack/step "writing crds/" env UPDATE_CRDS=1 hack/cargo test --quiet --test fast crds::
 
 references: ## generate the reference pages in docs/reference
-	@hack/step "writing docs/reference" env UPDATE_DOCS=1 cargo test --quiet --test fast references::
+	@hack/step "writing docs/reference" env UPDATE_DOCS=1 hack/cargo test --quiet --test fast references::
 
 chart: ## generate the parts of charts/redrive: copies of crds/ and admission/, the table of values
-	@hack/step "writing charts/redrive" env UPDATE_CHART=1 cargo test --quiet --test fast chart::
+	@hack/step "writing charts/redrive" env UPDATE_CHART=1 hack/cargo test --quiet --test fast chart::
 
 image: ## build the image for amd64 and arm64 as an OCI layout, and its SBOM
 	@hack/step "making the image" hack/image
@@ -64,7 +64,7 @@ soak: ## test random edits, damage and killed nodes while messages flow (SEED=7 
 fuzz: ## fuzz the parsers for an hour
 	@hack/fuzz
 
-lint: ## check formatting, clippy, dependencies and shell scripts
+lint: ## check formatting, clippy, dependencies, shell scripts, Python and JavaScript
 	@hack/lint
 
 advisories: ## check the dependencies for known vulnerabilities (needs the advisory database)

@@ -24,6 +24,7 @@ use redrive::replay::run::ReadResources;
 use table::{Figure, Verdict};
 
 /// As a worker: the system's allocator keeps what was needed for a moment.
+#[cfg(feature = "jemalloc")]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 /// As in `main.rs`.
+#[cfg(feature = "jemalloc")]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

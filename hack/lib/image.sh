@@ -47,9 +47,7 @@ image_exists() {
 image_pause() {
     ! image_exists "$PAUSE_IMAGE" || return 0
     machine_require_go
-    # With the flags of hack/gitops, so that Go compiles its runtime once.
-    CGO_ENABLED=0 go build -C "$HACK/kube" -trimpath -gcflags=all='-N -l -dwarf=false' -ldflags='-s -w' \
-        -o "$STATE/pause" ./pause
+    CGO_ENABLED=0 go build -C "$HACK/kube" -trimpath -ldflags='-s -w' -o "$STATE/pause" ./pause
     image_make "$PAUSE_IMAGE" "$STATE/pause" --config.user 65535:65535
 }
 

@@ -24,6 +24,7 @@ mod granted;
 mod helm;
 #[path = "../support/lab.rs"]
 mod lab;
+mod linters;
 #[path = "../support/promtool.rs"]
 mod promtool;
 mod references;

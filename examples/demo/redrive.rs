@@ -1,10 +1,12 @@
 //! The command `redrive` as people type it, and what became of their replays.
 
+use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 
 use k8s_openapi::jiff::Timestamp;
 use kube::{Api, Client};
+use redrive::api::conditions::ReplayReason;
 use redrive::api::{DlqReplay, ReplaySummary};
 
 use crate::{Arguments, Result};
@@ -18,6 +20,14 @@ pub(crate) enum Person {
     Requester,
     /// Approves what the requester asks for.
     Approver,
+}
+
+/// How much of a command's output the demo shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Output {
+    All,
+    /// Requester and approver are each shown the plan of every replay. One plan is enough for the demo.
+    WithoutPlan,
 }
 
 /// The command, and those who type it.
@@ -56,14 +66,18 @@ impl Redrive {
     /// Shows the command, runs it as that person, and returns its exit code.
     ///
     /// Ctrl-C reaches it as well: a terminal tells all that runs in it.
-    pub(crate) async fn run(&self, person: Person, words: &[&str]) -> Result<i32> {
+    pub(crate) async fn run(&self, person: Person, words: &[&str], output: Output) -> Result<i32> {
         println!("{}$ kubectl redrive {}", prompt(person), typed(words));
         let mut command = Command::new(&self.program);
         command.args(words).args(["--namespace", &self.namespace]).stdin(Stdio::null());
         if let Some(kubeconfig) = self.kubeconfig(person) {
             command.env("KUBECONFIG", kubeconfig);
         }
-        let status = tokio::task::spawn_blocking(move || command.status()).await??;
+        let status = tokio::task::spawn_blocking(move || match output {
+            Output::All => command.status(),
+            Output::WithoutPlan => run_without_plan(&mut command),
+        });
+        let status = status.await??;
         println!();
         status.code().ok_or_else(|| format!("redrive was ended: {status}").into())
     }
@@ -80,6 +94,23 @@ impl Redrive {
     pub(crate) async fn replay(&self, name: &str) -> Result<DlqReplay> {
         Ok(self.replays.get(name).await?)
     }
+}
+
+/// Runs a command whose output begins with a plan, and prints the lines that follow the plan.
+fn run_without_plan(command: &mut Command) -> io::Result<ExitStatus> {
+    let mut child = command.stdout(Stdio::piped()).spawn()?;
+    println!("[plan not shown]");
+    let lines = child.stdout.take().into_iter().flat_map(|stdout| BufReader::new(stdout).lines());
+    for line in lines.map_while(io::Result::ok).skip_while(|line| !follows_plan(line)) {
+        println!("{line}");
+    }
+    child.wait()
+}
+
+/// Whether a line reports an approval, or a phase such as `Completed: …`.
+fn follows_plan(line: &str) -> bool {
+    let phase = line.split_once(": ").and_then(|(word, _)| ReplayReason::from_word(word));
+    phase.is_some() || line.starts_with("approved by ")
 }
 
 /// How a replay ended.

@@ -7,7 +7,7 @@ use kube::Client;
 use redrive::api::DlqReplay;
 
 use crate::orders::{Order, Outcome, Report};
-use crate::redrive::{Person, Redrive, summary};
+use crate::redrive::{Output, Person, Redrive, summary};
 use crate::show::Show;
 use crate::workers::Release;
 use crate::{Arguments, Result};
@@ -47,11 +47,11 @@ pub(crate) async fn show(show: &mut Show, client: Client, arguments: &Arguments)
     let mut scenes = Scenes { show, redrive, pipeline: &arguments.pipeline };
     let dead = scenes.look().await?;
     scenes.plan(&dead).await?;
-    scenes.show.screen.title("Release 2 has the fault repaired. Ten orders first");
+    scenes.show.screen.title("Release 2 fixes the bug. Replay ten orders first");
     scenes.show.deploy(arguments, Release::Fixed).await?;
     let first = scenes.first(&dead).await?;
     scenes.rest(&dead, first).await?;
-    scenes.show.screen.title("Release 3 has the old fault again, and a user replays in good faith");
+    scenes.show.screen.title("Release 3 has the bug again. The circuit breaker stops the replay");
     scenes.show.deploy(arguments, Release::Broken).await?;
     scenes.still_broken().await
 }
@@ -59,12 +59,12 @@ pub(crate) async fn show(show: &mut Show, client: Client, arguments: &Arguments)
 impl Scenes<'_> {
     /// Fills the dead-letter queue and looks into it. Returns what it holds.
     async fn look(&mut self) -> Result<Vec<String>> {
-        self.show.screen.title(&format!("{LOT} more orders die, whose producer wants no retries"));
+        self.show.screen.title(&format!("{LOT} more orders fail. Their producer has asked for no retries"));
         self.kill("declined").await?;
         let dead = self.dead().await?;
         println!("{} orders are in {}", dead.len(), self.show.topology.dead);
-        self.show.screen.title("What died, and why? Nothing is taken out");
-        self.run(Person::Administrator, &["inspect", self.pipeline, "--samples", "2"], DONE).await?;
+        self.show.screen.title("Inspect the dead letters. None is removed");
+        self.run(Person::Administrator, &["inspect", self.pipeline, "--samples", "1"], DONE).await?;
         self.unchanged(&dead).await?;
         Ok(dead)
     }
@@ -73,7 +73,7 @@ impl Scenes<'_> {
     async fn plan(&mut self, dead: &[String]) -> Result<()> {
         self.show.screen.title("What would a replay do? A dry run ends with the plan");
         let name = self.redrive.name("orders-dry-run");
-        let why = "what died since release 1";
+        let why = "count the dead letters";
         let asked = [
             "replay",
             self.pipeline,
@@ -110,7 +110,7 @@ impl Scenes<'_> {
     }
 
     async fn rest(&mut self, dead: &[String], mut heard: Vec<Report>) -> Result<()> {
-        self.show.screen.title("They went well: the rest");
+        self.show.screen.title("They succeeded: replay the rest");
         let rest = dead.len() - FIRST;
         let name =
             self.approved("orders-rest", "the rest, fixed in release 2", &["--rate", "10"], DONE).await?;
@@ -180,7 +180,9 @@ impl Scenes<'_> {
     }
 
     async fn run(&self, person: Person, words: &[&str], wanted: i32) -> Result<()> {
-        match self.redrive.run(person, words).await? {
+        let is_read_only = words[0] == "inspect" || words.contains(&"--dry-run");
+        let output = if is_read_only { Output::All } else { Output::WithoutPlan };
+        match self.redrive.run(person, words, output).await? {
             code if code == wanted => Ok(()),
             code => Err(format!("redrive {} should end with {wanted}, not {code}", words[0]).into()),
         }

@@ -14,7 +14,7 @@ use crate::topology::Topology;
 const ROWS: [Kind; 4] = [Kind::Fine, Kind::FailsOnce, Kind::FailsAlways, Kind::Crashes];
 
 /// The time between two lines where the table can't be drawn again.
-const LINE_EVERY: Duration = Duration::from_secs(1);
+const LINE_EVERY: Duration = Duration::from_secs(5);
 
 const BOLD: &str = "1";
 const DIM: &str = "2";

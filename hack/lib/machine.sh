@@ -74,12 +74,15 @@ machine_packages_brokers() {
     machine_packages mmdebstrap=mmdebstrap curl=curl
 }
 
-machine_require_go() {
+machine_has_go() {
     if ! command -v go >/dev/null && [ -x /usr/local/go/bin/go ]; then
         PATH=$PATH:/usr/local/go/bin
     fi
-    command -v go >/dev/null ||
-        die "Go is missing: the cluster needs parts built with Go 1.26 (an older one from 1.21 on fetches that by itself)"
+    command -v go >/dev/null
+}
+
+machine_require_go() {
+    machine_has_go || die "Go is missing: install Go 1.21 or newer, which downloads the version that the cluster needs"
 }
 
 # The mirror this machine installs its own packages from.

@@ -17,8 +17,9 @@ use super::cluster::ClusterAccess;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
 use super::{CommandOutcome, fail};
 use crate::api::Duration;
-use crate::controller::vhost::PROOF_INTERVAL;
-use crate::controller::{AuditStream, EventSettings, OperatorSettings, ReplaySettings, WorkerMode};
+use crate::controller::{
+    AuditStream, EventSettings, OperatorSettings, PROOF_INTERVAL, ReplaySettings, WorkerMode,
+};
 use crate::ops::traces::Traces;
 
 /// Polling a vhost more often only costs the broker.

@@ -56,6 +56,7 @@ pub(crate) use crds::check_once as check_crds_once;
 pub use dlq_replay::{AuditStream, ReplaySettings, WorkerMode};
 pub(crate) use kubernetes_cluster::api_server_addresses;
 pub use settings::OperatorSettings;
+pub(crate) use settings::PROOF_INTERVAL;
 
 /// A pipeline as it is watched: one that can't be read does not stop the others.
 type GuardedPipeline = DeserializeGuard<SharedPipeline>;

@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
-use super::vhost::PROOF_INTERVAL;
 use super::{EventSettings, ReplaySettings};
+
+/// The default of [`OperatorSettings::proof_interval`]: twice the interval at which RabbitMQ updates the totals of a
+/// quorum queue.
+pub(crate) const PROOF_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Settings of the operator, which don't change while it runs.
 #[derive(Clone, Debug)]

@@ -9,7 +9,8 @@ use super::{broker, local};
 use crate::broker::Endpoint;
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandOutcome, fail, print};
-use crate::controller::vhost::{PROOF_INTERVAL, write_plan};
+use crate::controller::PROOF_INTERVAL;
+use crate::controller::vhost::write_plan;
 use crate::topology::model::Binding;
 use crate::topology::observed::Observed;
 

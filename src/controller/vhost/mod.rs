@@ -27,7 +27,6 @@ mod writer;
 pub(crate) use observation::{
     EmptinessProof, Observation, ObserveRequest, OwnObjects, VhostReader, VhostState,
 };
-pub(crate) use proof::PROOF_INTERVAL;
 pub(crate) use queue_activity::{QueueActivity, ReportedProblems, WatchedQueues};
 pub(crate) use writer::write_plan;
 

@@ -13,9 +13,6 @@ use crate::broker::management::IN_FLIGHT;
 use crate::broker::{AddressGuard, BrokerError, Endpoint, amqp};
 use crate::topology::observed::Observed;
 
-/// The default time between the two checks: twice the broker's interval for the totals of a quorum queue.
-pub(crate) const PROOF_INTERVAL: Duration = Duration::from_secs(10);
-
 /// After this time a first check no longer counts towards a second one: the queue
 /// may have been in use in between.
 const STALE: Duration = Duration::from_secs(120);

@@ -92,8 +92,10 @@ rabbit_erlang_name() {
 # becomes COMMAND in the node's system and environment. By exec all the way, so
 # that the pid that we start is the one of the Erlang machine itself.
 rabbit_command() {
-    local node=$1 dir=/var/lib/rabbitmq/$1 version
+    local node=$1 dir=/var/lib/rabbitmq/$1 version schedulers=2
     shift
+    # Three nodes share the machine.
+    [[ $node != trio* ]] || schedulers=1
     version=$(rabbit_version "$node")
     printf '%s\n' unshare --mount "$HACK/lib/in-chroot" "$(broker_system "$version")" "$(rabbit_home "$node")" \
         rabbitmq:rabbitmq env -i \
@@ -109,8 +111,8 @@ rabbit_command() {
         RABBITMQ_DIST_PORT="$(broker_port "$node" dist)" \
         ERL_EPMD_PORT="$(rabbit_epmd_port "$node")" \
         ERL_EPMD_ADDRESS=127.0.0.1 \
-        RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="+S 2:2 $NO_BUSY_WAIT -kernel inet_dist_use_interface {127,0,0,1}" \
-        RABBITMQ_CTL_ERL_ARGS="$NO_BUSY_WAIT" \
+        RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="+S $schedulers:$schedulers $NO_BUSY_WAIT -kernel inet_dist_use_interface {127,0,0,1}" \
+        RABBITMQ_CTL_ERL_ARGS="+S 1:1 $NO_BUSY_WAIT" \
         RUNNING_UNDER_SYSTEMD=true \
         "$@"
 }
@@ -164,7 +166,8 @@ disk_free_limit.absolute = 50MB
 
 log.file = false
 log.console = true
-log.console.level = info
+# At the level info, 4.3 logs every request to the management API.
+log.console.level = warning
 CONF
     if [[ $node = trio* ]]; then
         trio_cluster_configuration >>"$dir/rabbitmq.conf"

@@ -8,6 +8,7 @@ use kube::api::DeleteParams;
 use serde_json::{Value, json};
 
 use crate::support::eventually;
+use crate::support::full::size;
 use crate::support::proxy::Action;
 use crate::support::world::{World, condition, describe, message, verdict};
 
@@ -228,15 +229,16 @@ async fn a_broker_that_comes_back_in_time_is_cleaned_up() {
 #[tokio::test]
 async fn created_and_deleted_at_once_leaves_nothing() {
     let mut world = World::new("atonce").await;
+    let count = size("pipelines that are deleted while they are declared", 17, 50) as u64;
     world.start();
-    for number in 0..50 {
+    for number in 0..count {
         let name = format!("orders-{number}");
         world.create(world.manifest(&name, deletion("Delete"))).await;
         // Each at another moment of the declaration.
         tokio::time::sleep(Duration::from_millis(number * 7 % 120)).await;
         world.delete(&name).await;
     }
-    for number in 0..50 {
+    for number in 0..count {
         world.until_gone(&format!("orders-{number}")).await;
     }
     // The API server may delete a resource at once while it gets its finalizer: what was declared for

@@ -6,8 +6,8 @@ use reqwest::Method;
 use serde_json::Value;
 
 use crate::deletion::{deletion, queue_names};
-use crate::support::full::full;
-use crate::support::world::{POLL, World};
+use crate::support::full::sample;
+use crate::support::world::{POLL, SHORT_PROOF, World};
 
 /// Worlds at a time.
 const AT_ONCE: usize = 6;
@@ -51,6 +51,7 @@ async fn take(world: &World, step: Step) {
 /// `slowly` lets the operator see each step by itself.
 async fn ends(spec: &Value, order: &[Step], slowly: bool) {
     let mut world = World::new("goes").await;
+    world.settings.proof_interval = SHORT_PROOF;
     world.as_user("pass", "policymaker", ".*").await;
     world.start();
     world.create_ready("orders", spec.clone()).await;
@@ -73,11 +74,9 @@ async fn ends(spec: &Value, order: &[Step], slowly: bool) {
 }
 
 async fn each_order_ends(policy: &str) {
-    let mut orders = orders_of(&STEPS);
+    let orders = orders_of(&STEPS);
     assert_eq!(orders.len(), 24);
-    if !full("three of four orders in which a pipeline and what it needs are deleted") {
-        orders = orders.into_iter().step_by(4).collect();
-    }
+    let orders = sample("orders in which a pipeline and what it needs are deleted", orders, 15);
     let spec = deletion(policy);
     let runs = orders.iter().flat_map(|order| [false, true].map(|slowly| ends(&spec, order, slowly)));
     futures::stream::iter(runs).buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;

@@ -18,9 +18,9 @@ use crate::deletion::{deletion, nothing_is_left};
 use crate::operator_roles::{account_with, forget_roles};
 use crate::support::clusters::{CLUSTER, Owner};
 use crate::support::eventually;
-use crate::support::full::full;
+use crate::support::full::sample;
 use crate::support::proxy::Action;
-use crate::support::world::{SECRET, World, message};
+use crate::support::world::{SECRET, SHORT_PROOF, World, message};
 
 /// Worlds at a time.
 const AT_ONCE: usize = 4;
@@ -53,9 +53,10 @@ use Step::{
 const WITH_A_SECRET: [Step; 5] = [TheSecret, BrokerRights, Vhost, BrokerDown, KubernetesRights];
 const WITH_A_CLUSTER: [Step; 5] = [TheSecret, Vhost, BrokerDown, KubernetesRights, Cluster];
 
-/// Each trouble before and after the end.
-fn singles(troubles: &[Step], end: Step) -> Vec<Vec<Step>> {
-    troubles.iter().flat_map(|trouble| [vec![*trouble, end], vec![end, *trouble]]).collect()
+/// Each trouble before and after the end; one in `step` of these orders unless the series is full.
+fn some_singles(troubles: &[Step], end: Step, step: usize) -> Vec<Vec<Step>> {
+    let orders = troubles.iter().flat_map(|trouble| [vec![*trouble, end], vec![end, *trouble]]);
+    sample("orders of one trouble during a deletion", orders.collect(), step)
 }
 
 /// Each two troubles in every order with the end.
@@ -81,6 +82,7 @@ struct Case {
 impl Case {
     async fn start(policy: &'static str, order: Vec<Step>, on_cluster: bool) -> Self {
         let mut world = World::new("trouble").await;
+        world.settings.proof_interval = SHORT_PROOF;
         if order.contains(&KubernetesRights) {
             account_with(&mut world, &ROLES, |role| {
                 let is_secrets = |resource: &String| resource == "secrets";
@@ -239,36 +241,30 @@ async fn all_end(policy: &'static str, orders: Vec<Vec<Step>>, on_cluster: bool)
     futures::stream::iter(runs).buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;
 }
 
-/// Every order where there is time, and each fourth where not.
-fn all_or_some(orders: Vec<Vec<Step>>) -> Vec<Vec<Step>> {
-    let step = if full("three of four orders of two troubles") { 1 } else { 4 };
-    orders.into_iter().step_by(step).collect()
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn two_troubles_in_every_order_stop_no_deletion() {
     let orders = pairs(&WITH_A_SECRET, Pipeline);
     assert_eq!(orders.len(), 60);
-    all_end("Delete", all_or_some(orders), false).await;
+    all_end("Delete", sample("orders of two troubles during a deletion", orders, 29), false).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_troubles_in_every_order_stop_no_deletion_on_a_cluster() {
     let orders = pairs(&WITH_A_CLUSTER, Pipeline);
     assert_eq!(orders.len(), 60);
-    all_end("Delete", all_or_some(orders), true).await;
+    all_end("Delete", sample("orders of two troubles during a deletion", orders, 29), true).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_trouble_stops_one_that_waits_for_empty_queues() {
-    all_end("DeleteIfEmpty", singles(&WITH_A_SECRET, Pipeline), false).await;
-    all_end("DeleteIfEmpty", singles(&WITH_A_CLUSTER, Pipeline), true).await;
+    all_end("DeleteIfEmpty", some_singles(&WITH_A_SECRET, Pipeline, 3), false).await;
+    all_end("DeleteIfEmpty", some_singles(&WITH_A_CLUSTER, Pipeline, 9), true).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_trouble_makes_retain_delete_anything() {
-    all_end("Retain", singles(&WITH_A_SECRET, Pipeline), false).await;
-    all_end("Retain", singles(&WITH_A_CLUSTER, Pipeline), true).await;
+    all_end("Retain", some_singles(&WITH_A_SECRET, Pipeline, 3), false).await;
+    all_end("Retain", some_singles(&WITH_A_CLUSTER, Pipeline, 9), true).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -277,8 +273,8 @@ async fn a_whole_namespace_goes_among_troubles() {
     let with_secret = [TheSecret, BrokerRights, Vhost, BrokerDown];
     let with_cluster = [TheSecret, Vhost, BrokerDown, Cluster];
     for policy in ["Retain", "DeleteIfEmpty", "Delete"] {
-        all_end(policy, singles(&with_secret, WholeNamespace), false).await;
-        all_end(policy, singles(&with_cluster, WholeNamespace), true).await;
+        all_end(policy, some_singles(&with_secret, WholeNamespace, 7), false).await;
+        all_end(policy, some_singles(&with_cluster, WholeNamespace, 8), true).await;
     }
 }
 

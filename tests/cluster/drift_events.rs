@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::support::amqp::Wire;
 use crate::support::broker::Broker;
 use crate::support::eventually;
+use crate::support::full::size;
 use crate::support::proxy::Action;
 use crate::support::scene::Scene;
 use crate::support::steadily;
@@ -198,12 +199,18 @@ mod alone {
 
     /// Each of them concerns the pipeline, and none of them changes anything.
     #[tokio::test]
-    async fn a_storm_of_10_000_changes_makes_few_looks_and_a_last_one() {
+    async fn a_storm_of_changes_makes_few_looks_and_a_last_one() {
         let scene = Scene::settled("43", "ev-storm", json!({})).await;
         let before = scene.looks();
         let wire = Wire::open(&scene.world).await;
         let began = Instant::now();
-        wire.bind_again("orders.exchange", "orders.queue", "created", 10_000).await;
+        wire.bind_again(
+            "orders.exchange",
+            "orders.queue",
+            "created",
+            size("changes in a storm of events", 2_000, 10_000),
+        )
+        .await;
         scene.alice.delete(&["queues", &scene.world.vhost, "orders.queue.dlq"]).await;
         scene.world.until_event("orders", "queue orders.queue.dlq is missing").await;
         scene.world.ready("orders").await;

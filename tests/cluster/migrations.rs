@@ -11,6 +11,7 @@ use redrive::broker::amqp::{connect, declared};
 use serde_json::{Value, json};
 
 use crate::support::amqp::{Wire, endpoint, id, numbered};
+use crate::support::full::size;
 use crate::support::proxy::Request;
 use crate::support::world::{World, describe, inventory, is_ready, message, verdict};
 use crate::support::{eventually, steadily};
@@ -114,19 +115,18 @@ async fn a_dlq_of_another_type_keeps_its_name_and_its_messages() {
     world.leave().await;
 }
 
-/// More than are moved in the time that it takes to suspend the pipeline.
-const MANY: usize = 60_000;
-
 #[tokio::test]
 async fn a_pipeline_that_is_suspended_moves_no_messages() {
+    // More than are moved in the time that it takes to suspend the pipeline.
+    let many = size("messages that move while their pipeline is suspended", 8_000, 60_000);
     let mut world = World::new("pause").await;
     world.start();
     world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
     let amqp = Wire::open(&world).await;
-    amqp.publish("", "orders.queue.dlq", numbered(0..MANY)).await;
+    amqp.publish("", "orders.queue.dlq", numbered(0..many)).await;
     world.edit("orders", json!({"deadLetter": {"queueType": "classic"}})).await;
     eventually("messages move", async || {
-        let (left, all) = (amqp.ready("orders.queue.dlq").await, MANY);
+        let (left, all) = (amqp.ready("orders.queue.dlq").await, many);
         if left < all { Ok(()) } else { Err(left.to_string()) }
     })
     .await;
@@ -159,7 +159,7 @@ async fn a_pipeline_that_is_suspended_moves_no_messages() {
     })
     .await;
     settled(&world).await;
-    assert_eq!(left().await, MANY);
+    assert_eq!(left().await, many);
     world.leave().await;
 }
 

@@ -6,12 +6,11 @@ use serde_json::json;
 use crate::kill::{Process, Stage};
 use crate::support::amqp::{Wire, numbered};
 use crate::support::eventually;
+use crate::support::full::size;
 use crate::support::world::verdict;
 
-const MESSAGES: usize = 20_000;
-
-/// At so many moved messages of each way the operator is killed.
-const KILLS: [usize; 3] = [500, 5_000, 12_000];
+/// The operator is killed when so many per mille of the messages have moved.
+const KILLS: [usize; 3] = [25, 250, 600];
 
 /// Kills the operator once so many messages have arrived. That can't be missed: they stay until the
 /// queue that they come from is proven empty.
@@ -28,13 +27,14 @@ async fn kill_at(stage: &mut Stage, wire: &Wire, queue: &str, messages: usize) {
 
 #[tokio::test]
 async fn killed_while_messages_move_none_is_lost_and_a_window_doubled_at_the_most() {
+    let count = size("messages that move while the operator is killed", 6_000, 20_000);
     let mut stage = Stage::new("kill-moves").await;
     stage.world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
     let wire = Wire::open(&stage.world).await;
-    wire.publish("", "orders.queue.dlq", numbered(0..MESSAGES)).await;
+    wire.publish("", "orders.queue.dlq", numbered(0..count)).await;
     stage.world.edit("orders", json!({"deadLetter": {"queueType": "classic"}})).await;
-    for messages in KILLS {
-        kill_at(&mut stage, &wire, "orders.queue.dlq.moving", messages).await;
+    for share in KILLS {
+        kill_at(&mut stage, &wire, "orders.queue.dlq.moving", count * share / 1_000).await;
     }
     eventually("nothing stands in any more", async || {
         let pipeline = stage.world.get("orders").await;
@@ -50,7 +50,7 @@ async fn killed_while_messages_move_none_is_lost_and_a_window_doubled_at_the_mos
     let queue = stage.world.broker.queue(&stage.world.vhost, "orders.queue.dlq").await;
     assert_eq!(queue["type"], "classic");
     let copies = wire.copies("orders.queue.dlq").await;
-    assert_eq!(copies.lost(MESSAGES), Vec::<usize>::new(), "some are lost");
+    assert_eq!(copies.lost(count), Vec::<usize>::new(), "some are lost");
     let doubled = copies.doubled();
     println!("{} kills doubled {doubled} messages", KILLS.len());
     assert!(doubled <= KILLS.len() * usize::from(WINDOW), "{doubled} are doubled");

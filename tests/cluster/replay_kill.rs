@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::kill::Process;
 use crate::support::amqp::{Copies, Wire, numbered};
-use crate::support::full::full;
+use crate::support::full::{full, size};
 use crate::support::replays::{DLQ, SOURCE, phase_of, text_of};
 use crate::support::worker::Run;
 use crate::support::world::World;
@@ -190,7 +190,13 @@ async fn a_purge_between_two_workers_is_no_success() {
 /// T27
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_that_is_killed_at_full_speed_loses_nothing() {
-    kills_lose_nothing("43", "rk-few", 12_000, 5).await;
+    kills_lose_nothing(
+        "43",
+        "rk-few",
+        size("messages of a worker that is killed five times", 6_000, 12_000),
+        5,
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

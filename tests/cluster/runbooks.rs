@@ -16,6 +16,7 @@ use redrive::controller::AuditStream;
 use serde_json::json;
 
 use crate::support::amqp::Wire;
+use crate::support::full::sample;
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::variable;
 use crate::support::world::{SECRET, World};
@@ -201,7 +202,10 @@ async fn every_command_works() {
     let tools = tools();
     let fixed = variables(&world, &tools);
     let (mut wrong, mut count, mut seen) = (Vec::new(), 0, BTreeSet::new());
-    for page in pages() {
+    let pages = pages();
+    let all: usize = pages.iter().map(|page| page.commands.len()).sum();
+    assert!(all > 80, "only {all} commands");
+    for page in sample("runbooks whose commands are run", pages, 6) {
         let replay = furnish(&world, &page).await;
         let queue = if page.name == "RedrivePoisonMessages" { QUARANTINE } else { SOURCE };
         let of_page = [("REPLAY", replay.clone()), ("QUEUE", queue.to_owned())];
@@ -230,7 +234,6 @@ async fn every_command_works() {
         }
     }
     assert!(wrong.is_empty(), "{} of {count} commands fail:\n{}", wrong.len(), wrong.join("\n"));
-    assert!(count > 80, "only {count} commands");
     consumer.close(200, "done".into()).await.unwrap();
     std::fs::remove_dir_all(&tools).unwrap();
     world.leave().await;

@@ -18,6 +18,8 @@ mod crds;
 mod docs;
 #[path = "../support/fake.rs"]
 mod fake;
+#[path = "../support/full.rs"]
+mod full;
 #[path = "../support/rights.rs"]
 mod granted;
 #[path = "../support/helm.rs"]

@@ -15,3 +15,14 @@ pub fn full(what: &str) -> bool {
     }
     full
 }
+
+/// All items in the full series, otherwise every `step`-th.
+pub fn sample<T>(what: &str, items: Vec<T>, step: usize) -> Vec<T> {
+    let is_full = full(&format!("{what}: all {} instead of one in {step}", items.len()));
+    items.into_iter().step_by(if is_full { 1 } else { step }).collect()
+}
+
+/// The size of an input: `long` in the full series, otherwise `short`.
+pub fn size(what: &str, short: usize, long: usize) -> usize {
+    if full(&format!("{what}: {long} instead of {short}")) { long } else { short }
+}

@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use http::{HeaderName, HeaderValue};
 use k8s_openapi::api::authentication::v1::{TokenRequest, TokenRequestSpec};
-use k8s_openapi::api::core::v1::ServiceAccount;
+use k8s_openapi::api::core::v1::{Namespace, ServiceAccount};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::api::{Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::config::{AuthInfo, KubeConfigOptions, Kubeconfig};
 use kube::core::Request;
 use kube::runtime::wait::{await_condition, conditions};
 use kube::{Api, Client, Config, Resource};
-use redrive::api::crds;
+use redrive::api::{DlqReplay, RetryPipeline, crds};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::OnceCell;
@@ -79,9 +79,33 @@ pub async fn client_of_account(admin: &Client, namespace: &str, name: &str) -> C
     redrive::ops::kubernetes::client(config).unwrap()
 }
 
+/// Whether `hack/test` has just created the cluster for tests that run in parallel, and installed the CRDs.
+fn is_disposable() -> bool {
+    std::env::var_os("REDRIVE_TEST_DISPOSABLE_CLUSTER").is_some()
+}
+
+/// Deletes a test's namespace. In a disposable cluster it deletes only the resources that affect other tests,
+/// because the namespace controller needs more requests than most tests.
+pub async fn delete_namespace(client: &Client, namespace: &str) {
+    let params = DeleteParams::background();
+    if is_disposable() {
+        let all = ListParams::default();
+        let _ =
+            Api::<DlqReplay>::namespaced(client.clone(), namespace).delete_collection(&params, &all).await;
+        let _ = Api::<RetryPipeline>::namespaced(client.clone(), namespace)
+            .delete_collection(&params, &all)
+            .await;
+    } else {
+        let _ = Api::<Namespace>::all(client.clone()).delete(namespace, &params).await;
+    }
+}
+
 /// Applies the definitions and waits until the API server works by them, once for all tests of a
 /// process.
 pub async fn with_definitions(client: &Client) {
+    if is_disposable() {
+        return;
+    }
     static APPLIED: OnceCell<()> = OnceCell::const_new();
     APPLIED.get_or_init(|| apply_definitions(client)).await;
 }
@@ -92,7 +116,7 @@ async fn apply_definitions(client: &Client) {
     }
 }
 
-/// Applies a definition unless the API server has it already, as it does in a run of `hack/test`.
+/// Applies a definition unless the API server has it already.
 pub async fn apply_definition(client: &Client, crd: &CustomResourceDefinition) {
     let api = Api::<CustomResourceDefinition>::all(client.clone());
     let name = crd.metadata.name.as_ref().unwrap();

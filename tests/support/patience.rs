@@ -10,7 +10,7 @@ pub const PATIENCE: Duration = Duration::from_secs(240);
 /// Upper limit of one wait, also while the state keeps changing.
 const LONGEST: Duration = Duration::from_secs(1_200);
 
-/// How often a condition is checked at first, and at least. In between it is a twentieth of the time
+/// How often a condition is checked at first, and at least. In between it is an eighth of the time
 /// waited so far: a check costs the broker or the API server something, and many tests wait at a time.
 pub const STEP: Duration = Duration::from_millis(100);
 const LONGEST_STEP: Duration = Duration::from_secs(1);
@@ -39,6 +39,6 @@ pub async fn eventually_within<T>(
         }
         let is_over = since.elapsed() > patience || began.elapsed() > LONGEST;
         assert!(!is_over, "{what}: not after {:?}; last seen: {reason}", began.elapsed());
-        tokio::time::sleep((began.elapsed() / 20).clamp(STEP, LONGEST_STEP)).await;
+        tokio::time::sleep((began.elapsed() / 8).clamp(STEP, LONGEST_STEP)).await;
     }
 }

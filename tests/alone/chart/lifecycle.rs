@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use crate::chart::{Namespace, PATIENCE, turn};
+use crate::support::full::sample;
 use crate::support::helm::{CHART, HELMS, Helm};
 use crate::support::kubectl;
 
@@ -116,7 +117,7 @@ fn a_release_goes_through_its_life_and_leaves_definitions_and_pipelines_behind()
     let _turn = turn();
     let earlier = Earlier::new();
     let earlier = earlier.0.to_str().unwrap();
-    for helm in HELMS {
+    for helm in sample("versions of Helm for the life of a release", HELMS.into_iter().rev().collect(), 2) {
         live(helm, earlier);
     }
 }

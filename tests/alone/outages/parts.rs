@@ -9,9 +9,10 @@ use crate::support::proxy::Action;
 use crate::support::variable;
 use crate::support::world::{World, describe, inventory};
 
-/// Held by the one test, across processes, that may stop parts.
+/// Held by the one test, across processes, that may stop parts of this cluster.
 pub(crate) fn alone() -> File {
-    let lock = File::create(concat!(env!("CARGO_TARGET_TMPDIR"), "/outages.lock")).unwrap();
+    let path = format!("{}/outages-{}.lock", env!("CARGO_TARGET_TMPDIR"), variable("REDRIVE_DEV_NAME"));
+    let lock = File::create(path).unwrap();
     lock.lock().unwrap();
     lock
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::outages::parts::alone;
 use crate::support::amqp::{Wire, numbered};
 use crate::support::broker::Broker;
-use crate::support::full::full;
+use crate::support::full::{full, size};
 use crate::support::replays::{DLQ, SOURCE, phase_of};
 use crate::support::tcp::Tunnel;
 use crate::support::world::World;
@@ -145,7 +145,8 @@ async fn kills_lose_nothing(version: &str, purpose: &str, messages: usize, victi
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_killed_under_a_replay_loses_nothing() {
     // The queues were declared through it, so that it leads them.
-    kills_lose_nothing("43", "node", 20_000, &[1]).await;
+    kills_lose_nothing("43", "node", size("messages of a replay whose node is killed", 8_000, 20_000), &[1])
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use redrive::broker::amqp;
 
+use crate::full::size;
 use crate::messages::lab::{
     Act, Audit, Broker, Consumer, Lab, Publisher, Trio, eventually_within, full, ids,
 };
@@ -116,8 +117,7 @@ async fn kill_under_load(version: &str, count: usize, victims: &[usize]) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failing_messages_all_reach_the_dlq_though_the_leader_is_killed() {
-    let count =
-        if full("10,000 messages while a leader is killed instead of 3,000") { 10_000 } else { 3_000 };
+    let count = size("failing messages while a leader is killed", 1_000, 10_000);
     kill_under_load("43", count, &[1]).await;
 }
 

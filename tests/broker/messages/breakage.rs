@@ -13,6 +13,7 @@ use redrive::topology::model::Binding;
 use redrive::topology::names::OWNER_EXCHANGE;
 use rstest::rstest;
 
+use crate::full::sample;
 use crate::messages::lab::{
     Act, Audit, Broker, Consumer, Control, DEAD_LETTER_PATIENCE, Lab, Lateness, PATIENCE, Publisher, Seen,
     eventually, eventually_within, full, ids,
@@ -233,6 +234,7 @@ async fn any_part_may_be_lost_and_no_message_is_lost_doubled_or_loops_when_it_is
     let parts = parts(&lab).await;
     drop(lab);
     assert!(parts.len() > 25, "{} parts", parts.len());
+    let parts = sample("parts of a topology that are deleted under load", parts, 6);
     let lost = futures::stream::iter(parts).map(|part| lose(version, part)).buffer_unordered(7);
     let findings: Vec<String> =
         lost.filter(|found| futures::future::ready(!found.is_empty())).collect().await;

@@ -1,6 +1,9 @@
 //! The API server under test, and what it complains about.
 
+use std::sync::LazyLock;
+
 use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::{
     Api, Client,
     api::{ApiResource, DynamicObject, PostParams},
@@ -11,6 +14,8 @@ use serde_json::{Value, json};
 
 use crate::admission::merged;
 use crate::support::kubernetes;
+
+static DEFINITIONS: LazyLock<Vec<CustomResourceDefinition>> = LazyLock::new(crds::all);
 
 /// A cluster with our definitions, and a namespace of this test's own in it.
 pub(crate) struct Cluster {
@@ -33,8 +38,7 @@ impl Cluster {
     /// The objects of the same kind in this test's namespace.
     fn api(&self, object: &Value) -> Api<DynamicObject> {
         let kind = object["kind"].as_str().unwrap();
-        let definitions = crds::all();
-        let definition = definitions.iter().find(|crd| crd.spec.names.kind == kind).unwrap();
+        let definition = DEFINITIONS.iter().find(|crd| crd.spec.names.kind == kind).unwrap();
         let version = &definition.spec.versions[0].name;
         let kind = GroupVersionKind::gvk(&definition.spec.group, version, kind);
         let resource = ApiResource::from_gvk_with_plural(&kind, &definition.spec.names.plural);
@@ -83,8 +87,7 @@ impl Cluster {
 
     /// Removes the namespace with all that is in it.
     pub(crate) async fn leave(self) {
-        let namespaces = Api::<Namespace>::all(self.client);
-        namespaces.delete(&self.namespace, &Default::default()).await.unwrap();
+        kubernetes::delete_namespace(&self.client, &self.namespace).await;
     }
 }
 

@@ -253,7 +253,7 @@ impl Place {
         let namespaces = Api::<Namespace>::all(self.admin.clone());
         let ours = kube::api::ListParams::default().labels(&format!("{LABEL}={}", self.namespace));
         for namespace in namespaces.list_metadata(&ours).await.unwrap() {
-            namespaces.delete(&namespace.metadata.name.unwrap(), &Default::default()).await.unwrap();
+            kubernetes::delete_namespace(&self.admin, &namespace.metadata.name.unwrap()).await;
         }
     }
 }

@@ -14,6 +14,7 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::support::eventually;
+use crate::support::eventually_within;
 use crate::support::world::{World, condition, describe, message};
 use app::{App, Lines, Release};
 
@@ -63,6 +64,9 @@ async fn publish(world: &World, app: &App, messages: Messages) {
         assert_eq!(answer["routed"], true);
     }
 }
+
+/// The first start of some applications downloads and builds them.
+const FIRST_START: Duration = Duration::from_secs(900);
 
 /// `ok-00`, `bad-01`, `ok-02`, …: every fourth is bad.
 fn names() -> impl Iterator<Item = String> {
@@ -114,7 +118,7 @@ async fn with_our_lines_nothing_is_lost(
 ) {
     let mut world = world(name).await;
     let broken = App::start(&world, language, name, Lines::Ours, Release::Broken);
-    eventually("the application has declared its queue", async || {
+    eventually_within(FIRST_START, "the application has declared its queue", async || {
         let is_there = world.broker.exists("queues", &world.vhost, QUEUE).await;
         if is_there { Ok(()) } else { Err(broken.said()) }
     })

@@ -30,9 +30,14 @@ pub(crate) const SECRET: &str = "rabbit-connection";
 /// The word in it stands in no other text, so that no output of any test may hold it (`hack/leaks`).
 pub(crate) const PASSWORD: &str = "pass-9c2e41";
 
-/// How often the operator under test looks at the broker. Many work at a time, and each look costs two
-/// processors a twentieth of a second.
+/// The poll interval of the operator under test.
 pub(crate) const POLL: Duration = Duration::from_secs(2);
+
+/// The same for tests that wait for no poll: many operators run at a time, and each poll is about ten requests.
+pub(crate) const SLOW_POLL: Duration = Duration::from_secs(10);
+
+/// `OperatorSettings::proof_interval` for tests in which no message is in flight.
+pub(crate) const SHORT_PROOF: Duration = Duration::from_secs(1);
 
 /// An operator that runs inside the test.
 struct Operator {
@@ -362,8 +367,7 @@ impl World {
                 let _ = self.replays().patch(&replay.name_any(), &PatchParams::default(), &patch).await;
             }
         }
-        let namespaces = Api::<Namespace>::all(self.client.clone());
-        let _ = namespaces.delete(&self.namespace, &DeleteParams::default()).await;
+        kubernetes::delete_namespace(&self.client, &self.namespace).await;
         for path in [["vhosts", &self.vhost], ["users", &self.namespace]] {
             let _ = self.broker.call(reqwest::Method::DELETE, &path, Value::Null).await;
         }

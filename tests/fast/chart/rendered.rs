@@ -112,7 +112,7 @@ fn all_of_it_is_valid_by_the_schemas_of_kubernetes() {
         fs::write(directory.join(name), fresh).unwrap();
     }
     let validate = tool("kubernetes-validate");
-    for version in VERSIONS {
+    for version in crate::full::sample("schemas of Kubernetes for the chart", VERSIONS.to_vec(), 2) {
         let files = fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().path());
         let output = Command::new(&validate)
             .args(["--strict", "--quiet", "--kubernetes-version", version])

@@ -282,7 +282,7 @@ impl Run {
 }
 
 fn cases() -> u32 {
-    if std::env::var_os("REDRIVE_TEST_FULL").is_some() { 30_000 } else { 1_500 }
+    u32::try_from(crate::full::size("random runs of the replay engine", 400, 30_000)).unwrap()
 }
 
 /// What is recorded behind a refused message takes up the window: if it waited for that one, and

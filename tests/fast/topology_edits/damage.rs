@@ -1,6 +1,7 @@
 //! A pipeline is deleted and created again, or loses objects, while its queues are recreated: no message is stranded.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use redrive::topology::model::{Binding, Destination, ObjectKey, QueueType};
 use redrive::topology::names::OWNER_EXCHANGE;
@@ -12,6 +13,7 @@ use redrive::topology::validate::{Pipeline, validate};
 
 use super::bench::Bench;
 use super::recreations::{EDITS, TEMPORARY_QUEUES};
+use crate::full::sample;
 use crate::lab::{Lab, checked, identity, orders};
 use crate::routing::Fate;
 use crate::topology_edits::{Change, poison, with};
@@ -27,6 +29,16 @@ fn create_again(bench: &mut Bench, spec: &PipelineSpec) -> Pipeline {
     validate(anew, spec.clone()).expect("a pipeline")
 }
 
+/// The numbers of rounds after which an edit is disturbed. Unless the series is full, each edit gets every third
+/// one, beginning with another than the edit before it.
+fn moments(edit: usize, rounds: Range<usize>) -> Vec<usize> {
+    sample(
+        "moments at which an edit of the model is disturbed",
+        rounds.clone().cycle().skip(edit).take(rounds.len()).collect(),
+        3,
+    )
+}
+
 /// All messages are in queues that the pipeline wants.
 fn assert_nothing_stranded(bench: &Bench, pipeline: &Pipeline, what: &str) {
     let wanted: BTreeSet<String> =
@@ -38,10 +50,10 @@ fn assert_nothing_stranded(bench: &Bench, pipeline: &Pipeline, what: &str) {
 
 #[test]
 fn a_pipeline_that_is_created_again_on_the_way_strands_no_message() {
-    for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
+    for (number, (name, before, edit)) in EDITS.into_iter().chain(TEMPORARY_QUEUES).enumerate() {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
-        for rounds in 0..12 {
+        for rounds in moments(number, 0..12) {
             let bench = Bench::on_the_way(&before, &after, 7, rounds);
             for (manifest, spec) in [("old", &before), ("new", &after.spec)] {
                 let what = format!("{name}, {rounds} rounds, with the {manifest} manifest");
@@ -69,10 +81,10 @@ fn a_pipeline_that_is_created_again_knows_its_objects_though_all_markers_are_los
 
 #[test]
 fn lost_ownership_markers_strand_no_message() {
-    for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
+    for (number, (name, before, edit)) in EDITS.into_iter().chain(TEMPORARY_QUEUES).enumerate() {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
-        for rounds in 0..12 {
+        for rounds in moments(number, 0..12) {
             let mut bench = Bench::on_the_way(&before, &after, 11, rounds);
             bench.lab.world.write(&Write::DeleteExchange("redrive.owner".into())).expect("deleted by hand");
             bench.finish(&after);
@@ -131,10 +143,10 @@ fn assert_repaired(bench: &Bench, pipeline: &Pipeline, when: &str) {
 
 #[test]
 fn damage_on_the_way_is_repaired() {
-    for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
+    for (number, (name, before, edit)) in EDITS.into_iter().chain(TEMPORARY_QUEUES).enumerate() {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
-        for rounds in 1..8 {
+        for rounds in moments(number, 1..8) {
             let bench = Bench::on_the_way(&before, &after, 13, rounds);
             assert_repaired(&bench, &after, &format!("{name}, {rounds} rounds"));
         }
@@ -148,7 +160,7 @@ fn damage_is_repaired_after_the_pipeline_was_created_again_on_the_way() {
     for (number, (name, before, edit)) in EDITS.into_iter().chain(TEMPORARY_QUEUES).enumerate() {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
-        for rounds in 1..8 {
+        for rounds in moments(number, 1..8) {
             let mut bench = Bench::on_the_way(&before, &after, 13, rounds);
             let (manifest, spec) =
                 if (number + rounds) % 2 == 0 { ("old", &before) } else { ("new", &after.spec) };

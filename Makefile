@@ -55,7 +55,7 @@ release: ## build all packages of this version in dist/; fails if TAG=v0.1.0 nam
 e2e: ## test the chart with the built image on the development cluster
 	@hack/e2e
 
-frameworks: ## test all client frameworks; make test runs only those in Python and JavaScript
+frameworks: ## test all client frameworks; make test runs only pika and amqplib
 	@hack/frameworks
 
 soak: ## test random edits, damage and killed nodes while messages flow (SEED=7 STEPS=500)

@@ -22,7 +22,7 @@ test: ## run all that CI runs: lint, tests without and with RabbitMQ and Kuberne
 test-fast: ## run lint and the tests that need neither cluster nor broker
 	@hack/test fast
 
-test-full: ## run everything, with all combinations and the newest Kubernetes
+test-full: ## run the tests with all combinations, whole series and the newest Kubernetes
 	@REDRIVE_TEST_FULL=1 hack/test all
 
 test-kubernetes: ## run the tests of admission, approvals and the chart on another Kubernetes (VERSION=1.33)

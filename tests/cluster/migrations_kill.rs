@@ -9,33 +9,36 @@ use crate::support::eventually;
 use crate::support::full::size;
 use crate::support::world::verdict;
 
-/// The operator is killed when so many per mille of the messages have moved.
+/// The kill points, in thousandths of the messages.
 const KILLS: [usize; 3] = [25, 250, 600];
 
 /// Kills the operator once so many messages have arrived. That can't be missed: they stay until the
-/// queue that they come from is proven empty.
-async fn kill_at(stage: &mut Stage, wire: &Wire, queue: &str, messages: usize) {
-    eventually(&format!("{messages} messages are in {queue}"), async || {
+/// queue that they come from is proven empty. Returns how many had arrived.
+async fn kill_at(stage: &mut Stage, wire: &Wire, queue: &str, messages: usize) -> usize {
+    let arrived = eventually(&format!("{messages} messages are in {queue}"), async || {
         let exists = stage.world.broker.exists("queues", &stage.world.vhost, queue).await;
         let arrived = if exists { wire.ready(queue).await } else { 0 };
-        if arrived >= messages { Ok(()) } else { Err(format!("{arrived} are")) }
+        if arrived >= messages { Ok(arrived) } else { Err(format!("{arrived} are")) }
     })
     .await;
     stage.process.kill();
     stage.process = Process::start(&stage.world, &stage.kubeconfig);
+    arrived
 }
 
 #[tokio::test]
 async fn killed_while_messages_move_none_is_lost_and_a_window_doubled_at_the_most() {
-    let count = size("messages that move while the operator is killed", 6_000, 20_000);
+    let count = size("messages that move while the operator is killed", 8_000, 20_000);
     let mut stage = Stage::new("kill-moves").await;
     stage.world.create_ready("orders", json!({"retry": {"delays": ["1s"]}})).await;
     let wire = Wire::open(&stage.world).await;
     wire.publish("", "orders.queue.dlq", numbered(0..count)).await;
     stage.world.edit("orders", json!({"deadLetter": {"queueType": "classic"}})).await;
+    let mut moved = Vec::new();
     for share in KILLS {
-        kill_at(&mut stage, &wire, "orders.queue.dlq.moving", count * share / 1_000).await;
+        moved.push(kill_at(&mut stage, &wire, "orders.queue.dlq.moving", count * share / 1_000).await);
     }
+    assert!(moved[0] < count, "no kill came during the move: {moved:?}");
     eventually("nothing stands in any more", async || {
         let pipeline = stage.world.get("orders").await;
         let names = stage.world.broker.names("queues", &stage.world.vhost).await;

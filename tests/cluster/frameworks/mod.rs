@@ -274,7 +274,8 @@ async fn without_our_lines_the_mistake_is_reported(
     pipeline(&world).await;
     let app = App::start(&world, language, name, Lines::OfTheQuickstart, Release::Broken);
     publish(&world, &app, messages).await;
-    eventually("what the quickstart does", async || expected.is_seen(&world, &app).await).await;
+    eventually_within(FIRST_START, "what the quickstart does", async || expected.is_seen(&world, &app).await)
+        .await;
     app.stop();
     table::assert_says(name, table::Column::Without, &expected.documented());
     world.leave().await;

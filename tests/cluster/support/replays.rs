@@ -7,6 +7,7 @@ use redrive::controller::{ReplaySettings, WorkerMode};
 use serde_json::{Value, json};
 
 use super::broker::Broker;
+use super::full::full;
 use super::world::{SLOW_POLL, World, merge};
 use super::{eventually, kubernetes};
 
@@ -30,7 +31,9 @@ impl World {
     /// Such a world on this broker.
     pub(crate) async fn for_replays_at(broker: Broker, purpose: &str) -> Self {
         let mut world = Self::at(broker, purpose).await;
-        world.settings.poll_interval = SLOW_POLL;
+        if !full("replays with an operator that polls every two seconds") {
+            world.settings.poll_interval = SLOW_POLL;
+        }
         world.settings.replays = ReplaySettings {
             worker_mode: WorkerMode::InProcess,
             namespace: Some(world.namespace.clone()),

@@ -30,7 +30,7 @@ fn create_again(bench: &mut Bench, spec: &PipelineSpec) -> Pipeline {
 }
 
 /// The numbers of rounds after which an edit is disturbed. Unless the series is full, each edit gets every third
-/// one, beginning with another than the edit before it.
+/// one, from a different offset.
 fn moments(edit: usize, rounds: Range<usize>) -> Vec<usize> {
     sample(
         "moments at which an edit of the model is disturbed",

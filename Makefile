@@ -58,7 +58,7 @@ e2e: ## test the chart with the built image on the development cluster
 frameworks: ## test all client frameworks; make test runs only pika and amqplib
 	@hack/frameworks
 
-soak: ## test random edits, damage and killed nodes while messages flow (SEED=7 STEPS=500)
+soak: ## test random edits, damage, cut writes and killed nodes while messages flow (SEED=7 STEPS=500)
 	@hack/soak $(SEED) $(STEPS)
 
 fuzz: ## fuzz the parsers for an hour

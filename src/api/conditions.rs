@@ -59,8 +59,8 @@ words! {
         Stalled,
         /// True while the operator still works towards the current generation.
         Reconciling,
-        /// False while the work queue's consumers lose or requeue messages that fail. Absent until
-        /// then.
+        /// False while the work queue's consumers lose or requeue messages that fail, and Unknown
+        /// where the statistics can't tell. Absent until either happens.
         ConsumersHealthy,
     }
 }
@@ -134,6 +134,8 @@ words! {
         Crashing,
         /// Consumers neither acknowledge nor reject messages.
         NotSettling,
+        /// The broker's statistics can't show whether the consumers make a mistake.
+        Inconclusive,
         /// No mistake of the consumers can be seen.
         Healthy,
     }

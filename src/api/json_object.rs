@@ -1,9 +1,11 @@
-//! JSON objects of a status.
+//! JSON objects with any fields, such as arguments.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
+
+use crate::topology::model::Args;
 
 /// An object with any fields, kept as text. The operator holds the status of every pipeline, and the fields would take
 /// twenty times the memory.
@@ -28,6 +30,18 @@ impl FromIterator<(String, Value)> for JsonObject {
     fn from_iter<I: IntoIterator<Item = (String, Value)>>(fields: I) -> Self {
         let fields: serde_json::Map<String, Value> = fields.into_iter().collect();
         Self(Value::Object(fields).to_string().into())
+    }
+}
+
+impl From<&Args> for JsonObject {
+    fn from(arguments: &Args) -> Self {
+        arguments.iter().map(|(name, value)| (name.clone(), value.into())).collect()
+    }
+}
+
+impl From<&JsonObject> for Args {
+    fn from(object: &JsonObject) -> Self {
+        object.fields().into_iter().map(|(name, value)| (name, value.into())).collect()
     }
 }
 

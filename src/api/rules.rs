@@ -84,7 +84,11 @@ const PIPELINE_IMMUTABLE: [(&str, &str); 6] = [
     ),
 ];
 
-const PIPELINE: [(&str, &str); 10] = [
+const PIPELINE: [(&str, &str); 11] = [
+    (
+        concat!("!has(self.source.queue.maxPriority) || ", classic!("self.source.queue", "type")),
+        "quorum queues have priorities without an argument: leave out source.queue.maxPriority, or make the queue classic",
+    ),
     (
         concat!("!has(self.source.deliveryLimit) || !", classic!("self.source.queue", "type")),
         "classic queues have no delivery limit: leave out source.deliveryLimit, or make the queue quorum",
@@ -222,12 +226,18 @@ pub(super) fn quarantine_entry() -> Value {
     ])
 }
 
-/// Rules over `spec.source.bindings`.
+/// Rules over `spec.source.bindings`. CEL can't read arguments, so that the controller compares those.
 pub(super) fn bindings() -> Value {
-    schema::rules(&[(
-        "self.all(one, self.exists_one(other, other.exchange == one.exchange && (has(other.routingKey) ? other.routingKey : '') == (has(one.routingKey) ? one.routingKey : '')))",
-        "a binding is listed twice: remove one",
-    )])
+    schema::rules(&[
+        (
+            "self.all(one, has(one.arguments) || self.exists_one(other, !has(other.arguments) && other.exchange == one.exchange && (has(other.routingKey) ? other.routingKey : '') == (has(one.routingKey) ? one.routingKey : '')))",
+            "a binding is listed twice: remove one",
+        ),
+        (
+            "self.all(one, !has(one.arguments) || !has(one.routingKey) || !one.routingKey.contains('~'))",
+            "RabbitMQ can't list a binding that has arguments and a ~ in its routing key: remove one of them",
+        ),
+    ])
 }
 
 /// Rules over `spec.select` of a DlqReplay.

@@ -8,6 +8,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use schemars::{Schema, SchemaGenerator, json_schema, transform::transform_subschemas};
 use serde_json::{Map, Value, json};
 
+use crate::topology::validate::{MATCH_MODES, MAX_BINDING_ARGUMENTS};
+
 /// CEL rules, each with the sentence that says what to write instead.
 pub(super) fn rules(rules: &[(&str, &str)]) -> Value {
     rules.iter().map(|(rule, message)| json!({"rule": rule, "message": message})).collect()
@@ -168,6 +170,16 @@ pub(super) fn conditions(generator: &mut SchemaGenerator) -> Schema {
 /// Arguments of a queue: integers, texts and booleans by name.
 pub(super) fn arguments(_: &mut SchemaGenerator) -> Schema {
     json_schema!({"type": "object", "x-kubernetes-preserve-unknown-fields": true})
+}
+
+/// Arguments of a binding. A schema can't say "string, integer or boolean", so that the controller checks the values.
+pub(super) fn binding_arguments(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "type": "object",
+        "maxProperties": MAX_BINDING_ARGUMENTS,
+        "properties": {"x-match": {"type": "string", "enum": MATCH_MODES, "description": "Whether all headers must match, or any. Headers that begin with x- count only with all-with-x or any-with-x."}},
+        "x-kubernetes-preserve-unknown-fields": true,
+    })
 }
 
 /// Adds rules to those that the schema has already.

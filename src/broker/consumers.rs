@@ -29,6 +29,16 @@ impl Management {
         Ok(counts)
     }
 
+    /// The same for one queue; `None` if it does not exist.
+    ///
+    /// # Errors
+    /// Every error of a connection.
+    pub async fn counts_of(&self, vhost: &str, queue: &str) -> Result<Option<QueueCounts>, BrokerError> {
+        let found =
+            self.each("queues", COUNTS, vhost, &[queue.to_owned()].into(), CountsRow::into_counts).await?;
+        Ok(found.into_iter().next().map(|(_, counts)| counts))
+    }
+
     /// The consumers of one queue, which every user may see who may read the queue; `None` where there
     /// is no such queue.
     ///
@@ -68,6 +78,8 @@ fn consumer(row: &Value) -> Consumer {
         user: text("/channel_details/user"),
         acknowledges: row.get("ack_required").and_then(Value::as_bool).unwrap_or(true),
         prefetch: row.get("prefetch_count").and_then(Value::as_i64).unwrap_or_default(),
+        // A new AMQP 0.9.1 consumer lacks its channel for a moment as well, but its tag is rarely a link's number.
+        is_amqp10: text("/channel_details/name").is_empty() && text("/consumer_tag").parse::<u32>().is_ok(),
     }
 }
 

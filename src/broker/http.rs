@@ -80,6 +80,8 @@ impl<'a> ManagementCall<'a> {
 /// broker's places, and its span lasts, until it is read or dropped.
 pub(crate) struct ManagementAnswer {
     response: Response,
+    /// Whether the request was sent twice. The broker may have carried out a part of the first one.
+    pub(crate) is_repeated: bool,
     address: String,
     action: String,
     _span: Span,
@@ -237,7 +239,8 @@ impl ManagementHttp {
         let mut sent = self.request(&call).send().instrument(measured.span()).await;
         // The broker may close an idle connection in the moment in which it is used again. Every call
         // of this API can be repeated.
-        if sent.as_ref().is_err_and(ended_unanswered) {
+        let is_repeated = sent.as_ref().is_err_and(ended_unanswered);
+        if is_repeated {
             self.check_term(&call.method)?;
             sent = self.request(&call).send().instrument(measured.span()).await;
         }
@@ -245,7 +248,14 @@ impl ManagementHttp {
         let response = sent.map_err(|error| transport_error(&address, &action, error));
         let status = response.as_ref().map(Response::status);
         let span = measured.end(status, status.is_ok_and(is_good));
-        Ok(ManagementAnswer { response: response?, address, action, _permit: permit, _span: span })
+        Ok(ManagementAnswer {
+            response: response?,
+            is_repeated,
+            address,
+            action,
+            _permit: permit,
+            _span: span,
+        })
     }
 
     /// Waits until fewer calls are under way than the limit.

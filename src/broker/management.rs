@@ -167,6 +167,10 @@ impl Management {
         self.http.send(call, also).await
     }
 
+    pub(super) fn address(&self) -> String {
+        self.http.address()
+    }
+
     /// Permits one write over AMQP, by the same rules as a write over HTTP.
     pub(super) async fn permit_write(&self) -> Result<OwnedSemaphorePermit, BrokerError> {
         let permit = self.http.permit().await?;

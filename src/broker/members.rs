@@ -1,11 +1,15 @@
-//! The nodes that hold a copy of a quorum queue.
+//! The members of a quorum queue: the nodes that hold a copy of it, and their Raft states.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::{StreamExt, TryStreamExt, stream};
 use serde_json::Value;
 
 use super::error::BrokerError;
 use super::http::{CallDescription, ManagementCall};
-use super::management::Management;
+use super::management::{IN_FLIGHT, Management};
 use super::path;
+use crate::topology::observed::Leaderless;
 
 impl Management {
     /// The nodes with a copy of a queue that are down at present. A classic queue has no copies.
@@ -13,15 +17,105 @@ impl Management {
     /// # Errors
     /// [`BrokerError::NotFound`], and every error of a connection.
     pub async fn members_down(&self, vhost: &str, queue: &str) -> Result<Vec<String>, BrokerError> {
-        let about = CallDescription::new("read", format!("queue {queue:?}"), vhost);
-        let query = "?disable_stats=true&columns=members,online";
-        let call = ManagementCall::get(path::api(&["queues", vhost, queue])?, query, about);
-        let answer: Value = self.send(call, &[]).await?.json().await?;
+        let answer = self.read_queue(vhost, queue, "?disable_stats=true&columns=members,online").await?;
         let nodes = |key: &str| {
             let listed = answer.get(key).and_then(Value::as_array);
             listed.into_iter().flatten().filter_map(Value::as_str).collect::<Vec<_>>()
         };
         let online = nodes("online");
         Ok(nodes("members").into_iter().filter(|node| !online.contains(node)).map(str::to_owned).collect())
+    }
+
+    /// Those of these quorum queues that have no leader. The list of queues and a passive declaration report
+    /// them as working. A queue that no longer exists is left out.
+    ///
+    /// # Errors
+    /// Every error of a connection.
+    pub async fn leaderless(
+        &self,
+        vhost: &str,
+        queues: BTreeSet<String>,
+    ) -> Result<BTreeMap<String, Leaderless>, BrokerError> {
+        let verify = async |queue: String| match self.why_leaderless(vhost, &queue).await {
+            Err(BrokerError::NotFound { .. }) => Ok(None),
+            state => state.map(|state| state.map(|state| (queue, state))),
+        };
+        let states: Vec<_> =
+            stream::iter(queues).map(verify).buffer_unordered(IN_FLIGHT).try_collect().await?;
+        Ok(states.into_iter().flatten().collect())
+    }
+
+    async fn why_leaderless(&self, vhost: &str, queue: &str) -> Result<Option<Leaderless>, BrokerError> {
+        let about = CallDescription::new("verify", format!("queue {queue:?}"), vhost);
+        let call = ManagementCall::get(path::api(&["queues", "quorum", vhost, queue, "status"])?, "", about);
+        let state = match self.send(call, &[]).await {
+            Ok(answer) => from_raft_states(&answer.json::<Vec<Value>>().await?),
+            // RabbitMQ 4.0 fails if a member has no process. The others may have a leader, which reports statistics.
+            Err(BrokerError::ServerError { status: 500, .. }) => {
+                let statistics = self.read_queue(vhost, queue, "?columns=messages,members").await?;
+                let is_alone = statistics["members"].as_array().is_some_and(|members| members.len() == 1);
+                let is_silent = statistics.get("messages").is_none();
+                (is_silent && (is_alone || !self.overview().await?.statistics_disabled))
+                    .then_some(Leaderless::NotStarted)
+            }
+            Err(error) => return Err(error),
+        };
+        // A node that is starting has not started all its members yet.
+        if state == Some(Leaderless::NotStarted) && !self.members_down(vhost, queue).await?.is_empty() {
+            return Ok(Some(Leaderless::Undecided));
+        }
+        Ok(state)
+    }
+
+    async fn read_queue(&self, vhost: &str, queue: &str, query: &'static str) -> Result<Value, BrokerError> {
+        let about = CallDescription::new("read", format!("queue {queue:?}"), vhost);
+        let call = ManagementCall::get(path::api(&["queues", vhost, queue])?, query, about);
+        self.send(call, &[]).await?.json().await
+    }
+}
+
+fn from_raft_states(members: &[Value]) -> Option<Leaderless> {
+    let has_state = |member: &Value, state: &str| member["Raft State"] == state;
+    // A member also reports term 0 while it reads its log, and if that has failed.
+    let is_running = |member: &Value| ["follower", "pre_vote"].iter().any(|state| has_state(member, state));
+    let is_new = |member: &Value| is_running(member) && member["Term"] == 0;
+    if members.iter().any(|member| has_state(member, "leader")) {
+        None
+    } else if members.is_empty()
+        || !members.iter().all(|member| is_new(member) || has_state(member, "noproc"))
+    {
+        Some(Leaderless::Undecided)
+    } else if members.iter().all(is_new) {
+        Some(Leaderless::NeverElected)
+    } else {
+        Some(Leaderless::NotStarted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_queue_has_never_had_a_leader_only_if_every_member_says_so() {
+        let member = |state: &str, term: Value| json!({"Raft State": state, "Term": term});
+        let (new, down) = (member("follower", json!(0)), member("noconnection", json!("")));
+        let stopped = member("noproc", json!(""));
+        for (members, expected) in [
+            (vec![member("leader", json!(1)), down.clone(), stopped.clone()], None),
+            (vec![new.clone(), member("pre_vote", json!(0))], Some(Leaderless::NeverElected)),
+            (vec![new.clone(), stopped.clone()], Some(Leaderless::NotStarted)),
+            (vec![member("noproc", json!(0))], Some(Leaderless::NotStarted)),
+            (vec![member("init", json!(0))], Some(Leaderless::Undecided)),
+            (vec![member("recover", json!(0))], Some(Leaderless::Undecided)),
+            // Two members have lost their disks, and the third has the messages.
+            (vec![new.clone(), new.clone(), down], Some(Leaderless::Undecided)),
+            (vec![new, stopped, member("pre_vote", json!(4))], Some(Leaderless::Undecided)),
+            (vec![], Some(Leaderless::Undecided)),
+        ] {
+            assert_eq!(from_raft_states(&members), expected, "{members:?}");
+        }
     }
 }

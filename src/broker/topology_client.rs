@@ -1,11 +1,11 @@
-//! Operations on queues and exchanges over one AMQP connection: the proof that a new queue works, which costs the broker less
-//! than a request for each, and the deletion, which only AMQP finishes if the client dies.
+//! Writes that the management API leaves half done if the client dies. An AMQP channel finishes them.
 
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 
-use lapin::options::{BasicGetOptions, BasicNackOptions, ExchangeDeleteOptions, QueueDeleteOptions};
-use lapin::types::ShortString;
+use lapin::options::{
+    ExchangeBindOptions, ExchangeDeleteOptions, ExchangeUnbindOptions, QueueBindOptions, QueueDeleteOptions,
+};
+use lapin::types::FieldTable;
 use lapin::{Channel, Connection};
 use tokio::time::timeout;
 
@@ -15,10 +15,7 @@ use super::error::BrokerError;
 use super::guard::AddressGuard;
 use super::http::REQUEST_TIMEOUT;
 use super::management::Management;
-use crate::topology::model::Destination;
-
-/// How long a queue may take to answer.
-const ANSWER: Duration = Duration::from_secs(5);
+use crate::topology::model::{Binding, Destination};
 
 /// An open connection.
 pub struct TopologyClient {
@@ -38,21 +35,6 @@ impl TopologyClient {
         let connection =
             amqp::connect_small(endpoint, guard, vhost, "redrive topology", amqp::SMALL_FRAME).await?;
         Ok(Self { connection, endpoint: endpoint.clone(), vhost: vhost.to_owned(), idle: Mutex::default() })
-    }
-
-    /// Whether a queue certainly has a leader and a majority: a quorum queue logs each read. `false` proves nothing.
-    pub async fn is_answered_by(&self, queue: &str) -> bool {
-        timeout(ANSWER, self.read(queue)).await.is_ok_and(|read| read.is_ok())
-    }
-
-    async fn read(&self, queue: &str) -> lapin::Result<()> {
-        let channel = self.channel().await?;
-        let message = channel.basic_get(ShortString::from(queue), BasicGetOptions::default()).await?;
-        if let Some(message) = message {
-            message.nack(BasicNackOptions { requeue: true, ..BasicNackOptions::default() }).await?;
-        }
-        self.idle().push(channel);
-        Ok(())
     }
 
     /// Deletes an exchange, or a queue **with its messages**, within the term and the limit of calls of `management`.
@@ -85,6 +67,33 @@ impl TopologyClient {
             .map_err(|error| amqp::sort(&self.endpoint, &self.vhost, &format!("delete {object}"), error))?;
         self.idle().push(channel);
         Ok(())
+    }
+
+    /// Creates or removes a binding without arguments, within the term and the limit of calls of `management`. Returns
+    /// whether that has succeeded; the management API explains a failure better.
+    ///
+    /// With Mnesia the broker changes the list of bindings and the routing table of a topic exchange in two steps.
+    pub async fn set_binding(&self, binding: &Binding, is_bound: bool, management: &Management) -> bool {
+        let Ok(_permit) = management.permit_write().await else { return false };
+        let write = async {
+            let channel = self.channel().await?;
+            let (to, from) = (binding.destination.name().into(), binding.source.as_str().into());
+            let (key, none) = (binding.routing_key.as_str().into(), FieldTable::default());
+            match (&binding.destination, is_bound) {
+                (Destination::Queue(_), true) => {
+                    channel.queue_bind(to, from, key, QueueBindOptions::default(), none).await
+                }
+                (Destination::Queue(_), false) => channel.queue_unbind(to, from, key, none).await,
+                (Destination::Exchange(_), true) => {
+                    channel.exchange_bind(to, from, key, ExchangeBindOptions::default(), none).await
+                }
+                (Destination::Exchange(_), false) => {
+                    channel.exchange_unbind(to, from, key, ExchangeUnbindOptions::default(), none).await
+                }
+            }
+            .map(|()| self.idle().push(channel))
+        };
+        timeout(REQUEST_TIMEOUT, write).await.is_ok_and(|written| written.is_ok())
     }
 
     async fn channel(&self) -> lapin::Result<Channel> {

@@ -30,6 +30,18 @@ impl Management {
         self.send(call, &[]).await?.rows(add).await?;
         Ok(found)
     }
+
+    /// The limit `max-queues` of a vhost, if it has one.
+    ///
+    /// # Errors
+    /// Every error of a connection.
+    pub async fn max_queues(&self, vhost: &str) -> Result<Option<usize>, BrokerError> {
+        let about = CallDescription::new("read", "limits", vhost);
+        let call = ManagementCall::get(path::api(&["vhost-limits", vhost])?, "", about);
+        let limits: serde_json::Value = self.send(call, &[]).await?.json().await?;
+        // A negative value means no limit.
+        Ok(limits[0]["value"]["max-queues"].as_u64().and_then(|limit| usize::try_from(limit).ok()))
+    }
 }
 
 /// A vhost of `/api/vhosts`.

@@ -4,6 +4,8 @@
 //! `x-queue-type`: what is left out becomes a transient classic queue (IMM-08),
 //! and `exclusive` is never sent (IMM-09). Nothing is ever null (API-17).
 
+use std::time::SystemTime;
+
 use reqwest::{Method, StatusCode};
 use serde_json::{Map, Value, json};
 
@@ -12,12 +14,12 @@ use super::http::{CallDescription, ManagementCall};
 use super::management::Management;
 use super::path;
 use super::wire::BindingRow;
-use crate::topology::model::{Arg, Args, Binding, Destination, Exchange, Policy, Queue};
+use crate::topology::model::{ApplyTo, Args, Binding, Destination, Exchange, Policy, Queue};
 
 /// What a declaration found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Declared {
-    /// It did not exist (201): Redrive created it.
+    /// It did not exist (201), or the request had to be repeated: Redrive created it.
     Created,
     /// It was there and is equal, or is a policy and was replaced (204).
     Existed,
@@ -52,25 +54,6 @@ impl Management {
         self.put(path::api(&["queues", vhost, &queue.name])?, body, about).await
     }
 
-    /// Proves that a new quorum queue has a leader. If a node fails during the declaration, the queue
-    /// may never elect one, although the broker reports it as running.
-    ///
-    /// # Errors
-    /// Every error of a connection, and of a queue that does not answer.
-    pub async fn prove_queue(&self, vhost: &str, name: &str) -> Result<(), BrokerError> {
-        // A quorum queue logs each read, which takes a leader and a majority.
-        let body = json!({"count": 1, "ackmode": "ack_requeue_true", "encoding": "auto"});
-        let about = CallDescription::new("use", format!("queue {name:?}"), vhost);
-        let path = path::api(&["queues", vhost, name, "get"])?;
-        let call = ManagementCall { method: Method::POST, path, query: "", body: Some(body), about };
-        match self.send(call, &[]).await {
-            Ok(_) => Ok(()),
-            // Without read permission there is no proof.
-            Err(BrokerError::Forbidden { .. }) => Ok(()),
-            Err(error) => Err(error),
-        }
-    }
-
     /// Declares an exchange: durable, not auto-delete.
     ///
     /// # Errors
@@ -94,14 +77,45 @@ impl Management {
     /// [`BrokerError::Refused`] for keys or values that the broker does not
     /// accept, [`BrokerError::Forbidden`] without the tag `policymaker`.
     pub async fn put_policy(&self, vhost: &str, policy: &Policy) -> Result<Declared, BrokerError> {
-        let body = json!({
-            "pattern": policy.pattern,
-            "definition": object(&policy.definition),
-            "priority": policy.priority,
-            "apply-to": policy.apply_to.as_str(),
-        });
-        let about = CallDescription::new("write", format!("policy {:?}", policy.name), vhost);
-        self.put(path::api(&["policies", vhost, &policy.name])?, body, about).await
+        self.put(policy_path(vhost, policy)?, policy_body(policy, ""), policy_call(vhost, policy)).await
+    }
+
+    /// Writes a policy so that it has reached the existing queues when this returns, under an equivalent pattern.
+    ///
+    /// The broker stores a policy and then applies it, in the process of the HTTP request. If the connection ends in
+    /// between, the policy is listed and does not apply, and writing it again is ignored as no change. So each attempt
+    /// has a pattern of its own, which also shows a later comparison that the write is unfinished. The write that
+    /// follows changes nothing for the queues, and may be interrupted.
+    ///
+    /// # Errors
+    /// As [`Management::put_policy`].
+    pub async fn put_provisional_policy(&self, vhost: &str, policy: &Policy) -> Result<(), BrokerError> {
+        for _ in 0..2 {
+            let unique = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos();
+            let body = Some(policy_body(policy, &format!("(?:{unique}){{0}}")));
+            let (path, about) = (policy_path(vhost, policy)?, policy_call(vhost, policy));
+            let call = ManagementCall { method: Method::PUT, path, query: "", body, about };
+            if !self.send(call, &[]).await?.is_repeated {
+                return Ok(());
+            }
+        }
+        Err(BrokerError::Unreachable {
+            address: self.address(),
+            why: "it closes connections during writes",
+            source: None,
+        })
+    }
+
+    /// Takes a policy off its queues before it is deleted: an interrupted deletion leaves it in force, and unlisted.
+    ///
+    /// # Errors
+    /// As [`Management::put_policy`].
+    pub async fn detach_policy(&self, vhost: &str, name: &str) -> Result<(), BrokerError> {
+        // No queue has an empty name, and a definition must have a key.
+        let definition = [("queue-leader-locator".to_owned(), "client-local".into())].into();
+        let (name, pattern) = (name.to_owned(), "^$".to_owned());
+        let policy = Policy { name, pattern, apply_to: ApplyTo::Queues, priority: 0, definition };
+        self.put_provisional_policy(vhost, &policy).await
     }
 
     async fn put(
@@ -112,7 +126,12 @@ impl Management {
     ) -> Result<Declared, BrokerError> {
         let call = ManagementCall { method: Method::PUT, path, query: "", body: Some(body), about };
         let answer = self.send(call, &[]).await?;
-        Ok(if answer.status() == StatusCode::CREATED { Declared::Created } else { Declared::Existed })
+        // The first of two requests may have created it.
+        Ok(if answer.status() == StatusCode::CREATED || answer.is_repeated {
+            Declared::Created
+        } else {
+            Declared::Existed
+        })
     }
 
     /// Creates a binding. The broker answers the same if it was there already,
@@ -229,6 +248,23 @@ impl Management {
     }
 }
 
+fn policy_path(vhost: &str, policy: &Policy) -> Result<String, BrokerError> {
+    path::api(&["policies", vhost, &policy.name])
+}
+
+fn policy_call<'a>(vhost: &'a str, policy: &Policy) -> CallDescription<'a> {
+    CallDescription::new("write", format!("policy {:?}", policy.name), vhost)
+}
+
+fn policy_body(policy: &Policy, pattern_suffix: &str) -> Value {
+    json!({
+        "pattern": format!("{}{pattern_suffix}", policy.pattern),
+        "definition": object(&policy.definition),
+        "priority": policy.priority,
+        "apply-to": policy.apply_to.as_str(),
+    })
+}
+
 /// What is not there needs no removal, and a vhost that is not there took
 /// everything with it.
 fn means_absent(error: &BrokerError) -> bool {
@@ -252,19 +288,6 @@ fn pair<'a>(vhost: &'a str, binding: &'a Binding) -> [&'a str; 6] {
     ["bindings", vhost, "e", &binding.source, kind, destination]
 }
 
-/// Typed arguments as JSON: an integer stays an integer (IMM-02, IMM-03).
 fn object(arguments: &Args) -> Map<String, Value> {
-    arguments
-        .iter()
-        .map(|(key, value)| {
-            let value = match value {
-                Arg::Bool(value) => Value::from(*value),
-                Arg::Int(value) => Value::from(*value),
-                Arg::Str(value) => Value::from(value.as_str()),
-                // Only ever observed, or put back as it was (a merged policy).
-                Arg::Other(text) => serde_json::from_str(text).unwrap_or_else(|_| text.as_str().into()),
-            };
-            (key.clone(), value)
-        })
-        .collect()
+    arguments.iter().map(|(key, value)| (key.clone(), value.into())).collect()
 }

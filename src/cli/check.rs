@@ -10,8 +10,8 @@ use super::{CommandOutcome, fail};
 use crate::api::RetryPipeline;
 
 const AFTER_HELP: &str = "\
-With a pipeline the command checks the settings of its consumers. How they
-treat a failed message shows only after one has failed.
+With a pipeline the command checks that it is Ready, and the settings of its
+consumers. It lists what it can't see.
 
 Without a pipeline it checks the installation: CRDs, admission policies, your
 rights, the operator, its audit stream, and the brokers of the pipelines in the
@@ -21,7 +21,7 @@ may read.
 Exit codes:
   0  no problem was found
   1  an error
-  2  a problem was found, or the work queue does not exist
+  2  a problem was found, such as a pipeline that is not Ready
 
 Examples:
   redrive check

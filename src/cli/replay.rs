@@ -78,7 +78,8 @@ pub(super) struct ReplayArguments {
     #[command(flatten)]
     cluster: Cluster,
 
-    /// The queue to read: dead-letter, quarantine:CATEGORY or parking-lot. Default: dead-letter.
+    /// The queue to read: dead-letter, quarantine:CATEGORY, parking-lot, or queue:NAME for one that
+    /// was removed from the pipeline. Default: dead-letter.
     #[arg(long, value_name = "PLACE", help_heading = "Source and target")]
     from: Option<QueueOrExchange>,
 

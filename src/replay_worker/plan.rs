@@ -8,8 +8,8 @@ use kube::ResourceExt;
 use super::audit::Stream;
 use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{
-    Broker, DlqReplay, Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayPlan, ReplayRun,
-    RetryPipeline, RunName, Severity,
+    Broker, DlqReplay, Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, QueueRole, ReplayPlan,
+    ReplayRun, RetryPipeline, RunName, Severity,
 };
 use crate::broker::replay::examine::{Examination, ExamineError, HOLD};
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
@@ -274,5 +274,8 @@ pub(crate) fn run(replay: &DlqReplay, pipeline: &RetryPipeline) -> Result<Replay
     let (namespace, name, uid) =
         (replay.namespace().unwrap_or_default(), replay.name_any(), replay.uid().unwrap_or_default());
     let name = RunName { namespace: &namespace, name: &name, uid: &uid };
-    replay.spec.to_run(name, &checked, &policy).map_err(|problems| texts("", problems))
+    let queues = pipeline.status.iter().flat_map(|status| &status.queues);
+    let final_queues = queues.filter(|queue| !matches!(queue.role, QueueRole::Source | QueueRole::Retry));
+    let listed: Vec<&str> = final_queues.map(|queue| queue.name.as_str()).collect();
+    replay.spec.to_run(name, &checked, &listed, &policy).map_err(|problems| texts("", problems))
 }

@@ -6,7 +6,7 @@
 
 use super::pipeline::Pipeline;
 use super::problem::Problem;
-use super::spec::Mode;
+use super::spec::{BindingSpec, Mode};
 
 /// The most bytes that names may take in a status, including the JSON around them.
 const MAX_BYTES: usize = 50_300;
@@ -106,7 +106,13 @@ fn quarantine(pipeline: &Pipeline) -> SizeShare {
 
 fn bindings(pipeline: &Pipeline) -> SizeShare {
     let bindings = &pipeline.spec.source.bindings;
-    let of_one = bindings.iter().map(|one| in_json(&one.exchange) + in_json(&one.routing_key) + BOUND);
+    let arguments = |one: &BindingSpec| match one.arguments.is_empty() {
+        true => 0,
+        false => serde_json::json!({"arguments": one.arguments}).to_string().len(),
+    };
+    let of_one = bindings
+        .iter()
+        .map(|one| in_json(&one.exchange) + in_json(&one.routing_key) + arguments(one) + BOUND);
     SizeShare { field: "source.bindings", what: format!("{} bindings", bindings.len()), bytes: of_one.sum() }
 }
 

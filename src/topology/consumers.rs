@@ -36,7 +36,7 @@ pub struct QueueCounts {
     pub held: i64,
     /// Those that were requeued and wait for that (4.3.1 and newer, where a policy delays them).
     pub delayed: i64,
-    /// Those that a consumer has given back and that wait for another one (4.3 and newer).
+    /// Those that a consumer has given back and that wait for another one (quorum queues).
     pub given_back: i64,
 }
 
@@ -51,6 +51,8 @@ pub struct WorkQueue {
     pub delays: Vec<Duration>,
     /// Whether consumers are right to requeue (mode Native).
     pub is_native: bool,
+    /// Whether it is a quorum queue, which counts each retry as a redelivery.
+    pub is_quorum: bool,
 }
 
 /// A consumer of a queue.
@@ -64,6 +66,8 @@ pub struct Consumer {
     pub acknowledges: bool,
     /// The most messages that it holds; 0 for no limit.
     pub prefetch: i64,
+    /// Whether it uses AMQP 1.0. The broker then reports no channel, user or prefetch, and counts no deliveries.
+    pub is_amqp10: bool,
 }
 
 /// What consumers do with messages that they can't handle.
@@ -105,6 +109,46 @@ impl ConsumerMistake {
     }
 }
 
+/// Why the statistics can't show whether consumers make a mistake.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum BlindSpot {
+    /// The broker keeps none.
+    NoStatistics,
+    /// It does not count deliveries to AMQP 1.0 consumers.
+    Amqp10,
+    /// Messages were given back of which it has counted no delivery.
+    UncountedDeliveries,
+    /// Consumers come and go, and the redeliveries may be retries.
+    ShortLivedConsumers,
+}
+
+impl BlindSpot {
+    /// What is unknown, and why.
+    #[must_use]
+    pub fn describe(self, queue: &str) -> String {
+        let why = match self {
+            Self::NoStatistics => "the broker keeps no statistics",
+            Self::Amqp10 => "RabbitMQ does not count deliveries to AMQP 1.0 consumers",
+            Self::UncountedDeliveries => {
+                "one has disconnected while it held messages, and RabbitMQ has counted no delivery, as with AMQP 1.0 or after a restart"
+            }
+            Self::ShortLivedConsumers => {
+                "they come and go, and RabbitMQ counts a retry and a redelivery after a crash alike"
+            }
+        };
+        format!("Redrive can't tell whether the consumers of {queue} settle their messages correctly: {why}")
+    }
+}
+
+/// What is known of a work queue's consumers, if it is more than that no mistake was detected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum ConsumerVerdict {
+    /// They make this mistake.
+    Mistake(ConsumerMistake),
+    /// They may make one.
+    Unknown(BlindSpot),
+}
+
 /// The work queues of a vhost, over time.
 #[derive(Clone, Debug, Default)]
 pub struct ConsumerHistory {
@@ -125,6 +169,10 @@ struct QueueHistory {
     has_burst: bool,
     /// Observations in a row of consumers that end while they hold messages.
     restarts: u32,
+    /// The same, where retries could explain the redeliveries as well.
+    possible_restarts: u32,
+    /// Whether the consumers that were seen last included one with AMQP 1.0.
+    has_amqp10: bool,
     /// When the queue last delivered a message.
     last_delivery: Duration,
     holding_since: Option<Duration>,
@@ -177,12 +225,10 @@ impl ConsumerHistory {
         }
     }
 
-    /// The mistakes that are known, by queue.
+    /// The verdicts, by queue.
     #[must_use]
-    pub fn mistakes(&self) -> BTreeMap<String, ConsumerMistake> {
-        let known =
-            self.queues.iter().filter_map(|(name, history)| Some((name, history.mistake.as_ref()?.0)));
-        known.map(|(name, mistake)| (name.clone(), mistake)).collect()
+    pub fn verdicts(&self) -> BTreeMap<String, ConsumerVerdict> {
+        self.queues.iter().filter_map(|(name, history)| Some((name.clone(), history.verdict()?))).collect()
     }
 
     /// Whether another observation soon would show more.
@@ -228,11 +274,26 @@ impl QueueHistory {
             requeues: 0,
             has_burst: false,
             restarts: 0,
+            possible_restarts: 0,
+            has_amqp10: false,
             last_delivery: now,
             holding_since: None,
             max_holding_time: MAX_HOLDING_TIME,
             mistake: automatic.or(recalled).map(|mistake| (mistake, present)),
         }
+    }
+
+    fn verdict(&self) -> Option<ConsumerVerdict> {
+        let counts = &self.before.counts;
+        let blind_spot = if self.has_amqp10 {
+            Some(BlindSpot::Amqp10)
+        } else if counts.given_back > 0 && counts.delivered == 0 {
+            Some(BlindSpot::UncountedDeliveries)
+        } else {
+            (self.possible_restarts >= REQUIRED_OBSERVATIONS).then_some(BlindSpot::ShortLivedConsumers)
+        };
+        let mistake = self.mistake.as_ref().map(|(mistake, _)| ConsumerVerdict::Mistake(*mistake));
+        mistake.or(blind_spot.map(ConsumerVerdict::Unknown))
     }
 
     fn is_suspect(&self, counts: &QueueCounts) -> bool {
@@ -242,8 +303,8 @@ impl QueueHistory {
             || counts.delayed > 0
             || counts.given_back > 0
             || (counts.held > 1 && !has_settled(before, counts))
-            || self.mistake.is_some()
-            || self.restarts > 0
+            || self.verdict().is_some()
+            || self.possible_restarts > 0
             || self.has_burst
     }
 
@@ -258,6 +319,10 @@ impl QueueHistory {
         if queue.counts.delivered > before.counts.delivered {
             self.last_delivery = now;
         }
+        self.has_amqp10 = match consumers {
+            Some(consumers @ [_, ..]) => consumers.iter().any(|consumer| consumer.is_amqp10),
+            _ => self.has_amqp10 && queue.counts.messages > 0,
+        };
         let present = self.consumers.clone().unwrap_or_default();
         let has_stayed = known.as_ref().is_some_and(|known| !known.is_disjoint(&present));
         self.observe_requeues(&before, elapsed, known.as_ref(), &present);
@@ -297,7 +362,10 @@ impl QueueHistory {
     ) -> bool {
         match mistake {
             ConsumerMistake::AutoAcknowledging | ConsumerMistake::Requeueing => !by.is_disjoint(present),
-            ConsumerMistake::Crashing => self.restarts > 0 || (present.is_empty() && self.may_restart()),
+            ConsumerMistake::Crashing => {
+                self.restarts > 0
+                    || (present.is_empty() && self.may_restart() && self.before.counts.messages > 0)
+            }
             ConsumerMistake::NotSettling => self.holding_since.is_some(),
         }
     }
@@ -329,13 +397,16 @@ impl QueueHistory {
     /// Counts observations in a row of consumers that had taken messages, were gone, and gave them back.
     fn observe_restarts(&mut self, before: &WorkQueue, has_stayed: bool) {
         let counts = &self.before.counts;
-        let has_retries = before.retrying > 0 || self.before.retrying > 0;
-        let gave_back =
-            counts.given_back > 0 || (counts.redelivered > before.counts.redelivered && !has_retries);
-        if has_stayed || !self.may_restart() {
-            self.restarts = 0;
-        } else if gave_back && counts.delivered > before.counts.delivered {
-            self.restarts += 1;
+        let redelivers = counts.redelivered > before.counts.redelivered;
+        // A retry with a short delay begins and ends between two observations.
+        let may_be_retries = before.is_quorum && (before.is_native || !before.delays.is_empty());
+        let gave_back = counts.given_back > 0 || (redelivers && !may_be_retries);
+        // A consumer that crashes leaves its messages in the queue.
+        if has_stayed || !self.may_restart() || counts.messages == 0 {
+            (self.restarts, self.possible_restarts) = (0, 0);
+        } else if counts.delivered > before.counts.delivered {
+            self.restarts += u32::from(gave_back);
+            self.possible_restarts += u32::from(gave_back || redelivers);
         }
     }
 
@@ -349,7 +420,7 @@ impl QueueHistory {
         let counts = &self.before.counts;
         let holds_several =
             consumers.is_some_and(|count| counts.held > i64::try_from(count.max(1)).unwrap_or(i64::MAX));
-        if holds_several && !has_settled(&before.counts, counts) {
+        if holds_several && !self.has_amqp10 && !has_settled(&before.counts, counts) {
             self.holding_since.get_or_insert(now);
             return;
         }

@@ -6,6 +6,7 @@
 
 mod bindings;
 mod edits;
+mod leaderless;
 mod mismatch;
 mod objects;
 mod policies;
@@ -20,7 +21,7 @@ use super::desired::Desired;
 use super::effective::PolicyIndex;
 use super::generations;
 use super::model::{Binding, Destination, ObjectKey};
-use super::names::OWNER_EXCHANGE;
+use super::names::{OWNER_EXCHANGE, replaced_queue};
 use super::observed::{BrokerFacts, Observed};
 use super::ownership::{self, ExistingPipelines, Inventory, ObjectRecord, PipelineMarkers, RecordState};
 use super::plan::{Blocked, BlockedBy, Plan, PlannedStep, Stage, Step};
@@ -28,7 +29,7 @@ use super::recreation::{self, Recreation};
 use super::removal;
 use super::temporary_queues;
 use super::validate::Pipeline;
-pub use mismatch::{SettingMismatch, queue_mismatches};
+pub use mismatch::{PRIORITIES, SettingMismatch, queue_mismatches};
 pub(super) use mismatch::{describe_mismatches, exchange_mismatches, mismatches_in_role};
 pub use objects::default_type_advice;
 pub use summary::{at_most_once_queues, client_contract, policy_count};
@@ -167,6 +168,8 @@ fn differ<'a>(context: &'a ComparisonInput<'a>) -> (DiffBuilder<'a>, Desired) {
         inventory: inventory.clone(),
         usable: BTreeSet::new(),
         unequal: BTreeSet::new(),
+        blocking: BTreeSet::new(),
+        leaderless: BTreeSet::new(),
         inflow: Vec::new(),
         forgotten: Vec::new(),
         refusals: refusals::RefusedEdits::new(),
@@ -177,6 +180,7 @@ fn differ<'a>(context: &'a ComparisonInput<'a>) -> (DiffBuilder<'a>, Desired) {
     differ.refuse_ownership();
     differ.refuse_lost_tiers(&desired);
     differ.check_policies(&desired);
+    differ.check_leaders(&desired);
     differ.owner_exchange();
     for exchange in &desired.exchanges {
         differ.exchange(exchange);
@@ -205,6 +209,10 @@ struct DiffBuilder<'a> {
     usable: BTreeSet<Destination>,
     /// Queues of ours that are not as wanted.
     unequal: BTreeSet<String>,
+    /// Objects that block the specification and were not in use before: no route may lead to them.
+    blocking: BTreeSet<Destination>,
+    /// Queues that block it because they have no leader.
+    leaderless: BTreeSet<String>,
     /// The user's bindings that are missing, with their key.
     inflow: Vec<(ObjectKey, Binding)>,
     forgotten: Vec<ObjectKey>,
@@ -217,6 +225,16 @@ struct DiffBuilder<'a> {
 impl<'a> DiffBuilder<'a> {
     fn block(&mut self, by: BlockedBy, object: impl ToString, why: impl Into<String>) {
         self.plan.blocked.push(Blocked { by, object: object.to_string(), why: why.into() });
+    }
+
+    /// Keeps routes away from a blocking object, unless the pipeline has been using it.
+    fn avoid_if_new(&mut self, object: Destination) {
+        // A queue is not recorded for a moment while it is recreated.
+        let is_recreated =
+            self.context.inventory.keys().any(|key| replaced_queue(key.name()) == Some(object.name()));
+        if !is_recreated && self.known(&object.key()).is_none_or(|state| state == RecordState::Intended) {
+            self.blocking.insert(object);
+        }
     }
 
     fn record(&mut self, key: ObjectKey, state: RecordState, generation: u32) {
@@ -238,9 +256,7 @@ impl<'a> DiffBuilder<'a> {
             ObjectKey::Queue(name) => observed.queues.contains_key(name),
             ObjectKey::Exchange(name) => observed.exchanges.contains_key(name),
             ObjectKey::Policy(name) => policies.named(name).is_some(),
-            ObjectKey::Binding { exchange, routing_key } => {
-                observed.has_binding(&removal::user_binding(source, exchange, routing_key))
-            }
+            ObjectKey::Binding(binding) => observed.has_binding(&binding.to_queue(source)),
         };
         let recorded =
             self.context.inventory.iter().filter(|(_, record)| record.state != RecordState::Intended);
@@ -284,12 +300,23 @@ impl<'a> DiffBuilder<'a> {
         Recreation { context: self.context, going: self.going.clone(), tiers: tiers.collect() }
     }
 
+    /// Whether a specification that was not applied yet must wait as a whole for an object that blocks it: a step
+    /// would route messages to that object, or would replace a route that works. Routes that were applied before are
+    /// still repaired, since the work queue would drop its dead letters without them.
+    fn waits_for_blocking_object(&self) -> bool {
+        let leads_there =
+            |planned: &PlannedStep| planned.step.target().is_some_and(|to| self.blocking.contains(&to));
+        self.context.edited
+            && !self.blocking.is_empty()
+            && (self.context.applied.is_some() || self.plan.steps.iter().any(leads_there))
+    }
+
     /// Withholds everything where the edit is refused, or where another user's rights
     /// or a dangerous policy stand against the first write.
     fn finish(mut self, desired: Desired) -> Diff {
         let edit_refused = !self.refusals.is_empty();
         let recreation = if edit_refused { self.refused_edit() } else { None };
-        let recreation = recreation.filter(|_| self.check_temporary_queues());
+        let recreation = recreation.filter(|_| self.leaderless.is_empty() && self.check_temporary_queues());
         let conflict = self.plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Conflict);
         let first_time = !self.context.inventory.values().any(|record| record.state != RecordState::Intended);
         let refused = |blocked: &Blocked| {
@@ -297,7 +324,8 @@ impl<'a> DiffBuilder<'a> {
                 || (blocked.by == BlockedBy::Missing && blocked.object.starts_with("queue "))
         };
         // No messages are routed to a queue that does not respond after its declaration.
-        let half_declared = self.plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Unavailable);
+        let half_declared = !self.leaderless.is_empty()
+            || self.plan.blocked.iter().any(|blocked| blocked.by == BlockedBy::Unavailable);
         let recreation = recreation.filter(|_| !conflict);
         let recreates = recreation.is_some() || temporary_queues::is_any(self.context.inventory);
         if let Some(recreation) = recreation {
@@ -311,6 +339,7 @@ impl<'a> DiffBuilder<'a> {
         } else if edit_refused
             || conflict
             || half_declared
+            || self.waits_for_blocking_object()
             || (first_time && self.plan.blocked.iter().any(refused))
         {
             if let Some(applied) = self.context.applied {
@@ -319,6 +348,7 @@ impl<'a> DiffBuilder<'a> {
             let mut repairs = repairs::among(&self.plan.steps, self.context);
             repairs.extend(repairs::of_markers(self.context, &self.plan.steps));
             self.withhold(if conflict { Vec::new() } else { repairs });
+            self.delete_leaderless();
         } else {
             recreation::rejoin(self.context, &mut self.plan);
         }

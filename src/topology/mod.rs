@@ -34,3 +34,4 @@ pub mod temporary_queues;
 pub mod unlisted_bindings;
 mod uses;
 pub mod validate;
+pub mod warnings;

@@ -22,7 +22,7 @@ pub enum Arg {
     /// A string.
     Str(String),
     /// Anything else that a broker may report (floats, tables, lists): the JSON
-    /// text, kept for comparison and display only. It is never written.
+    /// text, which is only compared, shown, and put back as it was.
     Other(String),
 }
 
@@ -48,6 +48,18 @@ impl From<serde_json::Value> for Arg {
                 number.as_i64().map_or_else(|| Self::Other(number.to_string()), Self::Int)
             }
             other => Self::Other(other.to_string()),
+        }
+    }
+}
+
+impl From<&Arg> for serde_json::Value {
+    /// An integer stays an integer (IMM-02, IMM-03).
+    fn from(value: &Arg) -> Self {
+        match value {
+            Arg::Bool(value) => Self::from(*value),
+            Arg::Int(value) => Self::from(*value),
+            Arg::Str(value) => Self::from(value.as_str()),
+            Arg::Other(text) => serde_json::from_str(text).unwrap_or_else(|_| text.as_str().into()),
         }
     }
 }
@@ -264,6 +276,44 @@ impl fmt::Display for Binding {
     }
 }
 
+/// One of the user's bindings of the work queue.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+pub struct BindingSpec {
+    /// The exchange.
+    pub exchange: String,
+    /// The routing key.
+    pub routing_key: String,
+    /// The arguments; a headers exchange matches by them.
+    pub arguments: Args,
+}
+
+impl BindingSpec {
+    /// A binding without arguments.
+    #[must_use]
+    pub fn new(exchange: impl Into<String>, routing_key: impl Into<String>) -> Self {
+        Self { exchange: exchange.into(), routing_key: routing_key.into(), arguments: Args::new() }
+    }
+
+    /// The binding on the broker, if this is the work queue.
+    #[must_use]
+    pub fn to_queue(&self, queue: &str) -> Binding {
+        let Self { exchange, routing_key, arguments } = self.clone();
+        Binding {
+            source: exchange,
+            destination: Destination::Queue(queue.to_owned()),
+            routing_key,
+            arguments,
+        }
+    }
+}
+
+impl From<&Binding> for BindingSpec {
+    fn from(binding: &Binding) -> Self {
+        let Binding { source, routing_key, arguments, .. } = binding.clone();
+        Self { exchange: source, routing_key, arguments }
+    }
+}
+
 /// Which objects a policy may apply to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -360,12 +410,7 @@ pub enum ObjectKey {
     /// A policy, by name.
     Policy(String),
     /// One of the user's bindings of the source queue.
-    Binding {
-        /// The exchange that the source queue is bound to.
-        exchange: String,
-        /// The routing key.
-        routing_key: String,
-    },
+    Binding(BindingSpec),
 }
 
 impl ObjectKey {
@@ -384,7 +429,7 @@ impl ObjectKey {
     pub fn name(&self) -> &str {
         match self {
             Self::Queue(name) | Self::Exchange(name) | Self::Policy(name) => name,
-            Self::Binding { exchange, .. } => exchange,
+            Self::Binding(binding) => &binding.exchange,
         }
     }
 }
@@ -395,8 +440,9 @@ impl fmt::Display for ObjectKey {
             Self::Queue(name) => write!(f, "queue {name}"),
             Self::Exchange(name) => write!(f, "exchange {name}"),
             Self::Policy(name) => write!(f, "policy {name}"),
-            Self::Binding { exchange, routing_key } => {
-                write!(f, "binding {exchange} key {routing_key:?}")
+            Self::Binding(BindingSpec { exchange, routing_key, arguments }) => {
+                write!(f, "binding {exchange} key {routing_key:?}")?;
+                write_args(f, arguments)
             }
         }
     }

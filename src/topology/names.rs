@@ -3,6 +3,8 @@
 //! A name is used byte for byte as the user wrote it. Case is never folded and
 //! Unicode is never normalised, since the broker does neither.
 
+use sha2::{Digest, Sha256};
+
 /// The longest name that AMQP can carry, in bytes (`shortstr`).
 pub const MAX_NAME_BYTES: usize = 255;
 
@@ -137,6 +139,14 @@ pub fn duration(milliseconds: i64) -> String {
         .into_iter()
         .find(|(size, _)| milliseconds != 0 && milliseconds % size == 0)
         .map_or_else(|| format!("{milliseconds}ms"), |(size, unit)| format!("{}{unit}", milliseconds / size))
+}
+
+/// The exclusive queue that a replay, a plan or an inspection holds while it reads a queue of the same vhost.
+#[must_use]
+pub fn replay_lock(queue: &str) -> String {
+    let digest = Sha256::digest(queue.as_bytes());
+    let hex: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
+    format!("redrive.lock.{hex}")
 }
 
 #[cfg(test)]

@@ -30,6 +30,12 @@ impl BrokerFacts {
         self.version >= (4, 3, 0)
     }
 
+    /// Whether the broker may store its objects in Mnesia, which 4.3 has removed.
+    #[must_use]
+    pub fn may_use_mnesia(&self) -> bool {
+        self.version < (4, 3, 0)
+    }
+
     /// Whether policies may carry delayed-retry keys (4.3.1 and newer).
     #[must_use]
     pub fn has_delayed_retry(&self) -> bool {
@@ -100,6 +106,17 @@ impl ObservedQueue {
     }
 }
 
+/// Why a quorum queue has no leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Leaderless {
+    /// All its members are in Raft term 0, which ends with the first election.
+    NeverElected,
+    /// A member has no process although all nodes are running, and no other member has seen an election.
+    NotStarted,
+    /// A node is down, or an election is in progress.
+    Undecided,
+}
+
 /// An exchange as observed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ObservedExchange {
@@ -135,6 +152,8 @@ pub struct Observed {
     pub queues: BTreeMap<String, ObservedQueue>,
     /// Those of them that have lost too many of their nodes: they exist, but their message counts are unknown.
     pub unavailable: BTreeSet<String>,
+    /// Those that were verified and have no leader.
+    pub leaderless: BTreeMap<String, Leaderless>,
     /// Exchanges by name.
     pub exchanges: BTreeMap<String, ObservedExchange>,
     /// User policies.
@@ -143,6 +162,8 @@ pub struct Observed {
     pub operator_policies: Option<Vec<Policy>>,
     /// The type of a queue that is declared without one, where it was asked for.
     pub default_queue_type: Option<QueueType>,
+    /// The vhost's limit `max-queues`, where it was asked for.
+    pub max_queues: Option<usize>,
     /// In the order of their destinations.
     bindings: Vec<Binding>,
     /// Where the bindings to a destination are.
@@ -254,6 +275,19 @@ impl Observed {
     #[must_use]
     pub fn has_binding(&self, wanted: &Binding) -> bool {
         self.sorted_bindings_to(&wanted.destination).binary_search(wanted).is_ok()
+    }
+
+    /// Whether a queue can't have held a message, because it has never had a leader. A member without a process may
+    /// have a log on disk, so that counts only while the queue has no binding, not even its ownership marker.
+    #[must_use]
+    pub fn has_never_held_messages(&self, queue: &str) -> bool {
+        match self.leaderless.get(queue) {
+            Some(Leaderless::NeverElected) => true,
+            Some(Leaderless::NotStarted) => {
+                self.bindings_to(&Destination::Queue(queue.to_owned())).len() == 0
+            }
+            Some(Leaderless::Undecided) | None => false,
+        }
     }
 
     /// A user policy by name.

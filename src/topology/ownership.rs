@@ -146,6 +146,12 @@ pub(super) fn markers<'a>(observed: &'a Observed, object: &Destination) -> impl 
     observed.bindings_to(object).filter(|binding| binding.source == OWNER_EXCHANGE)
 }
 
+/// Whether a queue has any ownership marker. Redrive writes one only after it has verified the queue.
+#[must_use]
+pub fn is_marked(observed: &Observed, queue: &str) -> bool {
+    markers(observed, &Destination::Queue(queue.to_owned())).next().is_some()
+}
+
 /// Reads the owner from a marker; `None` if the binding is not a Redrive marker.
 #[must_use]
 pub fn owner_of(marker: &Binding) -> Option<Identity> {

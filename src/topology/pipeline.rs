@@ -3,6 +3,7 @@
 //! Families of names start with the source queue's name and are reserved for its
 //! pipeline: `Q.dlx…` for the chain and `Q.return.…` for the ways back.
 
+use super::model::Args;
 use super::names;
 use super::spec::{Identity, Mode, PipelineSpec};
 
@@ -61,6 +62,8 @@ pub struct Pipeline {
     pub tiers: Vec<Tier>,
     /// The name of the DLQ.
     pub dlq: String,
+    /// The arguments that the work queue had when it was last seen, if they are known.
+    pub source_arguments: Args,
 }
 
 impl Pipeline {

@@ -9,7 +9,9 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::model::{Binding, Exchange, ObjectKey, Policy, Queue, write_args};
+use super::effective::exact_name;
+use super::model::{Arg, Args, Binding, Destination, Exchange, ObjectKey, Policy, Queue, write_args};
+use super::observed::Observed;
 
 /// The order of writes. Whatever messages could reach next exists before them;
 /// what they could still need is deleted last.
@@ -117,6 +119,35 @@ impl Step {
         self.object().filter(|_| matches!(self, Self::DeleteQueue(_) | Self::DeleteExchange(_)))
     }
 
+    /// The queue or exchange that this step leads messages to, or takes into use by marking it.
+    #[must_use]
+    pub fn target(&self) -> Option<Destination> {
+        let text = |settings: &Args, key: &str| match settings.get(key) {
+            Some(Arg::Str(text)) => Some(text.clone()),
+            _ => None,
+        };
+        let dead_letters = |settings: &Args, prefix: &str| {
+            let exchange = text(settings, &format!("{prefix}dead-letter-exchange"))?;
+            match exchange.is_empty() {
+                true => text(settings, &format!("{prefix}dead-letter-routing-key")).map(Destination::Queue),
+                false => Some(Destination::Exchange(exchange)),
+            }
+        };
+        match self {
+            Self::Bind(binding) | Self::Mark(binding) => Some(binding.destination.clone()),
+            Self::CreateQueue { queue, .. } => dead_letters(&queue.arguments, "x-"),
+            Self::SetPolicy(policy) => dead_letters(&policy.definition, ""),
+            Self::CreateExchange { exchange, .. } => {
+                text(&exchange.arguments, "alternate-exchange").map(Destination::Exchange)
+            }
+            Self::Unmark(_)
+            | Self::Unbind(_)
+            | Self::ClearPolicy(_)
+            | Self::DeleteQueue(_)
+            | Self::DeleteExchange(_) => None,
+        }
+    }
+
     /// The object that an inventory records for this step.
     #[must_use]
     pub fn object(&self) -> Option<ObjectKey> {
@@ -182,11 +213,13 @@ pub enum BlockedBy {
     PolicyConflict,
     /// Something must exist and does not.
     Missing,
+    /// A quorum queue has no leader and will not elect one, and Redrive may not recreate it.
+    Leaderless,
     /// A client consumes from a retry queue.
     Consumer,
     /// Dead letters are held and do not move.
     Stuck,
-    /// A queue lacks a majority of its nodes.
+    /// A queue lacks a majority of its nodes, or is being recreated because it has no leader.
     Unavailable,
 }
 
@@ -259,6 +292,9 @@ pub struct Plan {
     pub moves: Vec<Move>,
     /// The edit that waits for a user's consent.
     pub pending: Option<PendingEdit>,
+    /// Policies that apply to no queue when their step runs, so that one write is enough for each.
+    #[serde(skip)]
+    pub unused_policies: Vec<String>,
 }
 
 impl Plan {
@@ -266,6 +302,12 @@ impl Plan {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.steps.is_empty() && self.blocked.is_empty() && self.draining.is_empty()
+    }
+
+    /// Whether it deletes a queue or an exchange.
+    #[must_use]
+    pub fn deletes(&self) -> bool {
+        self.steps.iter().any(|planned| planned.step.deleted().is_some())
     }
 
     /// Adds a step.
@@ -279,7 +321,31 @@ impl Plan {
     pub fn split_after(mut self, stage: Stage) -> (Self, Self) {
         let late = self.steps.split_off(self.steps.partition_point(|planned| planned.stage <= stage));
         self.steps.shrink_to_fit();
-        (self, Self { steps: late, ..Self::default() })
+        let unused_policies = self.unused_policies.clone();
+        (self, Self { steps: late, unused_policies, ..Self::default() })
+    }
+
+    /// The policies whose queue does not exist yet, or is deleted before them.
+    #[must_use]
+    pub fn find_unused_policies(&self, observed: &Observed) -> Vec<String> {
+        let is_absent = |policy: &Policy, is_removal: bool| {
+            exact_name(&policy.pattern).is_some_and(|queue| {
+                let is_deleted = |planned: &PlannedStep| matches!(&planned.step, Step::DeleteQueue(name) if *name == queue);
+                !observed.queues.contains_key(&queue) || (is_removal && self.steps.iter().any(is_deleted))
+            })
+        };
+        let unused = self.steps.iter().filter_map(|planned| match &planned.step {
+            Step::SetPolicy(policy) => {
+                let replaced = observed.policy(&policy.name);
+                (is_absent(policy, false) && replaced.is_none_or(|old| is_absent(old, false)))
+                    .then_some(&policy.name)
+            }
+            Step::ClearPolicy(name) => {
+                observed.policy(name).is_none_or(|old| is_absent(old, true)).then_some(name)
+            }
+            _ => None,
+        });
+        unused.cloned().collect()
     }
 
     /// Puts the steps into the order in which they must run.

@@ -122,8 +122,9 @@ impl<'a> WantedPolicy<'a> {
         match key {
             "expires" => Some("deletes the queue with its messages"),
             "message-ttl" => self.lowers(key, value).then_some("expires messages too early"),
-            "max-length" => self.lowers(key, value).then_some("drops or refuses messages"),
-            "max-length-bytes" => Some("drops or refuses messages"),
+            "max-length" | "max-length-bytes" => {
+                self.lowers(key, value).then_some("drops or refuses messages")
+            }
             "dead-letter-routing-key" => Some("sends dead letters elsewhere"),
             "dead-letter-exchange" if external || self.ends_the_line() => {
                 Some("sends dead letters elsewhere")

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::consumers::ConsumerMistake;
+use super::consumers::ConsumerVerdict;
 use super::desired::{Desired, QueuePurpose};
 use super::plan::{Blocked, BlockedBy};
 
@@ -20,8 +20,8 @@ pub struct QueueFindings {
     pub stuck: BTreeSet<String>,
     /// Queues that have lacked a majority for a while.
     pub unavailable: BTreeSet<String>,
-    /// What the consumers of work queues do wrong, by the queue's name.
-    pub mistakes: BTreeMap<String, ConsumerMistake>,
+    /// What the consumers of work queues do wrong, or why that is unknown, by the queue's name.
+    pub verdicts: BTreeMap<String, ConsumerVerdict>,
 }
 
 /// A problem of a queue, and the users who cause it.

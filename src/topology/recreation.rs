@@ -195,13 +195,8 @@ impl Recreation<'_> {
 
     /// Whether the pipeline manages the binding, so that it is restored or was removed from the spec by the user.
     fn comes_back(&self, binding: &Binding) -> bool {
-        is_listed(self.context, binding) || self.is_recorded(binding)
-    }
-
-    fn is_recorded(&self, binding: &Binding) -> bool {
-        let key =
-            ObjectKey::Binding { exchange: binding.source.clone(), routing_key: binding.routing_key.clone() };
-        binding.arguments.is_empty() && self.context.inventory.contains_key(&key)
+        is_listed(self.context, binding)
+            || self.context.inventory.contains_key(&ObjectKey::Binding(binding.into()))
     }
 
     /// The queues that must be empty at the same time.
@@ -267,9 +262,7 @@ pub(super) fn rejoin(context: &ComparisonInput<'_>, plan: &mut Plan) {
 
 /// Whether the specification has this binding of the source.
 fn is_listed(context: &ComparisonInput<'_>, binding: &Binding) -> bool {
-    let mut listed = context.pipeline.spec.source.bindings.iter();
-    binding.arguments.is_empty()
-        && listed.any(|wanted| wanted.exchange == binding.source && wanted.routing_key == binding.routing_key)
+    context.pipeline.spec.source.bindings.contains(&binding.into())
 }
 
 fn is_owned(context: &ComparisonInput<'_>, object: &Destination) -> bool {

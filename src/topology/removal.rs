@@ -8,7 +8,7 @@ mod references;
 
 use std::collections::BTreeSet;
 
-use super::model::{Binding, Destination, ObjectKey};
+use super::model::{Binding, BindingSpec, Destination, ObjectKey};
 use super::names::{self, OWNER_EXCHANGE};
 use super::observed::Observed;
 use super::ownership::{
@@ -146,8 +146,10 @@ impl Removal<'_> {
             if has_source { Some(Destination::Queue(self.source.to_owned())) } else { self.diversion() };
         let Some(destination) = destination.filter(|_| !self.is_taken_over()) else { return plan };
         // Both ways then end in the source, which gets one copy.
-        let rejoining =
-            self.diversion().filter(|_| has_source).map(|from| user_binding(self.source, from.name(), ""));
+        let rejoining = self
+            .diversion()
+            .filter(|_| has_source)
+            .map(|from| BindingSpec::new(from.name(), "").to_queue(self.source));
         let inflow = self
             .recorded_bindings()
             .map(|(binding, _)| Binding { destination: destination.clone(), ..binding });
@@ -242,9 +244,7 @@ impl Removal<'_> {
 
     fn recorded_bindings(&self) -> impl Iterator<Item = (Binding, ObjectRecord)> {
         self.inventory.iter().filter_map(|(key, record)| match key {
-            ObjectKey::Binding { exchange, routing_key } => {
-                Some((user_binding(self.source, exchange, routing_key), *record))
-            }
+            ObjectKey::Binding(binding) => Some((binding.to_queue(self.source), *record)),
             _ => None,
         })
     }
@@ -258,13 +258,4 @@ fn unbound(plan: &Plan) -> Vec<Binding> {
             _ => None,
         })
         .collect()
-}
-
-pub(super) fn user_binding(queue: &str, exchange: &str, routing_key: &str) -> Binding {
-    Binding {
-        source: exchange.to_owned(),
-        destination: Destination::Queue(queue.to_owned()),
-        routing_key: routing_key.to_owned(),
-        arguments: [].into(),
-    }
 }

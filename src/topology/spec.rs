@@ -3,10 +3,11 @@
 //! These are the topology's own types: they know neither Kubernetes nor HTTP.
 //! Durations are milliseconds.
 
+pub use super::model::BindingSpec;
 use super::model::{Args, QueueType};
 
 /// Who a pipeline is. All four together are what marks an object on the broker.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Identity {
     /// The id of the Kubernetes cluster (UID of the namespace `kube-system`).
     pub cluster: String,
@@ -98,6 +99,10 @@ pub struct SourceSpec {
     pub kind: QueueType,
     /// Most messages it holds before publishers are refused.
     pub max_length: Option<i64>,
+    /// The maximum size of its message bodies, in bytes, before publishers are refused.
+    pub max_length_bytes: Option<i64>,
+    /// Its highest priority (classic only).
+    pub max_priority: Option<i64>,
     /// How long a message may wait before it goes to the DLQ, in milliseconds.
     pub message_ttl: Option<i64>,
     /// How long a consumer may hold a message, in milliseconds.
@@ -117,6 +122,14 @@ pub struct SourceSpec {
     pub delivery_limit: Option<i64>,
 }
 
+impl SourceSpec {
+    /// Whether it has a limit at which it refuses publishers.
+    #[must_use]
+    pub fn is_limited(&self) -> bool {
+        self.max_length.is_some() || self.max_length_bytes.is_some()
+    }
+}
+
 /// The user's exchange.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExchangeSpec {
@@ -124,15 +137,6 @@ pub struct ExchangeSpec {
     pub name: String,
     /// Its type.
     pub kind: String,
-}
-
-/// One of the user's bindings.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct BindingSpec {
-    /// The exchange.
-    pub exchange: String,
-    /// The routing key.
-    pub routing_key: String,
 }
 
 /// Whether the broker or the application sends messages to the retry queues.

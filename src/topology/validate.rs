@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use super::budget;
 use super::expand;
-use super::model::QueueType;
+use super::model::{Arg, Args, QueueType};
 use super::names;
 use super::observed::BrokerFacts;
 pub use super::pipeline::{Pipeline, PipelineNames, Shard, Tier};
@@ -34,6 +34,12 @@ pub const MAX_NUMBER_FROM: u32 = 1_000;
 /// The largest priority of our policies.
 pub const MAX_PRIORITY: i64 = 1_000_000;
 
+/// The maximum number of arguments of a binding.
+pub const MAX_BINDING_ARGUMENTS: usize = 16;
+
+/// The values of a binding's argument `x-match`.
+pub const MATCH_MODES: [&str; 4] = ["all", "any", "all-with-x", "any-with-x"];
+
 /// Checks a specification.
 ///
 /// # Errors
@@ -51,7 +57,7 @@ pub fn validate(identity: Identity, spec: PipelineSpec) -> Result<Pipeline, Vec<
 
     let dlq = names::expand(&spec.dead_letter.template, &spec.source.queue, 0, "");
     let tiers = expand::tiers(&spec, &delays, jitter);
-    let pipeline = Pipeline { identity, spec, tiers, dlq };
+    let pipeline = Pipeline { identity, spec, tiers, dlq, source_arguments: Args::new() };
     uses::check_names(&pipeline, &mut problems.0);
     budget::check(&pipeline, &mut problems.0);
 
@@ -68,6 +74,14 @@ fn check_source(spec: &PipelineSpec, problems: &mut Problems) {
     }
     problems.check_range("source.deliveryLimit", source.delivery_limit, 1, 100_000, "deliveries");
     problems.check_range("source.maxLength", source.max_length, 1, i64::MAX, "messages");
+    problems.check_range("source.queue.maxLengthBytes", source.max_length_bytes, 1, i64::MAX, "bytes");
+    problems.check_range("source.queue.maxPriority", source.max_priority, 1, 255, "as priority");
+    if source.kind != QueueType::Classic && source.max_priority.is_some() {
+        problems.add(
+            "source.queue.maxPriority",
+            "quorum queues have priorities without an argument: remove it, or use type classic",
+        );
+    }
     problems.check_range("source.messageTTL", source.message_ttl, 1, MAX_TTL, "ms");
     problems.check_range("source.consumerTimeout", source.consumer_timeout, 60_000, MAX_TTL, "ms");
     if source.exchange.as_ref().is_some_and(|exchange| exchange.kind.trim().is_empty()) {
@@ -118,10 +132,37 @@ fn check_bindings(bindings: &[BindingSpec], problems: &mut Problems) {
                 format!("the routing key {:?} has more than two '#': use at most two", binding.routing_key),
             );
         }
+        if let Some(message) = binding_arguments_problem(binding) {
+            problems.add(&format!("{field}.arguments"), message);
+        }
         if !seen.insert(binding) {
             problems.add(&field, "is listed twice: remove one");
         }
     }
+}
+
+/// Why the arguments of a binding can't be used.
+pub(super) fn binding_arguments_problem(binding: &BindingSpec) -> Option<String> {
+    let BindingSpec { routing_key, arguments, .. } = binding;
+    if arguments.len() > MAX_BINDING_ARGUMENTS {
+        return Some(format!("has {} entries: at most {MAX_BINDING_ARGUMENTS} are allowed", arguments.len()));
+    }
+    if !arguments.is_empty() && routing_key.contains('~') {
+        return Some(
+            "RabbitMQ can't list a binding that has arguments and a ~ in its routing key: remove one of them"
+                .to_owned(),
+        );
+    }
+    arguments.iter().find_map(|(name, value)| match value {
+        _ if name.is_empty() || name.len() > names::MAX_NAME_BYTES => {
+            Some(format!("a name has {} bytes: write 1 to 255", name.len()))
+        }
+        _ if name == "x-match" && !MATCH_MODES.iter().any(|mode| *value == Arg::from(*mode)) => {
+            Some(format!("x-match is {value}: write one of {}", MATCH_MODES.join(", ")))
+        }
+        Arg::Other(_) => Some(format!("{name:?} is {value}: write a string, a whole number, true or false")),
+        Arg::Bool(_) | Arg::Int(_) | Arg::Str(_) => None,
+    })
 }
 
 /// Types and sizes that only the API server has checked so far.
@@ -299,21 +340,4 @@ pub fn check_broker(pipeline: &Pipeline, facts: &BrokerFacts) -> Vec<Unsupported
         )));
     }
     found
-}
-
-/// A setting that has no effect on this broker. Redrive accepts it, as an upgrade of the broker can cause it.
-#[must_use]
-pub fn ineffective_setting(pipeline: &Pipeline, facts: &BrokerFacts) -> Option<&'static str> {
-    let source = &pipeline.spec.source;
-    // Release notes of 4.3.0; `rabbit_classic_queue:capabilities/0` lacks the argument as well.
-    let is_ineffective =
-        source.consumer_timeout.is_some() && source.kind == QueueType::Classic && facts.version >= (4, 3, 0);
-    is_ineffective.then_some(match pipeline.spec.settings {
-        SettingsSpec::Policy { .. } => {
-            "source.queue.consumerTimeout has no effect on a classic queue from RabbitMQ 4.3 on: remove it, or use a quorum queue"
-        }
-        SettingsSpec::Arguments => {
-            "from 4.3 on RabbitMQ refuses to declare a classic queue with source.queue.consumerTimeout: remove it, or use a quorum queue"
-        }
-    })
 }

@@ -64,6 +64,22 @@ async fn a_topology_is_declared_changed_and_deleted_without_an_operator(
 }
 
 #[tokio::test]
+async fn a_manifest_that_was_shortened_to_fit_a_queue_limit_is_applied() {
+    in_vhost(V43, "apply-limit", async |v| {
+        let limit = format!("/vhost-limits/{}/max-queues", encode(&v.name));
+        assert_eq!(v.raw("PUT", &limit, Some(serde_json::json!({"value": 3}))).await.0, 204);
+        let long = manifest(&v.name, "[1s, 2s, 3s]");
+        let planned = run(V43, &["plan"], long.clone()).await;
+        assert!(planned.out.contains("The vhost would have 5 queues"), "{}{}", planned.out, planned.err);
+        let refused = run(V43, &["apply"], long).await;
+        assert!(refused.code == 1 && refused.err.contains("queue limit"), "{}", refused.err);
+        let applied = run(V43, &["apply"], manifest(&v.name, "[7s]")).await;
+        assert_eq!((applied.code, applied.err.as_str()), (0, ""));
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn queues_of_others_and_their_bindings_are_kept() {
     in_vhost(V43, "apply-others", async |v| {
         v.exchange("events", "topic", []).await;

@@ -13,6 +13,8 @@ mod definitions;
 #[path = "../support/full.rs"]
 mod full;
 mod import;
+#[path = "../support/interrupt.rs"]
+mod interrupt;
 mod logs;
 mod messages;
 #[path = "../support/patience.rs"]

@@ -49,9 +49,14 @@ async fn each_consumer_is_judged_by_its_settings() {
     assert!(out.starts_with("orders.queue: 0 consumers\n"), "{out}");
     let advice = format!("update_vhost_metadata {} --default-queue-type quorum", world.vhost);
     assert!(out.contains("406 PRECONDITION_FAILED") && out.contains(&advice), "{out}");
+    assert!(out.contains("the exchange orders.exchange as durable, of type topic"), "{out}");
+    assert!(
+        out.contains("Not checked: Redrive can't see what a consumer does when its handler fails"),
+        "{out}"
+    );
 
     let expected = [
-        (false, 10, 0, "acknowledges its messages\n"),
+        (false, 10, 0, "uses manual acknowledgement and a prefetch of 10\n"),
         (false, 0, 0, "has no prefetch limit"),
         (true, 10, 2, "each message that fails is lost"),
     ];
@@ -66,6 +71,49 @@ async fn each_consumer_is_judged_by_its_settings() {
         .await;
         connection.close(200, "done".into()).await.unwrap();
     }
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_pipeline_that_is_not_ready_fails_the_check() {
+    let mut world = World::new("check-ready").await;
+    world.broker.put(&["queues", &world.vhost, SOURCE], json!({"durable": true})).await;
+    world.create(world.manifest("orders", json!({}))).await;
+    let (code, out) = check(&world).await;
+    assert!(
+        code == 2 && out.starts_with("The pipeline is not Ready: the operator has not applied"),
+        "{code}: {out}"
+    );
+    world.start();
+    world.until_reason("orders", "ArgumentMismatch").await;
+    let (code, out) = check(&world).await;
+    assert!(
+        code == 2 && out.starts_with("The pipeline is not Ready: ArgumentMismatch: queue orders.queue"),
+        "{code}: {out}"
+    );
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_consumer_that_ended_with_messages_is_named_instead_of_the_declaration() {
+    let mut world = World::new("check-ended").await;
+    world.start();
+    world.create_ready("orders", json!({"source": {"ownership": "Shared"}})).await;
+    world.broker.fill(&world.vhost, SOURCE, 3).await;
+    let connection = consume(&world, false, 10).await;
+    let wire = Wire::open(&world).await;
+    eventually(
+        "it holds them",
+        async || if wire.ready(SOURCE).await == 0 { Ok(()) } else { Err(String::new()) },
+    )
+    .await;
+    connection.close(200, "crashed".into()).await.unwrap();
+    eventually("the reason", async || {
+        let (_, out) = check(&world).await;
+        let is_right = out.contains("while it held messages, and 3 of them") && !out.contains("x-queue-type");
+        if is_right { Ok(()) } else { Err(out) }
+    })
+    .await;
     world.leave().await;
 }
 

@@ -162,7 +162,8 @@ async fn numbers_in_policies_change_without_a_new_queue() {
     assert_eq!(policy_value(&policies, ":dlq", "message-ttl"), 604_800_000);
     assert_eq!(policy_value(&policies, ":dlq", "max-length"), 2_000);
     assert_eq!(policy_value(&policies, ":source", "max-length"), 6);
-    assert_eq!(world.proxy.writes().len(), 2, "{:#?}", world.proxy.writes());
+    // Each policy is first written with a provisional pattern.
+    assert_eq!(world.proxy.writes().len(), 4, "{:#?}", world.proxy.writes());
     let now = world.broker.contents(&world.vhost).await;
     let now: Vec<&String> = now.iter().filter(|line| line.starts_with("queue")).collect();
     assert_eq!(queues, now);

@@ -37,6 +37,7 @@ mod http_proxy;
 mod import;
 mod import_advice;
 mod inspect;
+mod interrupted;
 mod kill;
 mod leftovers;
 mod listening;

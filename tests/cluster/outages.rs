@@ -93,24 +93,3 @@ async fn a_deletion_that_finds_another_broker_says_how_to_end_its_wait() {
     other.delete(&["users", &world.namespace]).await;
     world.leave().await;
 }
-
-#[tokio::test]
-async fn nothing_leads_to_a_new_queue_that_does_not_answer_a_read() {
-    let mut world = World::new("half-made").await;
-    // Without AMQP the proof passes the proxy.
-    let mut secret = world.secret();
-    secret.insert("amqpUri", "amqp://127.0.0.1:1".to_owned());
-    world.write_secret(&secret).await;
-    let is_proof = |path: &str| path.ends_with(&format!("/{DLQ}/get"));
-    world.proxy.rule(move |request| if is_proof(&request.path) { Action::Cut } else { Action::Pass });
-    world.start();
-    world.create(world.manifest("orders", json!({}))).await;
-    world.until_reason("orders", "BrokerUnreachable").await;
-    let writes = world.proxy.writes();
-    let of_queue = || writes.iter().filter(|write| write.path.split('?').next().unwrap().ends_with(DLQ));
-    assert!(of_queue().any(|write| write.method == "DELETE"), "{writes:#?}");
-    assert!(!of_queue().any(|write| write.path.contains("/bindings/")), "{writes:#?}");
-    world.proxy.heal();
-    world.ready("orders").await;
-    world.leave().await;
-}

@@ -118,3 +118,50 @@ async fn a_policy_that_would_hide_ours_is_outranked_as_soon_as_it_comes() {
     assert_retries(world).await;
     scene.world.leave().await;
 }
+
+#[tokio::test]
+async fn what_the_application_declared_first_is_used_and_declared_again_as_it_was() {
+    let mut world = World::new("shared-first").await;
+    let queue = json!({"durable": true, "arguments": {"x-max-priority": 10, "x-queue-type": "classic"}});
+    world.broker.put(&["queues", &world.vhost, QUEUE], queue.clone()).await;
+    world
+        .broker
+        .put(&["exchanges", &world.vhost, "orders.exchange"], json!({"durable": true, "type": "headers"}))
+        .await;
+    world.start();
+    let source = json!({
+        "ownership": "Shared", "queue": {"type": "classic"}, "exchange": {"type": "headers"},
+        "bindings": [{"exchange": "orders.exchange", "arguments": {"format": "pdf", "pages": 2, "draft": false}}],
+    });
+    let pipeline = world.create_ready("orders", json!({"source": source})).await;
+    assert_eq!(message(&pipeline, "Ready"), "all queues, exchanges, bindings and policies match the spec");
+    world.stop().await;
+    world.broker.delete(&["queues", &world.vhost, QUEUE]).await;
+    world.start();
+    world.until_event("orders", "queue orders.queue is missing").await;
+    // The application's declaration is accepted, and the binding is back with its arguments.
+    world.broker.put(&["queues", &world.vhost, QUEUE], queue).await;
+    for (pages, is_routed) in [(json!(2), true), (json!("2"), false)] {
+        let properties = json!({"headers": {"format": "pdf", "pages": pages, "draft": false}});
+        let body =
+            json!({"properties": properties, "routing_key": "", "payload": "", "payload_encoding": "string"});
+        let answer =
+            world.broker.post(&["exchanges", &world.vhost, "orders.exchange", "publish"], body).await;
+        assert_eq!(answer["routed"], is_routed);
+    }
+    world
+        .edit(
+            "orders",
+            json!({"source": {"bindings": [{"exchange": "orders.exchange", "routingKey": "pdf"}]}}),
+        )
+        .await;
+    let pipeline = world.ready("orders").await;
+    assert!(
+        message(&pipeline, "Ready").contains("but source.bindings[0] to the headers exchange"),
+        "{}",
+        describe(&pipeline)
+    );
+    let bindings = world.broker.get(&["bindings", &world.vhost, "e", "orders.exchange", "q", QUEUE]).await;
+    assert_eq!((bindings.as_array().unwrap().len(), &bindings[0]["arguments"]), (1, &json!({})));
+    world.leave().await;
+}

@@ -2,13 +2,15 @@
 //! pipeline while its queues change.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use redrive::api::RetryPipeline;
 use serde_json::{Value, json};
 
 use crate::support::amqp::{Wire, id, numbered};
 use crate::support::eventually;
-use crate::support::world::{World, describe, is_ready, message, verdict};
+use crate::support::replays::moved;
+use crate::support::world::{SHORT_PROOF, World, describe, is_ready, message, verdict};
 
 /// So many that a move takes longer than to delete a pipeline and create it again.
 const MESSAGES: usize = 3_000;
@@ -109,6 +111,30 @@ async fn the_queue_of_a_removed_category_is_listed_until_it_is_empty() {
     assert_eq!(amqp.drain(queue).await.len(), MESSAGES);
     until_reconciled(&world).await;
     assert!(!world.broker.exists("queues", &world.vhost, queue).await);
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_removed_queue_is_replayed_where_it_is_and_so_is_the_dead_letter_queue() {
+    let mut world = World::for_replays("leftover").await;
+    (world.settings.proof_interval, world.settings.poll_interval) = (SHORT_PROOF, Duration::from_secs(1));
+    world.start();
+    world.create_ready("orders", json!({"deadLetter": {"parkingLot": true}})).await;
+    let parking_lot = "orders.queue.dlq.parking";
+    world.broker.fill(&world.vhost, parking_lot, 3).await;
+    world.broker.fill(&world.vhost, "orders.queue.dlq", 2).await;
+    world.until_messages(&[(parking_lot, 3)]).await;
+    world.edit("orders", json!({"deadLetter": null})).await;
+    world.until_reason("orders", "QueueNotEmpty").await;
+    // The second replay lasts longer than the proof that its queue is empty.
+    let leftover = json!({"from": {"queue": {"name": parking_lot}}, "guard": {"waitForReturns": "12s"}});
+    for (name, spec, count) in [("dlq", json!({}), 2), ("leftover", leftover, 3)] {
+        world.replay(name, spec).await;
+        assert_eq!(moved(&world.until_phase(name, "Completed").await), count);
+    }
+    until_reconciled(&world).await;
+    world.until_messages(&[("orders.queue", 5)]).await;
+    assert!(!world.broker.exists("queues", &world.vhost, parking_lot).await);
     world.leave().await;
 }
 

@@ -41,6 +41,7 @@ mod rules;
 #[path = "../support/specs.rs"]
 mod specs;
 mod structure;
+mod topology_blocked;
 mod topology_cases;
 mod topology_changes;
 mod topology_damage;
@@ -53,6 +54,7 @@ mod topology_properties;
 mod topology_rights;
 mod topology_rules;
 mod topology_scale;
+mod topology_source;
 mod topology_takeover;
 mod topology_unlisted_bindings;
 mod topology_validation;

@@ -34,7 +34,7 @@ fn run(replay: &DlqReplay, policy: Value) -> Result<ReplayRun, Vec<Problem>> {
     let pipeline = validate(identity, orders.spec.to_topology()).unwrap();
     let policy: ReplayPolicy = serde_json::from_value(policy).unwrap();
     let name = RunName { namespace: "shop", name: replay.metadata.name.as_deref().unwrap(), uid: "u" };
-    replay.spec.to_run(name, &pipeline, &policy)
+    replay.spec.to_run(name, &pipeline, &[], &policy)
 }
 
 #[rstest]

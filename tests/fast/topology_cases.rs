@@ -303,7 +303,7 @@ fn the_default_exchange_is_nobodys_to_change() {
     }
     let spec = with(|spec| {
         spec.source.exchange = None;
-        spec.source.bindings = vec![BindingSpec { exchange: String::new(), routing_key: "a".into() }];
+        spec.source.bindings = vec![BindingSpec::new("", "a")];
     });
     let found = validate(identity("orders"), spec).err().unwrap_or_default();
     assert_eq!(found.len(), 1, "{found:?}");

@@ -92,7 +92,7 @@ fn all_that_a_plan_writes_is_our_own() {
     let steps: Vec<Step> = plan.steps.iter().map(|planned| planned.step.clone()).collect();
     assert!(steps.len() > 20, "{plan}");
     for step in &steps {
-        own.expect(step, Duration::ZERO);
+        own.expect(&BrokerChange::of(step), Duration::ZERO);
     }
     for step in &steps {
         assert!(own.is_own(&BrokerChange::of(step), Duration::from_secs(1)), "{step:?}");

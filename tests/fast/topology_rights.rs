@@ -167,7 +167,7 @@ fn tenant(change: impl FnOnce(&mut PipelineSpec)) -> Vec<String> {
 }
 
 fn bound_to(exchange: &str) -> BindingSpec {
-    BindingSpec { exchange: exchange.to_owned(), routing_key: "#".to_owned() }
+    BindingSpec::new(exchange, "#")
 }
 
 #[test]

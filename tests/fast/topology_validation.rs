@@ -32,10 +32,7 @@ fn all_problems_are_reported_at_once() {
     let spec = with(|spec| {
         spec.source.queue = "amq.orders".into();
         spec.source.delivery_limit = Some(0);
-        spec.source.bindings = vec![
-            BindingSpec { exchange: String::new(), routing_key: "a".into() },
-            BindingSpec { exchange: "x".into(), routing_key: "#.a.#.b.#".into() },
-        ];
+        spec.source.bindings = vec![BindingSpec::new("", "a"), BindingSpec::new("x", "#.a.#.b.#")];
         spec.delays = Delays::List(vec![0, i64::MAX]);
         spec.jitter = Some(JitterSpec { percent: 101, shards: 0 });
         spec.retry_template = "{queue}.retry".into();
@@ -130,7 +127,7 @@ fn nothing_is_bound_to_the_default_exchange() {
     }
     for key in ["", ".", "..", "~", "a~b", "a/..", "%2E"] {
         let spec = with(|spec| {
-            spec.source.bindings[0] = BindingSpec { exchange: "amq.topic".into(), routing_key: key.into() };
+            spec.source.bindings[0] = BindingSpec::new("amq.topic", key);
         });
         assert_eq!(problems(spec), Vec::<String>::new(), "{key:?} can be bound, listed and unbound");
     }
@@ -142,7 +139,7 @@ fn names_that_are_too_long_together_are_refused_with_the_part_that_takes_most() 
     let bindings = |count: u32, bytes: usize| {
         with(|spec| {
             let number = |number: u32| format!("{number:03}{}", "x".repeat(bytes - 3));
-            let bind = |n| BindingSpec { exchange: number(n), routing_key: number(n) };
+            let bind = |n| BindingSpec::new(number(n), number(n));
             spec.source.bindings = (0..count).map(bind).collect();
         })
     };

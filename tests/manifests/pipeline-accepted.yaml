@@ -120,3 +120,13 @@ manifest: {metadata: {name: nnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnnn
 case: a name for the single retry queue of a backoff
 base: pipeline
 manifest: {spec: {retry: {backoff: {initial: 5s, factor: 2, steps: 1}, naming: {template: "{queue}.retry"}}}}
+---
+case: bindings that differ in their arguments, and a priority queue with a size limit
+base: pipeline
+manifest:
+  spec:
+    source:
+      queue: {type: classic, maxPriority: 10, maxLengthBytes: 1000000}
+      bindings:
+        - {exchange: amq.headers, arguments: {format: pdf, pages: 2, draft: false}}
+        - {exchange: amq.headers, arguments: {x-match: any, format: csv}}

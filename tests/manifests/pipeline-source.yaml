@@ -101,6 +101,24 @@ manifest: {spec: {source: {bindings: [{exchange: shop}, {exchange: shop, routing
 refused:
   - 'spec.source.bindings: a binding is listed twice: remove one'
 ---
+case: an unknown way to match headers
+base: pipeline
+manifest: {spec: {source: {bindings: [{exchange: shop, arguments: {x-match: some}}]}}}
+refused:
+  - 'spec.source.bindings[0].arguments.x-match: Unsupported value: "some"'
+---
+case: a binding that RabbitMQ can't list
+base: pipeline
+manifest: {spec: {source: {bindings: [{exchange: shop, routingKey: a~b, arguments: {format: pdf}}]}}}
+refused:
+  - "spec.source.bindings: RabbitMQ can't list a binding that has arguments and a ~ in its routing key: remove one of them"
+---
+case: priorities of a quorum queue
+base: pipeline
+manifest: {spec: {source: {queue: {maxPriority: 5}}}}
+refused:
+  - 'spec: quorum queues have priorities without an argument: leave out source.queue.maxPriority, or make the queue classic'
+---
 case: a target listed twice
 base: pipeline
 manifest: {spec: {replayPolicy: {allowedTargets: [WorkQueue, WorkQueue]}}}

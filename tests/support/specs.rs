@@ -93,9 +93,16 @@ fn naming() -> impl Strategy<Value = (String, u32)> {
 }
 
 fn bindings() -> impl Strategy<Value = Vec<BindingSpec>> {
-    let keys = proptest::sample::subsequence(vec!["orders.created", "orders.paid", "#"], 0..=3);
+    let keys = proptest::sample::subsequence(vec!["orders.created", "orders.paid", "#", "pdf"], 0..=4);
     keys.prop_map(|keys| {
-        let bind = |key: &str| BindingSpec { exchange: "orders.exchange".into(), routing_key: key.into() };
+        let bind = |key: &str| match key {
+            // It differs from another binding only in its arguments.
+            "pdf" => BindingSpec {
+                arguments: [("format".to_owned(), key.into())].into(),
+                ..BindingSpec::new("orders.exchange", "#")
+            },
+            _ => BindingSpec::new("orders.exchange", key),
+        };
         keys.into_iter().map(bind).collect()
     })
 }

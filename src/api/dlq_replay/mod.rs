@@ -195,6 +195,9 @@ pub enum ReplayFrom {
     Quarantine(Category),
     /// Its parking lot.
     ParkingLot {},
+    /// A queue of dead letters that the pipeline's status.queues lists, including one that was removed
+    /// from its spec.
+    Queue(TargetQueue),
 }
 
 /// Where a replay moves messages to.

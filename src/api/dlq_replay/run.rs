@@ -70,7 +70,8 @@ pub struct ReplayRun {
 }
 
 impl DlqReplaySpec {
-    /// The specification in the replay's terms, for a pipeline and what it asks of replays.
+    /// The specification in the replay's terms, for a pipeline and what it asks of replays. `listed` are the queues
+    /// of dead letters in its status.
     ///
     /// # Errors
     /// Everything that can't be used, at once, each with what to write instead.
@@ -78,10 +79,11 @@ impl DlqReplaySpec {
         &self,
         name: RunName<'_>,
         pipeline: &Pipeline,
+        listed: &[&str],
         policy: &ReplayPolicy,
     ) -> Result<ReplayRun, Vec<Problem>> {
         let mut problems = Vec::new();
-        let origin = places::origin(&self.from(), pipeline, &mut problems);
+        let origin = places::origin(&self.from(), pipeline, listed, &mut problems);
         let target = places::target(&self.to(), origin.as_deref(), pipeline, policy, &mut problems);
         let criteria = self.criteria(policy, &mut problems);
         let rewriting = self.rewriting(name, origin.as_deref(), pipeline, &mut problems);

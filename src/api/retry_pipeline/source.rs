@@ -3,7 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::super::{Duration, is_false, rules, schema};
+use super::super::{Duration, JsonObject, is_false, rules, schema};
+use crate::topology::model::BindingSpec;
 
 /// The work queue, its exchange and its bindings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -101,6 +102,18 @@ pub struct SourceQueue {
     #[schemars(range(min = 1))]
     pub max_length: Option<i64>,
 
+    /// The maximum size of all message bodies in the queue, in bytes. A full queue refuses new messages
+    /// and drops none. Default: no limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub max_length_bytes: Option<i64>,
+
+    /// The highest priority of a classic queue (x-max-priority), 1 to 255. A change recreates the queue.
+    /// Default: a new queue has no priorities, and an existing one keeps those that it has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 255))]
+    pub max_priority: Option<i32>,
+
     /// How long a message may wait before it is dead-lettered. Default: for ever.
     #[serde(rename = "messageTTL", default, skip_serializing_if = "Option::is_none")]
     pub message_ttl: Option<Duration>,
@@ -172,8 +185,20 @@ pub struct SourceBinding {
     /// default exchange, which routes to every queue by its name.
     #[schemars(schema_with = "schema::binding_exchange")]
     pub exchange: String,
-    /// The routing key, or on a topic exchange the pattern. Default: empty.
+    /// The routing key, or on a topic exchange the pattern, such as "#" with the quotes. Default: empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(schema_with = "schema::binding_key")]
     pub routing_key: String,
+    /// The headers that a headers exchange matches, at most 16: strings, whole numbers or booleans.
+    /// x-match is all (default), any, all-with-x or any-with-x.
+    #[serde(default, skip_serializing_if = "JsonObject::is_empty")]
+    #[schemars(schema_with = "schema::binding_arguments")]
+    pub arguments: JsonObject,
+}
+
+impl From<&BindingSpec> for SourceBinding {
+    fn from(binding: &BindingSpec) -> Self {
+        let BindingSpec { exchange, routing_key, arguments } = binding;
+        Self { exchange: exchange.clone(), routing_key: routing_key.clone(), arguments: arguments.into() }
+    }
 }

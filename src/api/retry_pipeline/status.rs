@@ -227,7 +227,7 @@ pub struct EffectiveReplayPolicy {
 }
 
 /// Objects of a pipeline on the broker that differ only in their names.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct InventoryEntry {
     /// Queue, Exchange, Policy or Binding.
@@ -256,6 +256,10 @@ pub struct InventoryEntry {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 128), inner(length(max = 255)), extend("x-kubernetes-list-type" = "atomic"))]
     pub routing_keys: Vec<String>,
+    /// For bindings of the work queue: the arguments.
+    #[serde(default, skip_serializing_if = "JsonObject::is_empty")]
+    #[schemars(schema_with = "schema::arguments")]
+    pub arguments: JsonObject,
 }
 
 /// The kind of an object on the broker.

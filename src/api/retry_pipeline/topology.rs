@@ -93,6 +93,8 @@ fn source(source: &Source) -> topology::SourceSpec {
         queue: queue.name.clone(),
         kind: queue.queue_type().into(),
         max_length: queue.max_length,
+        max_length_bytes: queue.max_length_bytes,
+        max_priority: queue.max_priority.map(i64::from),
         message_ttl: queue.message_ttl.map(Duration::as_millis),
         consumer_timeout: queue.consumer_timeout.map(Duration::as_millis),
         single_active_consumer: queue.single_active_consumer,
@@ -107,6 +109,7 @@ fn source(source: &Source) -> topology::SourceSpec {
             .map(|binding| topology::BindingSpec {
                 exchange: binding.exchange.clone(),
                 routing_key: binding.routing_key.clone(),
+                arguments: (&binding.arguments).into(),
             })
             .collect(),
         exclusive_bindings: source.exclusive_bindings,

@@ -6,11 +6,11 @@
 use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::FieldTable;
 use lapin::{Connection, ErrorKind};
-use sha2::{Digest, Sha256};
 use tokio::time::timeout;
 
 use crate::broker::http::REQUEST_TIMEOUT;
 use crate::broker::{BrokerError, Endpoint, amqp};
+pub(super) use crate::topology::names::replay_lock as name;
 
 /// The broker's reply where another connection has the queue to itself.
 const RESOURCE_LOCKED: u16 = 405;
@@ -22,13 +22,6 @@ pub(super) enum Lock {
     Acquired,
     /// Another one.
     Taken,
-}
-
-/// The name of the lock on a queue of the same vhost.
-pub(super) fn name(queue: &str) -> String {
-    let digest = Sha256::digest(queue.as_bytes());
-    let hex: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
-    format!("redrive.lock.{hex}")
 }
 
 /// Takes the lock for this connection. Taking it again is no change.

@@ -1,32 +1,45 @@
-//! The consumers of a pipeline's work queue, and how an application may declare it.
+//! Whether a pipeline is Ready, the consumers of its work queue, and how an application may declare it.
 
 use std::fmt::Write as _;
 
 use serde::Serialize;
+use serde_json::json;
 
 use crate::api::conditions::PipelineCondition;
 use crate::api::{Condition, Ownership, RetryPipeline};
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
 use crate::cli::CommandOutcome;
 use crate::cli::replay::text::clean;
-use crate::topology::consumers::{Consumer, ConsumerMistake};
+use crate::topology::consumers::{BlindSpot, Consumer, ConsumerMistake, QueueCounts};
 use crate::topology::diff::default_type_advice;
 use crate::topology::model::QueueType;
+
+/// What no statistics show.
+const ACKNOWLEDGED_FAILURES: &str = "Redrive can't see what a consumer does when its handler fails. One that \
+    acknowledges the message then loses it: let a message fail, and check that it arrives in the dead-letter queue";
 
 /// The checked consumers of a work queue.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ConsumersReport {
     queue: String,
+    /// Why the pipeline is not Ready; missing if it is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    not_ready: Option<String>,
     /// Missing if the queue does not exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     consumers: Option<Vec<CheckedConsumer>>,
-    /// How an application may declare the queue, while nothing consumes from it.
+    /// What the broker shows of the reason, while the queue has no consumer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    why_no_consumer: Option<String>,
+    /// How an application may declare the queue and the exchange, while that could be the reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     declaration: Option<String>,
     /// What the operator reports in the pipeline's status.
     #[serde(skip_serializing_if = "Option::is_none")]
     reported: Option<Condition>,
+    /// What this check can't see.
+    not_checked: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -44,62 +57,116 @@ pub(super) async fn check(endpoint: &Endpoint, pipeline: &RetryPipeline) -> Resu
     let read = async {
         let management = Management::new(endpoint, AddressGuard::new(true, []))?;
         let default_type = management.default_queue_type(vhost).await?;
-        Ok((management.consumers_of(vhost, queue).await?, default_type))
+        let has_statistics = !management.overview().await?.statistics_disabled;
+        let counts = management.counts_of(vhost, queue).await?.unwrap_or_default();
+        Ok((management.consumers_of(vhost, queue).await?, counts, has_statistics, default_type))
     };
-    let (consumers, default_type) = read.await.map_err(|error: BrokerError| error.to_string())?;
+    let (consumers, counts, has_statistics, default_type) =
+        read.await.map_err(|error: BrokerError| error.to_string())?;
     let nothing_consumes = consumers.as_ref().is_none_or(Vec::is_empty);
+    let has_consumed = counts.delivered > 0 || counts.given_back > 0;
+    let why_no_consumer =
+        (has_statistics && nothing_consumes && consumers.is_some()).then(|| why_no_consumer(&counts));
+    let blind_spot = match has_statistics {
+        true => consumers.iter().flatten().any(|consumer| consumer.is_amqp10).then_some(BlindSpot::Amqp10),
+        false => Some(BlindSpot::NoStatistics),
+    };
+    let consumer_health = condition(pipeline, PipelineCondition::ConsumersHealthy);
+    let unknown =
+        consumer_health.filter(|found| found.status == "Unknown").map(|found| found.message.clone());
+    let unknown = blind_spot.map(|why| why.describe(queue)).or(unknown).map(|text| clean(&text));
     Ok(ConsumersReport {
         queue: clean(queue),
+        not_ready: not_ready(pipeline),
         consumers: consumers.map(|all| all.iter().map(|one| CheckedConsumer::new(one, queue)).collect()),
-        declaration: nothing_consumes.then(|| declaration(pipeline, default_type)),
-        reported: reported(pipeline).cloned(),
+        why_no_consumer,
+        declaration: (nothing_consumes && !has_consumed).then(|| declaration(pipeline, default_type)),
+        reported: consumer_health.filter(|found| found.status == "False").cloned(),
+        not_checked: unknown.into_iter().chain([ACKNOWLEDGED_FAILURES.to_owned()]).collect(),
     })
 }
 
 impl ConsumersReport {
     pub(super) fn outcome(&self) -> CommandOutcome {
         let is_mistaken = |consumers: &Vec<CheckedConsumer>| consumers.iter().any(|one| one.is_mistaken);
-        match self.reported.is_some() || self.consumers.as_ref().is_none_or(is_mistaken) {
+        match self.not_ready.is_some()
+            || self.reported.is_some()
+            || self.consumers.as_ref().is_none_or(is_mistaken)
+        {
             true => CommandOutcome::Changes,
             false => CommandOutcome::Nothing,
         }
     }
 
     pub(super) fn text(&self) -> String {
-        let Self { queue, consumers, declaration, reported } = self;
-        let declaration = declaration.as_deref().unwrap_or_default();
-        let Some(consumers) = consumers else { return format!("{queue} does not exist. {declaration}\n") };
-        let count = match consumers.len() {
-            1 => "1 consumer".to_owned(),
-            count => format!("{count} consumers"),
+        let Self { queue, not_ready, consumers, why_no_consumer, declaration, reported, not_checked } = self;
+        let mut out =
+            not_ready.iter().map(|why| format!("The pipeline is not Ready: {why}\n")).collect::<String>();
+        let _ = match consumers.as_ref().map(Vec::len) {
+            None => writeln!(out, "{queue} does not exist."),
+            Some(1) => writeln!(out, "{queue}: 1 consumer"),
+            Some(count) => writeln!(out, "{queue}: {count} consumers"),
         };
-        let mut out = format!("{queue}: {count}\n");
-        for CheckedConsumer { id, user, description, .. } in consumers {
-            let _ = writeln!(out, "  {id} ({user}): {description}");
+        for CheckedConsumer { id, user, description, .. } in consumers.iter().flatten() {
+            let user = if user.is_empty() { String::new() } else { format!(" ({user})") };
+            let _ = writeln!(out, "  {id}{user}: {description}");
         }
-        if consumers.is_empty() {
-            let _ = writeln!(out, "  {declaration}");
+        for advice in why_no_consumer.iter().chain(declaration) {
+            let _ = writeln!(out, "  {advice}");
         }
         if let Some(condition) = reported {
             let _ = writeln!(out, "{}: {}", condition.reason, clean(&condition.message));
         }
+        for text in not_checked {
+            let _ = writeln!(out, "Not checked: {text}.");
+        }
         out
     }
+}
+
+/// Why the current spec of a pipeline is not known to work.
+fn not_ready(pipeline: &RetryPipeline) -> Option<String> {
+    let ready = condition(pipeline, PipelineCondition::Ready);
+    match ready.filter(|ready| ready.observed_generation == pipeline.metadata.generation) {
+        Some(ready) if ready.status == "True" => None,
+        Some(ready) => Some(clean(&format!("{}: {}", ready.reason, ready.message))),
+        None if pipeline.spec.suspend => Some("it is suspended, and its current spec was not applied".to_owned()),
+        None => Some("the operator has not applied its current spec yet. `redrive check` without a pipeline checks the operator".to_owned()),
+    }
+}
+
+/// What the counts of a queue show of the consumers that it had.
+fn why_no_consumer(counts: &QueueCounts) -> String {
+    if counts.given_back > 0 {
+        return format!(
+            "The last consumer crashed or disconnected while it held messages, and {} of them wait for the next one. \
+             The application's log has the error.",
+            counts.given_back
+        );
+    }
+    if counts.delivered > 0 {
+        return "Consumers have received messages before, so that they have since stopped, crashed or scaled to zero."
+            .to_owned();
+    }
+    "The broker has counted no delivery. Either the application does not run or uses another vhost, or RabbitMQ \
+     refuses its declarations: then its log has 406 PRECONDITION_FAILED, with the setting that differs."
+        .to_owned()
 }
 
 impl CheckedConsumer {
     fn new(consumer: &Consumer, queue: &str) -> Self {
         let description = match (consumer.acknowledges, consumer.prefetch) {
             (false, _) => clean(&ConsumerMistake::AutoAcknowledging.describe(queue)),
+            _ if consumer.is_amqp10 => "uses AMQP 1.0, for which the broker reports no user and no prefetch".to_owned(),
             (true, 0) => {
-                "acknowledges its messages, but has no prefetch limit: set one, since a crash counts against \
+                "uses manual acknowledgement, but has no prefetch limit: set one, since a crash counts against \
                           every message that it holds"
                     .to_owned()
             }
-            (true, _) => "acknowledges its messages".to_owned(),
+            (true, prefetch) => format!("uses manual acknowledgement and a prefetch of {prefetch}"),
         };
         Self {
-            id: clean(&consumer.id),
+            id: clean(consumer.id.trim()),
             user: clean(&consumer.user),
             is_mistaken: !consumer.acknowledges,
             description,
@@ -107,29 +174,33 @@ impl CheckedConsumer {
     }
 }
 
-/// How an application may declare the queue.
+/// How an application may declare the queue and the exchange.
 fn declaration(pipeline: &RetryPipeline, default_type: Option<QueueType>) -> String {
-    let spec = &pipeline.spec;
-    if spec.source.ownership() == Ownership::Managed {
-        return "An application may declare a Managed queue only with exactly the arguments of \
-                status.clientContract; with others it gets 406 PRECONDITION_FAILED."
-            .to_owned();
+    let source = &pipeline.spec.source;
+    let kind = QueueType::from(source.queue.queue_type());
+    let mut contracts = pipeline.status.iter().flat_map(|status| &status.client_contract);
+    let arguments = match contracts.find(|queue| queue.name == source.queue.name) {
+        Some(queue) => format!("exactly the arguments {}", json!(queue.arguments)),
+        None => format!("x-queue-type: {kind} and no x-dead-letter-* argument"),
+    };
+    let mut text = format!("An application may declare the queue as durable, with {arguments}.");
+    if let Some(exchange) = &source.exchange {
+        let _ = write!(
+            text,
+            " It may declare the exchange {} as durable, of type {}.",
+            exchange.name,
+            exchange.type_.as_str()
+        );
     }
-    let kind = QueueType::from(spec.source.queue.queue_type());
-    match default_type.filter(|default| *default != kind) {
-        Some(default) => format!(
-            "An application that sets no x-queue-type gets a {default} queue, or 406 PRECONDITION_FAILED: {}.",
-            default_type_advice(kind, spec.vhost())
-        ),
-        None => "An application may declare it: durable, without arguments.".to_owned(),
+    if let Some(default) =
+        default_type.filter(|default| *default != kind && source.ownership() != Ownership::Managed)
+    {
+        let advice = default_type_advice(kind, pipeline.spec.vhost());
+        let _ = write!(text, " Without x-queue-type it asks for a {default} queue: {advice}.");
     }
+    clean(&text)
 }
 
-/// The mistake that the operator reports in the pipeline's status.
-fn reported(pipeline: &RetryPipeline) -> Option<&Condition> {
-    let conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
-    let is_unhealthy = |condition: &&Condition| {
-        condition.type_ == PipelineCondition::ConsumersHealthy.as_str() && condition.status == "False"
-    };
-    conditions.into_iter().find(is_unhealthy)
+fn condition(pipeline: &RetryPipeline, kind: PipelineCondition) -> Option<&Condition> {
+    pipeline.status.iter().flat_map(|status| &status.conditions).find(|found| found.type_ == kind.as_str())
 }

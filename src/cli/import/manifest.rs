@@ -136,20 +136,15 @@ fn source(source: &topology::SourceSpec) -> Result<Source, String> {
             name: source.queue.clone(),
             type_: Some(queue_type(source.kind)?),
             max_length: source.max_length,
+            max_length_bytes: source.max_length_bytes,
+            max_priority: source.max_priority.map(small).transpose()?,
             message_ttl: source.message_ttl.map(Duration::from_millis),
             consumer_timeout: source.consumer_timeout.map(Duration::from_millis),
             single_active_consumer: source.single_active_consumer,
             group_size: source.group_size.map(small).transpose()?,
         },
         exchange,
-        bindings: source
-            .bindings
-            .iter()
-            .map(|binding| SourceBinding {
-                exchange: binding.exchange.clone(),
-                routing_key: binding.routing_key.clone(),
-            })
-            .collect(),
+        bindings: source.bindings.iter().map(SourceBinding::from).collect(),
         exclusive_bindings: source.exclusive_bindings,
         delivery_limit: source.delivery_limit.map(small).transpose()?,
     })

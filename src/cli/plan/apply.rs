@@ -6,11 +6,11 @@ use std::fmt::Write as _;
 use super::compare::{self, DeclaredNames, PlanBroker};
 use super::report::PlannedPipeline;
 use super::{broker, local};
-use crate::broker::Endpoint;
+use crate::broker::{BrokerError, Endpoint};
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandOutcome, fail, print};
 use crate::controller::PROOF_INTERVAL;
-use crate::controller::vhost::write_plan;
+use crate::controller::vhost::{VhostError, write_plan};
 use crate::topology::model::Binding;
 use crate::topology::observed::Observed;
 
@@ -32,7 +32,7 @@ Example:
   redrive apply -f orders.yaml --broker http://guest:guest@localhost:15672";
 
 /// A first write leads to at most a few more, for example to remove what it has replaced.
-const ROUNDS: usize = 10;
+const ROUNDS: usize = 15;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -68,19 +68,22 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
     let mut written = 0;
     // Queues that were empty in the round before.
     let mut empty = BTreeSet::new();
+    // The error of a round that has reached the vhost's queue limit: unused queues must be deleted first.
+    let mut limit = None;
     for _ in 0..ROUNDS {
         let broker_state = broker::read(endpoint, std::slice::from_ref(manifest)).await;
         let mut broker_state = broker_state.map_err(|error| error.to_string())?;
         let mut planned = plan(manifest, &broker_state, &mut DeclaredNames::default())?;
-        if planned.plan.steps.is_empty() {
+        if planned.plan.steps.is_empty() || limit.is_some() {
             let draining: BTreeSet<local::QueueAt> =
                 planned.plan.draining.iter().map(|queue| (vhost.to_owned(), queue.clone())).collect();
             let still_empty = local::empty_queues(endpoint, &broker_state, &draining).await?;
             broker_state.proven_empty = empty.intersection(&still_empty).cloned().collect();
             planned = plan(manifest, &broker_state, &mut DeclaredNames::default())?;
-            if planned.plan.steps.is_empty() {
+            if planned.plan.steps.is_empty() || (limit.is_some() && !planned.plan.deletes()) {
                 if still_empty.is_subset(&empty) {
-                    return Ok(report(manifest, written, &planned, broker_state.vhost(vhost)?));
+                    let report = report(manifest, written, &planned, broker_state.vhost(vhost)?);
+                    return limit.filter(|_| !planned.plan.steps.is_empty()).map_or(Ok(report), Err);
                 }
                 empty = still_empty;
                 tokio::time::sleep(PROOF_INTERVAL).await;
@@ -88,7 +91,14 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
             }
         }
         written += planned.plan.steps.len();
-        write_plan(endpoint, vhost, planned.plan).await.map_err(|error| error.to_string())?;
+        let makes_room = planned.plan.deletes();
+        limit = match write_plan(endpoint, vhost, planned.plan, broker_state.vhost(vhost)?).await {
+            Ok(()) => None,
+            Err(VhostError::Broker(error @ BrokerError::QuotaExceeded { .. })) => {
+                (!makes_room).then(|| error.to_string())
+            }
+            Err(error) => return Err(error.to_string()),
+        };
     }
     Err("the topology on the broker changes again and again: does an operator or another program manage it?"
         .to_owned())
@@ -126,9 +136,7 @@ fn report(manifest: &Manifest, written: usize, planned: &PlannedPipeline, observ
         );
     }
     let listed = &manifest.spec.to_topology().source.bindings;
-    let is_listed = |binding: &Binding| {
-        listed.iter().any(|one| one.exchange == binding.source && one.routing_key == binding.routing_key)
-    };
+    let is_listed = |binding: &Binding| listed.contains(&binding.into());
     for binding in
         local::source_bindings(observed, &manifest.spec.source.queue.name).filter(|one| !is_listed(one))
     {

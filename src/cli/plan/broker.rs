@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::compare::PlanBroker;
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
 use crate::cli::manifest::Manifest;
+use crate::topology::model::QueueType;
 use crate::topology::observed::Observed;
+use crate::topology::ownership::is_marked;
+use crate::topology::spec::Identity;
 
 /// Reads every vhost that has a pipeline, once.
 pub(super) fn read_broker(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<PlanBroker, String> {
@@ -31,10 +34,23 @@ pub(super) async fn read(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<
             other => {
                 let mut observed = other?;
                 observed.default_queue_type = management.default_queue_type(vhost).await?;
+                observed.max_queues = management.max_queues(vhost).await?;
+                observed.leaderless =
+                    management.leaderless(vhost, unmarked_queues(pipelines, vhost, &observed)).await?;
                 Ok(observed)
             }
         };
         found.insert(vhost.to_owned(), observed);
     }
     Ok(PlanBroker::observed(endpoint.base_url(), overview, found))
+}
+
+/// The quorum queues that these pipelines would take into use: they exist, and have no ownership marker yet.
+fn unmarked_queues(pipelines: &[Manifest], vhost: &str, observed: &Observed) -> BTreeSet<String> {
+    let manifests = pipelines.iter().filter(|manifest| manifest.spec.vhost() == vhost);
+    let checked = manifests.filter_map(|manifest| manifest.pipeline(Identity::default()).ok());
+    let names = checked.flat_map(|pipeline| pipeline.claimed_queues().collect::<Vec<_>>());
+    let is_quorum =
+        |name: &String| observed.queues.get(name).is_some_and(|found| found.kind == QueueType::Quorum);
+    names.filter(|name| is_quorum(name) && !is_marked(observed, name)).collect()
 }

@@ -9,7 +9,7 @@ use super::report::{BrokerReport, PlannedPipeline};
 use crate::broker::Overview;
 use crate::cli::manifest::Manifest;
 use crate::cli::units::Version;
-use crate::topology::diff::{self, ComparisonInput, Diff};
+use crate::topology::diff::{self, ComparisonInput, Diff, PRIORITIES};
 use crate::topology::effective::PolicyIndex;
 use crate::topology::model::{Args, ObjectKey};
 use crate::topology::observed::{BrokerFacts, Observed, ObservedExchange, ObservedQueue, Totals};
@@ -17,6 +17,7 @@ use crate::topology::ownership::Inventory;
 use crate::topology::plan::{Blocked, BlockedBy};
 use crate::topology::spec::SourceOwnership;
 use crate::topology::validate::{self, Pipeline, Unsupported};
+use crate::topology::warnings::warnings;
 
 /// A broker with the objects in its vhosts, read or assumed.
 pub(super) struct PlanBroker {
@@ -123,17 +124,12 @@ pub(super) fn pipeline(
     let pipeline = manifest
         .pipeline(identity)
         .map_err(|problems| problems.iter().map(ToString::to_string).collect::<Vec<_>>())?;
-    let unsupported = validate::check_broker(&pipeline, &broker_state.facts);
-    if !unsupported.is_empty() {
-        let text = |unsupported| match unsupported {
-            Unsupported::Version(text) | Unsupported::Plugin(text) => text,
-        };
-        return Err(unsupported.into_iter().map(text).collect());
-    }
+    check_broker(&pipeline, &broker_state.facts)?;
 
     let assumed = broker_state.address.is_none().then(|| assume(&pipeline));
-    let observed = assumed.as_ref().unwrap_or(observed);
-    let mut diff = difference(manifest, &pipeline, broker_state, observed, &inventory);
+    let (known, observed) = (observed, assumed.as_ref().unwrap_or(observed));
+    let policies = PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref());
+    let mut diff = difference(manifest, &pipeline, broker_state, observed, &policies, &inventory);
     let taken = claims.claim_names(
         &broker_state.place(manifest),
         &format!("{}/{}", manifest.namespace, manifest.name),
@@ -148,6 +144,8 @@ pub(super) fn pipeline(
         spec: &manifest.spec,
         facts: &broker_state.facts,
         desired: &diff.desired,
+        plan: &diff.plan,
+        warnings: &warnings(&pipeline, &diff.desired, &broker_state.facts, known, &policies),
         observed: broker_state.address.is_some().then_some(observed),
     };
     let notes = notes::notes(&circumstances);
@@ -175,11 +173,19 @@ pub(super) fn pipeline(
     })
 }
 
+fn check_broker(pipeline: &Pipeline, facts: &BrokerFacts) -> Result<(), Vec<String>> {
+    let unsupported = validate::check_broker(pipeline, facts).into_iter();
+    let texts: Vec<String> =
+        unsupported.map(|(Unsupported::Version(text) | Unsupported::Plugin(text))| text).collect();
+    if texts.is_empty() { Ok(()) } else { Err(texts) }
+}
+
 fn difference(
     manifest: &Manifest,
     pipeline: &Pipeline,
     broker_state: &PlanBroker,
     observed: &Observed,
+    policies: &PolicyIndex,
     inventory: &Inventory,
 ) -> Diff {
     let vhost = manifest.spec.vhost();
@@ -189,7 +195,7 @@ fn difference(
         pipeline,
         facts: &broker_state.facts,
         observed,
-        policies: &PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref()),
+        policies,
         inventory,
         adopt: manifest.spec.adopt,
         proven_empty: &proven_empty.collect(),
@@ -214,7 +220,11 @@ fn assume(pipeline: &Pipeline) -> Observed {
             durable: true,
             auto_delete: false,
             exclusive: false,
-            arguments: Args::new(),
+            arguments: source
+                .max_priority
+                .map(|highest| (PRIORITIES.to_owned(), highest.into()))
+                .into_iter()
+                .collect(),
             totals: Totals::default(),
         };
         observed.queues.insert(source.queue.clone(), queue);

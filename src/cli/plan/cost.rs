@@ -40,10 +40,12 @@ impl Cost {
     pub(super) fn new(plan: &Plan, observed: Option<&Observed>) -> Self {
         let is_policy = |step: &Step| matches!(step, Step::SetPolicy(_) | Step::ClearPolicy(_));
         let writes = plan.steps.iter().filter(|planned| is_policy(&planned.step)).count();
+        // A policy of an existing queue is written twice.
+        let requests = |observed| 2 * writes - plan.find_unused_policies(observed).len();
         let vhost = observed.map(|observed| VhostCost {
             queues: observed.queues.len(),
             policies: observed.policies.len(),
-            estimated_seconds: seconds(writes, observed.queues.len(), observed.policies.len()),
+            estimated_seconds: seconds(requests(observed), observed.queues.len(), observed.policies.len()),
         });
         Self { policy_writes: writes, vhost }
     }

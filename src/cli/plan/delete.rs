@@ -148,10 +148,8 @@ impl<'a> DeclaredPipeline<'a> {
         let source = inventory.get(&ObjectKey::Queue(queue.clone())).copied();
         // Bindings have no markers. All of a queue are deleted with it; those of another owner's queue are not touched.
         if let Some(record) = source.filter(|record| record.state == RecordState::Created) {
-            let bindings = local::source_bindings(observed, queue).map(|binding| ObjectKey::Binding {
-                exchange: binding.source.clone(),
-                routing_key: binding.routing_key.clone(),
-            });
+            let bindings =
+                local::source_bindings(observed, queue).map(|binding| ObjectKey::Binding(binding.into()));
             inventory.extend(bindings.map(|key| (key, record)));
         }
         Ok(Self { manifest, identity, inventory })
@@ -175,10 +173,11 @@ impl<'a> DeclaredPipeline<'a> {
     ) -> Result<(usize, Vec<String>), String> {
         let vhost = self.manifest.spec.vhost();
         let broker_state = read(endpoint, std::slice::from_ref(self.manifest)).await?;
-        let removal = self.removal(broker_state.vhost(vhost)?);
+        let observed = broker_state.vhost(vhost)?;
+        let removal = self.removal(observed);
         let (plan, left) = (plan(&removal), removal.left_over());
         let steps = plan.steps.len();
-        write_plan(endpoint, vhost, plan).await.map_err(|error| error.to_string())?;
+        write_plan(endpoint, vhost, plan, observed).await.map_err(|error| error.to_string())?;
         Ok((steps, left))
     }
 

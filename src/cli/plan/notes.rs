@@ -9,8 +9,10 @@ use crate::cli::units::span;
 use crate::topology::desired::{DEFAULT_DELIVERY_LIMIT, Desired, delivery_limit};
 use crate::topology::model::QueueType;
 use crate::topology::observed::{BrokerFacts, Observed};
+use crate::topology::plan::Plan;
 use crate::topology::spec::Mode;
 use crate::topology::validate::Pipeline;
+use crate::topology::warnings::SpecWarning;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Note {
@@ -33,6 +35,8 @@ pub(super) struct NoteContext<'a> {
     pub(super) spec: &'a RetryPipelineSpec,
     pub(super) facts: &'a BrokerFacts,
     pub(super) desired: &'a Desired,
+    pub(super) plan: &'a Plan,
+    pub(super) warnings: &'a [SpecWarning],
     /// `None` without `--broker`.
     pub(super) observed: Option<&'a Observed>,
 }
@@ -45,6 +49,7 @@ pub(super) fn notes(circumstances: &NoteContext<'_>) -> Vec<Note> {
     notes.requeues();
     notes.limit();
     notes.delays();
+    notes.warnings();
     notes.queue_types();
     notes.dead_letters();
     notes.source();
@@ -141,8 +146,8 @@ impl<'a> Notes<'a> {
         if pipeline.spec.mode == Mode::Application && categories.is_empty() {
             self.info(
                 "replay",
-                "A replay with onFailure: DeadLetter is refused here, since the client decides where a failed \
-                 message goes.",
+                "A replay with onFailure: DeadLetter only sets the header x-redrive-on-failure here: the client \
+                 decides where a message goes that fails again.",
             );
         }
     }

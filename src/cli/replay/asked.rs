@@ -82,6 +82,7 @@ fn from(place: QueueOrExchange) -> Result<ReplayFrom, String> {
         QueueOrExchange::DeadLetter => Ok(ReplayFrom::DeadLetter {}),
         QueueOrExchange::Quarantine(category) => Ok(ReplayFrom::Quarantine(Category { category })),
         QueueOrExchange::ParkingLot => Ok(ReplayFrom::ParkingLot {}),
+        QueueOrExchange::Queue(name) => Ok(ReplayFrom::Queue(TargetQueue { name })),
         other => Err(other.no_place(Direction::From)),
     }
 }

@@ -39,7 +39,8 @@ impl QueueOrExchange {
     pub(super) fn no_place(&self, direction: Direction) -> String {
         match direction {
             Direction::From => {
-                "--from: a replay reads from dead-letter, quarantine:CATEGORY or parking-lot".to_owned()
+                "--from: a replay reads from dead-letter, quarantine:CATEGORY, parking-lot or queue:NAME"
+                    .to_owned()
             }
             Direction::To => "--to: a replay moves to work-queue, origin, quarantine:CATEGORY, parking-lot, \
                               queue:NAME, exchange:NAME or discard"

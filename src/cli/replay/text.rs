@@ -43,6 +43,7 @@ fn source(from: &ReplayFrom) -> String {
         ReplayFrom::DeadLetter {} => "dead letters".to_owned(),
         ReplayFrom::Quarantine(one) => format!("quarantine {}", one.category),
         ReplayFrom::ParkingLot {} => "the parking lot".to_owned(),
+        ReplayFrom::Queue(queue) => format!("queue {}", clean(&queue.name)),
     }
 }
 

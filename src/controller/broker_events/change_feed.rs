@@ -7,7 +7,9 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
-use crate::topology::changes::{AffectedPipelines, BrokerEvent, ChangeAuthors, OwnWrites, PipelineObjects};
+use crate::topology::changes::{
+    AffectedPipelines, BrokerChange, BrokerEvent, ChangeAuthors, OwnWrites, PipelineObjects,
+};
 use crate::topology::plan::Step;
 
 /// How long more changes are awaited after the first: they often come together.
@@ -154,8 +156,13 @@ impl ChangeFeed {
 
     /// Notes a step that is about to be written.
     pub(crate) fn expect_write(&self, step: &Step) {
+        self.expect_change(&BrokerChange::of(step));
+    }
+
+    /// Notes a change that is about to be written.
+    pub(crate) fn expect_change(&self, change: &BrokerChange) {
         if self.state().is_open {
-            self.own().expect(step, self.began.elapsed());
+            self.own().expect(change, self.began.elapsed());
         }
     }
 
@@ -178,7 +185,6 @@ impl ChangeFeed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::topology::changes::BrokerChange;
     use crate::topology::model::Destination;
 
     fn feed() -> ChangeFeed {

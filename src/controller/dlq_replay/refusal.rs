@@ -34,10 +34,12 @@ pub(super) fn pipeline(replay: &DlqReplay, pipeline: Option<&RetryPipeline>) -> 
     }
     let status = pipeline.status.clone().unwrap_or_default();
     let ready = status.conditions.iter().find(|one| one.type_ == PipelineCondition::Ready.as_str());
+    // Stuck dead letters wait for room in their target queue, and a removed queue waits to be emptied.
+    let needs_replay =
+        [PipelineReason::DeadLettersStuck, PipelineReason::QueueNotEmpty].map(PipelineReason::as_str);
     match ready {
-        // Stuck dead letters wait for room in their target queue, and a replay makes room.
         Some(ready)
-            if (ready.status == "True" || ready.reason == PipelineReason::DeadLettersStuck.as_str())
+            if (ready.status == "True" || needs_replay.contains(&ready.reason.as_str()))
                 && ready.observed_generation == pipeline.metadata.generation =>
         {
             None
@@ -132,9 +134,11 @@ mod tests {
         let why = |object: &RetryPipeline| pipeline(&one, Some(object)).unwrap().1;
         assert!(why(&orders(json!({}), "False")).contains("not Ready (Reconciled)"));
         // Its cure may be the replay.
-        let mut stuck = orders(json!({}), "False");
-        stuck.status.as_mut().unwrap().conditions[0].reason = PipelineReason::DeadLettersStuck.to_string();
-        assert_eq!(pipeline(&one, Some(&stuck)), None);
+        for reason in [PipelineReason::DeadLettersStuck, PipelineReason::QueueNotEmpty] {
+            let mut waiting = orders(json!({}), "False");
+            waiting.status.as_mut().unwrap().conditions[0].reason = reason.to_string();
+            assert_eq!(pipeline(&one, Some(&waiting)), None);
+        }
         let mut edited = orders(json!({}), "True");
         edited.metadata.generation = Some(3);
         assert!(why(&edited).contains("not Ready yet"));

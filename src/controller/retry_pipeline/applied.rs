@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::api::{JsonObject, RetryPipeline, RetryPipelineSpec};
+use crate::api::{JsonObject, RetryPipeline, RetryPipelineSpec, SourceBinding};
 use crate::topology::model::ObjectKey;
 use crate::topology::ownership::Inventory;
 
@@ -31,9 +31,7 @@ pub(super) fn read(object: &RetryPipeline, inventory: &Inventory) -> Option<Retr
 
 fn bindings(inventory: &Inventory) -> Value {
     let binding = |key: &ObjectKey| match key {
-        ObjectKey::Binding { exchange, routing_key } => {
-            Some(json!({"exchange": exchange, "routingKey": routing_key}))
-        }
+        ObjectKey::Binding(binding) => Some(json!(SourceBinding::from(binding))),
         _ => None,
     };
     inventory.keys().filter_map(binding).collect()
@@ -67,8 +65,7 @@ mod tests {
             state: crate::topology::ownership::RecordState::Created,
             generation: 1,
         };
-        let binding =
-            ObjectKey::Binding { exchange: "shop".to_owned(), routing_key: "order.created".to_owned() };
+        let binding = ObjectKey::Binding(crate::topology::model::BindingSpec::new("shop", "order.created"));
         let inventory = Inventory::from([(binding, record)]);
         let mut edited = spec;
         edited["retry"] = json!({"mode": "Application", "delays": ["9s"]});

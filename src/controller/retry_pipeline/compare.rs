@@ -11,7 +11,8 @@ use super::state::{DetectedDrift, PipelineState};
 use crate::api::annotations::ALLOW_RECREATE;
 use crate::api::{DriftAction, DriftPolicy};
 use crate::controller::claims::QueueClaims;
-use crate::controller::vhost::{Observation, VhostState};
+use crate::controller::vhost::{Observation, VhostError, VhostState};
+use crate::topology::consumers::{BlindSpot, ConsumerVerdict};
 use crate::topology::desired::{Desired, QueuePurpose};
 use crate::topology::diff::{self, ComparisonInput, Diff, diff};
 use crate::topology::drift;
@@ -20,7 +21,8 @@ use crate::topology::ownership::Inventory;
 use crate::topology::plan::{BlockedBy, Plan, PlannedStep, Step};
 use crate::topology::queue_troubles::{QueueTrouble, troubles};
 use crate::topology::retired_queues;
-use crate::topology::validate::{Unsupported, check_broker, ineffective_setting};
+use crate::topology::validate::{Unsupported, check_broker};
+use crate::topology::warnings::warnings;
 
 /// The result of a comparison.
 pub(super) struct Comparison {
@@ -55,6 +57,13 @@ impl Comparison {
         let intended = self.diff.intended(before);
         self.diff.plan.steps.shrink_to_fit();
         PlannedWrite { intended, plan: self.diff.plan, inventory: self.diff.inventory }
+    }
+
+    /// Whether all queues that the plan relies on have a leader. If not, the observation lists the others.
+    pub(super) async fn verify_leaders(&self, observation: &mut Observation) -> Result<bool, VhostError> {
+        let VhostState { observed, activity, .. } = &*observation.state;
+        let queues = self.diff.queues_to_verify(observed, &activity.seen.stuck);
+        observation.verify_leaders(queues).await
     }
 
     fn deletes(&self, queue: &str) -> bool {
@@ -107,18 +116,21 @@ pub(super) fn compare(
     Comparison { state: pipeline_state(pipeline, &diff, inventory, state, unsupported), diff, writes, drift }
 }
 
-/// Compares, and has queues proven empty if they must be before the plan continues.
+/// Compares, verifies the queues that the plan relies on, and has queues proven empty if they must be before the plan continues.
 pub(super) async fn compare_and_prove(
     pipeline: &PreparedPipeline,
     inventory: &Inventory,
-    observation: &Observation,
+    observation: &mut Observation,
     claims: &QueueClaims,
-) -> Comparison {
-    let state = &observation.state;
-    let first = compare(pipeline, inventory, &BTreeSet::new(), state, claims);
-    if first.unproven().is_empty() {
-        return first;
+) -> Result<Comparison, VhostError> {
+    let mut first = compare(pipeline, inventory, &BTreeSet::new(), &observation.state, claims);
+    if !first.verify_leaders(observation).await? {
+        first = compare(pipeline, inventory, &BTreeSet::new(), &observation.state, claims);
     }
+    if first.unproven().is_empty() {
+        return Ok(first);
+    }
+    let state = &observation.state;
     let queues = first.unproven().iter().cloned().collect();
     let proof = observation.prove_empty(queues, first.diff.plan.moves).await;
     let mut empty = proof.queues.empty.clone();
@@ -136,7 +148,7 @@ pub(super) async fn compare_and_prove(
     comparison.state.blocked.extend(proof.moves.obstacles(moves));
     let unasked = proof.queues.unasked.as_ref().map(|error| describe_error(&pipeline.object, error));
     comparison.state.interruption = waits_for_nodes.or(unasked).or_else(|| proof.moves.interruption(moves));
-    comparison
+    Ok(comparison)
 }
 
 /// Why the work queue can't be deleted yet. Its consumers subscribe again at once, and while a quorum queue is deleted
@@ -184,8 +196,17 @@ fn pipeline_state(
         contract: diff::client_contract(&pipeline.pipeline, &diff.desired, &vhost.observed),
         detection: None,
         unlisted: Vec::new(),
-        mistake: seen.mistakes.get(&pipeline.pipeline.spec.source.queue).copied(),
-        ineffective: ineffective_setting(&pipeline.pipeline, &vhost.broker.facts),
+        consumers: match vhost.broker.has_statistics {
+            true => seen.verdicts.get(&pipeline.pipeline.spec.source.queue).copied(),
+            false => Some(ConsumerVerdict::Unknown(BlindSpot::NoStatistics)),
+        },
+        warnings: warnings(
+            &pipeline.pipeline,
+            &diff.desired,
+            &vhost.broker.facts,
+            &vhost.observed,
+            &vhost.policies,
+        ),
         at_most_once: diff::at_most_once_queues(&diff.desired, &vhost.observed)
             .into_iter()
             .map(str::to_owned)

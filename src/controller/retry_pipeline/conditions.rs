@@ -9,7 +9,7 @@ use crate::api::conditions::{PipelineCondition, PipelineReason, put, shortened};
 use crate::api::{Condition, RetryPipeline};
 use crate::broker::BrokerError;
 use crate::controller::vhost::VhostError;
-use crate::topology::consumers::ConsumerMistake;
+use crate::topology::consumers::{ConsumerMistake, ConsumerVerdict};
 use crate::topology::plan::{Blocked, BlockedBy, Move};
 use crate::topology::validate::Unsupported;
 
@@ -58,18 +58,15 @@ pub(super) fn of_state(state: &PipelineState) -> Vec<ConditionUpdate> {
 }
 
 /// The condition ConsumersHealthy of a work queue.
-pub(super) fn consumers(queue: &str, mistake: Option<ConsumerMistake>) -> ConditionUpdate {
-    let condition = PipelineCondition::ConsumersHealthy;
-    let Some(mistake) = mistake else {
-        return update(
-            condition,
-            "True",
-            PipelineReason::Healthy,
-            "no mistakes of the consumers were detected",
-        );
+pub(super) fn consumers(queue: &str, verdict: Option<ConsumerVerdict>) -> ConditionUpdate {
+    let (status, reason, message) = match verdict {
+        None => ("True", PipelineReason::Healthy, "no mistakes of the consumers were detected".to_owned()),
+        Some(ConsumerVerdict::Mistake(mistake)) => {
+            ("False", reason_of_mistake(mistake), mistake.describe(queue))
+        }
+        Some(ConsumerVerdict::Unknown(why)) => ("Unknown", PipelineReason::Inconclusive, why.describe(queue)),
     };
-    let reason = reason_of_mistake(mistake);
-    update(condition, "False", reason, mistake.describe(queue))
+    update(PipelineCondition::ConsumersHealthy, status, reason, message)
 }
 
 fn reason_of_mistake(mistake: ConsumerMistake) -> PipelineReason {
@@ -126,14 +123,17 @@ fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
         return (status, PipelineReason::Migrating, draining_text(state));
     }
     let message = "all queues, exchanges, bindings and policies match the spec";
-    let remark = state.ineffective.map(|setting| format!(", but {setting}")).unwrap_or_default();
-    ("True", PipelineReason::Reconciled, format!("{message}{remark}"))
+    if state.warnings.is_empty() {
+        return ("True", PipelineReason::Reconciled, message.to_owned());
+    }
+    let warnings = listed(state.warnings.iter().map(|warning| warning.text.clone()).collect());
+    ("True", PipelineReason::Reconciled, format!("{message}, but {warnings}"))
 }
 
 fn stranded_text(queue: &str) -> String {
     format!(
-        "queue {queue} was removed from spec.deadLetter and still holds messages: add it again, replay them with a \
-         DlqReplay, then remove it"
+        "queue {queue} was removed from spec.deadLetter and still holds messages: replay them with `redrive replay \
+         PIPELINE --from queue:{queue}`. Redrive deletes the queue once it is empty"
     )
 }
 
@@ -199,9 +199,11 @@ fn reason_of(by: BlockedBy) -> PipelineReason {
         BlockedBy::ArgumentMismatch => PipelineReason::ArgumentMismatch,
         BlockedBy::PolicyShadowed => PipelineReason::PolicyShadowed,
         BlockedBy::PolicyConflict => PipelineReason::PolicyConflict,
-        BlockedBy::Missing | BlockedBy::Consumer | BlockedBy::AwaitsConsent | BlockedBy::Unavailable => {
-            PipelineReason::Blocked
-        }
+        BlockedBy::Missing
+        | BlockedBy::Leaderless
+        | BlockedBy::Consumer
+        | BlockedBy::AwaitsConsent
+        | BlockedBy::Unavailable => PipelineReason::Blocked,
         BlockedBy::Stuck => PipelineReason::DeadLettersStuck,
         BlockedBy::NotSupportedYet => PipelineReason::NotSupportedYet,
     }

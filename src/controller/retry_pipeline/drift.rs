@@ -30,7 +30,7 @@ pub(super) fn blocked_drift(
     troubles: &[QueueTrouble],
     changes: &ChangeFeed,
 ) -> Vec<DetectedDrift> {
-    let is_drift = |blocked: &&Blocked| settled && !blocked.by.refuses_edit();
+    let is_drift = |blocked: &&Blocked| settled && !blocked.by.refuses_edit() && !blocked.by.may_recover();
     let blocked = diff.plan.blocked.iter().filter(is_drift);
     let blocked = blocked.map(|blocked| drift(blocked, author(blocked, changes)));
     let troubles = troubles.iter().filter(|trouble| !trouble.blocked.by.may_recover());

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::api::{InventoryEntry, InventoryState, ObjectKind, RetryPipeline};
-use crate::topology::model::ObjectKey;
+use crate::topology::model::{Args, BindingSpec, ObjectKey};
 use crate::topology::ownership::{Inventory, ObjectRecord, RecordState};
 
 /// What a pipeline's status records.
@@ -21,7 +21,8 @@ fn keys(entry: &InventoryEntry) -> impl Iterator<Item = ObjectKey> {
     };
     let bound = |routing_key: &String| {
         let exchange = entry.exchange.clone()?;
-        Some(ObjectKey::Binding { exchange, routing_key: routing_key.clone() })
+        let (routing_key, arguments) = (routing_key.clone(), Args::from(&entry.arguments));
+        Some(ObjectKey::Binding(BindingSpec { exchange, routing_key, arguments }))
     };
     entry.names.iter().filter_map(named).chain(entry.routing_keys.iter().filter_map(bound))
 }
@@ -49,7 +50,7 @@ pub(crate) fn write(inventory: &Inventory) -> Vec<InventoryEntry> {
             ObjectKey::Queue(name) | ObjectKey::Exchange(name) | ObjectKey::Policy(name) => {
                 entry.names.push(name.clone());
             }
-            ObjectKey::Binding { routing_key, .. } => entry.routing_keys.push(routing_key.clone()),
+            ObjectKey::Binding(binding) => entry.routing_keys.push(binding.routing_key.clone()),
         }
     }
     groups.into_values().collect()
@@ -61,17 +62,20 @@ struct Group<'a> {
     kind: ObjectKind,
     state: InventoryState,
     generation: u32,
-    exchange: Option<&'a str>,
+    /// The exchange and the arguments of bindings.
+    binding: Option<(&'a str, &'a Args)>,
     deleting: bool,
 }
 
 impl<'a> Group<'a> {
     fn of(key: &'a ObjectKey, record: ObjectRecord) -> Self {
-        let (kind, exchange) = match key {
+        let (kind, binding) = match key {
             ObjectKey::Queue(_) => (ObjectKind::Queue, None),
             ObjectKey::Exchange(_) => (ObjectKind::Exchange, None),
             ObjectKey::Policy(_) => (ObjectKind::Policy, None),
-            ObjectKey::Binding { exchange, .. } => (ObjectKind::Binding, Some(exchange.as_str())),
+            ObjectKey::Binding(binding) => {
+                (ObjectKind::Binding, Some((binding.exchange.as_str(), &binding.arguments)))
+            }
         };
         let state = match record.state {
             RecordState::Intended => InventoryState::Intended,
@@ -79,7 +83,7 @@ impl<'a> Group<'a> {
             RecordState::Adopted => InventoryState::Adopted,
         };
         let deleting = record.state == RecordState::Deleting;
-        Self { kind, state, generation: record.generation, exchange, deleting }
+        Self { kind, state, generation: record.generation, binding, deleting }
     }
 
     fn empty(self) -> InventoryEntry {
@@ -89,7 +93,8 @@ impl<'a> Group<'a> {
             deleting: self.deleting,
             generation: (self.generation > 1).then_some(i64::from(self.generation)),
             names: Vec::new(),
-            exchange: self.exchange.map(str::to_owned),
+            exchange: self.binding.map(|(exchange, _)| exchange.to_owned()),
+            arguments: self.binding.map(|(_, arguments)| arguments.into()).unwrap_or_default(),
             routing_keys: Vec::new(),
         }
     }
@@ -116,15 +121,22 @@ mod tests {
             (ObjectKey::Queue("old".into()), ObjectRecord { state: RecordState::Deleting, generation: 2 }),
             (ObjectKey::Policy("p".into()), ObjectRecord { state: RecordState::Created, generation: 1 }),
             (
-                ObjectKey::Binding { exchange: "a -> b".into(), routing_key: String::new() },
+                ObjectKey::Binding(BindingSpec::new("a -> b", "")),
                 ObjectRecord { state: RecordState::Adopted, generation: 1 },
             ),
             (
-                ObjectKey::Binding { exchange: "a".into(), routing_key: "[k]".into() },
+                ObjectKey::Binding(BindingSpec::new("a", "[k]")),
                 ObjectRecord { state: RecordState::Adopted, generation: 1 },
             ),
             (
-                ObjectKey::Binding { exchange: "a -> b".into(), routing_key: "[k]".into() },
+                ObjectKey::Binding(BindingSpec::new("a -> b", "[k]")),
+                ObjectRecord { state: RecordState::Adopted, generation: 1 },
+            ),
+            (
+                ObjectKey::Binding(BindingSpec {
+                    arguments: [("pages".into(), 2.into()), ("size".into(), "2".into())].into(),
+                    ..BindingSpec::new("a", "[k]")
+                }),
                 ObjectRecord { state: RecordState::Adopted, generation: 1 },
             ),
         ]);
@@ -137,7 +149,7 @@ mod tests {
             Some(RetryPipelineStatus { inventory: write(&inventory), ..RetryPipelineStatus::default() });
         assert_eq!(read(&object), inventory);
         let written = serde_json::to_value(write(&inventory)).unwrap();
-        assert_eq!(written.as_array().map(Vec::len), Some(7), "what differs in its name alone is grouped");
+        assert_eq!(written.as_array().map(Vec::len), Some(8), "what differs in its name alone is grouped");
         assert_eq!(
             written[0],
             serde_json::json!({

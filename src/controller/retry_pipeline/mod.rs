@@ -231,13 +231,15 @@ impl Reconciliation<'_> {
             Box::pin(self.record(intended)).await?;
             let known = PipelineObjects::of(&self.pipeline.pipeline, &inventory);
             let previous = Box::pin(takeover::record(&self.pipeline.object, &plan, self.context)).await?;
+            // The expected state does not reflect deletions.
+            let deletes = plan.deletes();
             let expected = observation.declare(plan, known).await?;
             if let Some(previous) = previous {
                 Box::pin(takeover::report(&self.pipeline.object, previous, self.context)).await;
             }
             self.inventory = inventory;
             let comparison = self.compare(&expected);
-            if comparison.is_final() {
+            if comparison.is_final() && !deletes {
                 return Ok(self.finish(comparison.diff.desired, comparison.state, &expected));
             }
         }
@@ -246,18 +248,17 @@ impl Reconciliation<'_> {
 
     /// Reads the vhost and compares. Its own objects are enough for most edits; if not, the whole vhost is read.
     async fn observe(&self) -> Result<(Observation, Box<Comparison>), Obstacle> {
-        let observation = self.read(true).await?;
-        if let Some(names) = &observation.state.only {
-            let comparison = self.compare(&observation.state);
-            if holds_for_vhost(&comparison, &self.inventory, names) {
-                return Ok((observation, Box::new(comparison)));
-            }
-        } else {
-            return Ok(Box::pin(self.prove(observation)).await);
+        let mut observation = self.read(true).await?;
+        let Some(names) = &observation.state.only else { return Box::pin(self.prove(observation)).await };
+        let comparison = Box::new(self.compare(&observation.state));
+        if holds_for_vhost(&comparison, &self.inventory, names)
+            && Box::pin(comparison.verify_leaders(&mut observation)).await?
+        {
+            return Ok((observation, comparison));
         }
-        drop(observation);
+        drop((observation, comparison));
         let observation = self.read(false).await?;
-        Ok(Box::pin(self.prove(observation)).await)
+        Box::pin(self.prove(observation)).await
     }
 
     async fn read(&self, own_objects_first: bool) -> Result<Observation, Obstacle> {
@@ -282,10 +283,10 @@ impl Reconciliation<'_> {
         }
     }
 
-    async fn prove(&self, observation: Observation) -> (Observation, Box<Comparison>) {
+    async fn prove(&self, mut observation: Observation) -> Result<(Observation, Box<Comparison>), Obstacle> {
         let claims = &self.context.claims;
-        let comparison = compare_and_prove(&self.pipeline, &self.inventory, &observation, claims).await;
-        (observation, Box::new(comparison))
+        let comparison = compare_and_prove(&self.pipeline, &self.inventory, &mut observation, claims).await?;
+        Ok((observation, Box::new(comparison)))
     }
 
     fn compare(&self, state: &VhostState) -> Comparison {

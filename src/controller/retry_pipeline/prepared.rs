@@ -5,7 +5,8 @@ use std::sync::Arc;
 use kube::ResourceExt;
 
 use super::{applied, inventory, takeover, uid, update_status};
-use crate::api::RetryPipeline;
+use crate::api::{ContractQueue, Ownership, RetryPipeline, RetryPipelineSpec};
+use crate::topology::model::Args;
 use crate::topology::ownership::{Inventory, QueueClaim};
 use crate::topology::spec::Identity;
 use crate::topology::validate::{Pipeline, Problem, validate};
@@ -27,11 +28,16 @@ pub(crate) struct PreparedPipeline {
 impl PreparedPipeline {
     /// Checks the specification, and reads what the status records.
     pub(crate) fn new(object: Arc<RetryPipeline>, cluster: &str) -> Result<Self, Vec<Problem>> {
-        let pipeline = validate(identity(&object, cluster), object.spec.to_topology())?;
+        let source_arguments = source_arguments(&object);
+        let check = |spec: &RetryPipelineSpec| {
+            let pipeline = validate(identity(&object, cluster), spec.to_topology());
+            pipeline.map(|pipeline| Pipeline { source_arguments: source_arguments.clone(), ..pipeline })
+        };
+        let pipeline = check(&object.spec)?;
         let inventory = inventory::read(&object);
         let settled = update_status::is_settled(&object);
         let applied = if settled { None } else { applied::read(&object, &inventory) };
-        let applied = applied.and_then(|spec| validate(pipeline.identity.clone(), spec.to_topology()).ok());
+        let applied = applied.and_then(|spec| check(&spec).ok());
         let recorded_for = object.status.as_ref().and_then(|status| status.inventory_uid.as_ref());
         let inventory_is_own = recorded_for.is_some_and(|uid| *uid == pipeline.identity.uid);
         Ok(Self { object, pipeline, applied, inventory, inventory_is_own, settled })
@@ -46,6 +52,16 @@ impl PreparedPipeline {
             who: format!("{namespace}/{name}"),
         }
     }
+}
+
+/// The arguments of a Shared work queue, as the client contract records them.
+fn source_arguments(object: &RetryPipeline) -> Args {
+    let source = &object.spec.source;
+    let is_source =
+        |queue: &&ContractQueue| queue.name == source.queue.name && queue.type_ == source.queue.queue_type();
+    let recorded = object.status.iter().flat_map(|status| &status.client_contract).find(is_source);
+    let recorded = recorded.filter(|_| source.ownership() == Ownership::Shared);
+    recorded.map(|queue| Args::from(&queue.arguments)).unwrap_or_default()
 }
 
 /// Who a pipeline is in ownership markers.

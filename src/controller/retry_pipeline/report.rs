@@ -235,7 +235,10 @@ async fn publish_transition(
     else {
         return;
     };
-    let good = after.0 == "True" || after.1 == PipelineReason::Progressing.as_str();
+    let good = after.0 == "True"
+        || [PipelineReason::Progressing, PipelineReason::Inconclusive]
+            .map(PipelineReason::as_str)
+            .contains(&after.1.as_str());
     let kind = if good { EventKind::Normal } else { EventKind::Warning };
     context.events.publish(object, kind, &after.1, action, &after.2).await;
 }

@@ -4,13 +4,14 @@ use std::fmt;
 
 use crate::api::{DriftAction, UnlistedBinding};
 use crate::controller::broker_events::Detection;
-use crate::topology::consumers::ConsumerMistake;
+use crate::topology::consumers::ConsumerVerdict;
 use crate::topology::desired::QueuePurpose;
 use crate::topology::model::Queue;
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::{Blocked, Move, PendingEdit};
 use crate::topology::retired_queues::RetiredQueue;
 use crate::topology::validate::Unsupported;
+use crate::topology::warnings::SpecWarning;
 
 /// The state of a pipeline on its broker.
 #[derive(Debug)]
@@ -49,12 +50,12 @@ pub(crate) struct PipelineState {
     pub(crate) contract: Vec<Queue>,
     /// Exchanges that others have bound to its queues.
     pub(crate) unlisted: Vec<UnlistedBinding>,
-    /// A setting that has no effect on this broker.
-    pub(crate) ineffective: Option<&'static str>,
+    /// Parts of the specification that probably don't do what was meant.
+    pub(crate) warnings: Vec<SpecWarning>,
     /// Classic queues, which dead-letter at most once.
     pub(crate) at_most_once: Vec<String>,
-    /// What the consumers of the work queue do wrong.
-    pub(crate) mistake: Option<ConsumerMistake>,
+    /// What the consumers of the work queue do wrong, or why that is unknown.
+    pub(crate) consumers: Option<ConsumerVerdict>,
     /// How drift is detected there, where that is known.
     pub(crate) detection: Option<Detection>,
 }

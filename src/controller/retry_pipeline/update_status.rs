@@ -19,7 +19,7 @@ use crate::controller::api_server::WriteError;
 use crate::controller::broker_events::Detection;
 use crate::controller::patch_status::{self, patch_status, set};
 use crate::topology::desired::{DEFAULT_DELIVERY_LIMIT, QueuePurpose as TopologyRole};
-use crate::topology::model::{Arg, Queue};
+use crate::topology::model::Queue;
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::PendingEdit;
 use crate::topology::spec::SettingsSpec as TopologySettings;
@@ -44,11 +44,11 @@ pub(super) fn status_after(
     set_conditions(&mut status, object, conditions::of_state(found));
     let was_reported =
         status.conditions.iter().any(|known| known.type_ == PipelineCondition::ConsumersHealthy.as_str());
-    if found.mistake.is_some() || was_reported {
+    if found.consumers.is_some() || was_reported {
         set_conditions(
             &mut status,
             object,
-            vec![conditions::consumers(&object.spec.source.queue.name, found.mistake)],
+            vec![conditions::consumers(&object.spec.source.queue.name, found.consumers)],
         );
     }
     status.observed_generation = object.metadata.generation;
@@ -192,16 +192,11 @@ fn default_limit() -> i32 {
 }
 
 fn contract(queue: &Queue) -> ContractQueue {
-    let value = |argument: &Arg| match argument {
-        Arg::Bool(value) => json!(value),
-        Arg::Int(value) => json!(value),
-        Arg::Str(value) | Arg::Other(value) => json!(value),
-    };
     let classic = queue.kind == crate::topology::model::QueueType::Classic;
     ContractQueue {
         name: queue.name.clone(),
         type_: if classic { ChosenQueueType::Classic } else { ChosenQueueType::Quorum },
-        arguments: queue.arguments.iter().map(|(key, argument)| (key.clone(), value(argument))).collect(),
+        arguments: (&queue.arguments).into(),
     }
 }
 

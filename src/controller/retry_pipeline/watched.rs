@@ -11,7 +11,7 @@ use super::cleanup::is_about_to_delete;
 use super::conditions::reported_mistake;
 use super::inventory;
 use crate::api::conditions::PipelineCondition;
-use crate::api::{Ownership, QueueRole, RetryMode, RetryPipeline};
+use crate::api::{ChosenQueueType, Ownership, QueueRole, RetryMode, RetryPipeline};
 use crate::controller::GuardedPipeline;
 use crate::controller::pipeline_name::PipelineName;
 use crate::controller::vhost::{Pipelines, ReportedProblems, WatchedQueues};
@@ -94,6 +94,7 @@ fn watched_queues(object: &RetryPipeline) -> WatchedQueues {
         delays: delays.map(Duration::from_millis).collect(),
         has_tiers: matches!(mode, RetryMode::Broker | RetryMode::Application),
         is_native: mode == RetryMode::Native,
+        is_quorum: object.spec.source.queue.queue_type() == ChosenQueueType::Quorum,
         is_shared: object.spec.source.ownership() == Ownership::Shared,
     }
 }

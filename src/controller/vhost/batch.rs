@@ -30,9 +30,6 @@ const JOINING: Duration = Duration::from_secs(20);
 /// How long it waits for them before it removes policies.
 const LINGERING: Duration = Duration::from_millis(100);
 
-/// So many new queues are worth an AMQP connection that proves them.
-const MANY_QUEUES: usize = 20;
-
 /// A read of the vhost, and the plans that it has led to.
 struct BatchPart {
     /// Kept if a reconciliation needs the expected state.
@@ -196,7 +193,8 @@ impl VhostWorker {
         self.proofs.forget_missing(&state.observed);
         let queues = requests.iter().flat_map(|request| &request.queues).cloned().collect();
         let (endpoint, guard) = (&self.endpoint, &worker_context.guard);
-        let found = self.proofs.check(&queues, state, endpoint, guard, &self.key.vhost).await;
+        let unused = requests.iter().flat_map(|request| &request.unused).cloned().collect();
+        let found = self.proofs.check(&queues, &unused, state, endpoint, guard, &self.key.vhost).await;
         let moves = requests.iter().flat_map(|request| {
             let stop = self.shared.move_stop(&request.uid);
             request.moves.iter().map(move |moved| (moved.clone(), stop.clone()))
@@ -213,7 +211,15 @@ impl VhostWorker {
 
     fn writer(&self) -> Writer {
         let (endpoint, guard) = (self.endpoint.clone(), self.shared.worker_context.guard.clone());
-        Writer::new(self.management.clone(), endpoint, guard, self.key.vhost.clone(), self.changes.clone())
+        let facts = self.broker.as_ref().map(|broker| &broker.facts);
+        Writer::new(
+            self.management.clone(),
+            endpoint,
+            guard,
+            self.key.vhost.clone(),
+            self.changes.clone(),
+            facts,
+        )
     }
 
     /// Requests that came before any queue is declared. Deletions are quick and come one after the other, as their
@@ -267,18 +273,12 @@ impl VhostWorker {
             return Vec::new();
         }
         let writer = self.writer();
-        let new_queues = rests
-            .iter()
-            .flat_map(|rest| &rest.plan.steps)
-            .filter(|planned| matches!(planned.step, Step::CreateQueue { .. }));
-        let connecting = (new_queues.count() >= MANY_QUEUES).then(|| writer.connect_in_background());
         let rests: Vec<_> = rests.into_iter().map(|rest| write_all_but_policies(rest, &writer)).collect();
         let mut written = futures::stream::iter(rests).buffer_unordered(PLANS);
         let mut removals = Vec::new();
         while let Some(rest) = written.next().await {
             removals.extend(rest);
         }
-        drop(connecting);
         writer.close().await;
         removals
     }

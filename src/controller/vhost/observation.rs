@@ -78,13 +78,25 @@ impl Observation {
     /// Has queues checked once more, and messages moved out of those that can't become empty otherwise.
     pub(crate) async fn prove_empty(&self, queues: BTreeSet<String>, moves: Vec<Move>) -> EmptinessProof {
         let (reply, answer) = oneshot::channel();
-        self.turn.send(Decision::Prove(ProofRequest { uid: self.turn.uid.clone(), queues, moves, reply }));
+        let unused = queues.iter().filter(|queue| self.state.observed.has_never_held_messages(queue));
+        let (uid, unused) = (self.turn.uid.clone(), unused.cloned().collect());
+        self.turn.send(Decision::Prove(ProofRequest { uid, queues, unused, moves, reply }));
         answer.await.unwrap_or_default()
     }
 
     /// What was proven of these queues no longer holds: messages may reach them in another way.
     pub(crate) fn forget_proofs(&self, queues: &[&str]) {
         self.turn.send(Decision::ForgetProofs(queues.iter().map(|&queue| queue.to_owned()).collect()));
+    }
+
+    /// Verifies quorum queues, and adds those without a leader to the state. Returns whether all have one.
+    pub(crate) async fn verify_leaders(&mut self, queues: BTreeSet<String>) -> Result<bool, VhostError> {
+        let leaderless = self.turn.management.leaderless(&self.turn.vhost, queues).await?;
+        if leaderless.is_empty() {
+            return Ok(true);
+        }
+        Arc::make_mut(&mut self.state).observed.leaderless = leaderless;
+        Ok(false)
     }
 
     /// The nodes with a copy of a queue that are down at present.
@@ -106,8 +118,9 @@ impl Observation {
         self.write(plan, None).await.map(|_| ())
     }
 
-    async fn write(self, plan: Plan, known: Option<PipelineObjects>) -> WriteResult {
+    async fn write(self, mut plan: Plan, known: Option<PipelineObjects>) -> WriteResult {
         let Self { state, turn } = self;
+        plan.unused_policies = plan.find_unused_policies(&state.observed);
         drop(state);
         let (reply, answer) = oneshot::channel();
         turn.write(plan, known, reply);
@@ -131,6 +144,8 @@ pub(super) struct WriteRequest {
 pub(super) struct ProofRequest {
     pub(super) uid: String,
     pub(super) queues: BTreeSet<String>,
+    /// Those of them that have never held a message.
+    pub(super) unused: Vec<String>,
     pub(super) moves: Vec<Move>,
     pub(super) reply: oneshot::Sender<EmptinessProof>,
 }

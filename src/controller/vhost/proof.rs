@@ -42,10 +42,12 @@ impl Proofs {
         Self { interval, empty_since: HashMap::new() }
     }
 
-    /// Checks queues once more: over one connection, however many there are.
+    /// Checks queues once more: over one connection, however many there are. The broker may report no totals of
+    /// `unused` queues, which have never held a message.
     pub(super) async fn check(
         &mut self,
         queues: &BTreeSet<String>,
+        unused: &BTreeSet<String>,
         state: &VhostState,
         endpoint: &Endpoint,
         guard: &AddressGuard,
@@ -58,7 +60,12 @@ impl Proofs {
                 None => {
                     emptiness.empty.insert(queue.clone());
                 }
-                Some(found) if found.totals.proven_empty() => quiet.push(queue.clone()),
+                Some(found)
+                    if found.totals.proven_empty()
+                        || (found.totals.messages.is_none() && unused.contains(queue)) =>
+                {
+                    quiet.push(queue.clone())
+                }
                 Some(found) => {
                     self.empty_since.remove(queue);
                     emptiness.holding.insert(queue.clone(), found.totals.messages);

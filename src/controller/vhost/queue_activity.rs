@@ -30,6 +30,7 @@ pub(crate) struct WatchedQueues {
     pub(crate) has_tiers: bool,
     /// Whether the broker itself delays retries.
     pub(crate) is_native: bool,
+    pub(crate) is_quorum: bool,
     /// Whether the application may declare the work queue.
     pub(crate) is_shared: bool,
 }
@@ -123,9 +124,9 @@ impl ActivityWatch {
         !self.waiting.is_empty() || self.consumer_history.is_suspicious()
     }
 
-    /// Whether consumers make mistakes that were not reported yet.
-    pub(super) fn has_new_mistakes(&self) -> bool {
-        self.consumer_history.mistakes() != self.current.seen.mistakes
+    /// Whether a verdict on consumers was not reported yet.
+    pub(super) fn has_new_verdicts(&self) -> bool {
+        self.consumer_history.verdicts() != self.current.seen.verdicts
     }
 }
 
@@ -191,7 +192,7 @@ impl VhostWorker {
             consumers: consumers.users,
             stuck: self.activity.waiting.stuck(now, self.shared.worker_context.settings.stuck_after),
             unavailable: self.activity.unavailable.longer_than(now, REPORT_UNAVAILABLE_AFTER),
-            mistakes: self.activity.consumer_history.mistakes(),
+            verdicts: self.activity.consumer_history.verdicts(),
         };
         let waiting = self.activity.waiting.clone();
         self.activity.current = Arc::new(QueueActivity { seen, waiting, consumers: consumers.counts });
@@ -284,6 +285,7 @@ fn work_queue(
         retrying: retrying.map(|counts| counts.messages).sum(),
         delays: watched.delays.clone(),
         is_native: watched.is_native,
+        is_quorum: watched.is_quorum,
     };
     Some((watched.work_queue.clone(), queue))
 }

@@ -30,6 +30,7 @@ const VHOST_RECHECK: Duration = Duration::from_secs(2);
 pub(crate) struct KnownBroker {
     pub(crate) facts: BrokerFacts,
     pub(crate) id: Option<String>,
+    pub(crate) has_statistics: bool,
     read: Instant,
 }
 
@@ -155,7 +156,12 @@ impl VhostWorker {
         self.broker = None;
         let overview = self.management.overview().await?;
         let id = self.management.internal_cluster_id().await?;
-        let known = KnownBroker { facts: overview.facts, id, read: Instant::now() };
+        let known = KnownBroker {
+            facts: overview.facts,
+            id,
+            has_statistics: !overview.statistics_disabled,
+            read: Instant::now(),
+        };
         self.broker = Some(known.clone());
         Ok(known)
     }

@@ -116,7 +116,7 @@ impl VhostWorker {
                 () = sleep_until(next_check), if self.activity.is_waiting() => {
                     next_check = Instant::now() + interval / CHECKS;
                     self.recheck_activity().await;
-                    if self.activity.has_new_mistakes() {
+                    if self.activity.has_new_verdicts() {
                         next_poll = Instant::now();
                     }
                 }

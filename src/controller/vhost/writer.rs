@@ -5,13 +5,14 @@ use std::sync::{Arc, Mutex};
 
 use futures::StreamExt;
 use tokio::sync::{OnceCell, Semaphore};
-use tokio_util::task::AbortOnDropHandle;
 
 use crate::broker::management::IN_FLIGHT;
 use crate::broker::{AddressGuard, BrokerError, Declared, Endpoint, Management, TopologyClient};
-use crate::topology::model::{Binding, Destination, Exchange, Queue, QueueType};
+use crate::topology::changes::BrokerChange;
+use crate::topology::model::{Binding, Destination, Exchange, ObjectKey, Queue, QueueType};
 use crate::topology::names::OWNER_EXCHANGE;
-use crate::topology::plan::{Plan, PlannedStep, Stage, Step};
+use crate::topology::observed::{BrokerFacts, Observed};
+use crate::topology::plan::{Plan, Step};
 
 use super::VhostError;
 use crate::controller::broker_events::{BrokerEvents, ChangeFeed};
@@ -54,7 +55,8 @@ pub(super) struct Writer {
     changes: Arc<ChangeFeed>,
     /// An exchange that several plans declare is declared once.
     exchanges: Mutex<BTreeMap<String, Arc<OnceCell<Declaration>>>>,
-    amqp: Arc<LazyTopologyClient>,
+    amqp: LazyTopologyClient,
+    may_use_mnesia: bool,
     /// Places for steps: one under way takes kilobytes, one that waits next to nothing.
     places: Semaphore,
 }
@@ -66,17 +68,19 @@ impl Writer {
         guard: AddressGuard,
         vhost: String,
         changes: Arc<ChangeFeed>,
+        facts: Option<&BrokerFacts>,
     ) -> Self {
-        let amqp = Arc::new(LazyTopologyClient { endpoint, guard, client: OnceCell::new() });
-        Self { management, vhost, changes, exchanges: Mutex::default(), amqp, places: Semaphore::new(STEPS) }
-    }
-
-    /// Connects over AMQP to prove new queues. Until that is open they are proven over HTTP: nothing waits for it.
-    pub(super) fn connect_in_background(&self) -> AbortOnDropHandle<()> {
-        let (amqp, vhost) = (self.amqp.clone(), self.vhost.clone());
-        AbortOnDropHandle::new(tokio::spawn(async move {
-            amqp.open(&vhost).await;
-        }))
+        let may_use_mnesia = facts.is_none_or(BrokerFacts::may_use_mnesia);
+        let amqp = LazyTopologyClient { endpoint, guard, client: OnceCell::new() };
+        Self {
+            management,
+            vhost,
+            changes,
+            exchanges: Mutex::default(),
+            amqp,
+            may_use_mnesia,
+            places: Semaphore::new(STEPS),
+        }
     }
 
     /// Closes the AMQP connection, if one was opened.
@@ -86,13 +90,25 @@ impl Writer {
         }
     }
 
-    /// Runs the steps of a plan, stage by stage; after the first that fails, no other
-    /// stage begins.
+    /// Runs the steps of a plan, stage by stage; after the first that fails, no other stage begins.
+    ///
+    /// The exception is a queue limit: unused queues and exchanges are still deleted, or there would never be room.
+    /// Nothing led to them when the plan was made, so that their deletion depends on no other step.
     pub(super) async fn run(&self, mut plan: Plan) -> Result<(), VhostError> {
         plan.sort();
+        let result = self.run_stages(&plan).await;
+        if matches!(result, Err(VhostError::Broker(BrokerError::QuotaExceeded { .. }))) {
+            plan.steps.retain(|planned| planned.step.deleted().is_some());
+            self.run_stages(&plan).await?;
+        }
+        result
+    }
+
+    async fn run_stages(&self, plan: &Plan) -> Result<(), VhostError> {
         let together = plan.steps.chunk_by(|a, b| (a.stage, a.step.rank()) == (b.stage, b.step.rank()));
         for steps in together {
-            let calls: Vec<_> = steps.iter().map(|planned| self.step_in_turn(planned)).collect();
+            let calls: Vec<_> =
+                steps.iter().map(|planned| self.step_in_turn(&planned.step, &plan.unused_policies)).collect();
             let mut results = futures::stream::iter(calls).buffer_unordered(IN_FLIGHT);
             let mut failed = None;
             // A write that is under way is not dropped: its result would be unknown.
@@ -106,18 +122,38 @@ impl Writer {
         Ok(())
     }
 
-    async fn step_in_turn(&self, planned: &PlannedStep) -> Result<(), VhostError> {
+    async fn step_in_turn(&self, step: &Step, unused_policies: &[String]) -> Result<(), VhostError> {
         // Only fails if the places are closed, and they never are.
         let _place = self.places.acquire().await;
-        Box::pin(self.step(planned)).await
+        if !matches!(step.object(), Some(ObjectKey::Policy(name)) if unused_policies.contains(&name)) {
+            Box::pin(self.prepare_policy(step)).await?;
+        }
+        Box::pin(self.step(step)).await
     }
 
-    async fn step(&self, PlannedStep { stage, step }: &PlannedStep) -> Result<(), VhostError> {
+    /// Makes the step of a policy safe to interrupt. Does nothing for other steps.
+    async fn prepare_policy(&self, step: &Step) -> Result<(), BrokerError> {
+        match step {
+            Step::SetPolicy(policy) => {
+                self.changes.expect_write(step);
+                self.management.put_provisional_policy(&self.vhost, policy).await
+            }
+            Step::ClearPolicy(name) => {
+                self.changes.expect_change(&BrokerChange::PolicySet(name.clone()));
+                // A broker at its limit of policies refuses the write, and must still delete.
+                let detached = self.management.detach_policy(&self.vhost, name).await;
+                detached.or_else(|error| if error.is_transient() { Err(error) } else { Ok(()) })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    async fn step(&self, step: &Step) -> Result<(), VhostError> {
         let (management, vhost) = (&self.management, self.vhost.as_str());
         match step {
             Step::CreateQueue { queue, marker } => {
                 self.changes.expect_write(step);
-                let declared = self.declare_queue(queue, *stage).await.map_err(VhostError::Broker)?;
+                let declared = self.declare_queue(queue).await?;
                 self.mark_new(declared, marker).await
             }
             Step::CreateExchange { exchange, marker } => {
@@ -129,10 +165,16 @@ impl Writer {
             }
             Step::Mark(binding) | Step::Bind(binding) => {
                 self.changes.expect_write(step);
+                if self.set_over_amqp(binding, true).await {
+                    return Ok(());
+                }
                 management.bind(vhost, binding).await.map_err(VhostError::Broker)
             }
             Step::Unmark(binding) | Step::Unbind(binding) => {
                 self.changes.expect_write(step);
+                if self.set_over_amqp(binding, false).await {
+                    return Ok(());
+                }
                 unless_gone(management.unbind(vhost, binding).await.map(|_| ()))
             }
             Step::SetPolicy(policy) => {
@@ -154,10 +196,9 @@ impl Writer {
         }
     }
 
-    /// Declares a queue and proves that it accepts messages. If a node failed meanwhile and it doesn't,
-    /// it is deleted again, and the next attempt declares it: no binding leads to it yet. Applications may
-    /// publish to the source queue by its name at once, so that one is never deleted.
-    async fn declare_queue(&self, queue: &Queue, stage: Stage) -> Result<Declared, BrokerError> {
+    /// Declares a queue, and verifies that it has a leader before its marker is written. A queue without one stays
+    /// unmarked, so that the next comparison verifies and recreates it.
+    async fn declare_queue(&self, queue: &Queue) -> Result<Declared, VhostError> {
         let (management, vhost) = (&self.management, self.vhost.as_str());
         let declared = match management.put_queue(vhost, queue).await {
             // The snapshot had no such queue: the failed call may have declared it.
@@ -167,24 +208,21 @@ impl Writer {
             }
             declared => declared?,
         };
-        // The proof reads, which a single active consumer forbids.
-        let is_readable = queue.arguments.get("x-single-active-consumer") != Some(&true.into());
-        if declared == Declared::Created
-            && queue.kind == QueueType::Quorum
-            && stage != Stage::Source
-            && is_readable
-            && let Err(error) = self.prove_queue(&queue.name).await
-        {
-            let _ = self.delete(Destination::Queue(queue.name.clone())).await;
-            return Err(error);
+        let needs_leader = declared == Declared::Created && queue.kind == QueueType::Quorum;
+        if needs_leader && !management.leaderless(vhost, [queue.name.clone()].into()).await?.is_empty() {
+            return Err(VhostError::Raced(format!("queue {}", queue.name)));
         }
         Ok(declared)
     }
 
-    async fn prove_queue(&self, queue: &str) -> Result<(), BrokerError> {
-        match self.amqp.if_open() {
-            Some(client) if client.is_answered_by(queue).await => Ok(()),
-            _ => self.management.prove_queue(&self.vhost, queue).await,
+    /// Binds or unbinds over AMQP if the exchange may be a topic exchange in Mnesia, and returns whether it has.
+    async fn set_over_amqp(&self, binding: &Binding, is_bound: bool) -> bool {
+        if !self.may_use_mnesia || binding.routing_key.is_empty() || !binding.arguments.is_empty() {
+            return false;
+        }
+        match self.amqp.open(&self.vhost).await {
+            Some(client) => client.set_binding(binding, is_bound, &self.management).await,
+            None => false,
         }
     }
 
@@ -217,11 +255,19 @@ impl Writer {
 }
 
 /// Writes a plan for a command, without a worker. Its user has typed the address, so that every address is allowed.
-pub(crate) async fn write_plan(endpoint: &Endpoint, vhost: &str, plan: Plan) -> Result<(), VhostError> {
+pub(crate) async fn write_plan(
+    endpoint: &Endpoint,
+    vhost: &str,
+    mut plan: Plan,
+    observed: &Observed,
+) -> Result<(), VhostError> {
+    plan.unused_policies = plan.find_unused_policies(observed);
     let guard = AddressGuard::new(true, []);
     let management = Management::new(endpoint, guard.clone()).map_err(VhostError::Broker)?;
     let changes = BrokerEvents::default().change_feed("", vhost);
-    let writer = Writer::new(management, Arc::new(endpoint.clone()), guard, vhost.to_owned(), changes);
+    let facts = management.overview().await?.facts;
+    let writer =
+        Writer::new(management, Arc::new(endpoint.clone()), guard, vhost.to_owned(), changes, Some(&facts));
     let written = writer.run(plan).await;
     writer.close().await;
     written

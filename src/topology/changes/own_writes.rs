@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use super::{BrokerChange, hash};
 use crate::topology::model::Destination;
-use crate::topology::plan::Step;
 
 /// The longest time between a write and its event. A write without an event by then changed nothing, and must not
 /// hide another user's change any longer.
@@ -30,15 +29,15 @@ struct ExpectedChange {
 }
 
 impl OwnWrites {
-    /// Notes a step, before it is written.
-    pub fn expect(&mut self, step: &Step, now: Duration) {
+    /// Notes a change, before it is written.
+    pub fn expect(&mut self, change: &BrokerChange, now: Duration) {
         if now >= self.cleared + LATEST {
             self.cleared = now;
             self.written.retain(|_, written| written.until > now);
             self.deleted.retain(|_, until| *until > now);
         }
-        let (change, until) = (BrokerChange::of(step), now + LATEST);
-        if let BrokerChange::Deleted(object) = &change {
+        let until = now + LATEST;
+        if let BrokerChange::Deleted(object) = change {
             self.deleted.insert(hash(object), until);
         }
         let written = self.written.entry(change.hash()).or_insert(ExpectedChange { times: 0, until });
@@ -65,6 +64,7 @@ impl OwnWrites {
 mod tests {
     use super::*;
     use crate::topology::model::{Args, Binding, Exchange};
+    use crate::topology::plan::Step;
 
     fn binding(source: &str, queue: &str) -> Binding {
         Binding {
@@ -86,8 +86,8 @@ mod tests {
             let arguments = Args::from([(key.to_owned(), true.into())]);
             Binding { arguments, ..binding("chain", "q") }
         };
-        own.expect(&Step::Bind(rule("a")), at(1));
-        own.expect(&Step::Bind(rule("b")), at(1));
+        own.expect(&BrokerChange::of(&Step::Bind(rule("a"))), at(1));
+        own.expect(&BrokerChange::of(&Step::Bind(rule("b"))), at(1));
         assert!(own.is_own(&BrokerChange::Bound(rule("a")), at(2)));
         assert!(!own.is_own(&BrokerChange::Unbound(rule("a")), at(2)), "nobody of us unbinds it");
         assert!(own.is_own(&BrokerChange::Bound(rule("b")), at(2)));
@@ -97,7 +97,7 @@ mod tests {
     #[test]
     fn a_policy_that_somebody_edits_right_after_us_is_theirs() {
         let mut own = OwnWrites::default();
-        own.expect(&Step::ClearPolicy("p".to_owned()), at(1));
+        own.expect(&BrokerChange::of(&Step::ClearPolicy("p".to_owned())), at(1));
         assert!(!own.is_own(&BrokerChange::PolicySet("p".to_owned()), at(1)));
         assert!(own.is_own(&BrokerChange::PolicyCleared("p".to_owned()), at(1)));
         assert!(!own.is_own(&BrokerChange::PolicyCleared("p".to_owned()), at(1)));
@@ -106,8 +106,8 @@ mod tests {
     #[test]
     fn what_we_delete_takes_its_bindings_along() {
         let mut own = OwnWrites::default();
-        own.expect(&Step::DeleteQueue("q".to_owned()), at(1));
-        own.expect(&Step::DeleteExchange("e".to_owned()), at(1));
+        own.expect(&BrokerChange::of(&Step::DeleteQueue("q".to_owned())), at(1));
+        own.expect(&BrokerChange::of(&Step::DeleteExchange("e".to_owned())), at(1));
         assert!(own.is_own(&BrokerChange::Deleted(Destination::Queue("q".to_owned())), at(2)));
         for told in [binding("any", "q"), binding("other", "q"), binding("e", "any")] {
             assert!(own.is_own(&BrokerChange::Unbound(told), at(2)));
@@ -126,10 +126,10 @@ mod tests {
             arguments: Args::new(),
         };
         let create = |name: &str| Step::CreateExchange { exchange: exchange(name), marker: None };
-        own.expect(&create("there-already"), at(1));
+        own.expect(&BrokerChange::of(&create("there-already")), at(1));
         let told = BrokerChange::Declared(Destination::Exchange("there-already".to_owned()));
         assert!(!own.is_own(&told, at(1) + LATEST));
-        own.expect(&create("new"), at(1) + LATEST);
+        own.expect(&BrokerChange::of(&create("new")), at(1) + LATEST);
         assert_eq!(own.written.len(), 1, "only what may still be told takes memory");
     }
 }

@@ -7,7 +7,13 @@ const QUEUE: &str = "orders";
 type WorkQueueFigures = (i64, i64, i64, i64, i64, i64, &'static [&'static str]);
 
 fn consumer(id: &str) -> Consumer {
-    Consumer { id: id.to_owned(), user: "shop".to_owned(), acknowledges: id != "auto", prefetch: 10 }
+    Consumer {
+        id: id.to_owned(),
+        user: "shop".to_owned(),
+        acknowledges: id != "auto",
+        prefetch: 10,
+        is_amqp10: id == "0",
+    }
 }
 
 fn queue((delivered, redelivered, held, retrying, delayed, given_back, ids): &WorkQueueFigures) -> WorkQueue {
@@ -21,18 +27,30 @@ fn queue((delivered, redelivered, held, retrying, delayed, given_back, ids): &Wo
         given_back: *given_back,
     };
     let delays = [5, 30, 120].map(Duration::from_secs).into();
-    WorkQueue { counts, retrying: *retrying, delays, is_native: false }
+    WorkQueue { counts, retrying: *retrying, delays, is_native: false, is_quorum: true }
 }
 
 /// The mistake after each observation, 15 seconds apart.
-fn mistakes_of(mut history: ConsumerHistory, observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerMistake>> {
+fn mistakes_of(history: ConsumerHistory, observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerMistake>> {
+    let mistake = |verdict| match verdict {
+        Some(ConsumerVerdict::Mistake(mistake)) => Some(mistake),
+        _ => None,
+    };
+    verdicts_of(history, observed).into_iter().map(mistake).collect()
+}
+
+fn verdicts(observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerVerdict>> {
+    verdicts_of(ConsumerHistory::default(), observed)
+}
+
+fn verdicts_of(mut history: ConsumerHistory, observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerVerdict>> {
     let mut found = Vec::new();
     for (now, observation) in (0..).step_by(15).zip(observed) {
         let queues = BTreeMap::from([(QUEUE.to_owned(), queue(observation))]);
         let read = |name: String| (name, observation.6.iter().map(|id| consumer(id)).collect());
         let consumers = history.suspects(&queues).into_iter().map(read).collect();
         history.observe(Duration::from_secs(now), &queues, &consumers);
-        found.push(history.mistakes().get(QUEUE).copied());
+        found.push(history.verdicts().get(QUEUE).copied());
     }
     found
 }
@@ -111,7 +129,7 @@ fn a_rollout_is_no_mistake() {
 fn consumers_that_come_and_go_crash_until_one_stays() {
     let observed: &[WorkQueueFigures] = &[
         (20, 5, 10, 0, 0, 0, &["a"]),
-        (40, 25, 10, 0, 0, 0, &["b"]),
+        (40, 25, 0, 0, 0, 10, &[]),
         (60, 45, 0, 0, 0, 10, &[]),
         (80, 65, 10, 0, 0, 0, &["c"]),
         (100, 85, 10, 0, 0, 0, &["d"]),
@@ -133,12 +151,44 @@ fn consumers_that_come_and_go_crash_until_one_stays() {
 
 #[test]
 fn consumers_that_are_gone_for_longer_than_a_restart_do_not_crash() {
-    let mut observed: Vec<WorkQueueFigures> =
-        vec![(20, 5, 10, 0, 0, 0, &["a"]), (40, 25, 10, 0, 0, 0, &["b"])];
+    let mut observed: Vec<WorkQueueFigures> = vec![(20, 5, 10, 0, 0, 0, &["a"]), (40, 25, 0, 0, 0, 10, &[])];
     observed.resize(26, (60, 45, 0, 0, 0, 10, &[]));
     let found = mistakes(&observed);
     assert_eq!(found[22], Some(ConsumerMistake::Crashing), "after five minutes");
     assert_eq!(found[25], None);
+    observed[3] = (60, 45, 0, 0, 0, 0, &[]);
+    assert_eq!(mistakes(&observed)[2..4], [Some(ConsumerMistake::Crashing), None], "the queue is empty");
+}
+
+/// In each round it handles 20 messages, of which 5 are retried twice within seconds, and stops.
+#[test]
+fn a_consumer_that_scales_to_zero_does_not_crash() {
+    let round = |number: i64| (30 * number, 10 * number, 0, 0, 0, 0, [].as_slice());
+    assert_eq!(verdicts(&(1..11).map(round).collect::<Vec<_>>()), [None; 10]);
+}
+
+#[test]
+fn consumers_that_come_and_go_among_retries_are_inconclusive() {
+    let observed: &[WorkQueueFigures] = &[
+        (20, 5, 10, 0, 0, 0, &["a"]),
+        (40, 15, 10, 0, 0, 0, &["b"]),
+        (60, 25, 10, 0, 0, 0, &["c"]),
+        (80, 35, 10, 0, 0, 0, &["c"]),
+    ];
+    let unknown = Some(ConsumerVerdict::Unknown(BlindSpot::ShortLivedConsumers));
+    assert_eq!(verdicts(observed), [None, None, unknown, None]);
+}
+
+/// The broker counts none of their deliveries.
+#[test]
+fn amqp_10_consumers_are_inconclusive() {
+    let unknown = Some(ConsumerVerdict::Unknown(BlindSpot::Amqp10));
+    let slow: WorkQueueFigures = (0, 0, 10, 0, 0, 0, &["0"]);
+    assert_eq!(verdicts(&[slow; 12])[1..], [unknown; 11]);
+    let crashed: WorkQueueFigures = (0, 0, 0, 0, 0, 10, &[]);
+    let other_protocol: WorkQueueFigures = (10, 10, 0, 0, 0, 0, &["a"]);
+    let uncounted = Some(ConsumerVerdict::Unknown(BlindSpot::UncountedDeliveries));
+    assert_eq!(verdicts(&[crashed, crashed, other_protocol]), [uncounted, uncounted, None]);
 }
 
 #[test]

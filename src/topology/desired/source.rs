@@ -1,6 +1,7 @@
 //! The source queue, its dead-letter way and numbers, and what leads to it.
 
-use super::super::model::{Arg, Args, Binding, Destination, Exchange, Queue, QueueType};
+use super::super::diff::PRIORITIES;
+use super::super::model::{Arg, Args, Exchange, Queue, QueueType};
 use super::super::observed::BrokerFacts;
 use super::super::plan::Stage;
 use super::super::spec::Mode;
@@ -22,10 +23,11 @@ impl Builder<'_> {
             return;
         }
         let mut queue = new_queue(source.queue.clone(), source.kind, source.group_size);
+        queue.arguments.extend(self.priorities());
         if source.single_active_consumer {
             queue.arguments.insert("x-single-active-consumer".into(), true.into());
         }
-        if source.kind == QueueType::Classic && source.max_length.is_some() {
+        if source.kind == QueueType::Classic && source.is_limited() {
             queue.arguments.insert("x-overflow".into(), "reject-publish".into());
         }
         let way = self.dead_letter_way();
@@ -34,13 +36,14 @@ impl Builder<'_> {
         self.queue(Stage::Source, QueuePurpose::Source, queue, 1);
     }
 
-    /// A source whose application may declare it: everything except the type is set by policy.
+    /// A source whose application may declare it: everything except its type and priorities is set by policy.
     fn source_with_policy(&mut self) {
         let source = &self.pipeline.spec.source;
-        let arguments = Args::from([("x-queue-type".to_owned(), Arg::from(source.kind.as_str()))]);
+        let mut arguments = Args::from([("x-queue-type".to_owned(), Arg::from(source.kind.as_str()))]);
+        arguments.extend(self.priorities());
         let queue = Queue { name: source.queue.clone(), kind: source.kind, arguments };
         let mut definition = self.dead_letter_way();
-        if source.kind == QueueType::Quorum || source.max_length.is_some() {
+        if source.kind == QueueType::Quorum || source.is_limited() {
             definition.insert("overflow".into(), "reject-publish".into());
         }
         definition.extend(policy_keys(&queue, &self.source_numbers()));
@@ -57,6 +60,10 @@ impl Builder<'_> {
         self.desired.policies.push(DesiredPolicy { stage: Stage::Source, queue: name, policy });
         let role = QueuePurpose::Source;
         self.desired.queues.push(DesiredQueue { stage: Stage::Source, role, queue, declared, generation: 1 });
+    }
+
+    fn priorities(&self) -> Option<(String, Arg)> {
+        self.pipeline.spec.source.max_priority.map(|highest| (PRIORITIES.to_owned(), highest.into()))
     }
 
     /// Messages that a consumer requeues by mistake are redelivered after a second. Those of a lost connection are
@@ -89,6 +96,7 @@ impl Builder<'_> {
         let source = &self.pipeline.spec.source;
         let mut numbers = vec![
             ("max-length", source.max_length),
+            ("max-length-bytes", source.max_length_bytes),
             ("message-ttl", source.message_ttl),
             ("consumer-timeout", source.consumer_timeout),
             ("delivery-limit", delivery_limit(self.pipeline, self.facts)),
@@ -118,12 +126,7 @@ impl Builder<'_> {
             self.desired.exchanges.push(wanted);
         }
         for wanted in &source.bindings {
-            let binding = Binding {
-                source: wanted.exchange.clone(),
-                destination: Destination::Queue(source.queue.clone()),
-                routing_key: wanted.routing_key.clone(),
-                arguments: Args::new(),
-            };
+            let binding = wanted.to_queue(&source.queue);
             self.desired.bindings.push(DesiredBinding { stage: Stage::UserBinding, binding, user: true });
         }
     }

@@ -62,8 +62,7 @@ impl DiffBuilder<'_> {
         if !there || !self.is_usable(&binding.destination) {
             return;
         }
-        let key =
-            ObjectKey::Binding { exchange: binding.source.clone(), routing_key: binding.routing_key.clone() };
+        let key = ObjectKey::Binding(binding.into());
         if observed.has_binding(binding) {
             // Redrive does not remove a binding that existed before the pipeline.
             let state = match self.known(&key) {

@@ -117,7 +117,9 @@ impl<'a> DiffBuilder<'a> {
 
     /// A number or switch among a queue's arguments.
     fn number(&self, role: &QueuePurpose, found: &SettingMismatch) -> Option<EditedField> {
-        let field = argument_field(role, &found.key)?;
+        let source = &self.context.pipeline.spec.source;
+        let limits_bytes = found.key == "x-overflow" && source.max_length.is_none() && source.is_limited();
+        let field = argument_field(role, if limits_bytes { "x-max-length-bytes" } else { &found.key })?;
         let (from, to) = (value(&found.key, &found.found)?, value(&found.key, &found.wanted)?);
         Some(match self.moved_settings(role, found) {
             Some((before, after)) if is_setting(role, &found.key) => {
@@ -344,6 +346,8 @@ fn argument_field(role: &QueuePurpose, key: &str) -> Option<&'static str> {
         (QueuePurpose::Source, "x-single-active-consumer") => "source.queue.singleActiveConsumer",
         // Only a classic source with a limit has this argument.
         (QueuePurpose::Source, "x-max-length" | "x-overflow") => "source.queue.maxLength",
+        (QueuePurpose::Source, "x-max-length-bytes") => "source.queue.maxLengthBytes",
+        (QueuePurpose::Source, "x-max-priority") => "source.queue.maxPriority",
         (QueuePurpose::Source, "x-message-ttl") => "source.queue.messageTTL",
         (QueuePurpose::Source, "x-consumer-timeout") => "source.queue.consumerTimeout",
         // Mode and number of retries count as well.
@@ -369,6 +373,7 @@ fn argument_field(role: &QueuePurpose, key: &str) -> Option<&'static str> {
 fn is_setting(role: &QueuePurpose, key: &str) -> bool {
     let moves = [
         "x-max-length",
+        "x-max-length-bytes",
         "x-message-ttl",
         "x-consumer-timeout",
         "x-delivery-limit",

@@ -2,9 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::super::desired::{DesiredQueue, QueuePurpose};
+use super::super::desired::{Desired, DesiredQueue, QueuePurpose};
 use super::super::model::{Arg, Args, Exchange, Queue, QueueType};
 use super::super::observed::{ObservedExchange, ObservedQueue};
+use super::super::validate::Pipeline;
+
+/// The argument that gives a classic queue priorities. No policy can set it.
+pub const PRIORITIES: &str = "x-max-priority";
 
 /// Arguments from earlier versions of RabbitMQ, and those that only place a queue: none changes what happens to
 /// its messages.
@@ -40,15 +44,18 @@ pub fn queue_mismatches(wanted: &Queue, found: &ObservedQueue) -> Vec<SettingMis
     mismatches
 }
 
-/// The same for a queue whose role is known. A classic work queue may have priorities: in a DLQ or a retry queue they
-/// would let messages overtake those that a replay or a delay counts on.
+/// The same for a queue whose role is known. A classic work queue may have priorities that the spec does not name: in a DLQ or a
+/// retry queue they would let messages overtake those that a replay or a delay counts on.
 pub(in crate::topology) fn mismatches_in_role(
     wanted: &DesiredQueue,
     found: &ObservedQueue,
 ) -> Vec<SettingMismatch> {
     let mut mismatches = queue_mismatches(&wanted.queue, found);
-    if wanted.role == QueuePurpose::Source && found.kind == QueueType::Classic {
-        mismatches.retain(|mismatch| mismatch.key != "x-max-priority");
+    if wanted.role == QueuePurpose::Source
+        && found.kind == QueueType::Classic
+        && !wanted.queue.arguments.contains_key(PRIORITIES)
+    {
+        mismatches.retain(|mismatch| mismatch.key != PRIORITIES);
     }
     mismatches
 }
@@ -60,6 +67,19 @@ pub(super) fn shared_mismatches(
     policy: &Args,
     found: &ObservedQueue,
 ) -> Vec<SettingMismatch> {
+    queue_mismatches(&with_accepted_arguments(wanted, policy, &found.arguments), found)
+}
+
+/// The declaration of a missing queue. A Shared queue gets the arguments that it had, or its application could not
+/// declare it any more.
+pub(super) fn redeclared(pipeline: &Pipeline, desired: &Desired, wanted: &DesiredQueue) -> Queue {
+    let policy = desired.policy_of(&wanted.queue.name).filter(|_| wanted.is_shared());
+    let Some(policy) = policy else { return wanted.queue.clone() };
+    with_accepted_arguments(&wanted.queue, &policy.definition, &pipeline.source_arguments)
+}
+
+/// A Shared queue with an application's arguments, corrected where they are not acceptable.
+fn with_accepted_arguments(wanted: &Queue, policy: &Args, declared: &Args) -> Queue {
     let accepted = |key: &str, value: &Arg| -> Option<Arg> {
         let by_policy = policy.get(key.strip_prefix("x-")?);
         match (key, by_policy) {
@@ -73,9 +93,14 @@ pub(super) fn shared_mismatches(
             (_, None) => Some(value.clone()),
         }
     };
-    let arguments = found.arguments.iter();
-    let arguments = arguments.filter_map(|(key, value)| Some((key.clone(), accepted(key, value)?)));
-    queue_mismatches(&Queue { arguments: arguments.collect(), ..wanted.clone() }, found)
+    let mut arguments: Args =
+        declared.iter().filter_map(|(key, value)| Some((key.clone(), accepted(key, value)?))).collect();
+    for (key, value) in
+        wanted.arguments.iter().filter(|(key, _)| ["x-queue-type", PRIORITIES].contains(&key.as_str()))
+    {
+        arguments.insert(key.clone(), value.clone());
+    }
+    Queue { arguments, ..wanted.clone() }
 }
 
 pub(in crate::topology) fn exchange_mismatches(

@@ -8,13 +8,11 @@ use super::super::ownership::{self, MarkerOwnership, RecordState, describe, mark
 use super::super::plan::{BlockedBy, Stage, Step};
 use super::super::removal::is_replaced;
 use super::DiffBuilder;
+use super::leaderless::NO_RESPONSE;
 use super::mismatch::{
-    SettingMismatch, describe_mismatches, exchange_mismatches, mismatches_in_role, shared_mismatches,
+    PRIORITIES, SettingMismatch, describe_mismatches, exchange_mismatches, mismatches_in_role, redeclared,
+    shared_mismatches,
 };
-
-/// A node can fail while it declares a quorum queue, which may then never elect a leader.
-const NO_RESPONSE: &str = "does not respond after its declaration: too few of its nodes are running, or a node \
-    failed meanwhile. Redrive routes no messages to it until it responds";
 
 /// An object that exists, and what is known about it.
 struct ExistingObject<'a> {
@@ -91,7 +89,7 @@ impl DiffBuilder<'_> {
             object,
             mismatches: &mismatches,
             shared: wanted.shared,
-            by_application: false,
+            by_application: wanted.shared && self.context.pipeline.spec.source.ownership.uses_policy(),
             untouched,
             responds: true,
             generation: wanted.generation,
@@ -111,7 +109,9 @@ impl DiffBuilder<'_> {
         let object = Destination::Queue(queue.name.clone());
         let key = ObjectKey::Queue(queue.name.clone());
         let found = self.context.observed.queues.get(&queue.name);
-        if wanted.role == QueuePurpose::Source && self.is_ownership_refused() {
+        if (wanted.role == QueuePurpose::Source && self.is_ownership_refused())
+            || self.leaderless.contains(&queue.name)
+        {
             return;
         }
         if !wanted.declared {
@@ -120,7 +120,8 @@ impl DiffBuilder<'_> {
         }
         let Some(found) = found else {
             let marker = self.markers.of(object.clone(), RecordState::Created);
-            self.plan.push(wanted.stage, Step::CreateQueue { queue: queue.clone(), marker });
+            let queue = redeclared(self.context.pipeline, desired, wanted);
+            self.plan.push(wanted.stage, Step::CreateQueue { queue, marker });
             self.record(key, RecordState::Created, wanted.generation);
             self.usable.insert(object);
             return;
@@ -153,7 +154,10 @@ impl DiffBuilder<'_> {
             return;
         };
         match external_problem(queue, found) {
-            Some((by, why)) => self.block(by, &object, why),
+            Some((by, why)) => {
+                self.block(by, &object, why);
+                self.blocking.extend(self.context.applied.is_none().then_some(object));
+            }
             None => {
                 self.usable.insert(object);
             }
@@ -174,6 +178,10 @@ impl DiffBuilder<'_> {
             ObjectOwner::NotResponding => return self.block(BlockedBy::Unavailable, key, NO_RESPONSE),
             ObjectOwner::Unequal => {
                 let why = format!("{}{}", describe_mismatches(mismatches), existing.advice);
+                // No route of the pipeline leads to the user's exchange.
+                if !existing.shared {
+                    self.avoid_if_new(object.clone());
+                }
                 return self.block(BlockedBy::ArgumentMismatch, key, why);
             }
             ObjectOwner::ThisPipeline(state) => state,
@@ -205,6 +213,10 @@ impl DiffBuilder<'_> {
         let equal = existing.mismatches.is_empty();
         let known = self.known(&existing.key);
         let recorded = matches!(known, Some(RecordState::Created | RecordState::Adopted));
+        let is_routing = existing.role.is_none() && !existing.shared;
+        let is_unused = existing.untouched
+            && (known == Some(RecordState::Intended)
+                || (known == Some(RecordState::Created) && equal && is_routing));
         let is_as_before_edit =
             || existing.role.is_some() && is_replaced(self.context, existing.object.name()) == Some(false);
         let ours = |adopted: bool| {
@@ -232,8 +244,9 @@ impl DiffBuilder<'_> {
                 ObjectOwner::NotResponding
             }
             MarkerOwnership::Unmarked if !(equal || recorded && is_as_before_edit()) => ObjectOwner::Unequal,
-            // Redrive declared it a moment ago, and was killed before it wrote the marker.
-            MarkerOwnership::Unmarked if known == Some(RecordState::Intended) && existing.untouched => ours(false),
+            // Redrive declared it a moment ago, and was killed before it wrote the marker. After a repair only an exchange
+            // of the routing is assumed to be that one: it can't take messages with it when it is deleted.
+            MarkerOwnership::Unmarked if is_unused => ours(false),
             // Another user deleted and declared it again, or removed the marker: it is used, but Redrive deletes
             // nothing without proof of ownership.
             MarkerOwnership::Unmarked if recorded || self.context.adopt || existing.by_application => ours(true),
@@ -293,6 +306,14 @@ fn external_problem(wanted: &Queue, found: &ObservedQueue) -> Option<(BlockedBy,
             "has the argument {key}, which beats our policy: its application must declare it without"
         );
         return Some((BlockedBy::PolicyConflict, why));
+    }
+    if let Some(priority) =
+        wanted.arguments.get(PRIORITIES).filter(|wanted| argument(PRIORITIES) != Some(wanted))
+    {
+        let why = format!(
+            "does not have {PRIORITIES}: {priority}: its application must declare it so, or correct source.queue.maxPriority"
+        );
+        return Some((BlockedBy::ArgumentMismatch, why));
     }
     let fleeting = [
         (!found.durable, "is not durable"),

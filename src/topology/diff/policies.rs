@@ -33,6 +33,9 @@ impl DiffBuilder<'_> {
             let ours = desired.policy_of(&queue.queue.name);
             for danger in policy_check::dangers(owner, queue, ours, self.context.policies) {
                 queues.entry(danger).or_default().push(&queue.queue.name);
+                if queue.declared {
+                    self.avoid_if_new(Destination::Queue(queue.queue.name.clone()));
+                }
             }
         }
         let mut exchanges: BTreeMap<UnsafePolicyKey, Vec<&str>> = BTreeMap::new();

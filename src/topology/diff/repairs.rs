@@ -150,8 +150,7 @@ fn is_repair(planned: &PlannedStep, context: &ComparisonInput<'_>) -> bool {
             had(&ObjectKey::Policy(policy.name.clone())) && context.policies.named(&policy.name).is_none()
         }
         Step::Bind(binding) if planned.stage == Stage::UserBinding => {
-            let (exchange, routing_key) = (binding.source.clone(), binding.routing_key.clone());
-            had(&ObjectKey::Binding { exchange, routing_key })
+            had(&ObjectKey::Binding(binding.into()))
         }
         Step::Bind(binding) => {
             had(&ObjectKey::Exchange(binding.source.clone())) && had(&binding.destination.key())

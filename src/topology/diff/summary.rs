@@ -5,7 +5,7 @@ use super::super::model::{Queue, QueueType};
 use super::super::observed::{Observed, ObservedQueue};
 use super::super::spec::{Mode, SettingsSpec};
 use super::super::validate::Pipeline;
-use super::mismatches_in_role;
+use super::mismatch::{mismatches_in_role, redeclared};
 
 /// The queues that keep the pipeline from at-least-once: classic by the specification, or on the broker.
 #[must_use]
@@ -35,7 +35,7 @@ pub fn client_contract(pipeline: &Pipeline, desired: &Desired, observed: &Observ
             Some(found) if queue.is_shared() || mismatches_in_role(queue, found).is_empty() => {
                 with_arguments(&queue.queue, found)
             }
-            _ => queue.queue.clone(),
+            _ => redeclared(pipeline, desired, queue),
         })
         .collect()
 }

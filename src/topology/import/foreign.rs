@@ -185,6 +185,7 @@ fn managed_spec(
     let numbers = SettingsPlace::new(Some(queue), None);
     let mut source = bare_source(name, queue.kind);
     numbers::read_source(&mut source, &numbers);
+    source.max_priority = numbers::max_priority(queue);
     source.group_size = numbers::group_size(queue);
     source.single_active_consumer = queue.arguments.get("x-single-active-consumer") == Some(&true.into());
     source.delivery_limit =

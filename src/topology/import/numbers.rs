@@ -1,6 +1,7 @@
 //! Limits and times, from a queue's arguments or from a policy of Redrive.
 
 use super::super::desired::DEFAULT_DELIVERY_LIMIT;
+use super::super::diff::PRIORITIES;
 use super::super::model::{Arg, Args, Policy, QueueType};
 use super::super::observed::{BrokerFacts, ObservedQueue};
 use super::super::spec::{Mode, SettingsSpec, SourceSpec};
@@ -53,6 +54,12 @@ pub(super) fn group_size(queue: &ObservedQueue) -> Option<i64> {
     queue.arguments.get("x-quorum-initial-group-size").and_then(integer)
 }
 
+/// The highest priority of a classic queue.
+pub(super) fn max_priority(queue: &ObservedQueue) -> Option<i64> {
+    let highest = queue.arguments.get(PRIORITIES).and_then(integer);
+    highest.filter(|highest| queue.kind == QueueType::Classic && *highest > 0)
+}
+
 /// A queue's TTL by argument.
 pub(super) fn ttl(queue: &ObservedQueue) -> Option<i64> {
     queue.arguments.get("x-message-ttl").and_then(integer)
@@ -61,6 +68,7 @@ pub(super) fn ttl(queue: &ObservedQueue) -> Option<i64> {
 /// Fills in a source's numeric settings, except for its delivery limit.
 pub(super) fn read_source(source: &mut SourceSpec, numbers: &SettingsPlace<'_>) {
     source.max_length = numbers.get("max-length");
+    source.max_length_bytes = numbers.get("max-length-bytes");
     source.message_ttl = numbers.get("message-ttl");
     source.consumer_timeout = numbers.get("consumer-timeout");
 }
@@ -88,8 +96,14 @@ pub(super) fn delivery_limit(
 
 /// Where numeric settings are stored, if there are any: in Redrive's policies, or in the arguments.
 pub(super) fn settings(policies: &[Option<&Policy>], queues: &[Option<&ObservedQueue>]) -> SettingsSpec {
-    const TUNABLE: [&str; 5] =
-        ["x-max-length", "x-message-ttl", "x-consumer-timeout", "x-delayed-retry-min", "x-delivery-limit"];
+    const TUNABLE: [&str; 6] = [
+        "x-max-length",
+        "x-max-length-bytes",
+        "x-message-ttl",
+        "x-consumer-timeout",
+        "x-delayed-retry-min",
+        "x-delivery-limit",
+    ];
     if let Some(policy) = policies.iter().flatten().next() {
         return SettingsSpec::Policy { priority: policy.priority };
     }

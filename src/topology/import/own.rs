@@ -10,7 +10,7 @@ mod routing;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::effective::{Subject, exact_name};
-use super::super::model::{Args, Destination, Policy, QueueType};
+use super::super::model::{Destination, Policy, QueueType};
 use super::super::names::OWNER_EXCHANGE;
 use super::super::observed::ObservedQueue;
 use super::super::ownership::{is_policy_of, owner_of, policy_name};
@@ -19,6 +19,7 @@ use super::super::spec::{
     BindingSpec, DeadLetterSpec, Delays, ExchangeSpec, Identity, Mode, PipelineSpec, SettingsSpec,
     SourceOwnership, SourceSpec,
 };
+use super::super::validate::binding_arguments_problem;
 use super::naming::{self, RetryQueueNaming};
 use super::numbers::{self, SettingsPlace};
 use super::{ImportInput, PipelineGuess};
@@ -203,6 +204,7 @@ impl OwnedPipelineReader<'_> {
             source: SourceSpec {
                 ownership: self.ownership,
                 group_size: self.by_arguments().and_then(numbers::group_size),
+                max_priority: numbers::max_priority(self.source),
                 single_active_consumer: self.by_arguments().is_some_and(|source| {
                     source.arguments.get("x-single-active-consumer") == Some(&true.into())
                 }),
@@ -273,28 +275,24 @@ pub(super) fn read_bindings(input: &ImportInput<'_>, queue: &str, source: &mut S
         .observed
         .bindings_to(&to_source)
         .filter(|binding| binding.source != OWNER_EXCHANGE && !names.is_return(&binding.source));
-    let (plain, by_arguments): (Vec<_>, Vec<_>) =
-        of_users.partition(|binding| binding.arguments == Args::new());
+    let (listed, unlisted): (Vec<_>, Vec<_>) =
+        of_users.map(BindingSpec::from).partition(|binding| binding_arguments_problem(binding).is_none());
     let mut remarks = Vec::new();
-    if !by_arguments.is_empty() {
+    if !unlisted.is_empty() {
         remarks.push(format!(
-            "{} of {queue} match by arguments, which a RetryPipeline can't list: they are kept unchanged.",
-            counted(by_arguments.len(), "binding", "bindings")
+            "A RetryPipeline can't list the arguments of {} of {queue}: they are kept unchanged.",
+            counted(unlisted.len(), "binding", "bindings")
         ));
     }
-    if plain.len() > MAX_BINDINGS {
+    if listed.len() > MAX_BINDINGS {
         remarks.push(format!(
             "{queue} has {} bindings, and a RetryPipeline lists {MAX_BINDINGS} at the most: none is listed here, and \
              they are kept unchanged.",
-            plain.len()
+            listed.len()
         ));
         return remarks;
     }
-    let listed = plain.into_iter().map(|binding| BindingSpec {
-        exchange: binding.source.clone(),
-        routing_key: binding.routing_key.clone(),
-    });
-    source.bindings = listed.collect();
+    source.bindings = listed;
     remarks
 }
 
@@ -310,6 +308,8 @@ pub(super) fn bare_source(queue: &str, kind: QueueType) -> SourceSpec {
         queue: queue.to_owned(),
         kind,
         max_length: None,
+        max_length_bytes: None,
+        max_priority: None,
         message_ttl: None,
         consumer_timeout: None,
         single_active_consumer: false,

@@ -5,16 +5,15 @@ use std::collections::BTreeSet;
 use super::super::desired::Desired;
 use super::super::diff::{ComparisonInput, mismatches_in_role};
 use super::super::generations;
-use super::super::model::{Arg, Args, Binding, Destination, ObjectKey, Policy};
-use super::super::names::{OWNER_EXCHANGE, exact_pattern};
+use super::super::model::{Arg, Args, Binding, BindingSpec, Destination, ObjectKey, Policy};
+use super::super::names::{OWNER_EXCHANGE, exact_pattern, replay_lock};
 use super::super::observed::Observed;
 use super::super::ownership::{
     Inventory, MarkerOwnership, RecordState, adopted_marker, marker, marker_ownership, markers_of,
 };
 use super::super::plan::{Move, Plan, Stage, Step};
-use super::super::temporary_queues;
+use super::super::{temporary_queues, uses};
 use super::references::RemovedObjects;
-use super::user_binding;
 
 /// What the inventory has and the pipeline wants no more.
 pub(in crate::topology) struct Obsolete<'a> {
@@ -27,6 +26,9 @@ pub(in crate::topology) struct Obsolete<'a> {
 enum ObsoleteDecision {
     /// Something still needs it.
     Keep,
+    /// These bindings lead to it and carry no messages. They are removed before all else, so that the queue can be
+    /// deleted even if no other queue can be declared.
+    Unbind(Vec<Binding>),
     /// It goes when it is proven empty.
     Drain(String),
     /// It is gone, or not ours: off the inventory, untouched.
@@ -57,6 +59,12 @@ impl Obsolete<'_> {
         for (key, state) in obsolete {
             match self.removal_decision(key, state, &held) {
                 ObsoleteDecision::Keep => {}
+                ObsoleteDecision::Unbind(bindings) => {
+                    for step in bindings.into_iter().map(Step::Unbind) {
+                        plan.steps.retain(|planned| planned.step != step);
+                        plan.push(Stage::Owner, step);
+                    }
+                }
                 ObsoleteDecision::Drain(name) => {
                     plan.moves.extend(self.destination(&name));
                     plan.draining.push(name);
@@ -123,9 +131,7 @@ impl Obsolete<'_> {
                 }
             },
             ObjectKey::Policy(name) => self.decide_policy_removal(name),
-            ObjectKey::Binding { exchange, routing_key } => {
-                self.decide_binding_removal(exchange, routing_key, state)
-            }
+            ObjectKey::Binding(binding) => self.decide_binding_removal(binding, state),
         }
     }
 
@@ -247,16 +253,38 @@ impl Obsolete<'_> {
         let bound = observed.bindings_to(&object).any(|binding| binding.source != OWNER_EXCHANGE);
         let source = &self.context.pipeline.spec.source.queue;
         let clients_publish = observed.queues.get(name).is_some_and(|queue| queue.leads_to(source));
-        if bound || clients_publish || is_dead_letter_queue(observed, name) {
+        let idle = self.idle_bindings(&object);
+        if !idle.is_empty() {
+            ObsoleteDecision::Unbind(idle)
+        } else if bound || clients_publish || is_dead_letter_queue(observed, name) {
             // No proof that it is empty would last.
             ObsoleteDecision::Keep
-        } else if self.context.proven_empty.contains(name) {
+        } else if self.context.proven_empty.contains(name)
+            && !observed.queues.contains_key(&replay_lock(name))
+        {
+            // A replay that has emptied the queue still counts it until it ends.
             let delete =
                 || ObsoleteDecision::Remove(Stage::RemoveQueue, vec![Step::DeleteQueue(name.to_owned())]);
             let_go.unwrap_or_else(delete)
         } else {
             ObsoleteDecision::Drain(name.to_owned())
         }
+    }
+
+    /// The bindings of the pipeline's routing to a queue, while the work queue has not been declared yet.
+    fn idle_bindings(&self, queue: &Destination) -> Vec<Binding> {
+        let ComparisonInput { pipeline, observed, inventory, .. } = *self.context;
+        let source = &pipeline.spec.source.queue;
+        let is_new = inventory
+            .get(&ObjectKey::Queue(source.clone()))
+            .is_none_or(|record| record.state == RecordState::Intended);
+        if !is_new || observed.queues.contains_key(source) || temporary_queues::is_any(inventory) {
+            return Vec::new();
+        }
+        let is_routing = |binding: &&Binding| {
+            binding.source != OWNER_EXCHANGE && uses::is_internal(pipeline, &binding.source)
+        };
+        observed.bindings_to(queue).filter(is_routing).cloned().collect()
     }
 
     /// A policy stays as long as its queue is not what is wanted instead.
@@ -269,13 +297,8 @@ impl Obsolete<'_> {
         ObsoleteDecision::Remove(Stage::RemovePolicy, vec![Step::ClearPolicy(name.to_owned())])
     }
 
-    fn decide_binding_removal(
-        &self,
-        exchange: &str,
-        routing_key: &str,
-        state: RecordState,
-    ) -> ObsoleteDecision {
-        let binding = user_binding(&self.context.pipeline.spec.source.queue, exchange, routing_key);
+    fn decide_binding_removal(&self, binding: &BindingSpec, state: RecordState) -> ObsoleteDecision {
+        let binding = binding.to_queue(&self.context.pipeline.spec.source.queue);
         // What was bound before us goes its own way again.
         if state == RecordState::Adopted || !self.context.observed.has_binding(&binding) {
             return ObsoleteDecision::Forget;
@@ -314,9 +337,10 @@ pub(in crate::topology) fn wanted_keys(desired: &Desired) -> BTreeSet<ObjectKey>
     let exchanges =
         desired.exchanges.iter().map(|exchange| ObjectKey::Exchange(exchange.exchange.name.clone()));
     let policies = desired.policies.iter().map(|policy| ObjectKey::Policy(policy.policy.name.clone()));
-    let bindings = desired.bindings.iter().filter(|binding| binding.user).map(|wanted| ObjectKey::Binding {
-        exchange: wanted.binding.source.clone(),
-        routing_key: wanted.binding.routing_key.clone(),
-    });
+    let bindings = desired
+        .bindings
+        .iter()
+        .filter(|binding| binding.user)
+        .map(|wanted| ObjectKey::Binding((&wanted.binding).into()));
     queues.chain(exchanges).chain(policies).chain(bindings).collect()
 }

@@ -1,7 +1,7 @@
 //! What declaring, binding and deleting answer.
 
 use redrive::broker::{
-    AddressGuard, BrokerError, BrokerMeter, Declared, Management, Removed, TopologyClient, WriteSupervision,
+    AddressGuard, BrokerError, BrokerMeter, Declared, Management, Removed, WriteSupervision,
 };
 use redrive::ops::term::Term;
 use redrive::topology::model::{Arg, Binding, Destination, Exchange, Queue, QueueType};
@@ -59,15 +59,11 @@ async fn declaring_tells_created_existing_and_different_apart(#[case] version: V
 
 #[rstest]
 #[tokio::test]
-async fn a_queue_answers_a_read_and_a_missing_one_disturbs_no_other(#[values(V43, V40)] version: Version) {
-    in_vhost(version, "proof", async |v| {
+async fn a_new_queue_has_a_leader_and_a_missing_one_is_left_out(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "leader", async |v| {
         v.management.put_queue(&v.name, &queue("q", QueueType::Quorum, [])).await.unwrap();
-        let reader = TopologyClient::open(&version.endpoint(), &guard(), &v.name).await.unwrap();
-        for (name, answers) in [("q", true), ("missing", false), ("q", true)] {
-            assert_eq!(reader.is_answered_by(name).await, answers, "{name}");
-        }
-        reader.close().await;
-        assert!(!reader.is_answered_by("q").await, "without a connection nothing is proven");
+        let names = ["q", "missing"].map(str::to_owned).into();
+        assert_eq!(v.management.leaderless(&v.name, names).await.unwrap(), [].into());
     })
     .await;
 }

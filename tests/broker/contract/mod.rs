@@ -10,6 +10,7 @@ mod declare;
 mod delivery;
 mod events;
 mod exporter;
+mod interrupted;
 mod keep_alive;
 mod moving;
 mod names;

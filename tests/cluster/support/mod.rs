@@ -12,6 +12,8 @@ pub(crate) mod command;
 pub(crate) mod full;
 #[path = "../../support/helm.rs"]
 pub(crate) mod helm;
+#[path = "../../support/interrupt.rs"]
+pub(crate) mod interrupt;
 #[path = "../../support/kubectl.rs"]
 pub(crate) mod kubectl;
 #[path = "../../support/kubernetes.rs"]

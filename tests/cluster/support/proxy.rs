@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Notify, Semaphore};
 use tokio::task::AbortHandle;
 
-use super::at_rest;
+use super::{at_rest, interrupt};
 
 /// A request as it came.
 #[derive(Clone, Debug)]
@@ -57,6 +57,8 @@ pub(crate) enum Action {
     Cut,
     /// What is asked is done, and the connection breaks before the answer.
     CutAnswer,
+    /// Both connections break so long after the broker has got the request.
+    CutDuring(Duration),
     /// Somebody else answers: status, further header, body.
     Answer(u16, &'static str, &'static str),
 }
@@ -135,6 +137,20 @@ impl Proxy {
     /// Decides over every request from now on.
     pub(crate) fn rule(&self, rule: impl FnMut(&Request) -> Action + Send + 'static) {
         *self.shared.rule.lock().unwrap() = Box::new(rule);
+    }
+
+    /// Cuts some of the next writes while the broker carries them out: every `each`-th, `count` times. `first` selects
+    /// the moments.
+    pub(crate) fn cut_writes(&self, each: usize, count: usize, first: usize) {
+        let mut writes = 0;
+        self.rule(move |request| {
+            let is_write = request.is_write() && !request.to_kubernetes;
+            writes += usize::from(is_write);
+            match is_write && writes % each == 0 && writes / each <= count {
+                true => Action::CutDuring(interrupt::moment(first + writes / each)),
+                false => Action::Pass,
+            }
+        });
     }
 
     /// All is well again.
@@ -253,6 +269,12 @@ async fn serve(mut stream: TcpStream, upstream: &Upstream, shared: &Shared) -> s
             // Until the client has had enough.
             Action::Silence => return drain(&mut stream).await,
             Action::Cut => return Ok(()),
+            Action::CutDuring(time) => {
+                let address = upstream.base.lock().unwrap().replace("http://", "");
+                let bytes = [incoming.head.as_bytes(), b"\r\n\r\n", &incoming.body].concat();
+                interrupt::send_and_cut(&address, bytes, time).await;
+                return Ok(());
+            }
             Action::CutAnswer => {
                 if let Some(answer) = forward(upstream, &request, incoming).await {
                     let _ = answer.bytes().await;

@@ -69,6 +69,8 @@ enum Step {
     DeletePolicy(usize),
     /// The management API can't be reached for so many milliseconds.
     CutManagement(u64),
+    /// Cuts every `.0`-th of the operator's next writes while the broker carries it out; `.1` selects the moments.
+    CutWrites(usize, usize),
     /// Whatever else can fail where the test runs, such as a node.
     Fail(usize),
 }
@@ -98,6 +100,7 @@ fn steps(extent: &Extent) -> Vec<(Step, Duration)> {
         2 => any::<usize>().prop_map(Step::DeleteExchange),
         1 => any::<usize>().prop_map(Step::DeletePolicy),
         1 => (200u64..2_000).prop_map(Step::CutManagement),
+        2 => (1..4_usize, 0..21_usize).prop_map(|(each, first)| Step::CutWrites(each, first)),
         1 => any::<usize>().prop_map(Step::Fail),
     ];
     let pause = (0u64..3_000).prop_map(Duration::from_millis);
@@ -261,6 +264,7 @@ async fn take(world: &mut World, step: Step) {
             tokio::time::sleep(Duration::from_millis(millis)).await;
             world.proxy.heal();
         }
+        Step::CutWrites(each, first) => world.proxy.cut_writes(each, 12, first),
         Step::Fail(_) => {}
     }
 }
@@ -304,6 +308,7 @@ pub(crate) async fn soak(world: &mut World, extent: Extent, mut fail: impl Async
     }
     println!("after {} s: the traffic ends", began.elapsed().as_secs());
     publishing.cancel();
+    world.proxy.heal();
     publisher.await.unwrap();
     world.edit("orders", spec).await;
     check(world, &traffic.record).await;

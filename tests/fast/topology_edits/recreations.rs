@@ -141,8 +141,7 @@ fn an_exchange_that_the_edit_renames_takes_messages_from_the_start() {
     let rename = |spec: &mut PipelineSpec| {
         arguments(spec);
         let name = "shop".to_owned();
-        spec.source.bindings =
-            vec![BindingSpec { exchange: name.clone(), routing_key: "orders.created".to_owned() }];
+        spec.source.bindings = vec![BindingSpec::new(name.clone(), "orders.created")];
         spec.source.exchange = Some(ExchangeSpec { name, kind: "topic".to_owned() });
     };
     let after = checked(&with(&orders(), rename));
@@ -221,7 +220,7 @@ fn a_binding_of_somebody_else_stands_against_it() {
     // In the same edit is early enough.
     let listed = |spec: &mut PipelineSpec| {
         application(spec);
-        let binding = BindingSpec { exchange: "orders.exchange".into(), routing_key: "theirs".into() };
+        let binding = BindingSpec::new("orders.exchange", "theirs");
         spec.source.bindings.push(binding);
     };
     let diff = lab.diff(&checked(&with(&orders(), listed)));

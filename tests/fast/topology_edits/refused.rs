@@ -14,7 +14,7 @@ const ANOTHER_PIPELINE: &str = "create another RetryPipeline with another source
 
 /// More of the same edit, all of which would be carried out by itself.
 fn more(spec: &mut PipelineSpec) {
-    spec.source.bindings.push(BindingSpec { exchange: "orders.exchange".into(), routing_key: "paid".into() });
+    spec.source.bindings.push(BindingSpec::new("orders.exchange", "paid"));
     spec.dead_letter.parking_lot = true;
 }
 

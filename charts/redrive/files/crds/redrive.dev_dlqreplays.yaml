@@ -141,10 +141,32 @@ spec:
                     required:
                     - category
                     type: object
+                  queue:
+                    description: A queue of dead letters that the pipeline's status.queues lists, including one that was removed from its spec.
+                    properties:
+                      name:
+                        description: Its name. It must exist in the pipeline's vhost.
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'the name is longer than 255 bytes, the broker''s limit: shorten it'
+                          rule: size(bytes(self)) <= 255
+                        - message: 'the name contains a control character: remove it'
+                          rule: '!self.matches(''\\p{Cc}'')'
+                        - message: 'the name starts or ends with a blank: remove it'
+                          rule: self == self.trim()
+                        - message: 'the management API can''t address . and ..: choose another name'
+                          rule: self != '.' && self != '..'
+                        - message: 'names that start with amq. or redrive. are reserved: choose another name'
+                          rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
+                    required:
+                    - name
+                    type: object
                 type: object
                 x-kubernetes-validations:
-                - message: set exactly one of deadLetter, parkingLot, quarantine
-                  rule: '[has(self.deadLetter), has(self.parkingLot), has(self.quarantine)].filter(set, set).size() == 1'
+                - message: set exactly one of deadLetter, parkingLot, quarantine, queue
+                  rule: '[has(self.deadLetter), has(self.parkingLot), has(self.quarantine), has(self.queue)].filter(set, set).size() == 1'
               guard:
                 description: The circuit breaker, which pauses and stops the replay. Can change while the replay runs.
                 properties:

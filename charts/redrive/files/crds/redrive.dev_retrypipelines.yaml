@@ -523,6 +523,20 @@ spec:
                     items:
                       description: A binding that feeds the work queue.
                       properties:
+                        arguments:
+                          description: 'The headers that a headers exchange matches, at most 16: strings, whole numbers or booleans. x-match is all (default), any, all-with-x or any-with-x.'
+                          maxProperties: 16
+                          properties:
+                            x-match:
+                              description: Whether all headers must match, or any. Headers that begin with x- count only with all-with-x or any-with-x.
+                              enum:
+                              - all
+                              - any
+                              - all-with-x
+                              - any-with-x
+                              type: string
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
                         exchange:
                           description: 'The exchange to bind to: `source.exchange` or any existing one, such as `amq.topic`. Not the default exchange, which routes to every queue by its name.'
                           maxLength: 255
@@ -542,7 +556,7 @@ spec:
                           - message: 'exchanges that start with redrive. carry no messages: bind another one'
                             rule: '!self.startsWith(''redrive.'')'
                         routingKey:
-                          description: 'The routing key, or on a topic exchange the pattern. Default: empty.'
+                          description: 'The routing key, or on a topic exchange the pattern, such as "#" with the quotes. Default: empty.'
                           maxLength: 255
                           type: string
                           x-kubernetes-validations:
@@ -560,7 +574,9 @@ spec:
                     x-kubernetes-list-type: atomic
                     x-kubernetes-validations:
                     - message: 'a binding is listed twice: remove one'
-                      rule: 'self.all(one, self.exists_one(other, other.exchange == one.exchange && (has(other.routingKey) ? other.routingKey : '''') == (has(one.routingKey) ? one.routingKey : '''')))'
+                      rule: 'self.all(one, has(one.arguments) || self.exists_one(other, !has(other.arguments) && other.exchange == one.exchange && (has(other.routingKey) ? other.routingKey : '''') == (has(one.routingKey) ? one.routingKey : '''')))'
+                    - message: 'RabbitMQ can''t list a binding that has arguments and a ~ in its routing key: remove one of them'
+                      rule: self.all(one, !has(one.arguments) || !has(one.routingKey) || !one.routingKey.contains('~'))
                   deliveryLimit:
                     description: How often consumers may crash on or requeue a message before it is dead-lettered as poison, 1 to 10000. Default 20. Quorum queues only.
                     format: int32
@@ -630,6 +646,17 @@ spec:
                       maxLength:
                         description: 'The most messages in the queue. A full queue refuses new messages and drops none. Default: no limit.'
                         format: int64
+                        minimum: 1.0
+                        type: integer
+                      maxLengthBytes:
+                        description: 'The maximum size of all message bodies in the queue, in bytes. A full queue refuses new messages and drops none. Default: no limit.'
+                        format: int64
+                        minimum: 1.0
+                        type: integer
+                      maxPriority:
+                        description: 'The highest priority of a classic queue (x-max-priority), 1 to 255. A change recreates the queue. Default: a new queue has no priorities, and an existing one keeps those that it has.'
+                        format: int32
+                        maximum: 255.0
                         minimum: 1.0
                         type: integer
                       messageTTL:
@@ -707,6 +734,8 @@ spec:
               rule: '(has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)'
             - message: 'source.queue.groupSize is fixed once declared: create a new RetryPipeline with another queue name'
               rule: '(has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)'
+            - message: 'quorum queues have priorities without an argument: leave out source.queue.maxPriority, or make the queue classic'
+              rule: '!has(self.source.queue.maxPriority) || (has(self.source.queue.type) && self.source.queue.type == ''classic'')'
             - message: 'classic queues have no delivery limit: leave out source.deliveryLimit, or make the queue quorum'
               rule: '!has(self.source.deliveryLimit) || !(has(self.source.queue.type) && self.source.queue.type == ''classic'')'
             - message: 'classic queues have no replicas: leave out source.queue.groupSize, or make the queue quorum'
@@ -1118,6 +1147,10 @@ spec:
                 items:
                   description: Objects of a pipeline on the broker that differ only in their names.
                   properties:
+                    arguments:
+                      description: 'For bindings of the work queue: the arguments.'
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     deleting:
                       description: Whether Redrive is about to delete them.
                       type: boolean

@@ -8,14 +8,30 @@ use crate::topology::names;
 use crate::topology::pipeline::Pipeline;
 use crate::topology::validate::Problem;
 
-/// The queue that is read, or nothing and a problem.
-pub(super) fn origin(from: &ReplayFrom, pipeline: &Pipeline, problems: &mut Vec<Problem>) -> Option<String> {
+/// The queue that is read, or nothing and a problem. A queue that was removed from the spec can be read as long as
+/// the status lists it.
+pub(super) fn origin(
+    from: &ReplayFrom,
+    pipeline: &Pipeline,
+    listed: &[&str],
+    problems: &mut Vec<Problem>,
+) -> Option<String> {
+    let if_listed = |queue: String| listed.contains(&queue.as_str()).then_some(queue);
     match from {
         ReplayFrom::DeadLetter {} => Some(pipeline.dlq.clone()),
-        ReplayFrom::Quarantine(of) => {
-            quarantine("from.quarantine.category", &of.category, pipeline, problems)
-        }
-        ReplayFrom::ParkingLot {} => parking_lot("from.parkingLot", pipeline, problems),
+        ReplayFrom::Quarantine(of) => if_listed(pipeline.names().quarantine(&of.category))
+            .or_else(|| quarantine("from.quarantine.category", &of.category, pipeline, problems)),
+        ReplayFrom::ParkingLot {} => if_listed(pipeline.names().parking_lot())
+            .or_else(|| parking_lot("from.parkingLot", pipeline, problems)),
+        ReplayFrom::Queue(queue) => if_listed(queue.name.clone()).or_else(|| {
+            let message = format!(
+                "{:?} holds no dead letters of the pipeline: write one of {}",
+                queue.name,
+                listed.join(", ")
+            );
+            add(problems, "from.queue.name", message);
+            None
+        }),
     }
 }
 

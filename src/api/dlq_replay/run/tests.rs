@@ -45,7 +45,21 @@ const EVERYTHING: &str = "{parkingLot: true, quarantine: [{category: poison, rea
 fn run(lines: &str, dead_letter: &str, policy: &str) -> Result<ReplayRun, Vec<String>> {
     let policy: ReplayPolicy = from_yaml(policy);
     let texts = |problems: Vec<Problem>| problems.iter().map(Problem::to_string).collect();
-    replay(lines).to_run(NAME, &pipeline(dead_letter), &policy).map_err(texts)
+    replay(lines).to_run(NAME, &pipeline(dead_letter), &[], &policy).map_err(texts)
+}
+
+#[test]
+fn a_queue_that_was_removed_from_the_spec_is_read_while_the_status_lists_it() {
+    let listed = ["orders.dlq", "orders.dlq.quarantine.old", "orders.dlq.parking", "orders.failed"];
+    let origin = |from: &str| {
+        let run =
+            replay(&format!("from: {from}")).to_run(NAME, &pipeline("{}"), &listed, &ReplayPolicy::default());
+        run.map(|run| run.origin).map_err(|problems| problems[0].field.clone())
+    };
+    assert_eq!(origin("{quarantine: {category: old}}").unwrap(), listed[1]);
+    assert_eq!(origin("{parkingLot: {}}").unwrap(), listed[2]);
+    assert_eq!(origin("{queue: {name: orders.failed}}").unwrap(), listed[3]);
+    assert!(origin("{queue: {name: payments}}").unwrap_err().ends_with("from.queue.name"));
 }
 
 #[test]

@@ -1,15 +1,15 @@
 //! Limits and risks of a pipeline.
 
 use super::super::compare::foreign_exchanges;
-use super::{Level, Note, Notes};
+use super::{Level, Note, NoteContext, Notes};
 use crate::api::DriftPolicy;
 use crate::cli::units::span;
 use crate::topology::diff::{at_most_once_queues, default_type_advice};
 use crate::topology::model::QueueType;
 use crate::topology::names;
 use crate::topology::observed::Observed;
+use crate::topology::plan::Step;
 use crate::topology::spec::{Mode, SettingsSpec, SourceOwnership};
-use crate::topology::validate::ineffective_setting;
 
 /// Service level objective: 99.9 % of valid messages are processed within this time.
 const OBJECTIVE: i64 = 30 * 60_000;
@@ -59,12 +59,34 @@ impl Notes<'_> {
         }
     }
 
+    /// The warnings that the status has as well, and the vhost's queue limit.
+    pub(super) fn warnings(&mut self) {
+        let NoteContext { warnings, plan, observed, .. } = *self.circumstances;
+        for warning in warnings {
+            self.warn(warning.topic, format!("{}.", warning.text));
+        }
+        let Some((existing, limit)) =
+            observed.and_then(|found| Some((found.queues.len(), found.max_queues?)))
+        else {
+            return;
+        };
+        let new =
+            plan.steps.iter().filter(|planned| matches!(planned.step, Step::CreateQueue { .. })).count();
+        if new > 0 && existing + new > limit {
+            self.warn(
+                "queue-limit",
+                format!(
+                    "The vhost would have {} queues, and its queue limit (max-queues) is {limit}: raise the limit, or \
+                     use fewer delays.",
+                    existing + new
+                ),
+            );
+        }
+    }
+
     pub(super) fn queue_types(&mut self) {
         let classic = at_most_once_queues(self.circumstances.desired, &Observed::default()).join(", ");
         let spec = &self.pipeline().spec;
-        if let Some(setting) = ineffective_setting(self.pipeline(), self.circumstances.facts) {
-            self.warn("ineffective", format!("{setting}."));
-        }
         if spec.source.single_active_consumer && spec.mode != Mode::None {
             self.warn(
                 "order",
@@ -146,10 +168,11 @@ impl Notes<'_> {
         if self.circumstances.observed.is_none() && !foreign.is_empty() {
             self.info("assumed", format!("Assumed here: the exchange {} exists.", foreign.join(", ")));
         }
-        if let Some(most) = source.max_length {
+        let limits = [(source.max_length, "messages"), (source.max_length_bytes, "bytes")];
+        for (most, unit) in limits.into_iter().filter_map(|(most, unit)| Some((most?, unit))) {
             self.warn(
                 "max-length",
-                format!("{name} refuses more than {most} messages: publishers must use confirms, and returning retries wait."),
+                format!("{name} refuses more than {most} {unit}: publishers must use confirms, and returning retries wait."),
             );
         }
         if let Some(ttl) = source.message_ttl {
@@ -191,6 +214,12 @@ impl Notes<'_> {
                 ),
             );
             return;
+        }
+        if let Some(highest) = source.max_priority {
+            self.info(
+                "declaration",
+                format!("An application that declares {name} must set x-max-priority: {highest}."),
+            );
         }
         let default = self.circumstances.observed.and_then(|observed| observed.default_queue_type);
         let (level, bare) = match default {

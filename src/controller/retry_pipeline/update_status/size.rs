@@ -151,9 +151,7 @@ fn inventory(parts: [&Desired; 2]) -> Inventory {
             add(ObjectKey::Policy(wanted.policy.name.clone()), RecordState::Created, 1);
         }
         for wanted in desired.bindings.iter().filter(|wanted| wanted.user) {
-            let binding = &wanted.binding;
-            let (exchange, routing_key) = (binding.source.clone(), binding.routing_key.clone());
-            add(ObjectKey::Binding { exchange, routing_key }, RecordState::Created, 1);
+            add(ObjectKey::Binding((&wanted.binding).into()), RecordState::Created, 1);
         }
     }
     all
@@ -170,7 +168,7 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         strands_messages: false,
     };
     let found = PipelineState {
-        ineffective: None,
+        warnings: Vec::new(),
         unlisted: Vec::new(),
         broker_id: Some(long("b", 255)),
         inventory: inventory([&before, &desired]),
@@ -190,7 +188,7 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         retired_queues: before.queues.iter().map(retired).collect(),
         contract: client_contract(&task.pipeline, &desired, &Observed::default()),
         at_most_once: Vec::new(),
-        mistake: None,
+        consumers: None,
         detection: Some(Detection::Polling(long("", MAX_MESSAGE))),
     };
     let mut status = status_after(&task.object, &task.pipeline, &found);

@@ -1,0 +1,168 @@
+//! What remains of a write whose connection ends before the answer.
+
+use redrive::topology::model::{ApplyTo, Policy, QueueType};
+use redrive::topology::observed::Leaderless;
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use crate::interrupt;
+use crate::support::Version::{self, V40, V43};
+use crate::support::*;
+
+/// Cuts a request to `/api/KIND/VHOST/REST` at the moment of this attempt.
+async fn cut(v: &Vhost, method: &str, [kind, rest]: [&str; 2], body: Value, attempt: usize) {
+    let broker = std::env::var(format!("REDRIVE_BROKER_{}_URI", v.version.series())).unwrap();
+    let url = format!("{}/api/{kind}/{}/{rest}", broker.trim_end_matches('/'), encode(&v.name));
+    interrupt::cut(method, &url, &body, interrupt::moment(attempt)).await;
+}
+
+/// Tries with the numbers 0, 1, … until an attempt has hit the moment.
+async fn until_hit(mut attempt: impl AsyncFnMut(usize) -> bool) -> usize {
+    for number in 0..400 {
+        if attempt(number).await {
+            return number;
+        }
+    }
+    panic!("no attempt was cut at the right moment");
+}
+
+async fn is_listed(v: &Vhost, kind: &str, rest: &str) -> bool {
+    let (status, body) = v.raw("GET", &format!("/{kind}/{}/{rest}", encode(&v.name)), None).await;
+    status == 200 && body != "[]"
+}
+
+async fn accepts(v: &Vhost, exchange: &str, key: &str) -> bool {
+    v.publish(exchange, key).await == Published::Routed
+}
+
+#[rstest]
+#[tokio::test]
+async fn a_quorum_queue_stays_without_a_leader_and_is_listed_as_running(
+    #[values(V43, V40)] version: Version,
+) {
+    in_vhost(version, "cut-queue", async |v| {
+        let body = json!({"durable": true, "arguments": {"x-queue-type": "quorum"}});
+        let state = async |name: &str| {
+            v.management.leaderless(&v.name, [name.to_owned()].into()).await.unwrap().remove(name)
+        };
+        let hit = until_hit(async |number| {
+            let name = format!("q{number}");
+            cut(&v, "PUT", ["queues", &name], body.clone(), number).await;
+            // A declaration that has got far enough goes on for a moment.
+            state(&name).await == Some(Leaderless::NeverElected) && {
+                tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+                state(&name).await == Some(Leaderless::NeverElected)
+            }
+        });
+        let name = format!("q{}", hit.await);
+        let (status, _) = v.raw("PUT", &format!("/queues/{}/{name}", encode(&v.name)), Some(body)).await;
+        assert_eq!((status, v.ready(&name).await), (204, 0));
+        assert_eq!(v.raw_queue(&name, "?disable_stats=true").await["state"], "running");
+        assert_eq!(state(&name).await, Some(Leaderless::NeverElected));
+    })
+    .await;
+}
+
+/// Makes a classic queue refuse every message.
+fn refusing(queue: &str) -> (Policy, Value) {
+    let definition = args([("max-length", 0.into()), ("overflow", "reject-publish".into())]);
+    let (name, pattern) = (queue.to_owned(), format!("^{queue}$"));
+    let body = json!({"pattern": pattern, "definition": definition, "priority": 0, "apply-to": "queues"});
+    (Policy { name, pattern, apply_to: ApplyTo::Queues, priority: 0, definition }, body)
+}
+
+#[rstest]
+#[tokio::test]
+async fn a_policy_is_listed_without_applying_until_it_is_written_differently(
+    #[values(V43, V40)] version: Version,
+) {
+    in_vhost(version, "cut-policy", async |v| {
+        let hit = until_hit(async |number| {
+            let name = format!("q{number}");
+            let (policy, body) = refusing(&name);
+            v.queue(&name, QueueType::Classic, []).await;
+            cut(&v, "PUT", ["policies", &name], body, number).await;
+            v.management.put_policy(&v.name, &policy).await.unwrap();
+            accepts(&v, "", &name).await
+        });
+        let name = format!("q{}", hit.await);
+        assert!(is_listed(&v, "policies", &name).await);
+        v.management.put_provisional_policy(&v.name, &refusing(&name).0).await.unwrap();
+        eventually("the policy applies", async || !accepts(&v, "", &name).await).await;
+        v.management.detach_policy(&v.name, &name).await.unwrap();
+        eventually("the policy no longer applies", async || accepts(&v, "", &name).await).await;
+    })
+    .await;
+}
+
+#[rstest]
+#[tokio::test]
+async fn a_deleted_policy_still_applies(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "cut-clear", async |v| {
+        until_hit(async |number| {
+            let name = format!("q{number}");
+            v.management.put_policy(&v.name, &refusing(&name).0).await.unwrap();
+            v.queue(&name, QueueType::Classic, []).await;
+            cut(&v, "DELETE", ["policies", &name], Value::Null, number).await;
+            !is_listed(&v, "policies", &name).await && !accepts(&v, "", &name).await
+        })
+        .await;
+    })
+    .await;
+}
+
+/// Cuts the creation or the removal of a binding, and returns whether the list and the routing then disagree.
+async fn disagrees(v: &Vhost, kind: &str, method: &str, number: usize) -> bool {
+    let exchange = format!("{kind}-{method}-{number}");
+    v.exchange(&exchange, kind, []).await;
+    let pair = format!("e/{exchange}/q/q");
+    if method == "DELETE" {
+        v.bind(&exchange, "q", "k", []).await;
+        cut(v, method, ["bindings", &format!("{pair}/k")], Value::Null, number).await;
+    } else {
+        cut(v, method, ["bindings", &pair], json!({"routing_key": "k"}), number).await;
+    }
+    // A write that has got far enough goes on for a moment.
+    for _ in 0..10 {
+        if is_listed(v, "bindings", &pair).await == accepts(v, &exchange, "k").await {
+            return false;
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+    }
+    true
+}
+
+#[tokio::test]
+async fn a_topic_binding_is_listed_without_routing_which_differs_on_4_0() {
+    in_vhost(V40, "cut-topic", async |v| {
+        v.queue("q", QueueType::Classic, []).await;
+        for method in ["POST", "DELETE"] {
+            until_hit(async |number| disagrees(&v, "topic", method, number).await).await;
+        }
+    })
+    .await;
+}
+
+#[rstest]
+#[case::on_4_3(V43, &["direct", "headers", "topic"])]
+#[case::on_4_0(V40, &["direct", "headers"])]
+#[tokio::test]
+async fn other_writes_are_carried_out_whole_or_not_at_all(#[case] version: Version, #[case] kinds: &[&str]) {
+    in_vhost(version, "cut-others", async |v| {
+        v.queue("q", QueueType::Classic, []).await;
+        for number in 0..crate::full::size("moments at which a write is cut", 8, 42) {
+            for (kind, method) in kinds.iter().flat_map(|kind| [(kind, "POST"), (kind, "DELETE")]) {
+                assert!(!disagrees(&v, kind, method, number).await, "{kind} {method} {number}");
+            }
+            // The next attempt, as Redrive would make it, leads to objects that work.
+            let name = format!("new{number}");
+            cut(&v, "PUT", ["queues", &name], json!({"durable": true}), number).await;
+            cut(&v, "PUT", ["exchanges", &name], json!({"durable": true, "type": "direct"}), number).await;
+            v.queue(&name, QueueType::Classic, []).await;
+            v.exchange(&name, "direct", []).await;
+            v.bind(&name, &name, "k", []).await;
+            assert!(accepts(&v, &name, "k").await, "{name}");
+        }
+    })
+    .await;
+}

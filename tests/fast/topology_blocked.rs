@@ -1,0 +1,200 @@
+//! No route leads to an object that blocks a pipeline, or to a queue without a leader.
+
+use std::collections::BTreeSet;
+
+use redrive::topology::model::{ApplyTo, Destination, Exchange, ObjectKey, Policy, Queue, QueueType};
+use redrive::topology::names::replay_lock;
+use redrive::topology::observed::Leaderless::{self, NeverElected, NotStarted, Undecided};
+use redrive::topology::ownership::RecordState;
+use redrive::topology::plan::{BlockedBy, Plan, Step};
+use redrive::topology::spec::{Mode, PipelineSpec, SourceOwnership};
+use rstest::rstest;
+
+use crate::lab::{Lab, checked, orders};
+use crate::world::Write;
+
+const NEW: (u32, u32, u32) = (4, 3, 6);
+const DLQ: &str = "orders.dlq";
+
+fn with(change: impl FnOnce(&mut PipelineSpec)) -> PipelineSpec {
+    let mut spec = orders();
+    change(&mut spec);
+    spec
+}
+
+fn bare(name: &str) -> Write {
+    let arguments = [("x-queue-type".to_owned(), "quorum".into())].into();
+    Write::PutQueue(Queue { name: name.into(), kind: QueueType::Quorum, arguments })
+}
+
+fn leads_to(plan: &Plan, name: &str) -> bool {
+    plan.steps.iter().any(|planned| planned.step.target().is_some_and(|target| target.name() == name))
+}
+
+/// Settles, and checks that the pipeline is blocked and that no step leads to the object.
+fn assert_avoids(lab: &mut Lab, spec: &PipelineSpec, name: &str) {
+    for _ in 0..3 {
+        let plan = lab.round(&checked(spec), |_, _| {}).plan;
+        assert!(!plan.blocked.is_empty() && !leads_to(&plan, name), "{plan}");
+    }
+}
+
+#[rstest]
+fn no_route_leads_to_an_object_that_differs(
+    #[values(SourceOwnership::Managed, SourceOwnership::Shared, SourceOwnership::External)]
+    ownership: SourceOwnership,
+    #[values((Mode::Application, DLQ), (Mode::Broker, DLQ), (Mode::Broker, "orders.dlx"))] case: (Mode, &str),
+) {
+    let (mode, name) = case;
+    let mut lab = Lab { adopt: true, ..Lab::new(NEW) };
+    let exchange =
+        Exchange { name: name.into(), kind: "direct".into(), internal: false, arguments: [].into() };
+    lab.world.write(&if name == DLQ { bare(name) } else { Write::PutExchange(exchange) }).unwrap();
+    if ownership == SourceOwnership::External {
+        lab.world.write(&bare("orders")).unwrap();
+    }
+    assert_avoids(&mut lab, &with(|spec| (spec.mode, spec.source.ownership) = (mode, ownership)), name);
+}
+
+#[rstest]
+fn an_edit_waits_for_a_new_queue_that_blocks_it(#[values(false, true)] by_policy: bool) {
+    let mut lab = Lab::with(NEW, &checked(&orders()));
+    let definition = [("expires".to_owned(), 1_000.into())].into();
+    let expiring = Policy {
+        name: "p".into(),
+        pattern: "failed".into(),
+        apply_to: ApplyTo::All,
+        priority: 0,
+        definition,
+    };
+    lab.world.write(&if by_policy { Write::PutPolicy(expiring) } else { bare("orders.failed") }).unwrap();
+    let before = lab.world.observed.bindings().to_vec();
+    assert_avoids(
+        &mut lab,
+        &with(|spec| spec.dead_letter.template = "{queue}.failed".into()),
+        "orders.failed",
+    );
+    assert_eq!(lab.world.observed.bindings(), before, "dead letters keep their route");
+}
+
+#[rstest]
+#[case::work_queue("orders", |spec: &mut PipelineSpec| spec.mode = Mode::Application)]
+#[case::dead_letter_queue(DLQ, |spec: &mut PipelineSpec| spec.dead_letter.kind = QueueType::Classic)]
+fn a_recreation_ends_although_a_policy_blocks_its_queue(
+    #[case] queue: &str,
+    #[case] edit: fn(&mut PipelineSpec),
+) {
+    let mut lab = Lab::with(NEW, &checked(&orders()));
+    let (pattern, definition) = (format!("^{queue}$"), [("max-length".to_owned(), 5.into())].into());
+    let policy = Policy { name: "p".into(), pattern, apply_to: ApplyTo::Queues, priority: 0, definition };
+    lab.world.observed.operator_policies = Some(vec![policy]);
+    let edited = checked(&with(edit));
+    lab.consent = lab.diff(&edited).plan.pending.map(|pending| pending.hash);
+    for _ in 0..30 {
+        lab.round(&edited, |_, _| {});
+    }
+    let plan = lab.diff(&edited).plan;
+    assert!(plan.steps.is_empty() && plan.draining.is_empty(), "{plan}");
+    let queues = &lab.world.observed.queues;
+    assert!(queues.contains_key(queue) && !queues.keys().any(|name| name.ends_with(".moving")), "{queues:?}");
+}
+
+/// A pipeline whose queue was deleted, and whose repair was interrupted before the marker.
+fn interrupted_repair(queue: &str) -> Lab {
+    let mut lab = Lab::with(NEW, &checked(&orders()));
+    lab.world.write(&Write::DeleteQueue(queue.into())).unwrap();
+    lab.crash(&checked(&orders()), 1, false);
+    assert!(lab.world.observed.queues.contains_key(queue));
+    lab
+}
+
+#[rstest]
+fn an_own_queue_without_a_leader_is_recreated(
+    #[values(DLQ, "orders.retry.1", "orders")] queue: &str,
+    #[values(NeverElected, NotStarted)] state: Leaderless,
+) {
+    let (mut lab, pipeline) = (interrupted_repair(queue), checked(&orders()));
+    assert!(lab.diff(&pipeline).queues_to_verify(&lab.world.observed, &BTreeSet::new()).contains(queue));
+    lab.world.observed.leaderless.insert(queue.into(), state);
+    let first = lab.round(&pipeline, |_, _| {}).plan;
+    assert!(first.steps.is_empty() && first.blocked[0].by.may_recover(), "one check is no proof: {first}");
+    let second = lab.round(&pipeline, |_, _| {}).plan;
+    assert_eq!(
+        second.steps.iter().map(|planned| &planned.step).collect::<Vec<_>>(),
+        [&Step::DeleteQueue(queue.into())]
+    );
+    lab.world.observed.leaderless.clear();
+    assert!(lab.settle(&pipeline).plan.is_empty());
+    assert_eq!(lab.state(&ObjectKey::Queue(queue.into())), Some(RecordState::Created));
+}
+
+#[rstest]
+#[case::a_member_may_have_a_log(true, RecordState::Created, NotStarted)]
+#[case::a_node_is_down(false, RecordState::Created, Undecided)]
+#[case::it_is_adopted(false, RecordState::Adopted, NeverElected)]
+fn any_other_queue_without_a_leader_is_kept(
+    #[case] is_in_use: bool,
+    #[case] record: RecordState,
+    #[case] state: Leaderless,
+) {
+    let pipeline = checked(&orders());
+    let mut lab = if is_in_use { Lab::with(NEW, &pipeline) } else { interrupted_repair(DLQ) };
+    lab.inventory.get_mut(&ObjectKey::Queue(DLQ.into())).unwrap().state = record;
+    lab.world.observed.leaderless.insert(DLQ.into(), state);
+    lab.proven_empty.insert(DLQ.into());
+    let plan = lab.diff(&pipeline).plan;
+    assert!(plan.steps.is_empty() && plan.draining.is_empty(), "{plan}");
+    assert_eq!(
+        plan.blocked[0].by,
+        if state == Undecided { BlockedBy::Unavailable } else { BlockedBy::Leaderless }
+    );
+}
+
+#[test]
+fn queues_in_use_are_verified_only_while_dead_letters_are_stuck_or_moved() {
+    let mut lab = Lab::with(NEW, &checked(&orders()));
+    let verified = |lab: &Lab, spec: &PipelineSpec, stuck: &str| {
+        lab.diff(&checked(spec)).queues_to_verify(&lab.world.observed, &[stuck.to_owned()].into())
+    };
+    assert_eq!(verified(&lab, &orders(), "payments").len(), 0);
+    assert_eq!(verified(&lab, &orders(), "orders.retry.0").len(), 4);
+
+    let renamed = with(|spec| spec.dead_letter.template = "{queue}.failed".into());
+    lab.world.observed.queues.get_mut(DLQ).unwrap().totals.messages = Some(5);
+    assert_eq!(lab.settle(&checked(&renamed)).plan.moves.len(), 1);
+    assert_eq!(verified(&lab, &renamed, ""), ["orders.failed".to_owned()].into());
+    lab.world.observed.leaderless.insert("orders.failed".into(), NeverElected);
+    assert_eq!(lab.diff(&checked(&renamed)).plan.moves, []);
+}
+
+#[test]
+fn a_queue_is_not_deleted_under_a_replay() {
+    let mut lab = Lab::with(NEW, &checked(&with(|spec| spec.dead_letter.parking_lot = true)));
+    let queue = "orders.dlq.parking";
+    lab.proven_empty.insert(queue.into());
+    let deletes = |lab: &Lab| {
+        lab.diff(&checked(&orders()))
+            .plan
+            .steps
+            .iter()
+            .any(|planned| planned.step.deleted() == Some(Destination::Queue(queue.into()).key()))
+    };
+    assert!(deletes(&lab));
+    lab.world.write(&bare(&replay_lock(queue))).unwrap();
+    assert!(!deletes(&lab));
+}
+
+#[test]
+fn a_policy_takes_one_write_only_if_no_queue_has_it() {
+    let limited = |limit| checked(&with(|spec| spec.dead_letter.max_length = limit));
+    let unused = |lab: &Lab, limit| {
+        lab.diff(&limited(limit))
+            .plan
+            .find_unused_policies(&lab.world.observed)
+            .iter()
+            .any(|name| name.ends_with(":dlq"))
+    };
+    assert!(unused(&Lab::new(NEW), Some(5)));
+    let lab = Lab::with(NEW, &limited(Some(5)));
+    assert!(!unused(&lab, Some(6)) && !unused(&lab, None));
+}

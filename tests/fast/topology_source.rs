@@ -1,0 +1,173 @@
+//! What a work queue and its bindings can be, and the warnings about them.
+
+use redrive::topology::effective::PolicyIndex;
+use redrive::topology::model::{ApplyTo, Args, Exchange, Policy, Queue, QueueType};
+use redrive::topology::plan::BlockedBy;
+use redrive::topology::spec::{BindingSpec, PipelineSpec, SettingsSpec, SourceOwnership};
+use redrive::topology::validate::{Pipeline, validate};
+use redrive::topology::warnings::warnings;
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use crate::lab::{Lab, checked, identity, orders};
+use crate::world::Write;
+
+const NEW: (u32, u32, u32) = (4, 3, 6);
+
+fn args(object: &Value) -> Args {
+    object.as_object().unwrap().iter().map(|(name, value)| (name.clone(), value.clone().into())).collect()
+}
+
+fn bound(kind: &str, key: &str, arguments: &Value) -> PipelineSpec {
+    let mut spec = orders();
+    spec.source.exchange.as_mut().unwrap().kind = kind.into();
+    spec.source.bindings =
+        vec![BindingSpec { arguments: args(arguments), ..BindingSpec::new("orders.exchange", key) }];
+    spec
+}
+
+fn classic(ownership: SourceOwnership) -> PipelineSpec {
+    let mut spec = orders();
+    (spec.source.ownership, spec.source.kind) = (ownership, QueueType::Classic);
+    spec
+}
+
+fn warned(lab: &Lab, spec: &PipelineSpec) -> String {
+    let (pipeline, observed) = (checked(spec), &lab.world.observed);
+    let policies = PolicyIndex::new(&observed.policies, None);
+    let found = warnings(&pipeline, &lab.diff(&pipeline).desired, &lab.facts, observed, &policies);
+    found.into_iter().map(|warning| warning.text).collect()
+}
+
+#[rstest]
+#[case("headers", "pdf", json!({}), "matches every message")]
+#[case("headers", "", json!({"x-match": "any"}), "matches no message")]
+#[case("headers", "", json!({"x-tenant": "a"}), "ignores the headers that begin with x-")]
+#[case("headers", "pdf", json!({"format": "pdf"}), "ignores its routingKey")]
+#[case("topic", "", json!({}), "write \"#\" with the quotes")]
+#[case("topic", "#", json!({"format": "pdf"}), "ignores its arguments")]
+#[case("direct", "order.*", json!({}), "wildcards need a topic exchange")]
+#[case("headers", "", json!({"x-match": "all"}), "")]
+#[case("headers", "", json!({"x-match": "any-with-x", "x-tenant": "a"}), "")]
+#[case("direct", "", json!({}), "")]
+#[case("fanout", "any", json!({}), "")]
+fn a_binding_that_matches_by_accident_gets_a_warning(
+    #[case] kind: &str,
+    #[case] key: &str,
+    #[case] arguments: Value,
+    #[case] expected: &str,
+) {
+    let text = warned(&Lab::new(NEW), &bound(kind, key, &arguments));
+    assert!(text.contains(expected) && text.is_empty() == expected.is_empty(), "{text}");
+}
+
+#[rstest]
+#[case("", json!({"x-match": "some"}), "write one of all, any")]
+#[case("", json!({"size": 1.5}), "write a string, a whole number")]
+#[case("", json!({"tags": ["a"]}), "write a string, a whole number")]
+#[case("", json!({"": 1}), "write 1 to 255")]
+#[case("a~b", json!({"format": "pdf"}), "can't list")]
+fn arguments_that_can_not_work_are_refused(
+    #[case] key: &str,
+    #[case] arguments: Value,
+    #[case] expected: &str,
+) {
+    let problems = validate(identity("orders"), bound("headers", key, &arguments)).unwrap_err();
+    assert!(
+        problems[0].field == "source.bindings[0].arguments" && problems[0].message.contains(expected),
+        "{problems:?}"
+    );
+}
+
+#[rstest]
+#[case::managed(SourceOwnership::Managed, None, true)]
+#[case::managed_and_looser(SourceOwnership::Managed, Some(2_000), true)]
+#[case::managed_and_as_strict(SourceOwnership::Managed, Some(1_000), false)]
+#[case::shared_copies_it(SourceOwnership::Shared, None, false)]
+#[case::shared_and_looser(SourceOwnership::Shared, Some(2_000), true)]
+fn an_administrators_limit_is_kept_or_named(
+    #[case] ownership: SourceOwnership,
+    #[case] bytes: Option<i64>,
+    #[case] is_named: bool,
+) {
+    let mut lab = Lab::new(NEW);
+    let definition = args(&json!({"max-length-bytes": 1_000, "overflow": "reject-publish"}));
+    let policy = Policy {
+        name: "size".into(),
+        pattern: "^orders$".into(),
+        apply_to: ApplyTo::Queues,
+        priority: 0,
+        definition,
+    };
+    lab.world.write(&Write::PutPolicy(policy)).unwrap();
+    let mut spec = orders();
+    (spec.source.ownership, spec.source.max_length_bytes) = (ownership, bytes);
+    assert!(lab.settle(&checked(&spec)).plan.is_empty());
+    let text = warned(&lab, &spec);
+    assert_eq!(
+        text.contains("\"size\" for queue orders, which switches off max-length-bytes: 1000:"),
+        is_named,
+        "{text}"
+    );
+    let ours = lab.world.observed.policies.iter().find(|policy| policy.name.ends_with(":source")).unwrap();
+    assert_eq!(ours.definition.get("max-length-bytes") == Some(&1_000.into()), !is_named);
+}
+
+#[test]
+fn priorities_and_a_size_limit_are_declared_and_a_change_needs_approval() {
+    let mut spec = PipelineSpec { settings: SettingsSpec::Arguments, ..classic(SourceOwnership::Managed) };
+    (spec.source.max_priority, spec.source.max_length_bytes) = (Some(10), Some(500));
+    let lab = Lab::with(NEW, &checked(&spec));
+    let expected = json!({"x-max-priority": 10, "x-max-length-bytes": 500, "x-overflow": "reject-publish", "x-dead-letter-exchange": "orders.dlx"});
+    assert_eq!(lab.world.observed.queues["orders"].arguments, args(&expected));
+    spec.source.max_priority = Some(5);
+    let plan = lab.diff(&checked(&spec)).plan;
+    assert!(plan.pending.is_some() && plan.to_string().contains("source.queue.maxPriority"), "{plan}");
+}
+
+#[rstest]
+fn an_applications_queue_must_have_the_priorities_of_the_spec(
+    #[values(SourceOwnership::Shared, SourceOwnership::External)] ownership: SourceOwnership,
+) {
+    let mut lab = Lab::new(NEW);
+    let arguments = args(&json!({"x-queue-type": "classic", "x-max-priority": 10}));
+    lab.world
+        .write(&Write::PutQueue(Queue { name: "orders".into(), kind: QueueType::Classic, arguments }))
+        .unwrap();
+    for (priority, expected) in [(None, None), (Some(10), None), (Some(5), Some(BlockedBy::ArgumentMismatch))]
+    {
+        let mut spec = classic(ownership);
+        spec.source.max_priority = priority;
+        assert_eq!(lab.diff(&checked(&spec)).plan.blocked.first().map(|blocked| blocked.by), expected);
+    }
+}
+
+#[test]
+fn a_shared_queue_gets_its_arguments_again_except_those_that_would_block() {
+    let source_arguments =
+        args(&json!({"x-max-priority": 10, "x-single-active-consumer": true, "x-expires": 5}));
+    let pipeline = Pipeline { source_arguments, ..checked(&classic(SourceOwnership::Shared)) };
+    let lab = Lab::with(NEW, &pipeline);
+    let expected = args(&json!({"x-max-priority": 10, "x-single-active-consumer": true}));
+    assert_eq!(lab.world.observed.queues["orders"].arguments, expected);
+    assert!(lab.diff(&pipeline).plan.is_empty());
+}
+
+#[rstest]
+#[case(SourceOwnership::Shared, "topic", None)]
+#[case(SourceOwnership::Shared, "direct", Some(BlockedBy::ArgumentMismatch))]
+#[case(SourceOwnership::Managed, "topic", Some(BlockedBy::Conflict))]
+fn an_application_that_shares_the_queue_may_declare_the_exchange(
+    #[case] ownership: SourceOwnership,
+    #[case] kind: &str,
+    #[case] expected: Option<BlockedBy>,
+) {
+    let mut lab = Lab::new(NEW);
+    let exchange =
+        Exchange { name: "orders.exchange".into(), kind: kind.into(), internal: false, arguments: [].into() };
+    lab.world.write(&Write::PutExchange(exchange)).unwrap();
+    let plan = lab.settle(&checked(&classic(ownership))).plan;
+    assert_eq!(plan.blocked.first().map(|blocked| blocked.by), expected);
+    let has_route = lab.world.observed.policies.iter().any(|policy| policy.name.ends_with(":source"));
+    assert_eq!(has_route, ownership == SourceOwnership::Shared, "rejected messages are kept meanwhile");
+}

@@ -1,0 +1,42 @@
+//! Requests to the management API whose connection ends while the broker carries them out, as when the client is
+//! killed.
+
+#![allow(dead_code, unreachable_pub, reason = "each test crate uses a part of it")]
+
+use std::io::Write;
+use std::net::TcpStream;
+use std::time::Duration;
+
+/// The time after which attempt `number` is cut. The series sweeps from 0.2 ms to 100 ms, again and again, because the
+/// duration of a write depends on its kind and on the machine's load.
+pub fn moment(number: usize) -> Duration {
+    Duration::from_micros(200).mul_f64(1.35_f64.powi(i32::try_from(number * 8 % 21).unwrap()))
+}
+
+/// Sends bytes, and closes the connection after some time.
+pub async fn send_and_cut(address: &str, request: Vec<u8>, after: Duration) {
+    let address = address.to_owned();
+    // The runtime's timer is too coarse.
+    let send = move || {
+        if let Ok(mut stream) = TcpStream::connect(address)
+            && stream.write_all(&request).is_ok()
+        {
+            std::thread::sleep(after);
+        }
+    };
+    tokio::task::spawn_blocking(send).await.unwrap();
+}
+
+/// Sends a request and cuts it. `url` has the user, the password and the path; `body` is null for none.
+pub async fn cut(method: &str, url: &str, body: &serde_json::Value, after: Duration) {
+    let request = reqwest::Client::new().get(url).build().unwrap();
+    let (url, login) = (request.url(), request.headers()["authorization"].to_str().unwrap());
+    let body = if body.is_null() { String::new() } else { body.to_string() };
+    let text = format!(
+        "{method} {} HTTP/1.1\r\nhost: broker\r\nauthorization: {login}\r\ncontent-type: application/json\r\n\
+         content-length: {}\r\n\r\n{body}",
+        url.path(),
+        body.len()
+    );
+    send_and_cut(url.authority(), text.into_bytes(), after).await;
+}

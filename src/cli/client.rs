@@ -1,6 +1,7 @@
 //! `redrive client`: prints the code that a client framework needs to work with a pipeline.
 
-use std::fmt::Write as _;
+mod template;
+
 use std::io::Write as _;
 
 use clap::builder::PossibleValuesParser;
@@ -11,36 +12,50 @@ use super::manifest::Manifests;
 use super::output::OutputFormat;
 use super::{CommandOutcome, fail};
 use crate::api::{Ownership, RetryMode, RetryPipeline, RetryPipelineSpec};
+use template::TemplateSyntax::{
+    self, Amqp10Python, Java, Json, Php, Quarkus, Ruby, Rust, SpringCloudStream, Symfony,
+};
+use template::render_template;
 
 const AFTER_HELP: &str = "\
-With this code consumers reject messages that failed. The broker then retries
-them, and finally moves them to the dead-letter queue. Where to insert the code:
+The code declares the work queue as the pipeline requires, and rejects messages
+that failed. The broker then retries them, and finally moves them to the
+dead-letter queue. Where to insert the code:
 https://github.com/redrive/redrive/blob/main/docs/guides/frameworks.md
 
 Examples:
   redrive client orders --for celery
-  redrive client orders -f orders.yaml --for spring-boot";
+  redrive client orders -f orders.yaml --for spring-boot
+  redrive client orders --for generic";
 
-/// The code for each framework, by the framework's name.
-const FRAMEWORKS: [(&str, &str); 18] = [
-    ("aio-pika", include_str!("client/frameworks/aio-pika.py")),
-    ("amqplib", include_str!("client/frameworks/amqplib.js")),
-    ("bunny", include_str!("client/frameworks/bunny.rb")),
-    ("celery", include_str!("client/frameworks/celery.py")),
-    ("dramatiq", include_str!("client/frameworks/dramatiq.py")),
-    ("faststream", include_str!("client/frameworks/faststream.py")),
-    ("go-client", include_str!("client/frameworks/go-client.go")),
-    ("golevelup", include_str!("client/frameworks/golevelup.ts")),
-    ("java-client", include_str!("client/frameworks/java-client.java")),
-    ("lapin", include_str!("client/frameworks/lapin.rs")),
-    ("nestjs", include_str!("client/frameworks/nestjs.ts")),
-    ("php-amqplib", include_str!("client/frameworks/php-amqplib.php")),
-    ("pika", include_str!("client/frameworks/pika.py")),
-    ("quarkus", include_str!("client/frameworks/quarkus.properties")),
-    ("spring-boot", include_str!("client/frameworks/spring-boot.properties")),
-    ("spring-cloud-stream", include_str!("client/frameworks/spring-cloud-stream.properties")),
-    ("symfony", include_str!("client/frameworks/symfony.yaml")),
-    ("watermill", include_str!("client/frameworks/watermill.go")),
+/// The name, syntax and template of each framework.
+const FRAMEWORKS: [(&str, TemplateSyntax, &str); 22] = [
+    ("aio-pika", Json, include_str!("client/frameworks/aio-pika.py")),
+    ("amqp10-python", Amqp10Python, include_str!("client/frameworks/amqp10-python.txt")),
+    ("amqplib", Json, include_str!("client/frameworks/amqplib.js")),
+    ("bunny", Ruby, include_str!("client/frameworks/bunny.rb")),
+    ("celery", Json, include_str!("client/frameworks/celery.py")),
+    ("dramatiq", Json, include_str!("client/frameworks/dramatiq.py")),
+    ("faststream", Json, include_str!("client/frameworks/faststream.py")),
+    ("generic", Json, include_str!("client/frameworks/generic.txt")),
+    ("go-client", Json, include_str!("client/frameworks/go-client.go")),
+    ("golevelup", Json, include_str!("client/frameworks/golevelup.ts")),
+    ("java-client", Java, include_str!("client/frameworks/java-client.java")),
+    ("kombu", Json, include_str!("client/frameworks/kombu.txt")),
+    ("lapin", Rust, include_str!("client/frameworks/lapin.rs")),
+    ("nestjs", Json, include_str!("client/frameworks/nestjs.ts")),
+    ("php-amqplib", Php, include_str!("client/frameworks/php-amqplib.php")),
+    ("pika", Json, include_str!("client/frameworks/pika.py")),
+    ("quarkus", Quarkus, include_str!("client/frameworks/quarkus.properties")),
+    ("rascal", Json, include_str!("client/frameworks/rascal.txt")),
+    ("spring-boot", Java, include_str!("client/frameworks/spring-boot.properties")),
+    (
+        "spring-cloud-stream",
+        SpringCloudStream,
+        include_str!("client/frameworks/spring-cloud-stream.properties"),
+    ),
+    ("symfony", Symfony, include_str!("client/frameworks/symfony.yaml")),
+    ("watermill", Json, include_str!("client/frameworks/watermill.go")),
 ];
 
 #[derive(Debug, clap::Args)]
@@ -50,8 +65,8 @@ pub(super) struct ClientArguments {
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
     pipeline: String,
 
-    /// The client framework.
-    #[arg(long = "for", value_name = "FRAMEWORK", value_parser = PossibleValuesParser::new(FRAMEWORKS.map(|(name, _)| name)))]
+    /// The client framework; generic prints the requirements for any other.
+    #[arg(long = "for", value_name = "FRAMEWORK", value_parser = PossibleValuesParser::new(FRAMEWORKS.map(|(name, ..)| name)))]
     framework: String,
 
     /// Read the pipeline from this file instead of the cluster; - is standard input.
@@ -82,18 +97,22 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
              docs/start/concepts.md for what consumers do on failure"
         ));
     }
-    if spec.source.ownership() == Ownership::Managed {
-        let queue = &spec.source.queue.name;
-        let note = format!(
+    let queue = &spec.source.queue.name;
+    let note = match spec.source.ownership() {
+        Ownership::Managed => format!(
             "note: the pipeline is Managed, so the application must not declare {queue:?}; with source.ownership: \
              Shared it may\n"
-        );
-        let _ = std::io::stderr().write_all(note.as_bytes());
-    }
-    let lines = FRAMEWORKS.iter().find(|(name, _)| *name == arguments.framework).map(|(_, lines)| *lines);
-    let code = filled(lines.unwrap_or_default(), &spec);
-    let fields =
-        serde_json::json!({"framework": arguments.framework, "queue": spec.source.queue.name, "code": code});
+        ),
+        Ownership::External => format!(
+            "note: the pipeline is External: if {queue:?} exists with other arguments, keep them in the declaration\n"
+        ),
+        Ownership::Shared => String::new(),
+    };
+    let _ = std::io::stderr().write_all(note.as_bytes());
+    let framework = FRAMEWORKS.iter().find(|(name, ..)| *name == arguments.framework);
+    let code =
+        framework.map(|(_, syntax, template)| render_template(template, *syntax, &spec)).unwrap_or_default();
+    let fields = serde_json::json!({"framework": arguments.framework, "queue": queue, "code": code});
     arguments.output.print(&fields, &code)
 }
 
@@ -116,24 +135,6 @@ async fn from_cluster(arguments: &ClientArguments) -> Result<RetryPipelineSpec, 
     Ok(answered(cluster.api::<RetryPipeline>().get(&arguments.pipeline)).await?.spec)
 }
 
-/// Inserts the queue's name. A line that ends with ` ---` separates parts for different places, and
-/// becomes an empty line.
-fn filled(lines: &str, spec: &RetryPipelineSpec) -> String {
-    let queue = quoted(&spec.source.queue.name);
-    let mut out = String::new();
-    for line in lines.lines() {
-        let line = if line.ends_with(" ---") { "" } else { line };
-        let _ = writeln!(out, "{}", line.replace("{queue}", &queue));
-    }
-    out
-}
-
-/// A name escaped for double quotes, which is the same in all of these languages.
-fn quoted(name: &str) -> String {
-    let text = serde_json::Value::from(name).to_string();
-    text[1..text.len() - 1].to_owned()
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -146,18 +147,6 @@ mod tests {
         let files = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
         let names: BTreeSet<String> =
             files.map(|path| path.file_stem().unwrap().to_str().unwrap().to_owned()).collect();
-        assert_eq!(names, FRAMEWORKS.iter().map(|(name, _)| (*name).to_owned()).collect());
-    }
-
-    #[test]
-    fn names_stay_names_in_code() {
-        let spec = |queue: &str| -> RetryPipelineSpec {
-            let source = serde_json::json!({"queue": {"name": queue}});
-            let broker = serde_json::json!({"secretRef": {"name": "s"}});
-            serde_json::from_value(serde_json::json!({"broker": broker, "source": source})).unwrap()
-        };
-        assert_eq!(filled("a(\"{queue}\")\n// ---\nb()", &spec("x")), "a(\"x\")\n\nb()\n");
-        assert_eq!(filled("\"{queue}\"", &spec("a\"b\\")), "\"a\\\"b\\\\\"\n");
-        assert_eq!(quoted("\""), "\\\"");
+        assert_eq!(names, FRAMEWORKS.iter().map(|(name, ..)| (*name).to_owned()).collect());
     }
 }

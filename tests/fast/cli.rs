@@ -251,6 +251,35 @@ fn the_operator_says_why_it_can_not_start() {
     );
 }
 
+#[rstest]
+#[case("Shared", "quorum", "The application may declare", true)]
+#[case("External", "classic", "The application must declare", true)]
+#[case("Managed", "quorum", "Switch off the framework's declaration", false)]
+fn the_code_for_a_client_follows_the_pipeline(
+    #[case] ownership: &str,
+    #[case] queue_type: &str,
+    #[case] advice: &str,
+    #[case] declares: bool,
+) {
+    let manifest = serde_json::json!({
+        "apiVersion": "redrive.dev/v1alpha1", "kind": "RetryPipeline", "metadata": {"name": "jobs"},
+        "spec": {
+            "broker": {"secretRef": {"name": "rabbit"}}, "deadLetter": {"name": "{queue}.failed"},
+            "source": {"ownership": ownership, "queue": {"name": "jobs", "type": queue_type}},
+        },
+    });
+    let print = |framework: &str| {
+        let arguments = ["client", "jobs", "-f", "-", "--for", framework];
+        redrive_with(&arguments, manifest.to_string().as_bytes(), &[]).out
+    };
+    let (code, contract) = (print("pika"), print("generic"));
+    let argument = format!(r#""x-queue-type": "{queue_type}""#);
+    assert_eq!((code.contains(&argument), code.contains("passive=True")), (declares, !declares), "{code}");
+    assert_eq!(contract.contains(&argument), declares, "{contract}");
+    assert!(contract.contains(advice) && contract.contains(r#""jobs.failed""#), "{contract}");
+    assert!(!contract.contains("Exchange"), "{contract}");
+}
+
 #[test]
 fn the_code_for_a_client_is_also_printed_as_json() {
     let arguments = ["client", "orders", "-f", "examples/orders.yaml", "--for", "pika", "-o", "json"];

@@ -152,7 +152,7 @@ fn printed(arguments: &[&str]) -> String {
 
 /// The rows of the table of client frameworks, cell by cell.
 fn frameworks(page: &str) -> Vec<Vec<&str>> {
-    let rows = page.lines().filter(|line| line.starts_with("| `") && !line.starts_with("| `--for`"));
+    let rows = page.lines().filter(|line| line.starts_with("| `") && line.contains("` | ["));
     rows.map(|row| row.trim_matches('|').split('|').map(str::trim).collect()).collect()
 }
 
@@ -160,9 +160,9 @@ fn frameworks(page: &str) -> Vec<Vec<&str>> {
 fn the_page_of_client_frameworks_shows_what_the_command_prints() {
     let page = read("docs/guides/frameworks.md");
     let pipeline = "{apiVersion: redrive.dev/v1alpha1, kind: RetryPipeline, metadata: {name: orders}, spec: \
-                    {broker: {secretRef: {name: s}}, source: {ownership: Shared, queue: {name: orders}}}}";
+                    {broker: {secretRef: {name: s}}, source: {ownership: Shared, queue: {name: orders.queue}}}}";
     let frameworks = frameworks(&page);
-    assert!(frameworks.len() >= 18, "{}", frameworks.len());
+    assert!(frameworks.len() >= 21, "{}", frameworks.len());
     for cells in frameworks {
         let name = cells[0].trim_matches('`');
         let mut client = command::redrive(&["client", "orders", "-f", "-", "--for", name]);
@@ -178,6 +178,12 @@ fn the_page_of_client_frameworks_shows_what_the_command_prints() {
         let added = printed.lines().filter(is_new).count();
         assert_eq!(cells[2], added.to_string(), "{name}");
     }
+}
+
+#[test]
+fn the_page_of_client_frameworks_shows_the_contract_of_the_readme() {
+    let contract = printed(&["client", "orders", "-f", "orders.yaml", "--for", "generic"]);
+    assert_eq!(block(&read("docs/guides/frameworks.md"), "text"), contract);
 }
 
 /// The lines of an application that give way to those of the command.

@@ -9,19 +9,15 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crate::support::world::World;
-
-/// Whose lines say what happens to a message that fails.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Lines {
-    OfTheQuickstart,
-    Ours,
-}
+use super::source::Source;
+use crate::support::world::{PASSWORD, World};
 
 /// Whether the handler still fails on some messages.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Release {
     Broken,
+    /// Broken, and started again whenever it ends.
+    Restarting,
     Repaired,
 }
 
@@ -40,29 +36,28 @@ pub(super) struct App {
 }
 
 impl App {
-    pub(super) fn start(world: &World, language: &str, name: &str, lines: Lines, release: Release) -> Self {
-        let project = Path::new(env!("CARGO_MANIFEST_DIR"));
+    /// Runs it as the world's broker user, which is not the user that publishes the test's messages.
+    pub(super) fn start(world: &World, source: &Source, release: Release) -> Self {
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(&world.namespace);
-        let ours = (lines == Lines::Ours).then(|| our_lines(name));
-        let source = project.join("tests/frameworks").join(language);
-        copy(&source.join(name), &directory, ours.as_deref());
+        source.write(&directory);
+        let (name, user) = (source.name, &world.namespace);
         let broker = &world.broker;
         let address = broker.amqp.strip_prefix("amqp://").unwrap();
         let (host, port) = address.rsplit_once(':').unwrap();
         let mut environment = BTreeMap::from([
-            ("AMQP_URL", format!("amqp://{}:{}@{address}/{}", broker.user, broker.password, world.vhost)),
+            ("AMQP_URL", format!("amqp://{user}:{PASSWORD}@{address}/{}", world.vhost)),
             ("AMQP_HOST", host.to_owned()),
             ("AMQP_PORT", port.to_owned()),
-            ("AMQP_USER", broker.user.clone()),
-            ("AMQP_PASSWORD", broker.password.clone()),
+            ("AMQP_USER", user.clone()),
+            ("AMQP_PASSWORD", PASSWORD.to_owned()),
             ("AMQP_VHOST", world.vhost.clone()),
         ]);
         if release == Release::Repaired {
             environment.insert("REPAIRED", "1".to_owned());
         }
-        let run = source.join("run");
+        let run = source.language.join("run");
         let mut starting = command(&run, name, &directory, &environment);
-        if lines == Lines::OfTheQuickstart {
+        if release == Release::Restarting {
             starting = restarting(&starting);
         }
         let mut child = starting.spawn().unwrap();
@@ -103,11 +98,6 @@ impl App {
             }
         }
         times
-    }
-
-    /// Whether it has printed this.
-    pub(super) fn has_said(&self, text: &str) -> bool {
-        self.output.lock().unwrap().iter().any(|(_, line)| line.contains(text))
     }
 
     /// The end of its output.
@@ -170,61 +160,4 @@ fn keep(stream: Box<dyn Read + Send>, output: Output) {
             output.lock().unwrap().push((Instant::now(), line));
         }
     });
-}
-
-/// What `redrive client --for NAME` prints for the queue of these tests.
-fn our_lines(name: &str) -> String {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/cli/client/frameworks");
-    let files = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
-    let file = files.into_iter().find(|path| path.file_stem().is_some_and(|stem| stem == name));
-    let text = fs::read_to_string(file.unwrap_or_else(|| panic!("no lines for {name}"))).unwrap();
-    text.replace("{queue}", super::QUEUE).replace("{dlq}", super::DLQ)
-}
-
-/// Copies the application's source, with our lines in the places of the quickstart's.
-fn copy(from: &Path, to: &Path, ours: Option<&str>) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap() {
-        let (path, name) = entry.map(|entry| (entry.path(), entry.file_name())).unwrap();
-        if path.is_dir() {
-            copy(&path, &to.join(name), ours);
-        } else {
-            let text = fs::read_to_string(&path).unwrap();
-            fs::write(to.join(name), ours.map_or_else(|| text.clone(), |ours| replaced(&text, ours)))
-                .unwrap();
-        }
-    }
-}
-
-/// Puts the parts of our text, which lines of `---` in a comment divide, one after the other between
-/// the marks, as deep as those stand.
-fn replaced(text: &str, ours: &str) -> String {
-    let mut parts = ours.split_inclusive('\n').fold(vec![String::new()], |mut parts, line| {
-        if line.trim_end().ends_with(" ---") {
-            parts.push(String::new());
-        } else {
-            parts.last_mut().unwrap().push_str(line);
-        }
-        parts
-    });
-    parts.reverse();
-    let (mut out, mut is_theirs) = (String::new(), false);
-    for line in text.lines() {
-        if line.contains("</quickstart>") {
-            is_theirs = false;
-        } else if line.contains("<quickstart>") {
-            let depth = &line[..line.len() - line.trim_start().len()];
-            let part = parts.pop().expect("a part for each mark");
-            for line in part.lines() {
-                out.push_str(format!("{depth}{line}").trim_end());
-                out.push('\n');
-            }
-            is_theirs = true;
-        } else if !is_theirs {
-            out.push_str(line);
-            out.push('\n');
-        }
-    }
-    assert!(parts.is_empty(), "a mark for each part");
-    out
 }

@@ -1,10 +1,11 @@
 //! Applications on popular client frameworks, as their quickstarts have them, on a pipeline's work
 //! queue: 20 messages, of which the handler always fails on 5.
 //!
-//! An application lies in `tests/frameworks/LANGUAGE/NAME`. What its quickstart has between
-//! `<quickstart>` and `</quickstart>` gives way to the lines that `redrive client --for NAME` prints.
+//! The vhosts keep RabbitMQ's default queue type, classic.
 
 mod app;
+mod recipes;
+mod source;
 mod table;
 
 use std::collections::BTreeMap;
@@ -15,54 +16,87 @@ use serde_json::{Value, json};
 
 use crate::support::eventually;
 use crate::support::eventually_within;
-use crate::support::world::{World, condition, describe, message};
-use app::{App, Lines, Release};
+use crate::support::world::{World, condition, describe, merge, message};
+use app::{App, Release};
+use source::Source;
 
-const QUEUE: &str = "orders";
-const DLQ: &str = "orders.dlq";
+const QUEUE: &str = "orders.queue";
+const DLQ: &str = "orders.queue.dlq";
 
-/// What the framework's consumers can read.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Messages {
-    /// The name of a message as its body.
-    Text,
-    /// The envelope of a NestJS event.
-    Nest,
-    /// What the framework's own publisher makes.
-    Own,
+async fn world(name: &str) -> World {
+    World::for_replays(&format!("fw-{name}")).await
 }
 
-/// A world with a vhost in which a queue that names no type becomes a quorum queue.
-async fn world(name: &str) -> World {
-    let world = World::for_replays(&format!("fw-{name}")).await;
-    world.broker.put(&["vhosts", &world.vhost], json!({"default_queue_type": "quorum"})).await;
-    world
+fn shared_queue() -> Value {
+    json!({"ownership": "Shared", "queue": {"name": QUEUE}})
 }
 
 /// A pipeline on the application's queue, with delays of one and two seconds.
 async fn pipeline(world: &World) {
-    let source = json!({
-        "ownership": "Shared", "queue": {"name": QUEUE}, "exchange": null, "bindings": null,
-    });
+    let source = json!({"ownership": "Shared", "exchange": null, "bindings": null});
     world.create_ready("orders", json!({"source": source})).await;
 }
 
-async fn publish(world: &World, app: &App, messages: Messages) {
-    if messages == Messages::Own {
-        return app.publish();
+/// Uses the framework's own publisher if the framework has a message format of its own.
+async fn publish(world: &World, app: &App, framework: &str) {
+    if ["celery", "dramatiq", "symfony"].contains(&framework) {
+        app.publish();
+    } else {
+        publish_with(world, framework, json!({})).await;
     }
+}
+
+/// Publishes the messages as the broker's administrator, in the framework's format and with these properties.
+async fn publish_with(world: &World, framework: &str, properties: Value) {
     for name in names() {
-        let (payload, kind) = match messages {
-            Messages::Nest => (json!({"pattern": "orders", "data": name}).to_string(), "application/json"),
-            Messages::Text | Messages::Own => (name.clone(), "text/plain"),
+        let envelope = match framework {
+            "celery" => Some(json!([[name], {}, {}])),
+            "dramatiq" => Some(json!({
+                "queue_name": QUEUE, "actor_name": "handle", "args": [name], "kwargs": {}, "options": {},
+                "message_id": name, "message_timestamp": 0,
+            })),
+            "golevelup" | "nestjs" => Some(json!({"pattern": "orders", "data": name})),
+            _ => None,
         };
-        let body = json!({
-            "properties": {"delivery_mode": 2, "message_id": name, "content_type": kind},
-            "routing_key": QUEUE, "payload": payload, "payload_encoding": "string",
+        let mut body = json!({
+            "properties": {
+                "delivery_mode": 2, "message_id": name,
+                "content_type": if envelope.is_some() { "application/json" } else { "text/plain" },
+            },
+            "routing_key": QUEUE, "payload_encoding": "string",
+            "payload": envelope.map_or_else(|| name.clone(), |envelope| envelope.to_string()),
         });
+        if framework == "celery" {
+            body["properties"]["headers"] = json!({"task": "app.handle", "id": name});
+        }
+        merge(&mut body["properties"], properties.clone());
         let answer = world.broker.post(&["exchanges", &world.vhost, "amq.default", "publish"], body).await;
         assert_eq!(answer["routed"], true);
     }
+}
+
+async fn until_declared(world: &World, app: &App, queue: &str) {
+    eventually_within(FIRST_START, "the application has declared its queue", async || {
+        if world.broker.exists("queues", &world.vhost, queue).await { Ok(()) } else { Err(app.said()) }
+    })
+    .await;
+}
+
+/// Waits until each message that fails was delivered so often and is in the DLQ, and no other message is left.
+async fn until_dead_lettered(world: &World, app: &App, attempts: usize) {
+    eventually_within(FIRST_START, "the application consumes", async || {
+        if app.deliveries().is_empty() { Err(app.said()) } else { Ok(()) }
+    })
+    .await;
+    eventually(&format!("each message that fails is delivered {attempts} times"), async || {
+        let seen = app.deliveries();
+        let is_too_often = seen.values().any(|times| *times > attempts);
+        assert!(!is_too_often, "{seen:?}\n{}", app.said());
+        if seen == deliveries(attempts) { Ok(()) } else { Err(format!("{seen:?}\n{}", app.said())) }
+    })
+    .await;
+    world.until_messages(&[(DLQ, 5), (QUEUE, 0)]).await;
+    assert_eq!(app.deliveries(), deliveries(attempts), "none comes again");
 }
 
 /// The first start of some applications downloads and builds them.
@@ -79,67 +113,72 @@ fn deliveries(of_bad: usize) -> BTreeMap<String, usize> {
     names().map(|name| (name.clone(), times(&name))).filter(|(_, times)| *times > 0).collect()
 }
 
+/// Defines a test that calls a function for each framework.
+macro_rules! for_each_framework {
+    ($test:ident, $check:ident) => {
+        #[rstest]
+        #[case::aio_pika("aio-pika")]
+        #[ignore = "make frameworks"]
+        #[case::amqp10_python("amqp10-python")]
+        #[case::celery("celery")]
+        #[case::dramatiq("dramatiq")]
+        #[case::faststream("faststream")]
+        #[case::kombu("kombu")]
+        #[case::pika("pika")]
+        #[case::amqplib("amqplib")]
+        #[case::golevelup("golevelup")]
+        #[case::nestjs("nestjs")]
+        #[case::rascal("rascal")]
+        #[ignore = "make frameworks"]
+        #[case::java_client("java-client")]
+        #[ignore = "make frameworks"]
+        #[case::quarkus("quarkus")]
+        #[ignore = "make frameworks"]
+        #[case::spring_boot("spring-boot")]
+        #[ignore = "make frameworks"]
+        #[case::spring_cloud_stream("spring-cloud-stream")]
+        #[ignore = "make frameworks"]
+        #[case::go_client("go-client")]
+        #[ignore = "make frameworks"]
+        #[case::watermill("watermill")]
+        #[ignore = "make frameworks"]
+        #[case::php_amqplib("php-amqplib")]
+        #[ignore = "make frameworks"]
+        #[case::symfony("symfony")]
+        #[ignore = "make frameworks"]
+        #[case::bunny("bunny")]
+        #[ignore = "make frameworks"]
+        #[case::lapin("lapin")]
+        #[tokio::test]
+        async fn $test(#[case] name: &'static str) {
+            $check(name).await;
+        }
+    };
+}
+
+for_each_framework!(with_our_lines_nothing_is_lost, check_shared_queue);
+for_each_framework!(a_managed_queue_is_consumed_without_a_declaration, check_managed_queue);
+for_each_framework!(a_classic_queue_with_special_characters_is_declared, check_classic_queue);
+
 /// The application comes first and declares its queue; with our lines all goes well, also a replay
 /// once it is repaired.
-#[rstest]
-#[case::aio_pika("python", "aio-pika", Messages::Text)]
-#[case::celery("python", "celery", Messages::Own)]
-#[case::dramatiq("python", "dramatiq", Messages::Own)]
-#[case::faststream("python", "faststream", Messages::Text)]
-#[case::pika("python", "pika", Messages::Text)]
-#[case::amqplib("javascript", "amqplib", Messages::Text)]
-#[case::golevelup("javascript", "golevelup", Messages::Nest)]
-#[case::nestjs("javascript", "nestjs", Messages::Nest)]
-#[ignore = "make frameworks"]
-#[case::java_client("java", "java-client", Messages::Text)]
-#[ignore = "make frameworks"]
-#[case::quarkus("java", "quarkus", Messages::Text)]
-#[ignore = "make frameworks"]
-#[case::spring_boot("java", "spring-boot", Messages::Text)]
-#[ignore = "make frameworks"]
-#[case::spring_cloud_stream("java", "spring-cloud-stream", Messages::Text)]
-#[ignore = "make frameworks"]
-#[case::go_client("go", "go-client", Messages::Text)]
-#[ignore = "make frameworks"]
-#[case::watermill("go", "watermill", Messages::Text)]
-#[ignore = "make frameworks"]
-#[case::php_amqplib("php", "php-amqplib", Messages::Text)]
-#[ignore = "make frameworks"]
-#[case::symfony("php", "symfony", Messages::Own)]
-#[ignore = "make frameworks"]
-#[case::bunny("ruby", "bunny", Messages::Text)]
-#[ignore = "make frameworks"]
-#[case::lapin("rust", "lapin", Messages::Text)]
-#[tokio::test]
-async fn with_our_lines_nothing_is_lost(
-    #[case] language: &str,
-    #[case] name: &str,
-    #[case] messages: Messages,
-) {
+async fn check_shared_queue(name: &'static str) {
     let mut world = world(name).await;
-    let broken = App::start(&world, language, name, Lines::Ours, Release::Broken);
-    eventually_within(FIRST_START, "the application has declared its queue", async || {
-        let is_there = world.broker.exists("queues", &world.vhost, QUEUE).await;
-        if is_there { Ok(()) } else { Err(broken.said()) }
-    })
-    .await;
+    let source = Source::with_printed_code(name, &shared_queue());
+    let broken = App::start(&world, &source, Release::Broken);
+    until_declared(&world, &broken, QUEUE).await;
+    assert_eq!(world.broker.queue(&world.vhost, QUEUE).await["type"], "quorum");
     world.start();
     pipeline(&world).await;
-    publish(&world, &broken, messages).await;
-    eventually("each message that fails is tried three times", async || {
-        let seen = broken.deliveries();
-        if seen == deliveries(3) { Ok(()) } else { Err(format!("{seen:?}\n{}", broken.said())) }
-    })
-    .await;
+    publish(&world, &broken, name).await;
+    until_dead_lettered(&world, &broken, 3).await;
     for pauses in broken.pauses() {
         // Its output may be read late.
         assert!(pauses[0] > Duration::from_millis(500) && pauses[1] > Duration::from_millis(1_500));
     }
-    world.until_messages(&[(DLQ, 5), (QUEUE, 0)]).await;
-    assert_eq!(broken.deliveries(), deliveries(3), "none comes again");
     broken.stop();
 
-    let repaired = App::start(&world, language, name, Lines::Ours, Release::Repaired);
+    let repaired = App::start(&world, &source, Release::Repaired);
     world.replay("r", json!({})).await;
     eventually("the repaired application handles what died", async || {
         let seen = repaired.deliveries();
@@ -159,8 +198,8 @@ async fn with_our_lines_nothing_is_lost(
         if is_there { Ok(()) } else { Err("not yet".to_owned()) }
     })
     .await;
-    let repaired = App::start(&world, language, name, Lines::Ours, Release::Repaired);
-    publish(&world, &repaired, messages).await;
+    let repaired = App::start(&world, &source, Release::Repaired);
+    publish(&world, &repaired, name).await;
     eventually("all messages are handled", async || {
         let seen = repaired.deliveries();
         if seen == deliveries(1) {
@@ -177,7 +216,38 @@ async fn with_our_lines_nothing_is_lost(
     world.leave().await;
 }
 
-/// What becomes of a message that fails where the quickstart is used as it is.
+/// Any declaration without the dead-letter arguments of a Managed queue would fail with 406.
+async fn check_managed_queue(name: &'static str) {
+    let mut world = world(&format!("{name}-managed")).await;
+    world.start();
+    // Symfony publishes to this exchange, and declares nothing.
+    let source = json!({
+        "queue": {"name": QUEUE}, "exchange": {"name": "orders", "type": "topic"},
+        "bindings": [{"exchange": "orders", "routingKey": "#"}],
+    });
+    world.create_ready("orders", json!({"source": source})).await;
+    let app = App::start(&world, &Source::with_printed_code(name, &source), Release::Broken);
+    publish(&world, &app, name).await;
+    until_dead_lettered(&world, &app, 3).await;
+    app.stop();
+    world.leave().await;
+}
+
+async fn check_classic_queue(name: &'static str) {
+    // These libraries restrict the characters of a name.
+    let is_restricted = ["aio-pika", "amqp10-python", "dramatiq", "faststream"].contains(&name);
+    let queue = if is_restricted { "other" } else { r#"a"b\c'$d #{e}${f}%g%é{dlq}"# };
+    let world = world(&format!("{name}-classic")).await;
+    let source = json!({"ownership": "External", "queue": {"name": queue, "type": "classic"}});
+    let app = App::start(&world, &Source::with_printed_code(name, &source), Release::Broken);
+    until_declared(&world, &app, queue).await;
+    let declared = world.broker.queue(&world.vhost, queue).await;
+    assert_eq!((&declared["type"], &declared["durable"]), (&json!("classic"), &json!(true)));
+    drop(app);
+    world.leave().await;
+}
+
+/// What becomes of a message that fails if only the declaration of the quickstart is changed.
 #[derive(Clone, Copy)]
 enum Without {
     /// The operator reports the mistake with this reason.
@@ -188,8 +258,10 @@ enum Without {
     Retried,
     /// The application runs on without a consumer.
     Stopped,
-    /// The broker refuses the application's declaration.
-    Refused,
+    /// It ends the process at each delivery, and blocks the messages behind it.
+    Blocking,
+    /// It waits in the framework's own delay queue.
+    RetriedByFramework,
     /// It is retried by the framework as well, each time as another message.
     Multiplied,
 }
@@ -202,7 +274,8 @@ impl Without {
             Self::Lost => "lost, which the broker can't show".to_owned(),
             Self::Retried => "retried".to_owned(),
             Self::Stopped => "lost, and the application consumes no more".to_owned(),
-            Self::Refused => "the application can't declare the queue (406)".to_owned(),
+            Self::Blocking => "ends the process again and again".to_owned(),
+            Self::RetriedByFramework => "retried by the framework, not by the pipeline".to_owned(),
             Self::Multiplied => "copied again and again".to_owned(),
         }
     }
@@ -220,7 +293,11 @@ impl Without {
             Self::Lost => seen.len() == 20 && waiting == 0 && dead == 0,
             Self::Retried => seen == deliveries(3) && dead == 5,
             Self::Stopped => !seen.is_empty() && waiting > 0 && count(&work, "consumers") == 0,
-            Self::Refused => waiting == 20 && app.has_said("PRECONDITION_FAILED"),
+            Self::Blocking => seen.get("bad-01").is_some_and(|times| *times > 3) && dead == 0,
+            Self::RetriedByFramework => {
+                let delayed = world.broker.totals(&world.vhost, &format!("{QUEUE}.DQ")).await;
+                count(&delayed, "messages") == 5 && waiting == 0 && dead == 0
+            }
             Self::Multiplied => dead > 5,
         };
         if holds {
@@ -231,49 +308,49 @@ impl Without {
     }
 }
 
-/// The pipeline comes first; the quickstart is used as it is, and what is wrong with it is reported
-/// where the broker can show it.
+/// The pipeline comes first. The quickstart has the printed declaration and its own handling of errors, and what
+/// is wrong with it is reported where the broker can show it.
 #[rstest]
-#[case::aio_pika("python", "aio-pika", Messages::Text, Without::Reported("Crashing"))]
-#[case::celery("python", "celery", Messages::Own, Without::Lost)]
-#[case::dramatiq("python", "dramatiq", Messages::Text, Without::Refused)]
-#[case::faststream("python", "faststream", Messages::Text, Without::Refused)]
-#[case::pika("python", "pika", Messages::Text, Without::Reported("Crashing"))]
-#[case::amqplib("javascript", "amqplib", Messages::Text, Without::Reported("Crashing"))]
-#[case::golevelup("javascript", "golevelup", Messages::Nest, Without::Reported("Requeueing"))]
-#[case::nestjs("javascript", "nestjs", Messages::Nest, Without::Reported("AutoAcknowledging"))]
+#[case::aio_pika("aio-pika", Without::Reported("Crashing"))]
 #[ignore = "make frameworks"]
-#[case::java_client("java", "java-client", Messages::Text, Without::Stopped)]
+#[case::amqp10_python("amqp10-python", Without::Blocking)]
+#[case::celery("celery", Without::Lost)]
+#[case::dramatiq("dramatiq", Without::RetriedByFramework)]
+#[case::faststream("faststream", Without::Retried)]
+#[case::kombu("kombu", Without::Reported("Crashing"))]
+#[case::pika("pika", Without::Reported("Crashing"))]
+#[case::amqplib("amqplib", Without::Reported("Crashing"))]
+#[case::golevelup("golevelup", Without::Reported("Requeueing"))]
+#[case::nestjs("nestjs", Without::Reported("AutoAcknowledging"))]
+#[case::rascal("rascal", Without::Reported("Crashing"))]
 #[ignore = "make frameworks"]
-#[case::quarkus("java", "quarkus", Messages::Text, Without::Retried)]
+#[case::java_client("java-client", Without::Stopped)]
 #[ignore = "make frameworks"]
-#[case::spring_boot("java", "spring-boot", Messages::Text, Without::Reported("Requeueing"))]
+#[case::quarkus("quarkus", Without::Retried)]
 #[ignore = "make frameworks"]
-#[case::spring_cloud_stream("java", "spring-cloud-stream", Messages::Text, Without::Lost)]
+#[case::spring_boot("spring-boot", Without::Reported("Requeueing"))]
 #[ignore = "make frameworks"]
-#[case::go_client("go", "go-client", Messages::Text, Without::Lost)]
+#[case::spring_cloud_stream("spring-cloud-stream", Without::Lost)]
 #[ignore = "make frameworks"]
-#[case::watermill("go", "watermill", Messages::Text, Without::Reported("Requeueing"))]
+#[case::go_client("go-client", Without::Lost)]
 #[ignore = "make frameworks"]
-#[case::php_amqplib("php", "php-amqplib", Messages::Text, Without::Reported("Crashing"))]
+#[case::watermill("watermill", Without::Reported("Requeueing"))]
 #[ignore = "make frameworks"]
-#[case::symfony("php", "symfony", Messages::Own, Without::Multiplied)]
+#[case::php_amqplib("php-amqplib", Without::Reported("Crashing"))]
 #[ignore = "make frameworks"]
-#[case::bunny("ruby", "bunny", Messages::Text, Without::Reported("NotSettling"))]
+#[case::symfony("symfony", Without::Multiplied)]
 #[ignore = "make frameworks"]
-#[case::lapin("rust", "lapin", Messages::Text, Without::Reported("Crashing"))]
+#[case::bunny("bunny", Without::Reported("NotSettling"))]
+#[ignore = "make frameworks"]
+#[case::lapin("lapin", Without::Reported("Crashing"))]
 #[tokio::test]
-async fn without_our_lines_the_mistake_is_reported(
-    #[case] language: &str,
-    #[case] name: &str,
-    #[case] messages: Messages,
-    #[case] expected: Without,
-) {
+async fn without_our_lines_the_mistake_is_reported(#[case] name: &'static str, #[case] expected: Without) {
     let mut world = world(&format!("{name}-wrong")).await;
     world.start();
     pipeline(&world).await;
-    let app = App::start(&world, language, name, Lines::OfTheQuickstart, Release::Broken);
-    publish(&world, &app, messages).await;
+    let app =
+        App::start(&world, &Source::with_printed_declaration(name, &shared_queue()), Release::Restarting);
+    publish(&world, &app, name).await;
     eventually_within(FIRST_START, "what the quickstart does", async || expected.is_seen(&world, &app).await)
         .await;
     app.stop();

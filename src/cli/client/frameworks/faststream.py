@@ -1,3 +1,4 @@
 from faststream.rabbit import QueueType, RabbitBroker, RabbitQueue
-# ---
-@broker.subscriber(RabbitQueue("{queue}", QueueType.QUORUM))
+
+[declare] @broker.subscriber(RabbitQueue("{queue}", QueueType.{TYPE}, durable=True, arguments={{arguments}}))
+[Managed] @broker.subscriber(RabbitQueue("{queue}", QueueType.{TYPE}, declare=False))

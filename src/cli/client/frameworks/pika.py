@@ -1,3 +1,6 @@
+[declare] channel.queue_declare("{queue}", durable=True, arguments={{arguments}})
+[Managed] channel.queue_declare("{queue}", passive=True)
+
 try:
     handle(body)
 except Exception:

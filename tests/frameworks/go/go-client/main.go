@@ -2,6 +2,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -10,10 +11,12 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
+var ErrInvalidOrder = errors.New("invalid order")
+
 func handle(body []byte) error {
 	fmt.Printf("GOT %s\n", body)
 	if strings.HasPrefix(string(body), "bad") && os.Getenv("REPAIRED") == "" {
-		return fmt.Errorf("can't handle %s", body)
+		return fmt.Errorf("can't handle %s: %w", body, ErrInvalidOrder)
 	}
 	return nil
 }
@@ -32,7 +35,9 @@ func main() {
 	failOnError(err, "Failed to open a channel")
 	defer ch.Close()
 
-	q, err := ch.QueueDeclare("orders", true, false, false, false, nil)
+	// <quickstart> 1 declaration
+	q, err := ch.QueueDeclare("orders.queue", true, false, false, false, nil)
+	// </quickstart>
 	failOnError(err, "Failed to declare a queue")
 	err = ch.Qos(1, 0, false)
 	failOnError(err, "Failed to set QoS")
@@ -42,7 +47,7 @@ func main() {
 	for d := range msgs {
 		if err := handle(d.Body); err != nil {
 			log.Print(err)
-			// <quickstart>
+			// <quickstart> 2
 			// </quickstart>
 		}
 		d.Ack(false)

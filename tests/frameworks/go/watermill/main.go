@@ -13,7 +13,7 @@ import (
 	"github.com/ThreeDotsLabs/watermill/message/router/plugin"
 )
 
-// <quickstart>
+// <quickstart> 1 2 3
 // </quickstart>
 
 func handle(msg *message.Message) error {
@@ -27,7 +27,9 @@ func handle(msg *message.Message) error {
 func main() {
 	logger := watermill.NewStdLogger(false, false)
 	amqpConfig := amqp.NewDurableQueueConfig(os.Getenv("AMQP_URL"))
-	// <quickstart>
+	// <quickstart> 4 declaration
+	// </quickstart>
+	// <quickstart> 5
 	// </quickstart>
 	subscriber, err := amqp.NewSubscriber(amqpConfig, logger)
 	if err != nil {
@@ -39,7 +41,7 @@ func main() {
 		panic(err)
 	}
 	router.AddPlugin(plugin.SignalsHandler)
-	router.AddConsumerHandler("orders", "orders", subscriber, handle)
+	router.AddConsumerHandler("orders", "orders.queue", subscriber, handle)
 	if err := router.Run(context.Background()); err != nil {
 		panic(err)
 	}

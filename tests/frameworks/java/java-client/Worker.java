@@ -1,3 +1,6 @@
+import java.util.*;
+import java.util.concurrent.atomic.AtomicBoolean;
+
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
@@ -6,17 +9,21 @@ import com.rabbitmq.client.DeliverCallback;
 /** A worker as in RabbitMQ's tutorial on work queues. */
 public class Worker {
 
+    static class InvalidOrder extends RuntimeException { }
+
     public static void main(String[] args) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(System.getenv("AMQP_URL"));
         Connection connection = factory.newConnection();
         Channel channel = connection.createChannel();
-        channel.queueDeclare("orders", true, false, false, null);
+        // <quickstart> 1 declaration
+        channel.queueDeclare("orders.queue", true, false, false, null);
+        // </quickstart>
         channel.basicQos(1);
 
         DeliverCallback deliverCallback = (consumerTag, delivery) -> {
             String message = new String(delivery.getBody(), "UTF-8");
-            // <quickstart>
+            // <quickstart> 2
             try {
                 doWork(message);
             } finally {
@@ -24,13 +31,13 @@ public class Worker {
             }
             // </quickstart>
         };
-        channel.basicConsume("orders", false, deliverCallback, consumerTag -> { });
+        channel.basicConsume("orders.queue", false, deliverCallback, consumerTag -> { });
     }
 
     private static void doWork(String task) {
         System.out.println("GOT " + task);
         if (task.startsWith("bad") && System.getenv("REPAIRED") == null) {
-            throw new IllegalArgumentException("can't handle " + task);
+            throw new InvalidOrder();
         }
     }
 }

@@ -2,22 +2,26 @@
 
 const amqp = require('amqplib');
 
-const queue = 'orders';
+const queue = 'orders.queue';
+
+class InvalidOrder extends Error {}
 
 async function handle(name) {
   console.log(`GOT ${name}`);
   if (name.startsWith('bad') && !process.env.REPAIRED) {
-    throw new Error(`can't handle ${name}`);
+    throw new InvalidOrder(`can't handle ${name}`);
   }
 }
 
 (async () => {
   const connection = await amqp.connect(process.env.AMQP_URL);
   const channel = await connection.createChannel();
+  // <quickstart> 1 declaration
   await channel.assertQueue(queue, { durable: true });
+  // </quickstart>
   channel.prefetch(1);
   await channel.consume(queue, async (message) => {
-    // <quickstart>
+    // <quickstart> 2
     await handle(message.content.toString());
     channel.ack(message);
     // </quickstart>

@@ -1,23 +1,33 @@
 // A service with one subscriber, as in the README of @golevelup/nestjs-rabbitmq.
 
-import { RabbitMQModule, RabbitSubscribe } from '@golevelup/nestjs-rabbitmq';
-import { Injectable, Module } from '@nestjs/common';
+import { AmqpConnection, RabbitMQModule, RabbitSubscribe } from '@golevelup/nestjs-rabbitmq';
+import { Inject, Injectable, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
+
+class InvalidOrder extends Error {}
+
+async function handle(name: string) {
+  console.log(`GOT ${name}`);
+  if (name.startsWith('bad') && !process.env.REPAIRED) {
+    throw new InvalidOrder(`can't handle ${name}`);
+  }
+}
 
 @Injectable()
 class MessagingService {
+  constructor(@Inject(AmqpConnection) private readonly amqpConnection: AmqpConnection) {}
+
   @RabbitSubscribe({
     exchange: 'exchange1',
     routingKey: 'subscribe-route',
-    queue: 'orders',
-    // <quickstart>
+    // <quickstart> 1 declaration
+    queue: 'orders.queue',
+    // </quickstart>
+    // <quickstart> 2
     // </quickstart>
   })
-  public async pubSubHandler(msg: { data: string }) {
-    console.log(`GOT ${msg.data}`);
-    if (msg.data.startsWith('bad') && !process.env.REPAIRED) {
-      throw new Error(`can't handle ${msg.data}`);
-    }
+  public async pubSubHandler(msg: { data: string }, message) {
+    await handle(msg.data);
   }
 }
 

@@ -6,15 +6,21 @@ import {
   Ctx, EventPattern, MicroserviceOptions, Payload, RmqContext, Transport,
 } from '@nestjs/microservices';
 
+class InvalidOrder extends Error {}
+
+async function handle(name: string) {
+  console.log(`GOT ${name}`);
+  if (name.startsWith('bad') && !process.env.REPAIRED) {
+    throw new InvalidOrder(`can't handle ${name}`);
+  }
+}
+
 @Controller()
 class OrdersController {
   @EventPattern('orders')
   async handle(@Payload() data: string, @Ctx() context: RmqContext) {
-    console.log(`GOT ${data}`);
-    if (data.startsWith('bad') && !process.env.REPAIRED) {
-      throw new Error(`can't handle ${data}`);
-    }
-    // <quickstart>
+    await handle(data);
+    // <quickstart> 3
     // </quickstart>
   }
 }
@@ -26,9 +32,11 @@ const app = await NestFactory.createMicroservice<MicroserviceOptions>(AppModule,
   transport: Transport.RMQ,
   options: {
     urls: [process.env.AMQP_URL],
-    queue: 'orders',
+    // <quickstart> 1 declaration
+    queue: 'orders.queue',
     queueOptions: { durable: true },
-    // <quickstart>
+    // </quickstart>
+    // <quickstart> 2
     // </quickstart>
   },
 });

@@ -3,7 +3,9 @@ framework:
         transports:
             async:
                 dsn: '%env(MESSENGER_TRANSPORT_DSN)%'
-                # <quickstart>
+                # <quickstart> 1 declaration
+                # </quickstart>
+                # <quickstart> 2
                 # </quickstart>
 
         routing:

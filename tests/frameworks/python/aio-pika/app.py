@@ -6,20 +6,26 @@ import os
 import aio_pika
 
 
+class InvalidOrder(Exception):
+    pass
+
+
 def handle(body):
     print(f"GOT {body.decode()}")
     if body.startswith(b"bad") and "REPAIRED" not in os.environ:
-        raise ValueError(f"can't handle {body.decode()}")
+        raise InvalidOrder(f"can't handle {body.decode()}")
 
 
 async def main():
     connection = await aio_pika.connect_robust(os.environ["AMQP_URL"])
     async with connection:
         channel = await connection.channel()
-        queue = await channel.declare_queue("orders", durable=True)
+        # <quickstart> 1 declaration
+        queue = await channel.declare_queue("orders.queue", durable=True)
+        # </quickstart>
         async with queue.iterator() as messages:
             async for message in messages:
-                # <quickstart>
+                # <quickstart> 2
                 async with message.process():
                     handle(message.body)
                 # </quickstart>

@@ -6,15 +6,25 @@ import sys
 from celery import Celery
 
 app = Celery("app", broker=os.environ["AMQP_URL"])
-# <quickstart>
+# <quickstart> 1 declaration
 # </quickstart>
+# <quickstart> 2
+# </quickstart>
+
+
+class InvalidOrder(Exception):
+    pass
+
+
+def process(name):
+    print(f"GOT {name}\n", end="")
+    if name.startswith("bad") and "REPAIRED" not in os.environ:
+        raise InvalidOrder(f"can't handle {name}")
 
 
 @app.task
 def handle(name):
-    print(f"GOT {name}\n", end="")
-    if name.startswith("bad") and "REPAIRED" not in os.environ:
-        raise ValueError(f"can't handle {name}")
+    process(name)
 
 
 if sys.argv[-1] == "publish":

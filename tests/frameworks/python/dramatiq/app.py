@@ -4,18 +4,30 @@ import os
 import sys
 
 import dramatiq
+import pika
 from dramatiq.brokers.rabbitmq import RabbitmqBroker
+from dramatiq.middleware import CurrentMessage
 
 dramatiq.set_broker(RabbitmqBroker(url=os.environ["AMQP_URL"]))
-
-
-# <quickstart>
-@dramatiq.actor(queue_name="orders")
+# <quickstart> 1 declaration
 # </quickstart>
-def handle(name):
+
+
+class InvalidOrder(Exception):
+    pass
+
+
+def process(name):
     print(f"GOT {name}\n", end="")
     if name.startswith("bad") and "REPAIRED" not in os.environ:
-        raise ValueError(f"can't handle {name}")
+        raise InvalidOrder(f"can't handle {name}")
+
+
+# <quickstart> 2
+@dramatiq.actor(queue_name="orders.queue")
+# </quickstart>
+def handle(name):
+    process(name)
 
 
 if sys.argv[-1] == "publish":

@@ -3,7 +3,8 @@
 import os
 
 from faststream import FastStream
-# <quickstart>
+from faststream.rabbit import Channel, RabbitMessage
+# <quickstart> 1 declaration
 from faststream.rabbit import RabbitBroker
 # </quickstart>
 
@@ -11,10 +12,18 @@ broker = RabbitBroker(os.environ["AMQP_URL"])
 app = FastStream(broker)
 
 
-# <quickstart>
-@broker.subscriber("orders")
-# </quickstart>
-async def handle(name: str):
+class InvalidOrder(Exception):
+    pass
+
+
+def process(name):
     print(f"GOT {name}")
     if name.startswith("bad") and "REPAIRED" not in os.environ:
-        raise ValueError(f"can't handle {name}")
+        raise InvalidOrder(f"can't handle {name}")
+
+
+# <quickstart> 2 declaration
+@broker.subscriber("orders.queue")
+# </quickstart>
+async def handle(name: str, message: RabbitMessage):
+    process(name)

@@ -5,14 +5,18 @@ import os
 import pika
 
 
+class InvalidOrder(Exception):
+    pass
+
+
 def handle(body):
     print(f"GOT {body.decode()}")
     if body.startswith(b"bad") and "REPAIRED" not in os.environ:
-        raise ValueError(f"can't handle {body.decode()}")
+        raise InvalidOrder(f"can't handle {body.decode()}")
 
 
 def callback(channel, method, properties, body):
-    # <quickstart>
+    # <quickstart> 2
     handle(body)
     channel.basic_ack(method.delivery_tag)
     # </quickstart>
@@ -20,7 +24,9 @@ def callback(channel, method, properties, body):
 
 connection = pika.BlockingConnection(pika.URLParameters(os.environ["AMQP_URL"]))
 channel = connection.channel()
-channel.queue_declare(queue="orders", durable=True)
+# <quickstart> 1 declaration
+channel.queue_declare(queue="orders.queue", durable=True)
+# </quickstart>
 channel.basic_qos(prefetch_count=1)
-channel.basic_consume(queue="orders", on_message_callback=callback)
+channel.basic_consume(queue="orders.queue", on_message_callback=callback)
 channel.start_consuming()

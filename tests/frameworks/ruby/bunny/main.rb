@@ -4,19 +4,23 @@ require 'bunny'
 
 $stdout.sync = true
 
+class InvalidOrder < StandardError; end
+
 def handle(payload)
   puts "GOT #{payload}"
-  raise "can't handle #{payload}" if payload.start_with?('bad') && !ENV['REPAIRED']
+  raise InvalidOrder, "can't handle #{payload}" if payload.start_with?('bad') && !ENV['REPAIRED']
 end
 
 conn = Bunny.new(ENV['AMQP_URL'])
 conn.start
 
 ch = conn.create_channel
-q  = ch.queue('orders', durable: true)
+# <quickstart> 1 declaration
+q  = ch.queue('orders.queue', durable: true)
+# </quickstart>
 q.subscribe(manual_ack: true, block: true) do |delivery_info, metadata, payload|
   handle(payload)
   ch.ack(delivery_info.delivery_tag)
-# <quickstart>
+# <quickstart> 2
 # </quickstart>
 end

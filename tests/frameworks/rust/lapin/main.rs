@@ -5,11 +5,22 @@ use lapin::{Connection, ConnectionProperties, options::*, types::FieldTable};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
+#[derive(Debug)]
+struct InvalidOrder;
+
+impl std::fmt::Display for InvalidOrder {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("invalid order")
+    }
+}
+
+impl std::error::Error for InvalidOrder {}
+
 fn handle(data: &[u8]) -> Result<()> {
     let name = std::str::from_utf8(data)?;
     println!("GOT {name}");
     if name.starts_with("bad") && std::env::var_os("REPAIRED").is_none() {
-        return Err(format!("can't handle {name}").into());
+        return Err(InvalidOrder.into());
     }
     Ok(())
 }
@@ -20,11 +31,13 @@ async fn main() -> Result<()> {
     let conn = Connection::connect(&addr, ConnectionProperties::default()).await?;
     let channel = conn.create_channel().await?;
 
-    channel.queue_declare("orders".into(), QueueDeclareOptions::durable(), FieldTable::default()).await?;
+    // <quickstart> 1 declaration
+    channel.queue_declare("orders.queue".into(), QueueDeclareOptions::durable(), FieldTable::default()).await?;
+    // </quickstart>
 
     let mut consumer = channel
         .basic_consume(
-            "orders".into(),
+            "orders.queue".into(),
             "my_consumer".into(),
             BasicConsumeOptions::default(),
             FieldTable::default(),
@@ -33,7 +46,7 @@ async fn main() -> Result<()> {
 
     while let Some(delivery) = consumer.next().await {
         let delivery = delivery?;
-        // <quickstart>
+        // <quickstart> 2
         handle(&delivery.data)?;
         // </quickstart>
         delivery.ack(BasicAckOptions::default()).await?;

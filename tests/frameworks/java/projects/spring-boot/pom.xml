@@ -10,6 +10,7 @@
   <groupId>com.example</groupId>
   <artifactId>orders</artifactId>
   <version>1</version>
+  <packaging>pom</packaging>
   <dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>
@@ -17,11 +18,18 @@
     </dependency>
   </dependencies>
   <build>
-    <finalName>app</finalName>
     <plugins>
       <plugin>
-        <groupId>org.springframework.boot</groupId>
-        <artifactId>spring-boot-maven-plugin</artifactId>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <version>3.11.0</version>
+        <executions>
+          <execution>
+            <phase>package</phase>
+            <goals>
+              <goal>copy-dependencies</goal>
+            </goals>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

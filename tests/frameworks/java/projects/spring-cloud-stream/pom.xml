@@ -10,6 +10,7 @@
   <groupId>com.example</groupId>
   <artifactId>orders</artifactId>
   <version>1</version>
+  <packaging>pom</packaging>
   <dependencyManagement>
     <dependencies>
       <!-- It brings Spring Cloud Stream 5.1.0. -->
@@ -29,11 +30,18 @@
     </dependency>
   </dependencies>
   <build>
-    <finalName>app</finalName>
     <plugins>
       <plugin>
-        <groupId>org.springframework.boot</groupId>
-        <artifactId>spring-boot-maven-plugin</artifactId>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <version>3.11.0</version>
+        <executions>
+          <execution>
+            <phase>package</phase>
+            <goals>
+              <goal>copy-dependencies</goal>
+            </goals>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

@@ -1,0 +1,168 @@
+//! Fills in the template of a client framework for one pipeline.
+//!
+//! A line that starts with a tag is printed only if the tag applies: `[Managed]`, `[Shared]` and `[External]` for
+//! that ownership, `[declare]` if the application may declare the work queue, and `[exchange]` if the pipeline has
+//! an exchange. Empty lines separate the parts that belong in different places of an application.
+
+use std::fmt::Write as _;
+
+use serde_json::Value;
+
+use crate::api::{Ownership, RetryPipelineSpec};
+
+const QUEUE_TYPE: &str = "x-queue-type";
+
+/// How a template writes names and queue arguments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum TemplateSyntax {
+    /// Strings and maps as in JSON: Python, JavaScript, Go and plain text.
+    Json,
+    /// Keyword arguments of a queue specification, whose class gives the type.
+    Amqp10Python,
+    Java,
+    Php,
+    Quarkus,
+    Ruby,
+    Rust,
+    SpringCloudStream,
+    Symfony,
+}
+
+impl TemplateSyntax {
+    /// Escapes a name for double quotes, or for a value in a `.properties` file.
+    fn escape(self, name: &str) -> String {
+        // Valid names contain no control characters.
+        let quoted = name.replace('\\', r"\\").replace('"', r#"\""#);
+        match self {
+            Self::Json | Self::Amqp10Python | Self::Java | Self::Rust => quoted,
+            Self::Php => quoted.replace('$', r"\$"),
+            Self::Ruby => quoted.replace('#', r"\#"),
+            Self::Symfony => quoted.replace('%', "%%"),
+            Self::Quarkus => escape_property(&name.replace('$', r"\$")),
+            Self::SpringCloudStream => escape_property(&name.replace("${", r"\${")),
+        }
+    }
+
+    fn format_arguments(self, arguments: &[(&str, Value)]) -> String {
+        let separator = match self {
+            Self::Amqp10Python => "",
+            Self::Quarkus | Self::Rust | Self::SpringCloudStream => "\n",
+            Self::Json | Self::Java | Self::Php | Self::Ruby | Self::Symfony => ", ",
+        };
+        let formatted = arguments.iter().map(|(key, value)| self.format_argument(key, value));
+        formatted.collect::<Vec<_>>().join(separator)
+    }
+
+    /// Values are strings or integers, and never user text.
+    fn format_argument(self, key: &str, value: &Value) -> String {
+        const BINDING: &str = "spring.cloud.stream.rabbit.bindings.handle-in-0.consumer";
+        let option = key.trim_start_matches("x-");
+        let unquoted = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        match self {
+            Self::Json | Self::Symfony => format!("\"{key}\": {value}"),
+            Self::Php | Self::Ruby => format!("\"{key}\" => {value}"),
+            Self::Java => format!("\"{key}\", {value}"),
+            Self::Rust => {
+                let variant = if value.is_string() { "LongString" } else { "LongInt" };
+                let value = if value.is_string() { format!("{value}.into()") } else { unquoted };
+                format!("arguments.insert(\"{key}\".into(), lapin::types::AMQPValue::{variant}({value}));")
+            }
+            Self::Amqp10Python if key == QUEUE_TYPE => String::new(),
+            Self::Amqp10Python => format!(", {}={value}", option.replace('-', "_")),
+            Self::Quarkus => format!("mp.messaging.incoming.requests.queue.{key}={unquoted}"),
+            Self::SpringCloudStream if key == QUEUE_TYPE => {
+                format!("{BINDING}.quorum.enabled={}", value == "quorum")
+            }
+            Self::SpringCloudStream => format!("{BINDING}.{option}={unquoted}"),
+        }
+    }
+}
+
+/// Spring reads `.properties` files as ISO 8859-1, so only ASCII is written as it is.
+fn escape_property(value: &str) -> String {
+    let mut escaped = String::new();
+    for unit in value.replace('\\', r"\\").encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte) if byte.is_ascii() => escaped.push(byte.into()),
+            _ => _ = write!(escaped, "\\u{unit:04x}"),
+        }
+    }
+    escaped
+}
+
+/// The arguments with which an application declares the work queue. A policy sets everything else.
+fn queue_arguments(spec: &RetryPipelineSpec) -> Vec<(&'static str, Value)> {
+    vec![(QUEUE_TYPE, spec.source.queue.queue_type().as_str().into())]
+}
+
+pub(super) fn render_template(template: &str, syntax: TemplateSyntax, spec: &RetryPipelineSpec) -> String {
+    let source = &spec.source;
+    let queue_type = source.queue.queue_type();
+    let exchange = source.exchange.as_ref();
+    let placeholders = [
+        ("{queue}", syntax.escape(&source.queue.name)),
+        ("{dlq}", syntax.escape(&spec.dead_letter_name())),
+        ("{arguments}", syntax.format_arguments(&queue_arguments(spec))),
+        ("{type}", queue_type.as_str().to_owned()),
+        ("{Type}", format!("{queue_type:?}")),
+        ("{TYPE}", queue_type.as_str().to_uppercase()),
+        ("{exchange}", exchange.map(|exchange| syntax.escape(&exchange.name)).unwrap_or_default()),
+        ("{exchange type}", exchange.map_or("", |exchange| exchange.type_.as_str()).to_owned()),
+    ];
+    let applies = |tag: &str| match tag {
+        "declare" => source.ownership() != Ownership::Managed,
+        "exchange" => exchange.is_some(),
+        ownership => ownership == format!("{:?}", source.ownership()),
+    };
+    let mut code = String::new();
+    for line in template.lines() {
+        let line = match line.strip_prefix('[').and_then(|tagged| tagged.split_once(']')) {
+            Some((tag, rest)) if applies(tag) => rest.strip_prefix(' ').unwrap_or(rest),
+            Some(_) => continue,
+            None => line,
+        };
+        // One pass, because a name may contain a placeholder.
+        for piece in line.split_inclusive('}') {
+            let filled =
+                placeholders.iter().find_map(|(name, value)| Some((piece.strip_suffix(name)?, value)));
+            code.extend(filled.map_or([piece, ""], |(before, value)| [before, value.as_str()]));
+        }
+        code.push('\n');
+    }
+    code
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+    use serde_json::json;
+
+    use super::*;
+
+    #[rstest]
+    #[case(TemplateSyntax::Json, r#"\"\\$a#{b}${c}%é{dlq}"#)]
+    #[case(TemplateSyntax::Php, r#"\"\\\$a#{b}\${c}%é{dlq}"#)]
+    #[case(TemplateSyntax::Ruby, r#"\"\\$a\#{b}${c}%é{dlq}"#)]
+    #[case(TemplateSyntax::Symfony, r#"\"\\$a#{b}${c}%%é{dlq}"#)]
+    #[case(TemplateSyntax::Quarkus, r#""\\\\$a#{b}\\${c}%\u00e9{dlq}"#)]
+    #[case(TemplateSyntax::SpringCloudStream, r#""\\$a#{b}\\${c}%\u00e9{dlq}"#)]
+    fn a_queue_name_stays_a_string(#[case] syntax: TemplateSyntax, #[case] expected: &str) {
+        let source = json!({"queue": {"name": r#""\$a#{b}${c}%é{dlq}"#}});
+        let spec = serde_json::from_value(json!({"broker": {"secretRef": {"name": "s"}}, "source": source}));
+        assert_eq!(render_template("{queue}", syntax, &spec.unwrap()), format!("{expected}\n"));
+    }
+
+    #[rstest]
+    #[case(TemplateSyntax::Json, r#""x-queue-type": "classic", "x-max-priority": 5"#)]
+    #[case(TemplateSyntax::Ruby, r#""x-queue-type" => "classic", "x-max-priority" => 5"#)]
+    #[case(TemplateSyntax::Java, r#""x-queue-type", "classic", "x-max-priority", 5"#)]
+    #[case(TemplateSyntax::Amqp10Python, ", max_priority=5")]
+    #[case(TemplateSyntax::Rust, "AMQPValue::LongInt(5));")]
+    #[case(TemplateSyntax::Quarkus, "=classic\nmp.messaging.incoming.requests.queue.x-max-priority=5")]
+    #[case(TemplateSyntax::SpringCloudStream, ".consumer.max-priority=5")]
+    fn a_number_stays_a_number(#[case] syntax: TemplateSyntax, #[case] end: &str) {
+        let formatted =
+            syntax.format_arguments(&[(QUEUE_TYPE, json!("classic")), ("x-max-priority", json!(5))]);
+        assert!(formatted.ends_with(end), "{formatted}");
+    }
+}

@@ -1,0 +1,42 @@
+package orders;
+
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+import org.springframework.amqp.core.MessageDeliveryMode;
+import org.springframework.amqp.rabbit.connection.CorrelationData;
+import org.springframework.amqp.rabbit.core.RabbitTemplate;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.context.annotation.Bean;
+import org.springframework.integration.StaticMessageHeaderAccessor;
+import org.springframework.messaging.Message;
+
+/** An application with one consumer, as in the quick start of Spring Cloud Stream. */
+@SpringBootApplication
+public class Application {
+
+    static class InvalidOrder extends RuntimeException { }
+
+    @Autowired
+    private RabbitTemplate template;
+
+    public static void main(String[] args) {
+        SpringApplication.run(Application.class, args);
+    }
+
+    private static void doWork(String name) {
+        System.out.println("GOT " + name);
+        if (name.startsWith("bad") && System.getenv("REPAIRED") == null) {
+            throw new InvalidOrder();
+        }
+    }
+
+    @Bean
+    public Consumer<Message<String>> handle() {
+        return message -> {
+            doWork(message.getPayload());
+        };
+    }
+}

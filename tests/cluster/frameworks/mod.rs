@@ -308,6 +308,19 @@ impl Without {
     }
 }
 
+/// The delivery limit can end a requeue loop within a second. The operator notices the loop only if it has read
+/// the queue's statistics before.
+async fn until_statistics_are_read(world: &World) {
+    let reads =
+        || world.proxy.seen().iter().filter(|seen| seen.path.contains("message_stats.redeliver")).count();
+    // The first read may belong to a poll that began without the pipeline.
+    let wanted = reads() + 2;
+    eventually("the operator has read the statistics", async || {
+        if reads() >= wanted { Ok(()) } else { Err(format!("{} of {wanted} reads", reads())) }
+    })
+    .await;
+}
+
 /// The pipeline comes first. The quickstart has the printed declaration and its own handling of errors, and what
 /// is wrong with it is reported where the broker can show it.
 #[rstest]
@@ -348,6 +361,9 @@ async fn without_our_lines_the_mistake_is_reported(#[case] name: &'static str, #
     let mut world = world(&format!("{name}-wrong")).await;
     world.start();
     pipeline(&world).await;
+    if matches!(expected, Without::Reported("Requeueing")) {
+        until_statistics_are_read(&world).await;
+    }
     let app =
         App::start(&world, &Source::with_printed_declaration(name, &shared_queue()), Release::Restarting);
     publish(&world, &app, name).await;

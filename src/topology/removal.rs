@@ -16,7 +16,7 @@ use super::ownership::{
 };
 use super::plan::{Plan, Stage, Step};
 use super::spec::Identity;
-pub(super) use obsolete::{Obsolete, is_replaced, wanted_keys};
+pub(super) use obsolete::{Obsolete, is_half_made, is_replaced, wanted_keys};
 use references::RemovedObjects;
 
 /// What a removal needs to know; never a valid specification.

@@ -7,7 +7,7 @@ use redrive::topology::names::replay_lock;
 use redrive::topology::observed::Leaderless::{self, NeverElected, NotStarted, Undecided};
 use redrive::topology::ownership::RecordState;
 use redrive::topology::plan::{BlockedBy, Plan, Step};
-use redrive::topology::spec::{Mode, PipelineSpec, SourceOwnership};
+use redrive::topology::spec::{Delays, Mode, PipelineSpec, SourceOwnership};
 use rstest::rstest;
 
 use crate::lab::{Lab, checked, orders};
@@ -165,6 +165,18 @@ fn queues_in_use_are_verified_only_while_dead_letters_are_stuck_or_moved() {
     assert_eq!(verified(&lab, &renamed, ""), ["orders.failed".to_owned()].into());
     lab.world.observed.leaderless.insert("orders.failed".into(), NeverElected);
     assert_eq!(lab.diff(&checked(&renamed)).plan.moves, []);
+}
+
+#[test]
+fn routing_whose_declaration_was_interrupted_is_no_conflict_once_the_status_is_lost() {
+    let edited = checked(&with(|spec| spec.delays = Delays::List(vec![1_000, 2_000, 3_000])));
+    for writes in 1..30 {
+        let mut lab = Lab::with(NEW, &checked(&orders()));
+        lab.crash(&edited, writes, false);
+        (lab.inventory, lab.applied) = ([].into(), None);
+        let plan = lab.settle(&edited).plan;
+        assert!(plan.is_empty(), "after {writes} writes: {plan}");
+    }
 }
 
 #[test]

@@ -9,6 +9,7 @@ use std::fmt::Write as _;
 use serde_json::Value;
 
 use crate::api::{Ownership, RetryPipelineSpec};
+use crate::topology::diff::PRIORITIES;
 
 const QUEUE_TYPE: &str = "x-queue-type";
 
@@ -92,7 +93,9 @@ fn escape_property(value: &str) -> String {
 
 /// The arguments with which an application declares the work queue. A policy sets everything else.
 fn queue_arguments(spec: &RetryPipelineSpec) -> Vec<(&'static str, Value)> {
-    vec![(QUEUE_TYPE, spec.source.queue.queue_type().as_str().into())]
+    let queue = &spec.source.queue;
+    let priorities = queue.max_priority.map(|highest| (PRIORITIES, highest.into()));
+    [(QUEUE_TYPE, queue.queue_type().as_str().into())].into_iter().chain(priorities).collect()
 }
 
 pub(super) fn render_template(template: &str, syntax: TemplateSyntax, spec: &RetryPipelineSpec) -> String {

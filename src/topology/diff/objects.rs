@@ -6,7 +6,7 @@ use super::super::names::{OWNER_EXCHANGE, replaced_queue};
 use super::super::observed::ObservedQueue;
 use super::super::ownership::{self, MarkerOwnership, RecordState, describe, marker_ownership, markers_of};
 use super::super::plan::{BlockedBy, Stage, Step};
-use super::super::removal::is_replaced;
+use super::super::removal::{is_half_made, is_replaced};
 use super::DiffBuilder;
 use super::leaderless::NO_RESPONSE;
 use super::mismatch::{
@@ -213,10 +213,13 @@ impl DiffBuilder<'_> {
         let equal = existing.mismatches.is_empty();
         let known = self.known(&existing.key);
         let recorded = matches!(known, Some(RecordState::Created | RecordState::Adopted));
-        let is_routing = existing.role.is_none() && !existing.shared;
-        let is_unused = existing.untouched
-            && (known == Some(RecordState::Intended)
-                || (known == Some(RecordState::Created) && equal && is_routing));
+        // The record of its declaration may be lost, or be that of an earlier one.
+        let is_routing = !existing.shared && matches!(existing.role, None | Some(QueuePurpose::Retry { .. }));
+        let is_unused = (known == Some(RecordState::Intended) && existing.untouched)
+            || (equal
+                && is_routing
+                && known != Some(RecordState::Adopted)
+                && is_half_made(self.context, &existing.object));
         let is_as_before_edit =
             || existing.role.is_some() && is_replaced(self.context, existing.object.name()) == Some(false);
         let ours = |adopted: bool| {
@@ -244,8 +247,7 @@ impl DiffBuilder<'_> {
                 ObjectOwner::NotResponding
             }
             MarkerOwnership::Unmarked if !(equal || recorded && is_as_before_edit()) => ObjectOwner::Unequal,
-            // Redrive declared it a moment ago, and was killed before it wrote the marker. After a repair only an exchange
-            // of the routing is assumed to be that one: it can't take messages with it when it is deleted.
+            // Redrive declared it, and was interrupted before it wrote the marker.
             MarkerOwnership::Unmarked if is_unused => ours(false),
             // Another user deleted and declared it again, or removed the marker: it is used, but Redrive deletes
             // nothing without proof of ownership.

@@ -168,7 +168,9 @@ impl Obsolete<'_> {
                 let steps = markers.map(|marker| Step::Unmark(marker.clone())).collect();
                 Err(ObsoleteDecision::Remove(Stage::Unbind, steps))
             }
-            MarkerOwnership::Unmarked if state == RecordState::Intended && self.is_half_made(object) => {
+            MarkerOwnership::Unmarked
+                if state == RecordState::Intended && is_half_made(self.context, object) =>
+            {
                 Err(ObsoleteDecision::Mark(marker(us, object.clone()), Vec::new()))
             }
             _ => Err(ObsoleteDecision::Forget),
@@ -207,26 +209,6 @@ impl Obsolete<'_> {
             && ["x-delivery-limit", "x-dead-letter-exchange"]
                 .iter()
                 .any(|key| queue.arguments.contains_key(*key))
-    }
-
-    /// Whether nobody but this pipeline can have declared an object, and nobody can
-    /// have used it: an unused exchange or queue that leads to our own routing.
-    fn is_half_made(&self, object: &Destination) -> bool {
-        let observed = self.context.observed;
-        let names = self.context.pipeline.names();
-        let leads_to_us = |arguments: &Args, key: &str| matches!(arguments.get(key), Some(Arg::Str(target)) if names.is_reserved(target));
-        let unbound = observed.bindings_to(object).next().is_none();
-        let ours = match object {
-            Destination::Exchange(name) => observed.exchanges.get(name).is_some_and(|found| {
-                (found.internal || names.replays().as_ref() == Some(name))
-                    && observed.bindings_from(name).next().is_none()
-                    && (names.is_reserved(name) || leads_to_us(&found.arguments, "alternate-exchange"))
-            }),
-            Destination::Queue(name) => observed.queues.get(name).is_some_and(|found| {
-                found.totals.messages == Some(0) && leads_to_us(&found.arguments, "x-dead-letter-exchange")
-            }),
-        };
-        unbound && ours
     }
 
     fn decide_queue_removal(&self, name: &str, state: RecordState) -> ObsoleteDecision {
@@ -305,6 +287,26 @@ impl Obsolete<'_> {
         }
         ObsoleteDecision::Remove(Stage::Unbind, vec![Step::Unbind(binding)])
     }
+}
+
+/// Whether only this pipeline can have declared an object, and no client can have used it: an unbound exchange or
+/// empty queue that leads to its own routing.
+pub(in crate::topology) fn is_half_made(context: &ComparisonInput<'_>, object: &Destination) -> bool {
+    let observed = context.observed;
+    let names = context.pipeline.names();
+    let leads_to_us = |arguments: &Args, key: &str| matches!(arguments.get(key), Some(Arg::Str(target)) if names.is_reserved(target));
+    let unbound = observed.bindings_to(object).next().is_none();
+    let ours = match object {
+        Destination::Exchange(name) => observed.exchanges.get(name).is_some_and(|found| {
+            (found.internal || names.replays().as_ref() == Some(name))
+                && observed.bindings_from(name).next().is_none()
+                && (names.is_reserved(name) || leads_to_us(&found.arguments, "alternate-exchange"))
+        }),
+        Destination::Queue(name) => observed.queues.get(name).is_some_and(|found| {
+            found.totals.messages == Some(0) && leads_to_us(&found.arguments, "x-dead-letter-exchange")
+        }),
+    };
+    unbound && ours
 }
 
 /// Whether a queue differs from the one that the specification applied last asks for, if that is known.

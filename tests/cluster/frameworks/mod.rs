@@ -238,11 +238,13 @@ async fn check_classic_queue(name: &'static str) {
     let is_restricted = ["aio-pika", "amqp10-python", "dramatiq", "faststream"].contains(&name);
     let queue = if is_restricted { "other" } else { r#"a"b\c'$d #{e}${f}%g%é{dlq}"# };
     let world = world(&format!("{name}-classic")).await;
-    let source = json!({"ownership": "External", "queue": {"name": queue, "type": "classic"}});
+    let source =
+        json!({"ownership": "External", "queue": {"name": queue, "type": "classic", "maxPriority": 5}});
     let app = App::start(&world, &Source::with_printed_code(name, &source), Release::Broken);
     until_declared(&world, &app, queue).await;
     let declared = world.broker.queue(&world.vhost, queue).await;
     assert_eq!((&declared["type"], &declared["durable"]), (&json!("classic"), &json!(true)));
+    assert_eq!(declared["arguments"]["x-max-priority"], 5);
     drop(app);
     world.leave().await;
 }

@@ -228,9 +228,13 @@ async fn take(world: &mut World, step: Step) {
             // would report a conflict until it may adopt them.
             eventually("the ownership markers exist", async || {
                 let bindings = world.broker.bindings(&world.vhost).await;
-                let is_marked = bindings
-                    .iter()
-                    .any(|binding| binding.starts_with("binding redrive.owner -> orders.queue ["));
+                let mut queues = world.broker.names("queues", &world.vhost).await;
+                queues.retain(|name| !name.contains(".retry.") && !name.ends_with(".moving"));
+                let has_marker = |queue: &String| {
+                    let marker = format!("binding redrive.owner -> {queue} [");
+                    bindings.iter().any(|binding| binding.starts_with(&marker))
+                };
+                let is_marked = queues.iter().any(|name| name == SOURCE) && queues.iter().all(has_marker);
                 if is_marked { Ok(()) } else { Err(bindings.join("\n")) }
             })
             .await;

@@ -179,6 +179,31 @@ fn routing_whose_declaration_was_interrupted_is_no_conflict_once_the_status_is_l
     }
 }
 
+#[rstest]
+#[case::another_name(|spec: &mut PipelineSpec| spec.dead_letter.template = "{queue}.failed".into())]
+#[case::temporary_queue(|spec: &mut PipelineSpec| spec.dead_letter.kind = QueueType::Classic)]
+fn a_queue_whose_declaration_was_interrupted_goes_when_its_edit_is_reverted(
+    #[case] edit: fn(&mut PipelineSpec),
+) {
+    let mut lab = Lab::with(NEW, &checked(&orders()));
+    let before = lab.world.observed.queues.clone();
+    lab.crash(&checked(&with(edit)), 1, false);
+    assert_eq!(lab.world.observed.queues.len(), before.len() + 1);
+    lab.settle(&checked(&orders()));
+    assert_eq!(lab.world.observed.queues, before);
+}
+
+#[test]
+fn a_temporary_queue_without_a_leader_is_recreated_once_the_status_is_lost() {
+    let edited = checked(&with(|spec| spec.dead_letter.kind = QueueType::Classic));
+    let mut lab = Lab::with(NEW, &checked(&orders()));
+    lab.crash(&edited, 1, false);
+    (lab.inventory, lab.applied) = ([].into(), None);
+    assert_eq!(lab.diff(&edited).plan.blocked, []);
+    lab.world.observed.leaderless.insert("orders.dlq.moving".into(), NotStarted);
+    assert_eq!(lab.diff(&edited).plan.draining, ["orders.dlq.moving"]);
+}
+
 #[test]
 fn a_queue_is_not_deleted_under_a_replay() {
     let mut lab = Lab::with(NEW, &checked(&with(|spec| spec.dead_letter.parking_lot = true)));

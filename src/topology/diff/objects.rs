@@ -214,10 +214,12 @@ impl DiffBuilder<'_> {
         let known = self.known(&existing.key);
         let recorded = matches!(known, Some(RecordState::Created | RecordState::Adopted));
         // The record of its declaration may be lost, or be that of an earlier one.
-        let is_routing = !existing.shared && matches!(existing.role, None | Some(QueuePurpose::Retry { .. }));
+        let is_internal = !existing.shared
+            && (matches!(existing.role, None | Some(QueuePurpose::Retry { .. }))
+                || replaced_queue(existing.object.name()).is_some());
         let is_unused = (known == Some(RecordState::Intended) && existing.untouched)
             || (equal
-                && is_routing
+                && is_internal
                 && known != Some(RecordState::Adopted)
                 && is_half_made(self.context, &existing.object));
         let is_as_before_edit =

@@ -6,7 +6,7 @@ use super::super::desired::Desired;
 use super::super::diff::{ComparisonInput, mismatches_in_role};
 use super::super::generations;
 use super::super::model::{Arg, Args, Binding, BindingSpec, Destination, ObjectKey, Policy};
-use super::super::names::{OWNER_EXCHANGE, exact_pattern, replay_lock};
+use super::super::names::{OWNER_EXCHANGE, exact_pattern, replaced_queue, replay_lock};
 use super::super::observed::Observed;
 use super::super::ownership::{
     Inventory, MarkerOwnership, RecordState, adopted_marker, marker, marker_ownership, markers_of,
@@ -168,8 +168,10 @@ impl Obsolete<'_> {
                 let steps = markers.map(|marker| Step::Unmark(marker.clone())).collect();
                 Err(ObsoleteDecision::Remove(Stage::Unbind, steps))
             }
+            // Its declaration was interrupted before the marker. Left alone, it would be a conflict for a later edit.
             MarkerOwnership::Unmarked
-                if state == RecordState::Intended && is_half_made(self.context, object) =>
+                if state == RecordState::Intended
+                    && (is_half_made(self.context, object) || self.is_unused_queue(object)) =>
             {
                 Err(ObsoleteDecision::Mark(marker(us, object.clone()), Vec::new()))
             }
@@ -195,6 +197,13 @@ impl Obsolete<'_> {
                 && queue.arguments.get("x-dead-letter-exchange").is_none_or(is_return_exchange)
                 && !ownership.has_others()
         })
+    }
+
+    fn is_unused_queue(&self, object: &Destination) -> bool {
+        let observed = self.context.observed;
+        let is_empty =
+            observed.queues.get(object.name()).is_some_and(|found| found.totals.messages == Some(0));
+        matches!(object, Destination::Queue(_)) && is_empty && observed.bindings_to(object).len() == 0
     }
 
     /// Whether a queue is as Redrive declared it, as far as that can be known.
@@ -290,7 +299,7 @@ impl Obsolete<'_> {
 }
 
 /// Whether only this pipeline can have declared an object, and no client can have used it: an unbound exchange or
-/// empty queue that leads to its own routing.
+/// empty queue that leads to its own routing, or an empty temporary queue.
 pub(in crate::topology) fn is_half_made(context: &ComparisonInput<'_>, object: &Destination) -> bool {
     let observed = context.observed;
     let names = context.pipeline.names();
@@ -303,7 +312,10 @@ pub(in crate::topology) fn is_half_made(context: &ComparisonInput<'_>, object: &
                 && (names.is_reserved(name) || leads_to_us(&found.arguments, "alternate-exchange"))
         }),
         Destination::Queue(name) => observed.queues.get(name).is_some_and(|found| {
-            found.totals.messages == Some(0) && leads_to_us(&found.arguments, "x-dead-letter-exchange")
+            let is_temporary = replaced_queue(name)
+                .is_some_and(|replaced| context.pipeline.claimed_queues().any(|own| own == replaced));
+            (found.totals.messages == Some(0) || observed.has_never_held_messages(name))
+                && (is_temporary || leads_to_us(&found.arguments, "x-dead-letter-exchange"))
         }),
     };
     unbound && ours

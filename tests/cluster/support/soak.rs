@@ -228,8 +228,7 @@ async fn take(world: &mut World, step: Step) {
             // would report a conflict until it may adopt them.
             eventually("the ownership markers exist", async || {
                 let bindings = world.broker.bindings(&world.vhost).await;
-                let mut queues = world.broker.names("queues", &world.vhost).await;
-                queues.retain(|name| !name.contains(".retry.") && !name.ends_with(".moving"));
+                let queues = world.broker.names("queues", &world.vhost).await;
                 let has_marker = |queue: &String| {
                     let marker = format!("binding redrive.owner -> {queue} [");
                     bindings.iter().any(|binding| binding.starts_with(&marker))

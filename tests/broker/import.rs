@@ -13,7 +13,7 @@ use lapin::options::{ExchangeDeclareOptions, QueueBindOptions, QueueDeclareOptio
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, ExchangeKind};
 use redrive::topology::import::QueueTraffic;
-use redrive::topology::model::ApplyTo;
+use redrive::topology::model::{ApplyTo, QueueType};
 use redrive::topology::observed::Observed;
 use rstest::rstest;
 
@@ -351,4 +351,33 @@ fn a_broker_that_can_not_be_read_is_an_error(#[case] broker: &str, #[case] why: 
 fn a_vhost_that_is_not_there_is_an_error(#[values(Version::V43, Version::V40)] version: Version) {
     let ended = redrive(&["import", "--vhost", "no-such", "--broker", &uri(version)], "");
     assert_eq!((ended.code, ended.err.as_str()), (1, "error: the vhost \"no-such\" does not exist\n"));
+}
+
+#[tokio::test]
+async fn binding_arguments_priorities_and_a_size_limit_are_imported() {
+    in_vhost(Version::V43, "import-headers", async |v| {
+        v.exchange("documents", "headers", []).await;
+        v.queue("reports.dlq", QueueType::Classic, []).await;
+        let arguments = [
+            ("x-dead-letter-exchange", "".into()),
+            ("x-dead-letter-routing-key", "reports.dlq".into()),
+            ("x-max-priority", 5.into()),
+            ("x-max-length-bytes", 9_000.into()),
+            ("x-overflow", "reject-publish".into()),
+        ];
+        v.queue("reports", QueueType::Classic, arguments).await;
+        v.bind(
+            "documents",
+            "reports",
+            "",
+            [("pages", 2.into()), ("size", "2".into()), ("draft", "no".into())],
+        )
+        .await;
+        let manifest = import(&v, &[]).out;
+        for field in ["maxPriority", "maxLengthBytes", "draft"] {
+            assert!(manifest.contains(field), "{manifest}");
+        }
+        assert_eq!(planned(&v, &manifest), [""; 0]);
+    })
+    .await;
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use redrive::topology::model::{ApplyTo, Destination, Exchange, ObjectKey, Policy, Queue, QueueType};
 use redrive::topology::names::replay_lock;
 use redrive::topology::observed::Leaderless::{self, NeverElected, NotStarted, Undecided};
-use redrive::topology::ownership::RecordState;
+use redrive::topology::ownership::{RecordState, marker};
 use redrive::topology::plan::{BlockedBy, Plan, Step};
-use redrive::topology::spec::{Delays, Mode, PipelineSpec, SourceOwnership};
+use redrive::topology::spec::{Delays, Identity, Mode, PipelineSpec, SourceOwnership};
 use rstest::rstest;
 
 use crate::lab::{Lab, checked, orders};
@@ -202,6 +202,18 @@ fn a_temporary_queue_without_a_leader_is_recreated_once_the_status_is_lost() {
     assert_eq!(lab.diff(&edited).plan.blocked, []);
     lab.world.observed.leaderless.insert("orders.dlq.moving".into(), NotStarted);
     assert_eq!(lab.diff(&edited).plan.draining, ["orders.dlq.moving"]);
+}
+
+#[test]
+fn one_marker_of_a_deleted_predecessor_is_no_takeover() {
+    let pipeline = checked(&orders());
+    let mut lab = Lab { inventory_is_own: true, ..Lab::with(NEW, &pipeline) };
+    let queue = Destination::Queue("orders.retry.1".into());
+    let predecessor = Identity { uid: "deleted".into(), ..pipeline.identity.clone() };
+    lab.world.write(&Write::Unbind(marker(&pipeline.identity, queue.clone()))).unwrap();
+    lab.world.write(&Write::Bind(marker(&predecessor, queue.clone()))).unwrap();
+    assert!(lab.settle(&pipeline).plan.is_empty());
+    assert!(lab.world.observed.has_binding(&marker(&pipeline.identity, queue)));
 }
 
 #[test]

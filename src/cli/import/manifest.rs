@@ -52,8 +52,12 @@ impl ImportedManifest {
             metadata: Metadata { name: &identity.name, namespace: &identity.namespace },
             spec: &spec,
         };
-        let yaml = yaml(&document).map_err(|error| format!("it can't be written as YAML: {error}"))?;
-        check(&yaml, &described.pipeline.spec)?;
+        let mut yaml = yaml(&document).map_err(|error| format!("it can't be written as YAML: {error}"))?;
+        if check(&yaml, &described.pipeline.spec).is_err() {
+            // Strings such as `no` are written without quotes, and Kubernetes reads them as booleans.
+            yaml = format!("{:#}\n", serde_json::json!(document));
+            check(&yaml, &described.pipeline.spec)?;
+        }
         Ok(Self {
             namespace: identity.namespace.clone(),
             name: identity.name.clone(),

@@ -82,19 +82,28 @@ fn find_deleted_owners(
     deleted.map(|owner| [owner.cluster, owner.namespace, owner.name]).collect()
 }
 
-/// The pipeline with the same name but another UID that owns an object which this one had created.
+/// The pipeline with the same name but another UID that has taken over the objects which this one had created.
+///
+/// It must have more of them than this pipeline has left. A deleted predecessor may still mark a single object that it
+/// was declaring.
 fn find_new_owner(recorded: &Inventory, observed: &Observed, owner: &Identity) -> Option<Identity> {
     let created = recorded.iter().filter(|(_, record)| record.state == RecordState::Created);
-    let objects = created.filter_map(|(key, _)| key.destination());
     let markers = PipelineMarkers::new(owner);
-    let mut objects = objects.filter(|object| !markers.are_on(object, RecordState::Created, observed));
-    objects.find_map(|object| match marker_ownership(observed, &object, owner) {
-        MarkerOwnership::Inherited { stale, .. } if markers_of(observed, &object, owner).next().is_none() => {
+    let (kept, others): (Vec<_>, Vec<_>) = created
+        .filter_map(|(key, _)| key.destination())
+        .partition(|object| markers.are_on(object, RecordState::Created, observed));
+    let new_owner = |object: &Destination| match marker_ownership(observed, object, owner) {
+        MarkerOwnership::Inherited { stale, .. } if markers_of(observed, object, owner).next().is_none() => {
             let has_same_name = |found: &Identity| found.all_names().next() == owner.all_names().next();
             stale.iter().filter_map(owner_of).find(has_same_name)
         }
         _ => None,
-    })
+    };
+    let mut taken: Vec<Identity> = others.iter().filter_map(new_owner).collect();
+    let is_left = |object: &&Destination| {
+        matches!(marker_ownership(observed, object, owner), MarkerOwnership::Owned { .. })
+    };
+    (!taken.is_empty() && taken.len() > kept.iter().filter(is_left).count()).then(|| taken.swap_remove(0))
 }
 
 impl DiffBuilder<'_> {

@@ -105,7 +105,7 @@ case: an unknown way to match headers
 base: pipeline
 manifest: {spec: {source: {bindings: [{exchange: shop, arguments: {x-match: some}}]}}}
 refused:
-  - 'spec.source.bindings[0].arguments.x-match: Unsupported value: "some"'
+  - 'spec.source.bindings[0].arguments.x-match: Unsupported value: "some": supported values: "all", "any", "all-with-x", "any-with-x"'
 ---
 case: a binding that RabbitMQ can't list
 base: pipeline

@@ -70,13 +70,13 @@ case: no origin queue
 base: replay
 manifest: {spec: {from: {}}}
 refused:
-  - 'spec.from: set exactly one of deadLetter, parkingLot, quarantine'
+  - 'spec.from: set exactly one of deadLetter, parkingLot, quarantine, queue'
 ---
 case: two origin queues
 base: replay
 manifest: {spec: {from: {deadLetter: {}, parkingLot: {}}}}
 refused:
-  - 'spec.from: set exactly one of deadLetter, parkingLot, quarantine'
+  - 'spec.from: set exactly one of deadLetter, parkingLot, quarantine, queue'
 ---
 case: no target
 base: replay

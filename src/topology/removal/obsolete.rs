@@ -318,7 +318,8 @@ pub(in crate::topology) fn is_half_made(context: &ComparisonInput<'_>, object: &
                 && (is_temporary || leads_to_us(&found.arguments, "x-dead-letter-exchange"))
         }),
     };
-    unbound && ours
+    // A pipeline without any object has not begun to declare.
+    unbound && ours && !context.inventory.is_empty()
 }
 
 /// Whether a queue differs from the one that the specification applied last asks for, if that is known.

@@ -229,18 +229,35 @@ pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity)
             Destination::Queue(name) => observed.queues.contains_key(name),
             Destination::Exchange(name) => observed.exchanges.contains_key(name),
         };
-        let is_known = matches!(record.state, RecordState::Created | RecordState::Adopted) && is_there;
+        let is_known = is_there
+            && match record.state {
+                RecordState::Created | RecordState::Adopted => true,
+                RecordState::Intended => is_routed(&object, recorded, observed),
+                RecordState::Deleting => false,
+            };
         let is_lost = is_known
             && !markers.are_on(&object, record.state, observed)
             && marker_ownership(observed, &object, owner) == MarkerOwnership::Unmarked;
         let is_the_same = || {
             are_all_lost
+                || record.state == RecordState::Intended
                 || observed.bindings_to(&object).next().is_some()
                 || is_in_recreation(key, recorded, observed)
         };
         (is_lost && is_the_same()).then(|| markers.of(object, record.state))
     });
     lost.collect()
+}
+
+/// Whether an object has bindings in the pipeline's routing. Redrive binds only what it has marked, so that an object
+/// whose plan was interrupted later has had its marker.
+fn is_routed(object: &Destination, recorded: &Inventory, observed: &Observed) -> bool {
+    let is_routing = |binding: &Binding| {
+        recorded.contains_key(&ObjectKey::Exchange(binding.source.clone()))
+            && observed.exchanges.get(&binding.source).is_some_and(|exchange| exchange.internal)
+    };
+    observed.bindings_to(object).any(is_routing)
+        || matches!(object, Destination::Exchange(name) if observed.bindings_from(name).any(is_routing))
 }
 
 /// Whether an object is a temporary queue, a queue that one replaces, or a client's retry queue in front of that.

@@ -204,6 +204,23 @@ fn a_temporary_queue_without_a_leader_is_recreated_once_the_status_is_lost() {
     assert_eq!(lab.diff(&edited).plan.draining, ["orders.dlq.moving"]);
 }
 
+#[rstest]
+fn an_interrupted_edit_survives_the_loss_of_all_markers(#[values(false, true)] is_reverted: bool) {
+    let edited = checked(&with(|spec| {
+        (spec.delays, spec.dead_letter.template) = (Delays::List(vec![1_000]), "{queue}.failed".into())
+    }));
+    for writes in 1..30 {
+        let mut lab = Lab::with(NEW, &checked(&orders()));
+        lab.crash(&edited, writes, false);
+        lab.world.write(&Write::DeleteExchange("redrive.owner".into())).unwrap();
+        if is_reverted {
+            lab.settle(&checked(&orders()));
+        }
+        let plan = lab.settle(&edited).plan;
+        assert!(plan.is_empty(), "after {writes} writes: {plan}");
+    }
+}
+
 #[test]
 fn one_marker_of_a_deleted_predecessor_is_no_takeover() {
     let pipeline = checked(&orders());

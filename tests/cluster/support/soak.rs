@@ -228,13 +228,24 @@ async fn take(world: &mut World, step: Step) {
             // would report a conflict until it may adopt them.
             eventually("the ownership markers exist", async || {
                 let bindings = world.broker.bindings(&world.vhost).await;
-                let queues = world.broker.names("queues", &world.vhost).await;
-                let has_marker = |queue: &String| {
-                    let marker = format!("binding redrive.owner -> {queue} [");
+                let mut objects = world.broker.names("queues", &world.vhost).await;
+                let inventory = world.get("orders").await.status.unwrap_or_default().inventory;
+                let exchanges = world.broker.names("exchanges", &world.vhost).await;
+                objects.extend(
+                    exchanges
+                        .into_iter()
+                        .filter(|name| inventory.iter().any(|entry| entry.names.contains(name))),
+                );
+                let has_marker = |name: &String| {
+                    let marker = format!("binding redrive.owner -> {name} [");
                     bindings.iter().any(|binding| binding.starts_with(&marker))
                 };
-                let is_marked = queues.iter().any(|name| name == SOURCE) && queues.iter().all(has_marker);
-                if is_marked { Ok(()) } else { Err(bindings.join("\n")) }
+                let is_marked = objects.iter().any(|name| name == SOURCE) && objects.iter().all(has_marker);
+                if is_marked {
+                    Ok(())
+                } else {
+                    Err(format!("{}\n{}", describe(&world.get("orders").await), bindings.join("\n")))
+                }
             })
             .await;
             world.delete("orders").await;

@@ -221,6 +221,19 @@ fn an_interrupted_edit_survives_the_loss_of_all_markers(#[values(false, true)] i
     }
 }
 
+/// The work queue is deleted and not recorded for a moment while it is recreated.
+#[test]
+fn a_queue_is_recreated_while_the_work_queue_is_missing() {
+    let mut lab = interrupted_repair(DLQ);
+    lab.world.write(&Write::DeleteQueue("orders".into())).unwrap();
+    lab.inventory.remove(&ObjectKey::Queue("orders".into()));
+    lab.world.observed.leaderless.insert(DLQ.into(), NeverElected);
+    for _ in 0..2 {
+        lab.round(&checked(&orders()), |_, _| {});
+    }
+    assert!(!lab.world.observed.queues.contains_key(DLQ));
+}
+
 #[test]
 fn one_marker_of_a_deleted_predecessor_is_no_takeover() {
     let pipeline = checked(&orders());

@@ -130,6 +130,15 @@ fn had(context: &ComparisonInput<'_>, key: &ObjectKey) -> bool {
 pub(super) fn among(steps: &[PlannedStep], context: &ComparisonInput<'_>) -> Vec<PlannedStep> {
     let (mut repairs, withheld): (Vec<&PlannedStep>, Vec<_>) =
         steps.iter().partition(|planned| is_repair(planned, context));
+    // A binding to a queue that is withheld would fail, and with it every later step.
+    let is_withheld = |key: ObjectKey| {
+        withheld.iter().any(|planned| {
+            planned.step.object().as_ref() == Some(&key) && matches!(planned.step, Step::CreateQueue { .. })
+        })
+    };
+    repairs.retain(
+        |planned| !matches!(&planned.step, Step::Bind(binding) if is_withheld(binding.destination.key())),
+    );
     let builds_routing = |planned: &&PlannedStep| {
         (Stage::DeadLetter..Stage::Activate).contains(&planned.stage)
             && !matches!(planned.step, Step::Unbind(_))

@@ -41,13 +41,18 @@ impl TopologyClient {
     ///
     /// The management API deletes in the process of the HTTP request, which ends with its connection. A quorum queue
     /// then stays listed without members, and an exchange can't be declared again, as `rabbit_exchange:delete/3` leaves
-    /// its parameter `exchange-delete-in-progress`. A channel finishes what it has begun, so HTTP is used only if no
-    /// channel can be opened.
+    /// its parameter `exchange-delete-in-progress`. A channel finishes what it has begun, so HTTP is used only if the
+    /// broker refuses another channel.
     ///
     /// # Errors
     /// As [`Management::delete_queue`].
     pub async fn delete(&self, object: &Destination, management: &Management) -> Result<(), BrokerError> {
         let Ok(Ok(channel)) = timeout(REQUEST_TIMEOUT, self.channel()).await else {
+            // The next attempt has a new connection.
+            if !self.connection.status().connected() {
+                let address = self.endpoint.amqp.to_string();
+                return Err(BrokerError::Unreachable { address, why: "the connection failed", source: None });
+            }
             return management.delete_object(&self.vhost, object).await;
         };
         let _permit = management.permit_write().await?;

@@ -240,7 +240,7 @@ pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity)
             && marker_ownership(observed, &object, owner) == MarkerOwnership::Unmarked;
         let is_the_same = || {
             are_all_lost
-                || record.state == RecordState::Intended
+                || is_routed(&object, recorded, observed)
                 || observed.bindings_to(&object).next().is_some()
                 || is_in_recreation(key, recorded, observed)
         };

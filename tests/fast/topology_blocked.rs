@@ -235,6 +235,17 @@ fn a_queue_is_recreated_while_the_work_queue_is_missing() {
 }
 
 #[test]
+fn the_first_exchange_of_an_old_routing_is_removed_although_its_marker_is_lost() {
+    let edited = checked(&with(|spec| spec.dead_letter.template = "{queue}.failed".into()));
+    let mut lab = Lab::with(NEW, &checked(&orders()));
+    lab.round(&edited, |_, _| {});
+    let first = Destination::Exchange("orders.dlx.dead".into());
+    lab.world.write(&Write::Unbind(marker(&edited.identity, first))).unwrap();
+    lab.settle(&edited);
+    assert!(!lab.world.observed.queues.contains_key(DLQ), "{:?}", lab.world.observed.exchanges.keys());
+}
+
+#[test]
 fn one_marker_of_a_deleted_predecessor_is_no_takeover() {
     let pipeline = checked(&orders());
     let mut lab = Lab { inventory_is_own: true, ..Lab::with(NEW, &pipeline) };

@@ -38,7 +38,7 @@ async fn declare_halfway(world: &World, queue: &str, arguments: Value) {
         broker.call(Method::DELETE, &["queues", &world.vhost, queue], Value::Null).await;
         interrupt::cut("PUT", &url, &body, interrupt::moment(number)).await;
         if is_hit().await {
-            // A declaration that has got far enough goes on for a moment.
+            // The broker may still elect a leader after the cut. No event shows that it will not.
             tokio::time::sleep(Duration::from_secs(2)).await;
             if is_hit().await {
                 return;

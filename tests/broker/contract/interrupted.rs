@@ -48,7 +48,7 @@ async fn a_quorum_queue_stays_without_a_leader_and_is_listed_as_running(
         let hit = until_hit(async |number| {
             let name = format!("q{number}");
             cut(&v, "PUT", ["queues", &name], body.clone(), number).await;
-            // A declaration that has got far enough goes on for a moment.
+            // The broker may still elect a leader after the cut. No event shows that it will not.
             state(&name).await == Some(Leaderless::NeverElected) && {
                 tokio::time::sleep(std::time::Duration::from_secs(2)).await;
                 state(&name).await == Some(Leaderless::NeverElected)
@@ -122,7 +122,7 @@ async fn disagrees(v: &Vhost, kind: &str, method: &str, number: usize) -> bool {
     } else {
         cut(v, method, ["bindings", &pair], json!({"routing_key": "k"}), number).await;
     }
-    // A write that has got far enough goes on for a moment.
+    // The broker may still finish the write after the cut. No event shows that it will not.
     for _ in 0..10 {
         if is_listed(v, "bindings", &pair).await == accepts(v, &exchange, "k").await {
             return false;

@@ -28,6 +28,7 @@ use super::plan::{Blocked, BlockedBy, Plan, PlannedStep, Stage, Step};
 use super::recreation::{self, Recreation};
 use super::removal;
 use super::temporary_queues;
+use super::unmarked;
 use super::validate::Pipeline;
 pub use mismatch::{PRIORITIES, SettingMismatch, queue_mismatches};
 pub(super) use mismatch::{describe_mismatches, exchange_mismatches, mismatches_in_role};
@@ -66,6 +67,12 @@ pub struct ComparisonInput<'a> {
     /// The specification that was applied last, if this one differs and that one is known. Its
     /// topology is repaired while the edit waits.
     pub applied: Option<&'a Pipeline>,
+}
+
+impl ComparisonInput<'_> {
+    pub(super) fn is_unfinished(&self, object: &Destination) -> bool {
+        unmarked::is_unfinished(object, self.pipeline, self.inventory, self.observed)
+    }
 }
 
 /// The result of a comparison.
@@ -111,6 +118,10 @@ impl Diff {
         for key in self.plan.steps.iter().filter_map(|planned| planned.step.deleted()) {
             intended.entry(key).and_modify(|record| record.state = RecordState::Deleting);
         }
+        if declared.contains(&unmarked::repair_key()) && !before.is_empty() {
+            intended
+                .insert(unmarked::repair_key(), ObjectRecord { state: RecordState::Intended, generation: 1 });
+        }
         intended
     }
 }
@@ -118,9 +129,12 @@ impl Diff {
 /// Compares. Markers that were lost are restored, and until then taken for being there.
 #[must_use]
 pub fn diff(context: &ComparisonInput<'_>) -> Diff {
-    let inventory = &*ownership::after_deletions(context.inventory, context.observed);
-    let context = &ComparisonInput { inventory, ..*context };
-    let lost = ownership::lost_markers(context.inventory, context.observed, &context.pipeline.identity);
+    let mut inventory = ownership::after_deletions(context.inventory, context.observed);
+    let lost = unmarked::lost_markers(&inventory, context.observed, &context.pipeline.identity);
+    if inventory.contains_key(&unmarked::repair_key()) {
+        inventory.to_mut().remove(&unmarked::repair_key());
+    }
+    let context = &ComparisonInput { inventory: &inventory, ..*context };
     let mut diff = if lost.is_empty() {
         compare(context)
     } else {

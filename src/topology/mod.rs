@@ -32,6 +32,7 @@ pub mod rights;
 pub mod spec;
 pub mod temporary_queues;
 pub mod unlisted_bindings;
+mod unmarked;
 mod uses;
 pub mod validate;
 pub mod warnings;

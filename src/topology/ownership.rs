@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::model::{Arg, Args, Binding, Destination, Exchange, ObjectKey, Policy};
-use super::names::{OWNER_EXCHANGE, replaced_queue};
+use super::names::OWNER_EXCHANGE;
 use super::observed::Observed;
 use super::spec::Identity;
 
@@ -214,60 +214,6 @@ pub fn policy_name(owner: &Identity, role: &str) -> String {
 
 fn policy_prefix([cluster, namespace, name]: [&str; 3]) -> String {
     format!("redrive:{cluster}:{namespace}:{name}:")
-}
-
-/// Ownership markers that are missing on recorded objects, because a user deleted the exchange
-/// `redrive.owner` or a single binding. An object without any binding was deleted and declared again by
-/// another client, and isn't marked; unless it is part of a recreation, which removes its bindings.
-#[must_use]
-pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity) -> Vec<Binding> {
-    let markers = PipelineMarkers::new(owner);
-    let are_all_lost = !observed.exchanges.contains_key(OWNER_EXCHANGE);
-    let lost = recorded.iter().filter_map(|(key, record)| {
-        let object = key.destination()?;
-        let is_there = match &object {
-            Destination::Queue(name) => observed.queues.contains_key(name),
-            Destination::Exchange(name) => observed.exchanges.contains_key(name),
-        };
-        let is_known = is_there
-            && match record.state {
-                RecordState::Created | RecordState::Adopted => true,
-                RecordState::Intended => is_routed(&object, recorded, observed),
-                RecordState::Deleting => false,
-            };
-        let is_lost = is_known
-            && !markers.are_on(&object, record.state, observed)
-            && marker_ownership(observed, &object, owner) == MarkerOwnership::Unmarked;
-        let is_the_same = || {
-            are_all_lost
-                || is_routed(&object, recorded, observed)
-                || observed.bindings_to(&object).next().is_some()
-                || is_in_recreation(key, recorded, observed)
-        };
-        (is_lost && is_the_same()).then(|| markers.of(object, record.state))
-    });
-    lost.collect()
-}
-
-/// Whether an object has bindings in the pipeline's routing. Redrive binds only what it has marked, so that an object
-/// whose plan was interrupted later has had its marker.
-fn is_routed(object: &Destination, recorded: &Inventory, observed: &Observed) -> bool {
-    let is_routing = |binding: &Binding| {
-        recorded.contains_key(&ObjectKey::Exchange(binding.source.clone()))
-            && observed.exchanges.get(&binding.source).is_some_and(|exchange| exchange.internal)
-    };
-    observed.bindings_to(object).any(is_routing)
-        || matches!(object, Destination::Exchange(name) if observed.bindings_from(name).any(is_routing))
-}
-
-/// Whether an object is a temporary queue, a queue that one replaces, or a client's retry queue in front of that.
-fn is_in_recreation(key: &ObjectKey, recorded: &Inventory, observed: &Observed) -> bool {
-    let ObjectKey::Queue(name) = key else { return false };
-    let Some(queue) = observed.queues.get(name).filter(|_| !observed.unavailable.contains(name)) else {
-        return false;
-    };
-    let mut replaced = recorded.keys().filter_map(|key| replaced_queue(key.name()));
-    replaced_queue(name).is_some() || replaced.any(|replaced| replaced == name || queue.leads_to(replaced))
 }
 
 /// The ownership of an object according to its markers.

@@ -82,8 +82,9 @@ fn stuck(queue: &str) -> QueueTrouble {
 }
 
 fn unavailable(queue: &str) -> QueueTrouble {
-    let why =
-        "too few of its nodes are running: start them, and the queue recovers with its messages".to_owned();
+    let why = "too few of its nodes are running: start them, and the queue recovers with its messages. If all nodes \
+               run, restart the one on which `rabbitmq-queues quorum_status` shows no process"
+        .to_owned();
     QueueTrouble {
         blocked: Blocked { by: BlockedBy::Unavailable, object: format!("queue {queue}"), why },
         by: None,

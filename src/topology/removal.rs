@@ -16,7 +16,7 @@ use super::ownership::{
 };
 use super::plan::{Plan, Stage, Step};
 use super::spec::Identity;
-pub(super) use obsolete::{Obsolete, is_half_made, is_replaced, wanted_keys};
+pub(super) use obsolete::{Obsolete, is_replaced, wanted_keys};
 use references::RemovedObjects;
 
 /// What a removal needs to know; never a valid specification.
@@ -74,7 +74,7 @@ impl Removal<'_> {
     pub fn left_over(&self) -> Vec<String> {
         let exists = |key: &&ObjectKey| match key {
             ObjectKey::Queue(name) => self.observed.queues.contains_key(name),
-            ObjectKey::Exchange(name) => self.observed.exchanges.contains_key(name),
+            ObjectKey::Exchange(name) => name != OWNER_EXCHANGE && self.observed.exchanges.contains_key(name),
             ObjectKey::Policy(_) | ObjectKey::Binding { .. } => false,
         };
         self.inventory.keys().filter(exists).map(ToString::to_string).collect()

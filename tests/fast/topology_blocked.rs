@@ -288,3 +288,23 @@ fn a_policy_takes_one_write_only_if_no_queue_has_it() {
     let lab = Lab::with(NEW, &limited(Some(5)));
     assert!(!unused(&lab, Some(6)) && !unused(&lab, None));
 }
+
+#[test]
+fn an_old_queue_is_not_forgotten_if_the_repair_of_its_marker_is_interrupted() {
+    let classic = |spec: &mut PipelineSpec| spec.dead_letter.kind = QueueType::Classic;
+    let renamed = checked(&with(|spec| {
+        classic(spec);
+        spec.dead_letter.template = "{queue}.failed".into();
+    }));
+    for writes in 0..25 {
+        let mut lab = Lab::with(NEW, &checked(&with(classic)));
+        lab.round(&renamed, |_, _| {});
+        lab.applied = None;
+        lab.proven_empty.clear();
+        lab.world.write(&Write::DeleteExchange("redrive.owner".into())).unwrap();
+        lab.crash(&renamed, writes, false);
+        lab.settle(&renamed);
+        assert!(!lab.world.observed.queues.contains_key(DLQ), "after {writes} writes");
+        assert_eq!(lab.state(&ObjectKey::Exchange("redrive.owner".into())), None);
+    }
+}

@@ -12,7 +12,6 @@ use super::super::model::{Destination, ObjectKey, QueueType};
 use super::super::observed::{Leaderless, Observed};
 use super::super::ownership::{RecordState, is_marked, marker_ownership, policy_name};
 use super::super::plan::{BlockedBy, Stage, Step};
-use super::super::removal::is_half_made;
 use super::{ComparisonInput, Diff, DiffBuilder};
 
 /// A node can fail while it declares a quorum queue, which may then never elect a leader.
@@ -98,10 +97,9 @@ impl DiffBuilder<'_> {
 fn is_recreated(context: &ComparisonInput<'_>, name: &str) -> bool {
     let ComparisonInput { pipeline, observed, inventory, .. } = *context;
     let object = Destination::Queue(name.to_owned());
-    let is_unrecorded_part = || name != pipeline.spec.source.queue && is_half_made(context, &object);
     let is_own = inventory
         .get(&object.key())
-        .map_or_else(is_unrecorded_part, |record| record.state != RecordState::Adopted)
+        .map_or_else(|| context.is_unfinished(&object), |record| record.state != RecordState::Adopted)
         && !marker_ownership(observed, &object, &pipeline.identity).has_others();
     is_own && observed.has_never_held_messages(name)
 }

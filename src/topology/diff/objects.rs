@@ -6,7 +6,7 @@ use super::super::names::{OWNER_EXCHANGE, replaced_queue};
 use super::super::observed::ObservedQueue;
 use super::super::ownership::{self, MarkerOwnership, RecordState, describe, marker_ownership, markers_of};
 use super::super::plan::{BlockedBy, Stage, Step};
-use super::super::removal::{is_half_made, is_replaced};
+use super::super::removal::is_replaced;
 use super::DiffBuilder;
 use super::leaderless::NO_RESPONSE;
 use super::mismatch::{
@@ -23,8 +23,6 @@ struct ExistingObject<'a> {
     shared: bool,
     /// Whether its application may have declared it.
     by_application: bool,
-    /// Whether no client can have used it yet.
-    untouched: bool,
     /// False for a quorum queue without a majority.
     responds: bool,
     generation: u32,
@@ -83,25 +81,17 @@ impl DiffBuilder<'_> {
             return;
         };
         let mismatches = exchange_mismatches(exchange, found);
-        let untouched = self.is_unbound(&exchange.name);
         self.existing(&ExistingObject {
             key,
             object,
             mismatches: &mismatches,
             shared: wanted.shared,
             by_application: wanted.shared && self.context.pipeline.spec.source.ownership.uses_policy(),
-            untouched,
             responds: true,
             generation: wanted.generation,
             role: None,
             advice: String::new(),
         });
-    }
-
-    fn is_unbound(&self, exchange: &str) -> bool {
-        let observed = self.context.observed;
-        observed.bindings_from(exchange).next().is_none()
-            && observed.bindings_to(&Destination::Exchange(exchange.to_owned())).next().is_none()
     }
 
     pub(super) fn queue(&mut self, desired: &Desired, wanted: &DesiredQueue) {
@@ -130,14 +120,12 @@ impl DiffBuilder<'_> {
             Some(policy) if wanted.is_shared() => shared_mismatches(queue, &policy.definition, found),
             _ => mismatches_in_role(wanted, found),
         };
-        let bindings = self.context.observed.bindings_to(&object).count();
         self.existing(&ExistingObject {
             key,
             object,
             mismatches: &mismatches,
             shared: false,
             by_application: wanted.is_shared(),
-            untouched: found.totals.messages == Some(0) && bindings == 0,
             responds: !self.context.observed.unavailable.contains(&queue.name),
             generation: wanted.generation,
             role: Some(&wanted.role),
@@ -213,15 +201,6 @@ impl DiffBuilder<'_> {
         let equal = existing.mismatches.is_empty();
         let known = self.known(&existing.key);
         let recorded = matches!(known, Some(RecordState::Created | RecordState::Adopted));
-        // The record of its declaration may be lost, or be that of an earlier one.
-        let is_internal = !existing.shared
-            && (matches!(existing.role, None | Some(QueuePurpose::Retry { .. }))
-                || replaced_queue(existing.object.name()).is_some());
-        let is_unused = (known == Some(RecordState::Intended) && existing.untouched)
-            || (equal
-                && is_internal
-                && known != Some(RecordState::Adopted)
-                && is_half_made(self.context, &existing.object));
         let is_as_before_edit =
             || existing.role.is_some() && is_replaced(self.context, existing.object.name()) == Some(false);
         let ours = |adopted: bool| {
@@ -250,7 +229,7 @@ impl DiffBuilder<'_> {
             }
             MarkerOwnership::Unmarked if !(equal || recorded && is_as_before_edit()) => ObjectOwner::Unequal,
             // Redrive declared it, and was interrupted before it wrote the marker.
-            MarkerOwnership::Unmarked if is_unused => ours(false),
+            MarkerOwnership::Unmarked if equal && self.context.is_unfinished(&existing.object) => ours(false),
             // Another user deleted and declared it again, or removed the marker: it is used, but Redrive deletes
             // nothing without proof of ownership.
             MarkerOwnership::Unmarked if recorded || self.context.adopt || existing.by_application => ours(true),

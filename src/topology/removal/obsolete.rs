@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::super::desired::Desired;
 use super::super::diff::{ComparisonInput, mismatches_in_role};
 use super::super::generations;
-use super::super::model::{Arg, Args, Binding, BindingSpec, Destination, ObjectKey, Policy};
-use super::super::names::{OWNER_EXCHANGE, exact_pattern, replaced_queue, replay_lock};
+use super::super::model::{Arg, Binding, BindingSpec, Destination, ObjectKey, Policy};
+use super::super::names::{OWNER_EXCHANGE, exact_pattern, replay_lock};
 use super::super::observed::Observed;
 use super::super::ownership::{
     Inventory, MarkerOwnership, RecordState, adopted_marker, marker, marker_ownership, markers_of,
@@ -170,8 +170,7 @@ impl Obsolete<'_> {
             }
             // Its declaration was interrupted before the marker. Left alone, it would be a conflict for a later edit.
             MarkerOwnership::Unmarked
-                if state == RecordState::Intended
-                    && (is_half_made(self.context, object) || self.is_unused_queue(object)) =>
+                if state == RecordState::Intended && self.context.is_unfinished(object) =>
             {
                 Err(ObsoleteDecision::Mark(marker(us, object.clone()), Vec::new()))
             }
@@ -197,13 +196,6 @@ impl Obsolete<'_> {
                 && queue.arguments.get("x-dead-letter-exchange").is_none_or(is_return_exchange)
                 && !ownership.has_others()
         })
-    }
-
-    fn is_unused_queue(&self, object: &Destination) -> bool {
-        let observed = self.context.observed;
-        let is_empty =
-            observed.queues.get(object.name()).is_some_and(|found| found.totals.messages == Some(0));
-        matches!(object, Destination::Queue(_)) && is_empty && observed.bindings_to(object).len() == 0
     }
 
     /// Whether a queue is as Redrive declared it, as far as that can be known.
@@ -296,30 +288,6 @@ impl Obsolete<'_> {
         }
         ObsoleteDecision::Remove(Stage::Unbind, vec![Step::Unbind(binding)])
     }
-}
-
-/// Whether only this pipeline can have declared an object, and no client can have used it: an unbound exchange or
-/// empty queue that leads to its own routing, or an empty temporary queue.
-pub(in crate::topology) fn is_half_made(context: &ComparisonInput<'_>, object: &Destination) -> bool {
-    let observed = context.observed;
-    let names = context.pipeline.names();
-    let leads_to_us = |arguments: &Args, key: &str| matches!(arguments.get(key), Some(Arg::Str(target)) if names.is_reserved(target));
-    let unbound = observed.bindings_to(object).next().is_none();
-    let ours = match object {
-        Destination::Exchange(name) => observed.exchanges.get(name).is_some_and(|found| {
-            (found.internal || names.replays().as_ref() == Some(name))
-                && observed.bindings_from(name).next().is_none()
-                && (names.is_reserved(name) || leads_to_us(&found.arguments, "alternate-exchange"))
-        }),
-        Destination::Queue(name) => observed.queues.get(name).is_some_and(|found| {
-            let is_temporary = replaced_queue(name)
-                .is_some_and(|replaced| context.pipeline.claimed_queues().any(|own| own == replaced));
-            (found.totals.messages == Some(0) || observed.has_never_held_messages(name))
-                && (is_temporary || leads_to_us(&found.arguments, "x-dead-letter-exchange"))
-        }),
-    };
-    // A pipeline without any object has not begun to declare.
-    unbound && ours && !context.inventory.is_empty()
 }
 
 /// Whether a queue differs from the one that the specification applied last asks for, if that is known.

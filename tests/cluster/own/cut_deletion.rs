@@ -68,3 +68,18 @@ async fn the_operator_deletes_over_http_only_if_amqp_is_closed(#[values(false, t
     }
     world.leave().await;
 }
+
+#[tokio::test]
+async fn a_deletion_does_not_fall_back_to_http_when_its_connection_has_failed() {
+    let mut world = World::new("failed-deletion").await;
+    world.broker.put(&["queues", &world.vhost, "q"], json!({"durable": true})).await;
+    let tunnel = Tunnel::start(vec![world.broker.amqp.replace("amqp://", "")]).await;
+    world.broker.amqp = format!("amqp://{}", tunnel.address);
+    let (endpoint, guard) = (endpoint(&world), AddressGuard::new(true, []));
+    let client = TopologyClient::open(&endpoint, &guard, &world.vhost).await.unwrap();
+    let management = Management::new(&endpoint, guard).unwrap();
+    tunnel.close();
+    assert!(client.delete(&Destination::Queue("q".to_owned()), &management).await.is_err());
+    assert!(world.broker.exists("queues", &world.vhost, "q").await);
+    world.leave().await;
+}

@@ -79,8 +79,11 @@ fn from_raft_states(members: &[Value]) -> Option<Leaderless> {
     // A member also reports term 0 while it reads its log, and if that has failed.
     let is_running = |member: &Value| ["follower", "pre_vote"].iter().any(|state| has_state(member, state));
     let is_new = |member: &Value| is_running(member) && member["Term"] == 0;
-    if members.iter().any(|member| has_state(member, "leader")) {
-        None
+    if let Some(leader) = members.iter().find(|member| has_state(member, "leader")) {
+        // The first entry of the log is the election, the second the queue's settings. From 4.1 on, with a later
+        // machine version, a queue starts with its settings.
+        let needs_settings = leader["Machine Version"].as_u64().is_some_and(|version| version <= 5);
+        (needs_settings && leader["Last Log Index"] == 1).then_some(Leaderless::NotConfigured)
     } else if members.is_empty()
         || !members.iter().all(|member| is_new(member) || has_state(member, "noproc"))
     {
@@ -103,6 +106,7 @@ mod tests {
         let member = |state: &str, term: Value| json!({"Raft State": state, "Term": term});
         let (new, down) = (member("follower", json!(0)), member("noconnection", json!("")));
         let stopped = member("noproc", json!(""));
+        let leader = |version: u8, index: u8| json!({"Raft State": "leader", "Machine Version": version, "Last Log Index": index});
         for (members, expected) in [
             (vec![member("leader", json!(1)), down.clone(), stopped.clone()], None),
             (vec![new.clone(), member("pre_vote", json!(0))], Some(Leaderless::NeverElected)),
@@ -113,6 +117,9 @@ mod tests {
             // Two members have lost their disks, and the third has the messages.
             (vec![new.clone(), new.clone(), down], Some(Leaderless::Undecided)),
             (vec![new, stopped, member("pre_vote", json!(4))], Some(Leaderless::Undecided)),
+            (vec![leader(5, 1)], Some(Leaderless::NotConfigured)),
+            (vec![leader(5, 2)], None),
+            (vec![leader(8, 1)], None),
             (vec![], Some(Leaderless::Undecided)),
         ] {
             assert_eq!(from_raft_states(&members), expected, "{members:?}");

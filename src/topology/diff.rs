@@ -95,6 +95,8 @@ pub struct Diff {
     pub keeps_applied: bool,
     /// Whether queues are being recreated, so that the specification is not carried out yet.
     pub recreates: bool,
+    /// Queues that still exist although the inventory says that they are being deleted.
+    undeleted: Vec<String>,
 }
 
 impl Diff {
@@ -129,6 +131,11 @@ impl Diff {
 /// Compares. Markers that were lost are restored, and until then taken for being there.
 #[must_use]
 pub fn diff(context: &ComparisonInput<'_>) -> Diff {
+    let undeleted = context.inventory.iter().filter_map(|(key, record)| match key {
+        ObjectKey::Queue(name) if record.state == RecordState::Deleting => Some(name.clone()),
+        _ => None,
+    });
+    let undeleted = undeleted.filter(|name| context.observed.queues.contains_key(name)).collect();
     let mut inventory = ownership::after_deletions(context.inventory, context.observed);
     let lost = unmarked::lost_markers(&inventory, context.observed, &context.pipeline.identity);
     if inventory.contains_key(&unmarked::repair_key()) {
@@ -142,6 +149,8 @@ pub fn diff(context: &ComparisonInput<'_>) -> Diff {
         observed.add_bindings(lost.iter().cloned());
         compare(&ComparisonInput { observed: &observed, ..*context })
     };
+    diff.undeleted = undeleted;
+    diff.finish_deletions(context);
     for marker in lost {
         diff.plan.push(Stage::Owner, Step::Mark(marker));
     }
@@ -369,7 +378,16 @@ impl<'a> DiffBuilder<'a> {
         self.plan.sort();
         let missing = self.missing(&desired);
         let Self { plan, inventory, forgotten, .. } = self;
-        Diff { desired, plan, inventory, forgotten, missing, keeps_applied: false, recreates }
+        Diff {
+            desired,
+            plan,
+            inventory,
+            forgotten,
+            missing,
+            keeps_applied: false,
+            recreates,
+            undeleted: Vec::new(),
+        }
     }
 
     /// Replaces the plan by these repairs.

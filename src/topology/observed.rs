@@ -111,6 +111,9 @@ impl ObservedQueue {
 pub enum Leaderless {
     /// All its members are in Raft term 0, which ends with the first election.
     NeverElected,
+    /// It has a leader that has not received the queue's settings, and no message either. On RabbitMQ 4.0 it would
+    /// take messages without applying its message TTL.
+    NotConfigured,
     /// A member has no process although all nodes are running, and no other member has seen an election.
     NotStarted,
     /// A node is down, or an election is in progress.
@@ -282,7 +285,7 @@ impl Observed {
     #[must_use]
     pub fn has_never_held_messages(&self, queue: &str) -> bool {
         match self.leaderless.get(queue) {
-            Some(Leaderless::NeverElected) => true,
+            Some(Leaderless::NeverElected | Leaderless::NotConfigured) => true,
             Some(Leaderless::NotStarted) => {
                 self.bindings_to(&Destination::Queue(queue.to_owned())).len() == 0
             }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use redrive::topology::model::{ApplyTo, Destination, Exchange, ObjectKey, Policy, Queue, QueueType};
 use redrive::topology::names::replay_lock;
-use redrive::topology::observed::Leaderless::{self, NeverElected, NotStarted, Undecided};
+use redrive::topology::observed::Leaderless::{self, NeverElected, NotConfigured, NotStarted, Undecided};
 use redrive::topology::ownership::{RecordState, marker};
 use redrive::topology::plan::{BlockedBy, Plan, Step};
 use redrive::topology::spec::{Delays, Identity, Mode, PipelineSpec, SourceOwnership};
@@ -111,7 +111,7 @@ fn interrupted_repair(queue: &str) -> Lab {
 #[rstest]
 fn an_own_queue_without_a_leader_is_recreated(
     #[values(DLQ, "orders.retry.1", "orders")] queue: &str,
-    #[values(NeverElected, NotStarted)] state: Leaderless,
+    #[values(NeverElected, NotStarted, NotConfigured)] state: Leaderless,
 ) {
     let (mut lab, pipeline) = (interrupted_repair(queue), checked(&orders()));
     assert!(lab.diff(&pipeline).queues_to_verify(&lab.world.observed, &BTreeSet::new()).contains(queue));
@@ -307,4 +307,26 @@ fn an_old_queue_is_not_forgotten_if_the_repair_of_its_marker_is_interrupted() {
         assert!(!lab.world.observed.queues.contains_key(DLQ), "after {writes} writes");
         assert_eq!(lab.state(&ObjectKey::Exchange("redrive.owner".into())), None);
     }
+}
+
+#[rstest]
+fn an_interrupted_deletion_is_finished_even_if_the_queue_is_wanted_again(
+    #[values(false, true)] is_wanted: bool,
+) {
+    let queue = "orders.retry.1";
+    let shorter = checked(&with(|spec| spec.delays = Delays::List(vec![5_000])));
+    let mut lab = Lab::with(NEW, &checked(&orders()));
+    while lab.proven_empty.is_empty() {
+        lab.round(&shorter, |_, _| {});
+    }
+    lab.crash(&shorter, 0, false);
+    lab.proven_empty.clear();
+    let pipeline = if is_wanted { checked(&orders()) } else { shorter };
+    assert!(lab.diff(&pipeline).queues_to_verify(&lab.world.observed, &BTreeSet::new()).contains(queue));
+    lab.world.observed.leaderless.insert(queue.into(), NotStarted);
+    lab.round(&pipeline, |_, _| {});
+    assert!(!lab.world.observed.queues.contains_key(queue));
+    lab.world.observed.leaderless.clear();
+    assert!(lab.settle(&pipeline).plan.is_empty());
+    assert_eq!(lab.world.observed.queues.contains_key(queue), is_wanted);
 }

@@ -11,7 +11,7 @@ use super::super::desired::Desired;
 use super::super::model::{Destination, ObjectKey, QueueType};
 use super::super::observed::{Leaderless, Observed};
 use super::super::ownership::{RecordState, is_marked, marker_ownership, policy_name};
-use super::super::plan::{BlockedBy, Stage, Step};
+use super::super::plan::{BlockedBy, Plan, Stage, Step};
 use super::{ComparisonInput, Diff, DiffBuilder};
 
 /// A node can fail while it declares a quorum queue, which may then never elect a leader.
@@ -23,6 +23,9 @@ const RECREATED: &str = "has never had a leader, because its declaration was int
 
 const NEVER_ELECTED: &str = "has never had a leader, because its declaration was interrupted, and accepts no message. \
     It has never held one: delete it, so that it is declared again";
+
+const NOT_CONFIGURED: &str = "does not apply its arguments yet, because its declaration was interrupted. It has never \
+    held a message: if this continues, delete it, so that it is declared again";
 
 const NOT_STARTED: &str = "accepts no message, because a member has no process although its node is running: restart \
     that node (`rabbitmq-queues quorum_status` names it), or delete the queue if it has never worked";
@@ -47,10 +50,33 @@ impl Diff {
             Destination::Exchange(_) => None,
         });
         let moved_to = self.plan.moves.iter().map(|moved| moved.to.clone());
-        let names = own.into_iter().filter(is_suspect).map(str::to_owned).chain(targets).chain(moved_to);
+        let names = own
+            .into_iter()
+            .filter(is_suspect)
+            .map(str::to_owned)
+            .chain(targets)
+            .chain(moved_to)
+            .chain(self.undeleted.iter().cloned());
         names
             .filter(|name| observed.queues.get(name).is_some_and(|found| found.kind == QueueType::Quorum))
             .collect()
+    }
+
+    /// Replaces the plan by the deletion of queues whose earlier deletion has ended their processes and left them
+    /// listed. They were proven empty before that.
+    pub(super) fn finish_deletions(&mut self, context: &ComparisonInput<'_>) {
+        let has_no_process =
+            |name: &&String| context.observed.leaderless.get(*name) == Some(&Leaderless::NotStarted);
+        let queues: Vec<&String> = self.undeleted.iter().filter(has_no_process).collect();
+        if queues.is_empty() {
+            return;
+        }
+        (self.plan, self.inventory) = (Plan::default(), context.inventory.clone());
+        self.forgotten.clear();
+        for name in queues {
+            self.plan.push(Stage::RemoveQueue, Step::DeleteQueue(name.clone()));
+            self.inventory.remove(&ObjectKey::Queue(name.clone()));
+        }
     }
 }
 
@@ -62,8 +88,11 @@ impl DiffBuilder<'_> {
             let key = ObjectKey::Queue(name.clone());
             let is_wanted = desired.queues.iter().any(|wanted| wanted.queue.name == *name);
             let (by, why) = match state {
+                _ if !is_wanted && !inventory.contains_key(&key) && !is_recreated(self.context, name) => {
+                    continue;
+                }
+                Leaderless::NotConfigured => (BlockedBy::Unavailable, NOT_CONFIGURED),
                 _ if is_recreated(self.context, name) => (BlockedBy::Unavailable, RECREATED),
-                _ if !is_wanted && !inventory.contains_key(&key) => continue,
                 Leaderless::NeverElected => (BlockedBy::Leaderless, NEVER_ELECTED),
                 Leaderless::NotStarted => (BlockedBy::Leaderless, NOT_STARTED),
                 // It has worked before, and may be electing another leader.

@@ -39,7 +39,8 @@ fn is_unused(object: &Destination, observed: &Observed) -> bool {
         }
 }
 
-/// Whether an object is an exchange of the dead-letter routing, a retry queue or a temporary queue.
+/// Whether an object is an exchange of the dead-letter routing, a retry queue or a temporary queue; or another queue
+/// behind the work queue that has never worked, and so serves no other client.
 fn is_internal(object: &Destination, pipeline: &Pipeline, observed: &Observed) -> bool {
     let names = pipeline.names();
     let leads_to_routing = |arguments: &Args, key: &str| matches!(arguments.get(key), Some(Arg::Str(target)) if names.is_reserved(target));
@@ -49,9 +50,11 @@ fn is_internal(object: &Destination, pipeline: &Pipeline, observed: &Observed) -
                 && (names.is_reserved(name) || leads_to_routing(&found.arguments, "alternate-exchange"))
         }),
         Destination::Queue(name) => observed.queues.get(name).is_some_and(|found| {
-            replaced_queue(name).is_some_and(|replaced| pipeline.claimed_queues().any(|own| own == replaced))
+            let is_claimed = |queue: &str| pipeline.claimed_queues().any(|own| own == queue);
+            let is_broken = || observed.has_never_held_messages(name) && is_claimed(name);
+            replaced_queue(name).is_some_and(is_claimed)
                 || (*name != pipeline.spec.source.queue
-                    && leads_to_routing(&found.arguments, "x-dead-letter-exchange"))
+                    && (leads_to_routing(&found.arguments, "x-dead-letter-exchange") || is_broken()))
         }),
     }
 }

@@ -330,3 +330,15 @@ fn an_interrupted_deletion_is_finished_even_if_the_queue_is_wanted_again(
     assert!(lab.settle(&pipeline).plan.is_empty());
     assert_eq!(lab.world.observed.queues.contains_key(queue), is_wanted);
 }
+
+#[test]
+fn a_queue_without_a_leader_is_recreated_even_if_the_status_is_lost() {
+    let (mut lab, pipeline) = (interrupted_repair(DLQ), checked(&orders()));
+    lab.inventory.clear();
+    lab.world.observed.unavailable.insert(DLQ.into());
+    assert!(lab.diff(&pipeline).queues_to_verify(&lab.world.observed, &BTreeSet::new()).contains(DLQ));
+    lab.world.observed.leaderless.insert(DLQ.into(), NeverElected);
+    lab.proven_empty.insert(DLQ.into());
+    lab.round(&pipeline, |_, _| {});
+    assert!(!lab.world.observed.queues.contains_key(DLQ));
+}

@@ -40,9 +40,10 @@ impl Diff {
         let own: BTreeSet<&str> = wanted.chain(recorded.map(ObjectKey::name)).collect();
         let is_stuck = own.iter().any(|name| stuck.contains(*name));
         // An External work queue has no marker, but no plan takes it into use without a step that leads to it.
-        let is_unverified = |name: &str| {
-            self.inventory.contains_key(&ObjectKey::Queue(name.to_owned())) && !is_marked(observed, name)
+        let is_external = |name: &str| {
+            self.desired.queues.iter().any(|wanted| wanted.queue.name == name && !wanted.declared)
         };
+        let is_unverified = |name: &str| !is_external(name) && !is_marked(observed, name);
         let is_suspect =
             |name: &&str| is_stuck || (observed.unavailable.contains(*name) && is_unverified(name));
         let targets = self.plan.steps.iter().filter_map(|planned| match planned.step.target()? {

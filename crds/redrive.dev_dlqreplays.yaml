@@ -362,6 +362,7 @@ spec:
                     description: A CEL expression over headers, properties and, where the pipeline allows it, body; at most 1024 bytes.
                     maxLength: 1024
                     minLength: 1
+                    nullable: true
                     type: string
                   firstDeathQueues:
                     description: 'The queue that first dead-lettered the message: any of these, at most 64.'
@@ -370,14 +371,17 @@ spec:
                       minLength: 1
                       type: string
                     maxItems: 64
+                    nullable: true
                     type: array
                     x-kubernetes-list-type: atomic
                   headers:
                     additionalProperties:
                       maxLength: 255
+                      nullable: true
                       type: string
                     description: Headers and the exact value that each must have, at most 16.
                     maxProperties: 16
+                    nullable: true
                     type: object
                     x-kubernetes-validations:
                     - message: a header's name has 1 to 127 characters
@@ -388,6 +392,7 @@ spec:
                     description: 'The most messages to move. Default: no limit.'
                     format: int64
                     minimum: 1.0
+                    nullable: true
                     type: integer
                   messageIds:
                     description: 'The message id: any of these, at most 500.'
@@ -396,6 +401,7 @@ spec:
                       minLength: 1
                       type: string
                     maxItems: 500
+                    nullable: true
                     type: array
                     x-kubernetes-list-type: atomic
                   newerThan:
@@ -403,6 +409,7 @@ spec:
                     format: duration
                     maxLength: 32
                     minLength: 2
+                    nullable: true
                     pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
                     type: string
                     x-kubernetes-validations:
@@ -413,6 +420,7 @@ spec:
                     format: duration
                     maxLength: 32
                     minLength: 2
+                    nullable: true
                     pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
                     type: string
                     x-kubernetes-validations:
@@ -429,6 +437,7 @@ spec:
                       - delivery_limit
                       type: string
                     maxItems: 4
+                    nullable: true
                     type: array
                     x-kubernetes-list-type: atomic
                   routingKeys:
@@ -437,12 +446,14 @@ spec:
                       maxLength: 255
                       type: string
                     maxItems: 64
+                    nullable: true
                     type: array
                     x-kubernetes-list-type: atomic
                   scanLimit:
                     description: The most messages to read. Default 1000000.
                     format: int64
                     minimum: 1.0
+                    nullable: true
                     type: integer
                 type: object
                 x-kubernetes-validations:
@@ -569,6 +580,11 @@ spec:
             description: The status of a replay, written by the operator and the replay worker.
             nullable: true
             properties:
+              accepted:
+                description: When the pipeline first accepted the replay. From then on the replay waits if the pipeline is not Ready.
+                format: date-time
+                maxLength: 64
+                type: string
               admission:
                 description: Why the replay may move messages, and how many. Set when it starts.
                 properties:
@@ -886,6 +902,11 @@ spec:
                     description: Why the audit stream took no records.
                     maxLength: 1024
                     type: string
+                  auditRecords:
+                    description: The audit records that no audit stream has taken, compressed, up to 256 KiB. `redrive audit` prints them.
+                    format: byte
+                    maxLength: 349528
+                    type: string
                   audited:
                     description: Audit records that the audit stream has confirmed; nothing without a stream.
                     format: int64
@@ -979,6 +1000,9 @@ spec:
                     description: Messages that went to the quarantine replay-limit.
                     format: int64
                     type: integer
+                  queueReleased:
+                    description: Whether the paused replay has released its queue, so that other replays and inspections can read it.
+                    type: boolean
                   rate:
                     description: Messages per second at present, with one decimal, such as "19.8".
                     maxLength: 16
@@ -1007,6 +1031,10 @@ spec:
                     - Paused
                     - Canary
                     type: string
+                  targetDepthBefore:
+                    description: Messages in the target and its retry queues before the first message moved. At its end the replay waits until consumers have reduced them to this number.
+                    format: int64
+                    type: integer
                   unaudited:
                     description: Messages that moved although the audit stream took no record of them.
                     format: int64

@@ -8,7 +8,6 @@ mod approve;
 mod audit;
 mod broker_access;
 mod capacity;
-mod causes;
 mod check;
 mod client;
 mod cluster;
@@ -46,7 +45,8 @@ use std::time::Duration;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 pub use self::replay::text::plan as replay_plan_text;
-use self::steer::ReplayAction;
+use crate::actions::control::ReplayAction;
+use crate::actions::error::ActionError;
 
 /// The name under which kubectl runs this as `kubectl redrive`.
 const PLUGIN: &str = "kubectl-redrive";
@@ -221,6 +221,13 @@ fn block_on<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, Strin
     // A DNS lookup that hangs must not keep the process alive.
     runtime.shutdown_timeout(Duration::from_secs(1));
     outcome
+}
+
+/// Errors of actions contain text from resources and messages.
+impl From<ActionError> for String {
+    fn from(error: ActionError) -> Self {
+        replay::text::lines(&error.to_string())
+    }
 }
 
 /// Prints an error to standard error.

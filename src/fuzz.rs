@@ -38,7 +38,7 @@ fn duration(input: &[u8]) {
 fn expression(input: &[u8]) {
     let text = String::from_utf8_lossy(input);
     match Expression::new(&text, true) {
-        Ok(expression) => drop(expression.holds(&message())),
+        Ok(expression) => drop(expression.evaluate(&message()).ok()),
         Err(error) => {
             assert!(error.line <= text.lines().count() + 1 && error.column <= text.len() + 1, "{error}")
         }

@@ -3,6 +3,7 @@
 //!
 //! This library serves the program and its tests, and has no stable API.
 
+mod actions;
 pub mod api;
 pub mod broker;
 pub mod cli;

@@ -1,4 +1,4 @@
-//! The broker under test: one vhost with an origin queue and a target, filled and emptied, and
+//! The broker under test: one vhost with a replayed queue and a target, filled and emptied, and
 //! the broker's own shovel between them.
 
 use std::collections::BTreeMap;
@@ -102,7 +102,7 @@ impl Lab {
         Ok(Self { endpoint, uri, client, connection, channel, shovels: AtomicU32::default() })
     }
 
-    /// Empties both queues, and puts so many dead letters into the origin queue.
+    /// Empties both queues, and puts so many dead letters into the replayed queue.
     pub(crate) async fn fill(&self, count: u64) -> Result<()> {
         self.fill_with(count, BODY).await
     }

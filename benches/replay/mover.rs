@@ -7,10 +7,10 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use redrive::broker::AddressGuard;
 use redrive::broker::replay::{
-    self, Assignment, Journal, MovedMessage, ReplayControls, ReplaySource, RunReport,
+    self, Assignment, Journal, MovedMessage, ReplayControls, ReplayedQueue, RunReport,
 };
 use redrive::replay::classifier::ReplayClassifier;
-use redrive::replay::outcome::{Activity, Checkpoint, Counts};
+use redrive::replay::outcome::Checkpoint;
 use redrive::replay::rewrite::Wire;
 use redrive::replay::run::{FailureHandling, Limits, ReplayTarget, Rewriting, RunCanary, RunGuard, RunPace};
 use redrive::replay::selection::{CompiledSelection, Criteria};
@@ -110,7 +110,7 @@ fn write_records(entries: &[MovedMessage]) -> std::result::Result<(), String> {
     for entry in entries {
         let record = serde_json::json!({
             "schema": 1, "run": "bench", "request": "bench/replay", "messageId": entry.message.properties.message_id,
-            "replayId": entry.replay_id, "went": entry.went, "time": entry.time,
+            "replayId": entry.replay_id, "went": entry.target, "time": entry.time,
             "from": {"exchange": entry.message.exchange, "routingKey": entry.message.routing_key},
         });
         lines.push_str(&record.to_string());
@@ -124,9 +124,8 @@ pub(crate) async fn carry_out(order: &str) -> Result<()> {
     let order: Order = serde_json::from_str(order)?;
     let began = Instant::now();
     let notes = Notes { began, audit: order.audit, tenths: Arc::default(), timed: order.seconds.is_some() };
-    let (_keep, orders) = watch::channel(orders(&order));
-    let nothing =
-        RunReport { activity: Activity::Running, fence: None, counts: Counts::default(), rate: 0.0 };
+    let (_keep, controls) = watch::channel(controls(&order));
+    let nothing = RunReport::default();
     let (reports, seen) = watch::channel(nothing);
     let stop = CancellationToken::new();
     if let Some(seconds) = order.seconds {
@@ -136,7 +135,7 @@ pub(crate) async fn carry_out(order: &str) -> Result<()> {
             stop.cancel();
         });
     }
-    let ended = replay::run(assignment(&order)?, orders, reports, notes.clone(), stop).await?;
+    let ended = replay::run(assignment(&order)?, controls, reports, notes.clone(), stop).await?;
     let counts = seen.borrow().counts.clone();
     let tenths = notes.tenths.lock().unwrap_or_else(PoisonError::into_inner);
     let last = tenths.keys().next_back().copied().unwrap_or_default();
@@ -153,7 +152,7 @@ pub(crate) async fn carry_out(order: &str) -> Result<()> {
     Ok(())
 }
 
-fn orders(order: &Order) -> ReplayControls {
+fn controls(order: &Order) -> ReplayControls {
     let canary = RunCanary { messages: 5, after: Duration::from_secs(300), tries: 3 };
     ReplayControls {
         pace: RunPace {
@@ -173,7 +172,7 @@ fn orders(order: &Order) -> ReplayControls {
             max_unroutable: 1,
             wait_for_returns: Duration::ZERO,
         },
-        hold: None,
+        pause: None,
         cancel: false,
     }
 }
@@ -187,6 +186,7 @@ fn assignment(order: &Order) -> Result<Assignment<ReplayClassifier>> {
         criteria.headers.insert("x-rare".to_owned(), "yes".to_owned());
     }
     let rewriting = Rewriting {
+        work_queue: "orders".to_owned(),
         request: REQUEST.to_owned(),
         run: "00000000-0000-0000-0000-000000000000".to_owned(),
         on_failure: FailureHandling::DeadLetter,
@@ -208,8 +208,8 @@ fn assignment(order: &Order) -> Result<Assignment<ReplayClassifier>> {
         Box::new(now),
     );
     Ok(Assignment {
-        return_exchange: None,
-        site: ReplaySource {
+        replay_exchange: None,
+        from: ReplayedQueue {
             endpoint: Arc::new(endpoint()?),
             guard: AddressGuard::new(true, []),
             vhost: VHOST.to_owned(),
@@ -221,7 +221,7 @@ fn assignment(order: &Order) -> Result<Assignment<ReplayClassifier>> {
             messages: None,
             scan: 10_000_000,
             deadline: Duration::from_secs(3_600),
-            hold: None,
+            consumer_timeout: None,
             unselected: 0,
             resources: Default::default(),
         },

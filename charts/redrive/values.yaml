@@ -80,7 +80,7 @@ replays:
   # Run replay workers on the node's network, for clusters without a pod network.
   hostNetwork: false
   audit:
-    # The vhost of the stream `redrive.audit`, which keeps a record of each moved message. Empty: replay workers write the records to standard output only.
+    # The vhost of the stream `redrive.audit`, which keeps a record of each moved message. Empty: each DlqReplay keeps its first records in its status.
     vhost: ""
     # The connection Secret of the audit stream, in the namespace of the release.
     secret: ""

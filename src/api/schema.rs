@@ -221,6 +221,17 @@ pub(super) fn union(schema: &mut Schema) {
     push_rules(schema, &[(&rule, &message)]);
 }
 
+/// Makes the API server keep `null` in the fields of an object and in the values of its maps, which it would drop.
+pub(super) fn keep_nulls(schema: &mut Schema) {
+    let fields = schema.get_mut("properties").and_then(Value::as_object_mut);
+    for field in fields.into_iter().flat_map(Map::values_mut) {
+        field["nullable"] = true.into();
+        if let Some(values) = field.get_mut("additionalProperties") {
+            values["nullable"] = true.into();
+        }
+    }
+}
+
 /// What the whole of a spec needs: plain descriptions, no `null`, and no duration of zero.
 pub(super) fn spec(schema: &mut Schema) {
     status(schema);

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use async_rs::Tokio;
 use lapin::options::QueueDeclareOptions;
 use lapin::tcp::{AsyncTcpStream, RustlsConnector, RustlsConnectorConfig};
 use lapin::types::{FieldTable, ShortString};
@@ -16,6 +17,7 @@ use tokio::time::timeout;
 use super::backpressure::Backpressure;
 use super::connection::Endpoint;
 use super::error::BrokerError;
+use super::frame_margin::{BrokerFrameMax, FrameMarginSocket};
 use super::guard::{AddressGuard, AddressRefused};
 use super::http::{CONNECT_TIMEOUT, REQUEST_TIMEOUT};
 use super::refusal::{self, bounded};
@@ -59,7 +61,7 @@ pub async fn connect(
     vhost: &str,
     name: &str,
 ) -> Result<Connection, BrokerError> {
-    connect_with(endpoint, guard, vhost, name, AMQPQueryString::default(), &Backpressure::default()).await
+    connect_with(endpoint, guard, vhost, name, AMQPQueryString::default(), None).await
 }
 
 /// As [`connect`], with frames of at most this size: the connection takes little memory, and ends with a message
@@ -75,7 +77,7 @@ pub async fn connect_small(
     frame: u32,
 ) -> Result<Connection, BrokerError> {
     let query = AMQPQueryString { frame_max: Some(frame), ..AMQPQueryString::default() };
-    connect_with(endpoint, guard, vhost, name, query, &Backpressure::default()).await
+    connect_with(endpoint, guard, vhost, name, query, None).await
 }
 
 pub(super) async fn connect_with(
@@ -84,26 +86,30 @@ pub(super) async fn connect_with(
     vhost: &str,
     name: &str,
     query: AMQPQueryString,
-    backpressure: &Backpressure,
+    reading: Option<(Backpressure, BrokerFrameMax)>,
 ) -> Result<Connection, BrokerError> {
     if vhost.len() > MAX_NAME_BYTES {
         return Err(BrokerError::VhostNotFound { vhost: vhost.to_owned() });
     }
     let tls_connector = if endpoint.amqp.tls { Some(Arc::new(connector(endpoint)?)) } else { None };
     let properties = ConnectionProperties::default().with_connection_name(name.into());
-    let guard = guard.clone();
+    let (guard, (backpressure, frame_max)) = (guard.clone(), reading.unzip());
+    let backpressure = backpressure.unwrap_or_default();
     let open = Connection::connector(
         uri(endpoint, vhost, query),
         backpressure.runtime(),
-        async move |uri: AMQPUri, runtime| {
+        async move |uri: AMQPUri, _| {
             let AMQPAuthority { host, port, .. } = &uri.authority;
             let limit = timeout(CONNECT_TIMEOUT, async {
                 let addresses = guard.resolve(host, *port).await?;
-                let stream = AsyncTcpStream::connect(&runtime, addresses.as_slice()).await?;
-                match &tls_connector {
-                    Some(connector) => stream.into_rustls(connector, host).await,
-                    None => Ok(stream),
+                let mut stream = AsyncTcpStream::connect(&Tokio::current(), addresses.as_slice()).await?;
+                if let Some(connector) = &tls_connector {
+                    stream = stream.into_rustls(connector, host).await?;
                 }
+                Ok::<_, std::io::Error>(AsyncTcpStream::Plain(match frame_max.clone() {
+                    Some(frame_max) => backpressure.limit(FrameMarginSocket::new(stream, frame_max)),
+                    None => backpressure.limit(stream),
+                }))
             });
             Ok(limit.await.unwrap_or_else(|_| Err(std::io::ErrorKind::TimedOut.into()))?)
         },
@@ -310,6 +316,7 @@ pub(super) fn reply(error: &lapin::Error) -> Option<(u16, String)> {
 pub(super) fn is_unreadable(error: &lapin::Error) -> bool {
     matches!(error.kind(), ErrorKind::ParsingError(_))
         || reply(error).is_some_and(|(code, text)| code == code::INTERNAL_ERROR && text == "INTERNAL_ERROR")
+        || reply(error).is_some_and(|(_, text)| text.starts_with("frame too large"))
 }
 
 /// Sorts lapin's errors into the same classes as those of HTTP.

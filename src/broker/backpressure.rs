@@ -33,9 +33,16 @@ struct ReadAllowance {
 
 impl Backpressure {
     /// A runtime for lapin whose sockets obey this backpressure.
-    pub(super) fn runtime(&self) -> Runtime<impl RuntimeKit + Clone + Send + Sync + use<>> {
+    pub(super) fn runtime(
+        &self,
+    ) -> Runtime<impl RuntimeKit<TcpStream = BackpressureSocket> + Clone + Send + Sync + use<>> {
         let reactor = BackpressureReactor { tokio: Tokio::current(), backpressure: self.clone() };
         Runtime::new(RuntimeParts::new(Tokio::current(), reactor))
+    }
+
+    /// Lets a connected socket obey this backpressure.
+    pub(super) fn limit(&self, socket: impl ByteStream + 'static) -> BackpressureSocket {
+        BackpressureSocket { socket: Box::new(socket), backpressure: self.clone() }
     }
 
     /// Allows [`READ_AHEAD`] bytes from here on. The consumer is woken when they are read, as a message may be larger.
@@ -72,8 +79,13 @@ impl Backpressure {
     }
 }
 
-struct BackpressureSocket {
-    socket: <Tokio as Reactor>::TcpStream,
+/// A socket, with or without TLS.
+pub(super) trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for S {}
+
+pub(super) struct BackpressureSocket {
+    socket: Box<dyn ByteStream>,
     backpressure: Backpressure,
 }
 
@@ -149,6 +161,6 @@ impl Reactor for BackpressureReactor {
         address: SocketAddr,
     ) -> impl Future<Output = io::Result<Self::TcpStream>> + Send + 'static {
         let (connect, backpressure) = (self.tokio.tcp_connect_addr(address), self.backpressure.clone());
-        async move { Ok(BackpressureSocket { socket: connect.await?, backpressure }) }
+        async move { Ok(backpressure.limit(connect.await?)) }
     }
 }

@@ -135,6 +135,12 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
+    /// Host and port of AMQP, as errors name them.
+    #[must_use]
+    pub fn amqp_address(&self) -> String {
+        self.amqp.to_string()
+    }
+
     /// Reads the keys `uri`, `username`, `password`, and optionally `amqpUri`,
     /// `ca.crt`, `tls.crt`, `tls.key` of a Secret's data. Optional keys count
     /// as absent when empty. Other keys are ignored.

@@ -140,7 +140,7 @@ pub enum BrokerError {
     /// The broker fails to hand over a message: seen on 4.0.5 and 4.3.6 with one of an AMQP 1.0 client that has an
     /// application property of type uuid. Or lapin refuses it, as it does each short string that is not UTF-8.
     #[error(
-        "can't {action}: one of its messages is unreadable. It may have an id that is not UTF-8, or a property of AMQP 1.0 that AMQP 0.9.1 can't carry: docs/guides/replay.md explains how to take it out"
+        "can't {action}: one of its messages is unreadable. It may have headers that are much larger than a frame, an id that is not UTF-8, or a property of AMQP 1.0 that AMQP 0.9.1 can't carry: docs/guides/replay.md explains how to take it out"
     )]
     Unreadable {
         /// What was tried.
@@ -238,15 +238,16 @@ impl BrokerError {
         }
     }
 
-    /// Whether the broker is down, or refuses credentials that may be about to be replaced.
+    /// Whether the same call can succeed after the broker has recovered, or an administrator has changed a limit, a
+    /// permission or the credentials. A replay waits for that.
     #[must_use]
-    pub fn is_outage(&self) -> bool {
-        matches!(
+    pub fn can_pass(&self) -> bool {
+        !matches!(
             self,
-            Self::Unreachable { .. }
-                | Self::Timeout { .. }
-                | Self::ServerError { .. }
-                | Self::Unauthorized { .. }
+            Self::AddressRefused { .. }
+                | Self::Inequivalent { .. }
+                | Self::Unreadable { .. }
+                | Self::Unaddressable { .. }
         )
     }
 

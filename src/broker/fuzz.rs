@@ -8,12 +8,12 @@ use serde_json::{Map, Value};
 
 use super::events;
 use super::lenient::{Lenient, Row};
-use super::replay::convert;
 use super::rows::RowSplitter;
 use super::wire::{BindingRow, ExchangeRow, PolicyRow, QueueRow};
+use crate::broker::convert;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
 use crate::replay::message::{Message, Properties};
-use crate::replay::plan::survey::Survey;
+use crate::replay::plan::counts::SelectionCounter;
 use crate::replay::relocate::relocate;
 use crate::replay::rewrite::Wire;
 use crate::replay::run::{FailureHandling, MessageDecision, ReplayTarget, Rewriting, RunFence};
@@ -86,9 +86,9 @@ pub(crate) fn headers(input: &[u8]) {
         if let MessageDecision::Publish { message, .. } = classifier.classify(message.clone(), FENCE) {
             assert!(published(&message.properties).len() <= 1_024 && message.routing_key.len() <= 255);
         }
-        let mut survey = Survey::new(classifier, "run", FENCE, &["tenant".to_owned()]);
-        survey.observe(message.clone());
-        let _ = survey.summary();
+        let mut counter = SelectionCounter::new(classifier, "run", FENCE, &["tenant".to_owned()]);
+        counter.add(message.clone());
+        let _ = counter.counts();
     }
 }
 
@@ -111,6 +111,7 @@ fn encode(properties: &BasicProperties) -> Vec<u8> {
 
 fn classifier(target: ReplayTarget) -> ReplayClassifier {
     let rewriting = Rewriting {
+        work_queue: "orders".to_owned(),
         request: "shop/run".to_owned(),
         run: "run".to_owned(),
         on_failure: FailureHandling::Retry,

@@ -16,10 +16,12 @@ use super::connection::{BrokerAddress, Credentials, Endpoint};
 use super::error::{BrokerError, Cause};
 use super::guard::{AddressGuard, AddressRefused};
 use super::lenient::{Lenient, Row};
-use super::management::WriteSupervision;
-use super::refusal;
+use super::meter::BrokerMeter;
+pub(crate) use super::refusal::CallDescription;
+use super::refusal::{self, Caller};
 use super::rows::RowSplitter;
 use super::tls;
+use crate::ops::term::Term;
 
 /// How long a connection may take.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -34,22 +36,6 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 const MAX_ANSWER: usize = 4 << 20;
 /// The most bytes that are read of an error's body.
 const MAX_REFUSAL: usize = 64 << 10;
-
-/// What a call is about, for messages.
-#[derive(Clone, Debug)]
-pub(crate) struct CallDescription<'a> {
-    pub(crate) verb: &'static str,
-    /// Such as `queue "orders"`.
-    pub(crate) what: String,
-    /// Empty where no vhost is concerned.
-    pub(crate) vhost: &'a str,
-}
-
-impl<'a> CallDescription<'a> {
-    pub(crate) fn new(verb: &'static str, what: impl Into<String>, vhost: &'a str) -> Self {
-        Self { verb, what: what.into(), vhost }
-    }
-}
 
 impl fmt::Display for CallDescription<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -222,7 +208,9 @@ impl ManagementHttp {
         }
         // A body that can't be read must not hide the HTTP status.
         let body = answer.bytes(MAX_REFUSAL).await.unwrap_or_default();
-        Err(refusal::classify(self, status.as_u16(), &body, &about))
+        let caller =
+            Caller { address: self.address(), username: self.username(), proved: self.proved.initialized() };
+        Err(refusal::classify(&caller, status.as_u16(), &body, &about))
     }
 
     async fn exchange(
@@ -354,4 +342,19 @@ fn transport_error(address: &str, action: &str, error: reqwest::Error) -> Broker
     };
     let source: Cause = Arc::new(error);
     BrokerError::Unreachable { address, why, source: Some(source) }
+}
+
+/// For how long a client may write, and where its calls are counted.
+#[derive(Clone, Debug)]
+pub struct WriteSupervision {
+    /// Once it has ended, every write fails.
+    pub term: Term,
+    /// Counts the calls.
+    pub meter: BrokerMeter,
+}
+
+impl Default for WriteSupervision {
+    fn default() -> Self {
+        Self { term: Term::unlimited(), meter: BrokerMeter::default() }
+    }
 }

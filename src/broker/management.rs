@@ -13,12 +13,11 @@ use tokio::sync::OwnedSemaphorePermit;
 use super::connection::Endpoint;
 use super::error::BrokerError;
 use super::guard::AddressGuard;
+use super::http::WriteSupervision;
 use super::http::{CallDescription, ManagementAnswer, ManagementCall, ManagementHttp, REQUEST_TIMEOUT};
 use super::lenient::Lenient;
-use super::meter::BrokerMeter;
 use super::path;
 use super::wire::QueueRow;
-use crate::ops::term::Term;
 use crate::topology::observed::{BrokerFacts, Totals};
 
 /// How many calls to one broker may be under way at the same time.
@@ -93,21 +92,6 @@ impl QueueTotals {
     #[must_use]
     pub fn waiting_dead_letters(&self) -> Option<i64> {
         Some(self.totals.waiting()? - self.delayed.unwrap_or_default())
-    }
-}
-
-/// For how long a client may write, and where its calls are counted.
-#[derive(Clone, Debug)]
-pub struct WriteSupervision {
-    /// Once it has ended, every write fails.
-    pub term: Term,
-    /// Counts the calls.
-    pub meter: BrokerMeter,
-}
-
-impl Default for WriteSupervision {
-    fn default() -> Self {
-        Self { term: Term::unlimited(), meter: BrokerMeter::default() }
     }
 }
 

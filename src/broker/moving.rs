@@ -23,8 +23,9 @@ use super::error::BrokerError;
 use super::guard::AddressGuard;
 use super::http::REQUEST_TIMEOUT;
 use super::reading::{Deliveries, ReadingConnection, skipping};
-use super::replay::convert;
+use crate::broker::convert;
 use crate::replay::relocate::relocate;
+use crate::replay::size;
 use crate::topology::plan::Move;
 
 /// Messages under way at once.
@@ -152,6 +153,7 @@ struct MessageMover<'a> {
     settled: Option<u64>,
     waiting: u16,
     moved: u64,
+    frame_max: u32,
 }
 
 impl<'a> MessageMover<'a> {
@@ -180,6 +182,7 @@ impl<'a> MessageMover<'a> {
             settled: None,
             waiting: 0,
             moved: 0,
+            frame_max: connection.frame_max(),
         })
     }
 
@@ -252,6 +255,9 @@ impl<'a> MessageMover<'a> {
     async fn publish(&mut self, delivery: Delivery) -> Result<(), MoveFault> {
         let tag = delivery.delivery_tag;
         let properties = relocate(convert::properties(&delivery.properties));
+        if size::header_frame(&properties) > self.frame_max as usize {
+            return Err(MoveFault::TooLong);
+        }
         let properties = convert::to_properties(properties).map_err(|_| MoveFault::TooLong)?;
         let to = convert::short(self.to.to_owned()).map_err(|_| MoveFault::TooLong)?;
         let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };

@@ -12,14 +12,17 @@ use lapin::uri::AMQPQueryString;
 use lapin::{Channel, Connection, Consumer};
 
 use super::backpressure::Backpressure;
+use super::frame_margin::BrokerFrameMax;
 use super::{AddressGuard, BrokerError, Endpoint, amqp};
+use crate::replay::message::Message;
 
 /// Channels that are kept for counts and the lock.
 const OTHER_CHANNELS: u16 = 4;
 
-/// A connection with one consumer at a time.
+/// A connection with one consumer at a time. It must not publish bodies (see `frame_margin`).
 pub struct ReadingConnection {
     connection: Connection,
+    frame_max: BrokerFrameMax,
     backpressure: Backpressure,
 }
 
@@ -34,11 +37,16 @@ impl ReadingConnection {
         vhost: &str,
         name: &str,
     ) -> Result<Self, BrokerError> {
-        let backpressure = Backpressure::default();
+        let (backpressure, frame_max) = (Backpressure::default(), BrokerFrameMax::default());
+        let reading = Some((backpressure.clone(), frame_max.clone()));
         let connection =
-            amqp::connect_with(endpoint, guard, vhost, name, AMQPQueryString::default(), &backpressure)
-                .await?;
-        Ok(Self { connection, backpressure })
+            amqp::connect_with(endpoint, guard, vhost, name, AMQPQueryString::default(), reading).await?;
+        Ok(Self { connection, frame_max, backpressure })
+    }
+
+    /// The largest frame that the broker accepts.
+    pub(crate) fn frame_max(&self) -> u32 {
+        self.frame_max.get().copied().unwrap_or_else(|| self.configuration().frame_max())
     }
 
     /// How many channels may hold messages, by the broker's `channel_max`.
@@ -109,6 +117,18 @@ impl Drop for Deliveries {
             consumer.set_delegate(|_| async {});
         }
         self.backpressure.lift();
+    }
+}
+
+/// Takes the messages of a read. It may make the read wait.
+pub trait MessageSink {
+    /// Takes the next message.
+    fn take(&mut self, message: Message) -> impl Future<Output = ()>;
+}
+
+impl<F: FnMut(Message)> MessageSink for F {
+    async fn take(&mut self, message: Message) {
+        self(message);
     }
 }
 

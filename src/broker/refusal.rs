@@ -7,10 +7,33 @@
 use serde_json::Value;
 
 use super::error::BrokerError;
-use super::http::{CallDescription, ManagementHttp};
 
 /// The most characters of a broker's reason that a message includes.
 const MAX_REASON: usize = 500;
+
+/// What a call is about, for messages.
+#[derive(Clone, Debug)]
+pub(crate) struct CallDescription<'a> {
+    pub(crate) verb: &'static str,
+    /// Such as `queue "orders"`.
+    pub(crate) what: String,
+    /// Empty where no vhost is concerned.
+    pub(crate) vhost: &'a str,
+}
+
+impl<'a> CallDescription<'a> {
+    pub(crate) fn new(verb: &'static str, what: impl Into<String>, vhost: &'a str) -> Self {
+        Self { verb, what: what.into(), vhost }
+    }
+}
+
+/// The client that got an answer.
+pub(crate) struct Caller<'a> {
+    pub(crate) address: String,
+    pub(crate) username: &'a str,
+    /// Whether the server has proved to be a RabbitMQ.
+    pub(crate) proved: bool,
+}
 
 /// The two fields of an error's body, empty where they are not strings.
 #[derive(Default)]
@@ -43,23 +66,23 @@ pub(crate) fn bounded(text: &str) -> String {
 /// Turns an answer into an error. Words of the body are used only once the
 /// server has proved to be a RabbitMQ.
 pub(crate) fn classify(
-    http: &ManagementHttp,
+    caller: &Caller<'_>,
     status: u16,
     body: &[u8],
     about: &CallDescription<'_>,
 ) -> BrokerError {
-    let address = http.address();
+    let address = caller.address.clone();
     let not_rabbit = |why| BrokerError::NotRabbit { address: address.clone(), why };
     let refusal = ErrorBody::parse(body);
-    let proved = http.proved.initialized();
+    let proved = caller.proved;
     match (status, &refusal) {
-        (401, Some(refusal)) => unauthorized(http, refusal, proved, about),
+        (401, Some(refusal)) => unauthorized(caller, refusal, proved, about),
         (401, None) => not_rabbit("it asks for credentials in another way"),
-        (403, _) => forbidden(http, refusal.filter(|_| proved).map(|r| r.reason), about),
+        (403, _) => forbidden(caller, refusal.filter(|_| proved).map(|r| r.reason), about),
         (404, _) if !proved => not_rabbit("it has no /api/overview: check the path in uri"),
-        (404, refusal) => not_found(http, refusal.as_ref(), about),
+        (404, refusal) => not_found(caller, refusal.as_ref(), about),
         (429 | 500.., _) => BrokerError::ServerError { action: about.to_string(), status },
-        (400, Some(refusal)) if proved => bad_request(http, &refusal.reason, about),
+        (400, Some(refusal)) if proved => bad_request(caller, &refusal.reason, about),
         (_, refusal) if proved => {
             let reason =
                 refusal.as_ref().map_or_else(|| "(without a reason)".to_owned(), |r| r.reason.clone());
@@ -72,7 +95,7 @@ pub(crate) fn classify(
 /// `not_authorized` means the credentials, `not_authorised` a permission, a
 /// tag or a reserved name. The spelling is the only difference.
 fn unauthorized(
-    http: &ManagementHttp,
+    caller: &Caller<'_>,
     refusal: &ErrorBody,
     proved: bool,
     about: &CallDescription<'_>,
@@ -80,18 +103,18 @@ fn unauthorized(
     // `rabbit_web_dispatch_access_control:is_authorized/3`
     if refusal.reason.contains("basic auth disabled") {
         let reason = "the broker accepts no passwords over HTTP: set management.disable_basic_auth to false";
-        return forbidden(http, Some(reason.to_owned()), about);
+        return forbidden(caller, Some(reason.to_owned()), about);
     }
     if refusal.error == "not_authorised" {
-        return forbidden(http, proved.then(|| refusal.reason.clone()), about);
+        return forbidden(caller, proved.then(|| refusal.reason.clone()), about);
     }
-    BrokerError::Unauthorized { address: http.address(), username: http.username().to_owned() }
+    BrokerError::Unauthorized { address: caller.address.clone(), username: caller.username.to_owned() }
 }
 
-fn forbidden(http: &ManagementHttp, reason: Option<String>, about: &CallDescription<'_>) -> BrokerError {
+fn forbidden(caller: &Caller<'_>, reason: Option<String>, about: &CallDescription<'_>) -> BrokerError {
     let reason = reason.filter(|text| !text.is_empty());
     BrokerError::Forbidden {
-        username: http.username().to_owned(),
+        username: caller.username.to_owned(),
         action: about.to_string(),
         reason: reason.unwrap_or_else(|| "it lacks a permission or a tag such as management".to_owned()),
     }
@@ -102,7 +125,7 @@ fn forbidden(http: &ManagementHttp, reason: Option<String>, about: &CallDescript
 /// absence, or objects that still exist would count as cleaned up: 4.3 hides a vhost that the user has no
 /// permission in behind `not_found` / `Not Found` (4.0 returns 401), and a 404 of another shape comes from a server
 /// in front of the broker.
-fn not_found(http: &ManagementHttp, refusal: Option<&ErrorBody>, about: &CallDescription<'_>) -> BrokerError {
+fn not_found(caller: &Caller<'_>, refusal: Option<&ErrorBody>, about: &CallDescription<'_>) -> BrokerError {
     let (error, reason) =
         refusal.map_or(("", ""), |refusal| (refusal.error.as_str(), refusal.reason.as_str()));
     if is_missing_vhost(error) || is_missing_vhost(reason) {
@@ -110,7 +133,7 @@ fn not_found(http: &ManagementHttp, refusal: Option<&ErrorBody>, about: &CallDes
     }
     match (error, reason) {
         ("not_found", "Not Found") => {
-            forbidden(http, Some("it has no permission in the vhost".to_owned()), about)
+            forbidden(caller, Some("it has no permission in the vhost".to_owned()), about)
         }
         ("not_found", reason) => {
             BrokerError::NotFound { action: about.to_string(), reason: reason.to_owned() }
@@ -130,7 +153,7 @@ pub(crate) fn is_missing_vhost(text: &str) -> bool {
 
 /// Errors of the broker's core arrive as 400, some with an AMQP code in the
 /// text.
-pub(crate) fn bad_request(http: &ManagementHttp, reason: &str, about: &CallDescription<'_>) -> BrokerError {
+fn bad_request(caller: &Caller<'_>, reason: &str, about: &CallDescription<'_>) -> BrokerError {
     let action = about.to_string();
     if let Some((key, wanted, found)) = inequivalent(reason, about.vhost) {
         return BrokerError::Inequivalent { object: about.what.clone(), key, wanted, found };
@@ -139,7 +162,7 @@ pub(crate) fn bad_request(http: &ManagementHttp, reason: &str, about: &CallDescr
         return BrokerError::QuotaExceeded { action, reason: reason.to_owned() };
     }
     if reason.contains("ACCESS_REFUSED") {
-        return forbidden(http, Some(reason.to_owned()), about);
+        return forbidden(caller, Some(reason.to_owned()), about);
     }
     if is_missing_vhost(reason) {
         return BrokerError::VhostNotFound { vhost: about.vhost.to_owned() };

@@ -8,10 +8,12 @@ use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
 
 use super::amqp::declare_passively;
+use super::convert;
 use super::http::REQUEST_TIMEOUT;
-use super::reading::{Deliveries, ReadingConnection, skipping};
+use super::reading::{Deliveries, MessageSink, ReadingConnection, skipping};
 
 /// Messages that are under way at once.
 const PREFETCH: u16 = 500;
@@ -22,7 +24,7 @@ const SILENCE: Duration = Duration::from_secs(2);
 /// How long a message may come after the answer to that.
 const AFTERWARDS: Duration = Duration::from_millis(500);
 
-/// Hands at most so many messages of a stream to `each`, the oldest first. With a `filter`, the
+/// Hands at most so many messages of a stream to `sink`, the oldest first. With a `filter`, the
 /// broker leaves out what can't match it; what it does not leave out need not match.
 ///
 /// # Errors
@@ -32,17 +34,18 @@ pub(crate) async fn read(
     stream: &str,
     filter: Option<String>,
     most: u64,
-    mut each: impl FnMut(Delivery),
+    stop: &CancellationToken,
+    sink: &mut impl MessageSink,
 ) -> Result<(), String> {
     let unread = |error: lapin::Error| format!("the stream {stream:?} can't be read: {error}");
     let name = ShortString::try_new(stream).map_err(|_| format!("{stream:?} is not a valid queue name"))?;
     let channel = connection.create_channel().await.map_err(unread)?;
     let mut consumer = consume(connection, &channel, name.clone(), filter).await.map_err(unread)?;
-    for _ in 0..most {
+    for _ in (0..most).take_while(|_| !stop.is_cancelled()) {
         let Some(delivery) = next(&channel, &name, &mut consumer).await? else { break };
         let delivery = delivery.map_err(unread)?;
         let tag = delivery.delivery_tag;
-        each(delivery);
+        sink.take(convert::message(delivery)).await;
         // It removes nothing: it only asks for more.
         channel.basic_ack(tag, BasicAckOptions::default()).await.map_err(unread)?;
     }

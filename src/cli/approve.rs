@@ -2,15 +2,12 @@
 
 use std::io::{BufRead as _, IsTerminal as _, Write as _};
 
-use kube::api::{Patch, PatchParams};
-use serde_json::json;
-
-use super::cluster::{Cluster, Connected, answered};
+use super::cluster::Cluster;
 use super::output::OutputFormat;
 use super::print;
 use super::replay::follow::{Until, follow};
 use super::replay::{Ending, failed, text};
-use crate::api::{DlqReplay, ReplayPlan, Severity};
+use crate::actions::approve::{self, PendingApproval};
 
 const AFTER_HELP: &str = "\
 The approval is valid only for this plan and for at most --max-messages
@@ -66,75 +63,19 @@ pub(super) fn run(arguments: &ApproveArguments) -> Ending {
 
 async fn approve(arguments: &ApproveArguments) -> Result<Ending, String> {
     let cluster = arguments.cluster.connect().await?;
-    let replay = answered(cluster.api::<DlqReplay>().get(&arguments.name)).await?;
-    let me = cluster.own_name().await?;
-    let plan = approvable(&replay, &me)?;
-    if let Some(wanted) = arguments.plan_hash.as_ref().filter(|wanted| **wanted != plan.hash) {
-        return Err(format!(
-            "the plan's hash is {} and not {wanted}: review the plan before you approve it",
-            plan.hash
-        ));
-    }
-    let most = arguments.max_messages.unwrap_or_else(|| text::most(&replay, plan));
-    print(&format!("{}\n", text::plan(&replay, plan)));
+    let pending = approve::review(&cluster, &arguments.name, arguments.plan_hash.as_deref()).await?;
+    let PendingApproval { replay, plan, approver: me } = &pending;
+    let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
+    print(&format!("{}\n", text::plan(replay, plan)));
     if !arguments.yes {
-        confirm(&me, most)?;
+        confirm(me, most)?;
     }
-    let approved = set(&cluster, &replay, arguments, &me, plan, most).await?;
+    let approved = approve::approve(&cluster, &pending, most, arguments.comment.as_deref()).await?;
     print(&format!("approved by {me}: at most {} messages move\n", text::number(most)));
     match arguments.watch {
         true => follow(&cluster, &approved, Until::Ended, true, OutputFormat::Text).await,
         false => Ok(Ending::Good),
     }
-}
-
-/// The plan to approve, or the reason why this user can't approve it.
-fn approvable<'a>(replay: &'a DlqReplay, me: &str) -> Result<&'a ReplayPlan, String> {
-    let status = replay.status.as_ref();
-    if let Some(summary) = status.and_then(|status| status.summary.as_ref()) {
-        return Err(format!(
-            "the replay has ended ({}: {}): create a new one",
-            summary.result,
-            text::clean(&summary.message)
-        ));
-    }
-    if replay.spec.cancel || replay.metadata.deletion_timestamp.is_some() {
-        return Err("the replay was cancelled or deleted: create a new one".to_owned());
-    }
-    if replay.spec.dry_run {
-        return Err("the replay is a dry run, which moves nothing: there is nothing to approve".to_owned());
-    }
-    if let Some(approval) = &replay.spec.approval {
-        return Err(format!(
-            "{} has already approved the replay, for at most {} messages",
-            text::clean(&approval.approved_by),
-            text::number(approval.max_messages)
-        ));
-    }
-    if replay.spec.requested_by.as_deref() == Some(me) {
-        return Err(format!(
-            "{me} requested this replay and can't approve it: ask another user to approve it"
-        ));
-    }
-    let Some(plan) = status.and_then(|status| status.plan.as_ref()) else {
-        return Err(format!(
-            "there is no plan to approve yet ({}): try again in a moment",
-            text::phase(replay)
-        ));
-    };
-    let errors: Vec<String> = plan
-        .findings
-        .iter()
-        .filter(|finding| finding.severity == Severity::Error)
-        .map(|finding| text::clean(&finding.message))
-        .collect();
-    if !errors.is_empty() {
-        return Err(format!("the replay can't start: {}", errors.join("; ")));
-    }
-    if plan.matching == 0 {
-        return Err("the plan selects no messages: there is nothing to approve".to_owned());
-    }
-    Ok(plan)
 }
 
 fn confirm(me: &str, most: i64) -> Result<(), String> {
@@ -154,25 +95,3 @@ fn confirm(me: &str, most: i64) -> Result<(), String> {
         _ => Err("not approved".to_owned()),
     }
 }
-
-async fn set(
-    cluster: &Connected,
-    replay: &DlqReplay,
-    arguments: &ApproveArguments,
-    me: &str,
-    plan: &ReplayPlan,
-    most: i64,
-) -> Result<DlqReplay, String> {
-    let mut approval = json!({"approvedBy": me, "maxMessages": most, "planHash": plan.hash});
-    if let Some(comment) = &arguments.comment {
-        approval["comment"] = comment.clone().into();
-    }
-    // The UID: a replay of the same name that was created meanwhile is another one.
-    let patch = json!({"metadata": {"uid": replay.metadata.uid}, "spec": {"approval": approval}});
-    let api = cluster.api::<DlqReplay>();
-    answered(api.patch(&arguments.name, &PatchParams::default(), &Patch::Merge(patch))).await
-}
-
-#[cfg(test)]
-#[path = "approve/tests.rs"]
-mod tests;

@@ -6,27 +6,34 @@ use clap::ValueEnum;
 use kube::ResourceExt;
 use serde::Serialize;
 
-use super::broker_access::{BrokerAccess, from_secret};
+use super::broker_access::{BrokerAccess, with_advice};
 use super::cluster::Cluster;
 use super::{CommandOutcome, fail, print, version};
+use crate::actions::audit::{AuditCoverage, needs_stream, read_records};
+use crate::actions::credentials::from_secret;
+use crate::actions::error::ActionError;
+use crate::api::DlqReplay;
 use crate::broker::AddressGuard;
-use crate::replay_worker::audit::{Stream, read};
+use crate::replay_worker::audit::Stream;
 
 const AFTER_HELP: &str = "\
-Prints the records, oldest first. docs/guides/audit.md lists the fields.
+Prints the records, oldest first, and warns if some are missing. They are in the
+status of the DlqReplay, or in the audit stream if the operator has one.
+docs/guides/audit.md lists the fields.
 
 Exit codes:
   0  the records were printed
   1  an error, or there are no records
 
-Example:
+Examples:
+  redrive audit orders-after-fix -n shop
   redrive audit orders-after-fix -n shop \\
       --broker http://auditor@rabbit:15672 --audit-vhost redrive";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct AuditArguments {
-    /// The replay's name. The DlqReplay may have been deleted.
+    /// The replay's name. With an audit stream the DlqReplay may have been deleted.
     #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
     name: String,
 
@@ -67,10 +74,24 @@ impl RecordFormat {
 
 pub(super) fn run(arguments: &AuditArguments) -> CommandOutcome {
     match super::block_on(show(arguments)) {
-        Ok(0) => fail(format!("there are no records of the replay {:?}", arguments.name)),
-        Ok(_) => CommandOutcome::Nothing,
+        Ok(AuditCoverage { records: 0, missing: 0 }) => {
+            fail(format!("there are no records of the replay {:?}", arguments.name))
+        }
+        Ok(AuditCoverage { missing: 0, .. }) => CommandOutcome::Nothing,
+        Ok(AuditCoverage { records: 0, missing }) => fail(missing_records(missing)),
+        Ok(AuditCoverage { missing, .. }) => {
+            eprintln!("warning: {}", missing_records(missing));
+            CommandOutcome::Nothing
+        }
         Err(why) => fail(why),
     }
+}
+
+fn missing_records(missing: usize) -> String {
+    format!(
+        "the records of at least {missing} messages are missing: the status of a replay holds 256 KiB of records, and \
+         loses the last ones of a killed worker. An audit stream keeps all, until its retention ends (docs/guides/audit.md)"
+    )
 }
 
 /// The stream that the flags name, or else that of the one operator that has one.
@@ -90,20 +111,38 @@ async fn find_stream(arguments: &AuditArguments) -> Result<Stream, String> {
     };
     let endpoint = match access.endpoint()? {
         Some(endpoint) => endpoint,
-        None => from_secret(&cluster, namespace, secret).await?,
+        None => from_secret(&cluster, namespace, secret).await.map_err(with_advice)?,
     };
     Ok(Stream { endpoint: Arc::new(endpoint), vhost: vhost.clone() })
 }
 
-async fn show(arguments: &AuditArguments) -> Result<usize, String> {
-    let stream = find_stream(arguments).await?;
-    let namespace = arguments.cluster.default_namespace()?.name;
+async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, String> {
+    let (namespace, name) = (arguments.cluster.default_namespace()?.name, &arguments.name);
+    let read = async {
+        Ok::<_, String>(
+            arguments
+                .cluster
+                .connect()
+                .await?
+                .api::<DlqReplay>()
+                .get(name)
+                .await
+                .map_err(ActionError::from)?,
+        )
+    };
+    // An auditor who names the stream needs no access to the cluster.
+    let (replay, stream) = match read.await {
+        Ok(replay) if arguments.audit_vhost.is_none() && !needs_stream(&replay) => (Some(replay), None),
+        Ok(replay) => (Some(replay), Some(find_stream(arguments).await?)),
+        Err(unread) => (None, Some(find_stream(arguments).await.map_err(|why| format!("{unread}; {why}"))?)),
+    };
     // Loopback is allowed: the caller typed the address. The guard is for Secrets of other users.
     let guard = AddressGuard::new(true, []);
-    read(&stream, &guard, (&namespace, &arguments.name), |record| {
+    let stream = stream.as_ref().map(|stream| (stream, &guard));
+    Ok(read_records((&namespace, name), replay.as_ref(), stream, |record| {
         let _ = print(&arguments.output.encode(record));
     })
-    .await
+    .await?)
 }
 
 #[cfg(test)]

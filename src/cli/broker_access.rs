@@ -1,25 +1,19 @@
 //! Credentials for a broker: from flags and variables, or from a pipeline's Secret.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
-use k8s_openapi::api::core::v1::Secret;
-use kube::Api;
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 
-use super::causes::chain;
-use super::cluster::{Connected, answered, refusal};
+use crate::actions::cluster::Connected;
+use crate::actions::credentials;
+use crate::actions::error::ActionError;
 use crate::api::{Broker, RetryPipeline};
 use crate::broker::connection::EndpointParts;
 use crate::broker::{Endpoint, EndpointError};
-use crate::controller::rabbitmq_cluster::{Clusters, resource_of};
 
 /// The variable with the password of the broker user.
 const PASSWORD: &str = "REDRIVE_BROKER_PASSWORD";
-
-/// Advice for users who may not read the Secret.
-const INSTEAD: &str = "use --broker with a broker user of your own";
 
 /// Flags for a broker and a user on it.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -94,14 +88,15 @@ impl BrokerAccess {
     ) -> Result<Endpoint, String> {
         match self.endpoint()? {
             Some(endpoint) => Ok(endpoint),
-            None => Ok(from_pipeline(cluster, pipeline).await?),
+            None => credentials::of_broker(cluster, pipeline, &pipeline.spec.broker_for_replays())
+                .await
+                .map_err(with_advice),
         }
     }
 
     /// Adds to an error where [`Self::endpoint_of`] has found the connection.
     pub(super) fn explain(&self, pipeline: &RetryPipeline, error: String) -> String {
-        let own = pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.secret_ref.clone());
-        self.explain_for(&own.map_or_else(|| pipeline.spec.broker.clone(), Broker::SecretRef), error)
+        self.explain_for(&pipeline.spec.broker_for_replays(), error)
     }
 
     /// Adds to an error where the connection is from, unless flags have replaced it.
@@ -180,74 +175,12 @@ fn explained(error: &EndpointError) -> String {
     format!("{flag} {problem}: {advice}")
 }
 
-/// Why the credentials of a pipeline's broker can't be had.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum AccessError {
-    /// The caller may not read them.
-    #[error("{0}: {INSTEAD}")]
-    Forbidden(String),
-    /// They are missing or wrong.
-    #[error("{0}")]
-    Unusable(String),
-}
-
-impl From<AccessError> for String {
-    fn from(error: AccessError) -> Self {
-        error.to_string()
-    }
-}
-
-/// The broker user for replays, else that of the operator.
-async fn from_pipeline(cluster: &Connected, pipeline: &RetryPipeline) -> Result<Endpoint, AccessError> {
-    let policy = pipeline.spec.replay_policy.as_ref();
-    match policy.and_then(|policy| policy.secret_ref.as_ref()) {
-        Some(own) => from_secret(cluster, &cluster.namespace, &own.name).await,
-        None => of_operator(cluster, pipeline).await,
-    }
-}
-
-/// The broker with the user that the operator has there.
-pub(super) async fn of_operator(
-    cluster: &Connected,
-    pipeline: &RetryPipeline,
-) -> Result<Endpoint, AccessError> {
-    match &pipeline.spec.broker {
-        Broker::SecretRef(secret) => from_secret(cluster, &cluster.namespace, &secret.name).await,
-        Broker::ClusterRef(_) => from_cluster(cluster, pipeline).await,
-    }
-}
-
-pub(super) async fn from_secret(
-    cluster: &Connected,
-    namespace: &str,
-    name: &str,
-) -> Result<Endpoint, AccessError> {
-    let secrets = Api::<Secret>::namespaced(cluster.client.clone(), namespace);
-    let secret = match secrets.get(name).await {
-        Err(kube::Error::Api(status)) if status.code == 403 => {
-            return Err(AccessError::Forbidden(refusal(&status)));
+/// Why the credentials of a broker can't be read, with advice for users who may not read them.
+pub(super) fn with_advice(error: ActionError) -> String {
+    match error {
+        ActionError::Forbidden(why) | ActionError::Unavailable(why) => {
+            format!("{why}: use --broker with a broker user of your own")
         }
-        other => answered(std::future::ready(other)).await.map_err(AccessError::Unusable)?,
-    };
-    let data = secret.data.unwrap_or_default().into_iter().map(|(key, value)| (key, value.0)).collect();
-    let endpoint = Endpoint::from_secret(&data);
-    endpoint.map_err(|error| AccessError::Unusable(format!("the Secret {name:?} can't be used: {error}")))
-}
-
-/// Uses the default user of the RabbitmqCluster. The caller needs read access to its Secret.
-async fn from_cluster(cluster: &Connected, pipeline: &RetryPipeline) -> Result<Endpoint, AccessError> {
-    let missing = || AccessError::Unusable("the pipeline refers to no RabbitmqCluster".to_owned());
-    let key = resource_of(pipeline).ok_or_else(missing)?;
-    let clusters = Clusters::new(cluster.client.clone(), Duration::ZERO);
-    match clusters.read(&key).await {
-        Ok(endpoint) => Ok(Endpoint::clone(&endpoint)),
-        Err(error) if is_forbidden(&error) => Err(AccessError::Forbidden(chain(&error))),
-        Err(error) => Err(AccessError::Unusable(format!("{}: {INSTEAD}", chain(&error)))),
+        other => other.into(),
     }
-}
-
-/// Whether the API server has refused a call for want of rights.
-fn is_forbidden(error: &(dyn std::error::Error + 'static)) -> bool {
-    let mut causes = std::iter::successors(Some(error), |error| error.source());
-    causes.any(|cause| matches!(cause.downcast_ref(), Some(kube::Error::Api(status)) if status.code == 403))
 }

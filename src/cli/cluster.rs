@@ -1,23 +1,15 @@
-//! Access to the Kubernetes cluster with the same flags as kubectl, and errors of the API server
-//! as plain sentences.
+//! Access to the Kubernetes cluster with the same flags as kubectl.
 
-use std::error::Error;
 use std::io::ErrorKind;
 use std::path::PathBuf;
-use std::sync::OnceLock;
 
 use http::{HeaderName, HeaderValue};
-use k8s_openapi::api::authentication::v1::SelfSubjectReview;
-use kube::api::PostParams;
+use kube::Config;
 use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
-use kube::core::Status;
-use kube::{Api, Client, Config};
 
-use super::causes::chain;
+use crate::actions::cluster::Connected;
+use crate::actions::error::{API_SERVER, ActionError, chain};
 use crate::ops::kubernetes::{self, apply_no_proxy};
-
-/// The address of the API server, for errors. A command talks to one cluster.
-static API_SERVER: OnceLock<String> = OnceLock::new();
 
 /// Flags that choose the cluster and the namespace.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -46,12 +38,6 @@ pub(super) struct ClusterAccess {
     /// The user to impersonate.
     #[arg(long = "as", value_name = "USER")]
     impersonated: Option<String>,
-}
-
-/// A client for the cluster, and the namespace that the command works in.
-pub(super) struct Connected {
-    pub(super) client: Client,
-    pub(super) namespace: String,
 }
 
 /// The namespace of manifests that name none.
@@ -156,147 +142,7 @@ fn missing_kubeconfig() -> Option<String> {
     }
 }
 
-impl Connected {
-    /// Resources of a kind in the namespace.
-    pub(super) fn api<K>(&self) -> Api<K>
-    where
-        K: kube::Resource<Scope = kube::core::NamespaceResourceScope>,
-        K::DynamicType: Default,
-    {
-        Api::namespaced(self.client.clone(), &self.namespace)
-    }
-
-    /// The user name under which the API server knows the caller.
-    pub(super) async fn own_name(&self) -> Result<String, String> {
-        let reviews = Api::<SelfSubjectReview>::all(self.client.clone());
-        let review = answered(reviews.create(&PostParams::default(), &SelfSubjectReview::default())).await?;
-        review
-            .status
-            .and_then(|status| status.user_info)
-            .and_then(|user| user.username)
-            .filter(|name| !name.is_empty())
-            .ok_or_else(|| "the API server does not report your user name: log in first".to_owned())
-    }
-}
-
 /// The API server's answer, or its error as one sentence.
 pub(super) async fn answered<T>(answer: impl Future<Output = Result<T, kube::Error>>) -> Result<T, String> {
-    answer.await.map_err(|error| sentence(&error))
-}
-
-/// An error with its causes, in plain words if the cause is a call of the API server.
-pub(super) fn explain(error: &dyn Error) -> String {
-    match error.source().and_then(|cause| cause.downcast_ref()) {
-        Some(cause) => format!("{error}: {}", sentence(cause)),
-        None => chain(error),
-    }
-}
-
-fn sentence(error: &kube::Error) -> String {
-    match error {
-        kube::Error::Api(status) => refusal(status),
-        kube::Error::Service(_) | kube::Error::HyperError(_) => {
-            let mut cause: &dyn Error = error;
-            while let Some(deeper) = cause.source() {
-                cause = deeper;
-            }
-            let address = API_SERVER.get().map_or("", String::as_str);
-            format!("the API server {address} can't be reached: {cause}")
-        }
-        other => chain(other),
-    }
-}
-
-/// The part of an error that was written for users, without the API server's technical prefix.
-pub(super) fn refusal(status: &Status) -> String {
-    // Of an admission policy: `… is forbidden: ValidatingAdmissionPolicy '…' with binding '…' denied request: …`
-    if let Some((_, sentence)) = status.message.split_once(" denied request: ") {
-        return sentence.to_owned();
-    }
-    let mut causes: Vec<String> = status
-        .details
-        .iter()
-        .flat_map(|details| &details.causes)
-        // The API server adds this cause when the others kept it from checking further rules.
-        .filter(|cause| !cause.message.contains("some validation rules were not checked"))
-        .map(|cause| match without_value(&cause.message) {
-            sentence if cause.field.is_empty() || cause.field == "spec" => sentence.to_owned(),
-            sentence => format!("{}: {sentence}", cause.field),
-        })
-        .collect();
-    causes.sort();
-    causes.dedup();
-    if !causes.is_empty() {
-        return causes.join("; ");
-    }
-    if status.code == 404 && status.message.contains("page not found") {
-        return "the cluster has no CRD for this kind: install the CRDs with `redrive crds | kubectl apply -f -`"
-            .to_owned();
-    }
-    // A permission is missing: `dlqreplays.redrive.dev "…" is forbidden: User "…" cannot …`
-    match status.message.split_once(" is forbidden: ") {
-        Some((_, sentence)) => sentence.to_owned(),
-        None => status.message.clone(),
-    }
-}
-
-/// `Invalid value: "…": names that …` without the value, which the user knows.
-fn without_value(message: &str) -> &str {
-    let Some(rest) = message.strip_prefix("Invalid value: ") else { return message };
-    if rest.starts_with('"') {
-        return rest.split_once("\": ").map_or(rest, |(_, sentence)| sentence);
-    }
-    match rest.split_once(": ") {
-        Some((number, sentence)) if number.parse::<f64>().is_ok() => sentence,
-        _ => rest,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    fn described(status: serde_json::Value) -> String {
-        refusal(&serde_json::from_value(status).unwrap())
-    }
-
-    #[test]
-    fn a_policy_speaks_for_itself() {
-        let message = "dlqreplays.redrive.dev \"a\" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' \
-                       denied request: the requester may not approve their own replay: let another user approve";
-        let found = described(json!({"status": "Failure", "code": 422, "message": message}));
-        assert_eq!(found, "the requester may not approve their own replay: let another user approve");
-    }
-
-    #[test]
-    fn a_schema_names_fields_and_repeats_no_value() {
-        let found = described(json!({
-            "status": "Failure", "code": 422, "message": "DlqReplay.redrive.dev \"a\" is invalid: […]",
-            "details": {"causes": [
-                {"field": "spec.pace.batch", "message": "Invalid value: 0: spec.pace.batch in body should be greater than or equal to 1"},
-                {"field": "spec", "message": "Invalid value: from and to are the same queue: choose another target"},
-                {"field": "<nil>", "message": "Invalid value: null: some validation rules were not checked because …"},
-            ]},
-        }));
-        let wanted = "from and to are the same queue: choose another target; \
-                      spec.pace.batch: spec.pace.batch in body should be greater than or equal to 1";
-        assert_eq!(found, wanted);
-    }
-
-    #[test]
-    fn missing_rights_are_named_without_the_object() {
-        let message = "dlqreplays.redrive.dev is forbidden: User \"a\" cannot create resource \"dlqreplays\" in API \
-                       group \"redrive.dev\" in the namespace \"shop\"";
-        let found = described(json!({"status": "Failure", "code": 403, "message": message}));
-        assert!(found.starts_with("User \"a\" cannot create"), "{found}");
-    }
-
-    #[test]
-    fn a_cluster_without_the_definitions_is_told_apart() {
-        let found = described(json!({"status": "Failure", "code": 404, "message": "404 page not found\n"}));
-        assert!(found.contains("install the CRDs"), "{found}");
-        let message = "dlqreplays.redrive.dev \"a\" not found";
-        assert_eq!(described(json!({"status": "Failure", "code": 404, "message": message})), message);
-    }
+    answer.await.map_err(|error| ActionError::from(error).to_string())
 }

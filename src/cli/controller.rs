@@ -12,10 +12,10 @@ use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
 use self::process::ProcessArguments;
-use super::causes::chain;
 use super::cluster::ClusterAccess;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
 use super::{CommandOutcome, fail};
+use crate::actions::error::chain;
 use crate::api::Duration;
 use crate::controller::{
     AuditStream, EventSettings, OperatorSettings, PROOF_INTERVAL, ReplaySettings, WorkerMode,

@@ -222,7 +222,7 @@ fn describe(
     let mut found = wanted.with_input(facts, observed, clients, import::import);
     let mut written = Vec::new();
     for described in std::mem::take(&mut found.pipelines) {
-        match ImportedManifest::new(&described, &wanted.vhost, &wanted.broker) {
+        match ImportedManifest::new(&described, &text::comments(&described), &wanted.vhost, &wanted.broker) {
             Ok(manifest) => written.push(manifest),
             Err(why) => found.unfit.push(UnfitQueue {
                 queue: described.pipeline.spec.source.queue.clone(),

@@ -1,17 +1,22 @@
 //! `redrive inspect`: shows the messages in a pipeline's dead-letter queue without removing any.
 
-mod read;
-mod report;
-mod sample;
-mod source;
+mod text;
 
-use self::read::read;
-use self::report::InspectReport;
+use std::sync::Arc;
+
+use tokio_util::sync::CancellationToken;
+
 use super::CommandOutcome;
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
+use super::controller::stop_on_signals;
 use super::output::OutputFormat;
+use super::replay::text::clean;
 use super::replay::{Ending, failed};
+use crate::actions::inspect::{InspectError, InspectRequest, Inspection};
+use crate::api::{Category, ReplayFrom};
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::{AddressGuard, BrokerError};
 
 const AFTER_HELP: &str = "\
 All messages stay in the queue, unchanged and in the same order. The output has
@@ -78,10 +83,52 @@ pub(super) fn run(arguments: &InspectArguments) -> Ending {
 }
 
 async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
-    let (source, pipeline) = source::find(arguments).await?;
-    let messages = read(&source, arguments.scan_limit, arguments.samples).await;
-    let report = InspectReport::new(messages.map_err(|error| arguments.broker.explain(&pipeline, error))?);
-    match arguments.output.print(&report, &report.text()) {
+    let cluster = arguments.cluster.connect().await?;
+    let (flag, from) = match arguments.quarantine.clone() {
+        Some(category) => ("--quarantine", ReplayFrom::Quarantine(Category { category })),
+        None if arguments.parking_lot => ("--parking-lot", ReplayFrom::ParkingLot {}),
+        None => ("", ReplayFrom::DeadLetter {}),
+    };
+    let samples = arguments.samples as usize;
+    let request = InspectRequest {
+        from,
+        scan_limit: arguments.scan_limit,
+        samples,
+        with_bodies: arguments.show_bodies,
+    };
+    let inspection =
+        Inspection::prepare(&cluster, &arguments.pipeline, request).await.map_err(|error| match error {
+            InspectError::BodiesNotAllowed => {
+                format!("--show-bodies: {error}: leave out the flag, or set the field to true")
+            }
+            InspectError::NoSuchQueue(why) => format!("{flag}: {why}"),
+            InspectError::Cluster(error) => error.into(),
+        })?;
+    let endpoint = Arc::new(arguments.broker.endpoint_of(&cluster, &inspection.pipeline).await?);
+    // The first Ctrl-C lets the scan requeue its messages in their order.
+    let stop = CancellationToken::new();
+    stop_on_signals(stop.clone())?;
+    // Loopback is allowed: the caller typed the address or may read the Secret.
+    let report = inspection.run(endpoint.clone(), AddressGuard::new(true, []), &stop).await;
+    let mut report = report.map_err(|error| match &error {
+        ScanError::Cancelled => error.to_string(),
+        ScanError::Broker(
+            BrokerError::Unreachable { address, .. } | BrokerError::Timeout { address, .. },
+        ) if *address == endpoint.amqp_address() => {
+            let advice = "if AMQP has another address, put it into the Secret's key amqpUri, or use --amqp";
+            arguments.broker.explain(&inspection.pipeline, format!("{error}: {advice}"))
+        }
+        _ => arguments.broker.explain(&inspection.pipeline, error.to_string()),
+    })?;
+    if report.is_unlocked {
+        eprintln!(
+            "the broker user has no configure permission on redrive.lock.*: a replay that started meanwhile may have \
+             missed the messages that were being read"
+        );
+    }
+    // JSON doesn't escape all characters that change a terminal.
+    report.strings_mut().for_each(|text| *text = clean(text));
+    match arguments.output.print(&report, &text::report(&report)) {
         CommandOutcome::Failed => Ok(Ending::Failed),
         _ => Ok(Ending::Good),
     }

@@ -1,23 +1,23 @@
 //! `redrive replay`: builds a DlqReplay from flags, and creates or prints it.
 
-mod asked;
 mod ending;
 mod flags;
 pub(super) mod follow;
+mod manifest;
+mod settings;
 pub(super) mod text;
 
 pub(super) use ending::Ending;
 
 use k8s_openapi::jiff::Timestamp;
-use kube::Api;
-use kube::api::PostParams;
 
 use self::flags::{Header, QueueOrExchange, Reason, moment};
 use self::follow::{Until, follow};
-use super::cluster::{Cluster, Connected, answered, refusal};
+use super::cluster::Cluster;
 use super::output::OutputFormat;
 use super::{CommandOutcome, fail, print};
-use crate::api::{DlqReplay, Duration, RetryPipeline};
+use crate::actions;
+use crate::api::{DlqReplay, Duration};
 
 const AFTER_HELP: &str = "\
 Exit codes:
@@ -251,7 +251,7 @@ pub(super) struct ReplayArguments {
 }
 
 pub(super) fn run(arguments: &ReplayArguments) -> Ending {
-    let manifest = match asked::manifest(arguments, Timestamp::now()) {
+    let manifest = match manifest::manifest(arguments, Timestamp::now()) {
         Ok(manifest) => manifest,
         Err(why) => return failed(why),
     };
@@ -276,13 +276,9 @@ fn show(manifest: &DlqReplay, output: OutputFormat) -> Ending {
     }
 }
 
-async fn create(arguments: &ReplayArguments, mut manifest: DlqReplay) -> Result<Ending, String> {
+async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Ending, String> {
     let cluster = arguments.cluster.connect().await?;
-    check_pipeline_exists(&cluster, &arguments.pipeline).await?;
-    // Required where no admission policy sets it. A policy sets the same name.
-    manifest.spec.requested_by = Some(cluster.own_name().await?);
-    let api = cluster.api::<DlqReplay>();
-    let created = answered(create_under_free_name(&api, manifest, arguments.name.is_none())).await?;
+    let created = actions::create::create(&cluster, manifest, arguments.name.is_none()).await?;
     let name = created.metadata.name.clone().unwrap_or_default();
     let done = format!("dlqreplay/{name} created in namespace {}\n", cluster.namespace);
     let Some(until) = until(arguments) else {
@@ -295,36 +291,6 @@ async fn create(arguments: &ReplayArguments, mut manifest: DlqReplay) -> Result<
         OutputFormat::Json | OutputFormat::Yaml => eprint!("{done}"),
     }
     follow(&cluster, &created, until, false, arguments.output).await
-}
-
-/// A replay of a missing pipeline would wait a minute before it fails. Users who may create replays but not read
-/// pipelines get no answer here.
-async fn check_pipeline_exists(cluster: &Connected, name: &str) -> Result<(), String> {
-    match cluster.api::<RetryPipeline>().get_metadata(name).await {
-        Err(kube::Error::Api(status)) if status.code == 404 => Err(refusal(&status)),
-        _ => Ok(()),
-    }
-}
-
-/// Creates a replay. If its name was generated, another one may have got the same within the same second.
-async fn create_under_free_name(
-    api: &Api<DlqReplay>,
-    mut manifest: DlqReplay,
-    is_generated: bool,
-) -> Result<DlqReplay, kube::Error> {
-    let name = manifest.metadata.name.clone().unwrap_or_default();
-    let mut number = 1;
-    loop {
-        match api.create(&PostParams::default(), &manifest).await {
-            Err(kube::Error::Api(status))
-                if is_generated && status.is_already_exists() && number < asked::MOST_OF_A_NAME =>
-            {
-                number += 1;
-                manifest.metadata.name = Some(format!("{name}-{number}"));
-            }
-            result => return result,
-        }
-    }
 }
 
 fn until(arguments: &ReplayArguments) -> Option<Until> {

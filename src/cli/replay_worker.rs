@@ -8,10 +8,10 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
-use super::causes::chain;
 use super::controller::stop_on_signals;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
 use super::{CommandOutcome, fail};
+use crate::actions::error::chain;
 use crate::broker::AddressGuard;
 use crate::controller::api_server_addresses;
 use crate::ops::kubernetes;

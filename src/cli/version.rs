@@ -6,8 +6,9 @@ use kube::{Api, ResourceExt as _};
 use serde::Serialize;
 
 use super::CommandOutcome;
-use super::cluster::{Cluster, Connected, answered};
+use super::cluster::{Cluster, answered};
 use super::output::OutputFormat;
+use crate::actions::cluster::Connected;
 
 /// As the chart labels its Deployment.
 pub(super) const SELECTOR: &str = "app.kubernetes.io/name=redrive";

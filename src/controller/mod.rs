@@ -19,6 +19,7 @@ mod patch_status;
 mod pipeline_name;
 mod queue_metrics;
 pub(crate) mod rabbitmq_cluster;
+mod replay_settings;
 pub(crate) mod retry_pipeline;
 mod secrets;
 mod settings;
@@ -53,8 +54,8 @@ use crate::ops::term::Term;
 pub use broker_events::EventSettings;
 pub use crds::check as check_crds;
 pub(crate) use crds::check_once as check_crds_once;
-pub use dlq_replay::{AuditStream, ReplaySettings, WorkerMode};
 pub(crate) use kubernetes_cluster::api_server_addresses;
+pub use replay_settings::{AuditStream, ReplaySettings, WorkerMode};
 pub use settings::OperatorSettings;
 pub(crate) use settings::PROOF_INTERVAL;
 

@@ -1,4 +1,4 @@
-//! Detects whether replayed messages fail again, by counting those that return to the origin queue.
+//! Detects whether replayed messages fail again, by counting those that return to the replayed queue.
 //!
 //! A replay gets no report that its messages fail: they come back to the queue. So the breaker counts the messages
 //! in the queue (ready, or held by the replay), less those that were there before, less the usual arrivals.
@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use super::run::RunGuard;
 
-/// One count of the origin queue.
+/// One count of the replayed queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct OriginQueueCheck {
+pub struct DepthCheck {
     /// Messages ready.
     pub ready: u64,
     /// Messages that we hold unacknowledged, counted before the broker was asked.
@@ -72,7 +72,7 @@ impl CircuitBreaker {
     }
 
     /// Records a check.
-    pub fn record_check(&mut self, check: OriginQueueCheck) {
+    pub fn record_check(&mut self, check: DepthCheck) {
         let arrived = (check.ready + check.held).saturating_sub(check.expected);
         self.arrived = self.arrived.max(arrived);
         self.marks.push_back(ReturnSample {

@@ -1,18 +1,19 @@
 //! What becomes of a message: selection, limits for each message and rewriting in one.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-
 use super::death;
 use super::message::{HeaderValue, Message};
 use super::origin;
+use super::pipeline_queues::PipelineQueues;
 use super::rewrite::{PublishAddress, Purpose, Wire, header, replays, rewrite};
 use super::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
-use super::selection::{CompiledSelection, SelectionAnswer};
+use super::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use crate::topology::names::MAX_NAME_BYTES;
 
 /// Decides what happens to each message: selection, limits for each message and rewriting in one.
 pub trait MessageClassifier: Send + 'static {
+    /// Removes what must not influence the decision or the audit record. Called before [`Self::classify`].
+    fn prepare(&self, _message: &mut Message) {}
+
     /// Classifies a message. Called off the task that does the IO.
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision;
 }
@@ -30,16 +31,17 @@ pub fn was_moved_by(message: &Message, request: &str, fence: RunFence) -> bool {
 /// A clock in milliseconds since 1970, as the pure core has none.
 pub type TimeSource = Box<dyn Fn() -> u64 + Send>;
 
-/// How often the expression failed on a message; it continues counting while the classifier works.
-#[derive(Clone, Debug, Default)]
-pub struct Failures(Arc<AtomicU64>);
-
-impl Failures {
-    /// How often so far.
-    #[must_use]
-    pub fn count(&self) -> u64 {
-        self.0.load(Ordering::Relaxed)
-    }
+/// Messages that are not selected because a filter can't be applied to them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct UnjudgedMessages {
+    /// Without a time, for `olderThan` and `newerThan`.
+    pub without_time: u64,
+    /// Without the reason or the queue of a dead-lettering, for `reasons` and `firstDeathQueues`.
+    pub without_death: u64,
+    /// Messages on which the expression has failed.
+    pub failed: u64,
+    /// The expression's first error.
+    pub first_error: Option<String>,
 }
 
 /// Classifies the messages of one run.
@@ -53,8 +55,8 @@ pub struct ReplayClassifier {
     rewriting: Rewriting,
     wire: Wire,
     clock: TimeSource,
-    failures: Failures,
-    return_exchange: Option<String>,
+    unjudged: UnjudgedMessages,
+    replay_exchange: Option<String>,
 }
 
 impl ReplayClassifier {
@@ -67,33 +69,37 @@ impl ReplayClassifier {
         wire: Wire,
         clock: TimeSource,
     ) -> Self {
-        let failures = Failures::default();
-        Self { selection, target, rewriting, wire, clock, failures, return_exchange: None }
+        let unjudged = UnjudgedMessages::default();
+        Self { selection, target, rewriting, wire, clock, unjudged, replay_exchange: None }
     }
 
     /// Lets messages for the target queue keep their routing key, by way of this exchange.
     #[must_use]
-    pub fn through(self, return_exchange: Option<String>) -> Self {
-        Self { return_exchange, ..self }
+    pub fn through(self, replay_exchange: Option<String>) -> Self {
+        Self { replay_exchange, ..self }
     }
 
-    /// How often the expression failed.
+    /// The messages so far that the selection could not judge.
     #[must_use]
-    pub fn failures(&self) -> Failures {
-        self.failures.clone()
+    pub fn unjudged(&self) -> &UnjudgedMessages {
+        &self.unjudged
+    }
+
+    /// The queues of the replay's pipeline.
+    #[must_use]
+    pub fn queues(&self) -> &PipelineQueues {
+        self.selection.queues()
     }
 
     /// Why a message is left in the queue before the selection is evaluated.
-    fn stands_behind(&self, message: &Message, fence: RunFence) -> Option<KeptReason> {
+    fn arrived_later(&self, message: &Message, fence: RunFence) -> Option<KeptReason> {
         if was_moved_by(message, &self.rewriting.request, fence) {
             return Some(KeptReason::Returned);
         }
-        // Dead-lettering times are whole seconds, rounded down: one that compares as later is certainly later.
-        let died = death::last_time(message).map(|time| time.saturating_mul(1_000));
-        died.is_some_and(|died| died > fence.time).then_some(KeptReason::BehindFence)
+        death::is_after(message, fence.time).then_some(KeptReason::BehindFence)
     }
 
-    fn move_on(&self, message: Message) -> MessageDecision {
+    fn route(&self, message: Message) -> MessageDecision {
         if self.target == ReplayTarget::Discard {
             return MessageDecision::Discard;
         }
@@ -102,12 +108,12 @@ impl ReplayClassifier {
                 return MessageDecision::Leave(KeptReason::TooManyReplays);
             };
             let to = PublishAddress { exchange: "", routing_key: queue };
-            return self.publish_to(message, to, Purpose::PutAside);
+            return self.publish_to(message, to, Purpose::Quarantine);
         }
         match &self.target {
             ReplayTarget::Queue(queue) => {
                 let key = first_routing_key(&message);
-                let to = match (&self.return_exchange, &key) {
+                let to = match (&self.replay_exchange, &key) {
                     (Some(exchange), Some(routing_key)) => PublishAddress { exchange, routing_key },
                     _ => PublishAddress { exchange: "", routing_key: queue },
                 };
@@ -136,7 +142,7 @@ impl ReplayClassifier {
         match rewrite(message, to, purpose, &self.rewriting, self.wire, (self.clock)()) {
             Ok(message) => MessageDecision::Publish {
                 message: Box::new(message),
-                over_limit: purpose == Purpose::PutAside,
+                over_limit: purpose == Purpose::Quarantine,
             },
             Err(_) => MessageDecision::Leave(KeptReason::Unmovable),
         }
@@ -152,15 +158,27 @@ fn first_routing_key(message: &Message) -> Option<String> {
 }
 
 impl MessageClassifier for ReplayClassifier {
+    fn prepare(&self, message: &mut Message) {
+        self.queues().remove_foreign_headers(message);
+    }
+
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision {
-        if let Some(left) = self.stands_behind(&message, fence) {
+        if let Some(left) = self.arrived_later(&message, fence) {
             return MessageDecision::Leave(left);
         }
         match self.selection.answer(&message, fence) {
-            SelectionAnswer::Yes => self.move_on(message),
+            SelectionAnswer::Yes => self.route(message),
             SelectionAnswer::No => MessageDecision::Leave(KeptReason::NotSelected),
-            SelectionAnswer::Failed => {
-                self.failures.0.fetch_add(1, Ordering::Relaxed);
+            SelectionAnswer::OtherQueue => MessageDecision::Leave(KeptReason::OtherQueue),
+            SelectionAnswer::Unjudged(by) => {
+                match by {
+                    UnjudgedBy::Age => self.unjudged.without_time += 1,
+                    UnjudgedBy::Death => self.unjudged.without_death += 1,
+                    UnjudgedBy::Expression(error) => {
+                        self.unjudged.failed += 1;
+                        self.unjudged.first_error.get_or_insert(error);
+                    }
+                }
                 MessageDecision::Leave(KeptReason::NotSelected)
             }
         }
@@ -180,6 +198,7 @@ mod tests {
 
     fn classifier(target: ReplayTarget, criteria: Criteria, limit_queue: Option<&str>) -> ReplayClassifier {
         let rewriting = Rewriting {
+            work_queue: "orders".to_owned(),
             request: "shop/run".to_owned(),
             run: "uid".to_owned(),
             on_failure: FailureHandling::Retry,
@@ -266,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn what_died_after_the_fence_stands_behind_it() {
+    fn what_died_after_the_fence_stays() {
         let mut classifier = classifier(queue(), Criteria::default(), None);
         assert_eq!(
             classifier.classify(with([died_at("shop", 501)]), FENCE),
@@ -319,13 +338,12 @@ mod tests {
     fn failing_expressions_are_counted_and_match_nothing() {
         let criteria = Criteria { expression: Some("headers.a == 1".to_owned()), ..Criteria::default() };
         let mut classifier = classifier(queue(), criteria, None);
-        let failures = classifier.failures();
         assert_eq!(classifier.classify(with([]), FENCE), MessageDecision::Leave(KeptReason::NotSelected));
         assert_eq!(
             classifier.classify(with([("a", HeaderValue::I32(2))]), FENCE),
             MessageDecision::Leave(KeptReason::NotSelected)
         );
         published(classifier.classify(with([("a", HeaderValue::I32(1))]), FENCE));
-        assert_eq!(failures.count(), 1);
+        assert_eq!(classifier.unjudged().failed, 1);
     }
 }

@@ -4,7 +4,6 @@
 //! The broker writes `x-death` and `x-first-death-*` itself, but in a queue that applications
 //! publish to, every header may be forged: none of this may decide alone where a message goes.
 
-use super::error_type;
 use super::message::{HeaderTable, HeaderValue, Message};
 
 /// The broker's list of deaths, the newest first.
@@ -33,31 +32,20 @@ pub struct Death {
 pub struct Deaths {
     /// The first one, as far as it is known.
     pub first: Option<Death>,
-    /// Why it was last dead-lettered.
-    pub last_reason: Option<String>,
+    /// The queue and the reason of the last one.
+    pub last: Option<Death>,
+    /// All entries, the newest first.
+    pub entries: Vec<Death>,
     /// The latest time of all entries, in seconds since 1970. An entry holds the time of its
     /// *first* death, so that the last death was at this time or later.
     pub time: Option<u64>,
-}
-
-/// What failures are counted by in a plan; each part is absent where no client wrote it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Class {
-    /// Why it was last dead-lettered.
-    pub reason: Option<String>,
-    /// The type of the error that it met.
-    pub error_type: Option<String>,
-    /// The header `x-opt-category`.
-    pub category: Option<String>,
-    /// The header `x-error-stack-hash`.
-    pub stack_hash: Option<String>,
 }
 
 /// Reads a message's dead-lettering history from its headers.
 #[must_use]
 pub fn deaths(message: &Message) -> Deaths {
     let properties = &message.properties;
-    let text = |name: &str| properties.header(name).and_then(HeaderValue::as_text).map(str::to_owned);
+    let text = |name: &str| properties.header(name).and_then(text);
     let entries = entries(properties.header(DEATHS));
     let queue = text("x-first-death-queue");
     let reason = text("x-first-death-reason");
@@ -74,11 +62,14 @@ pub fn deaths(message: &Message) -> Deaths {
         exchange: exchange.or(listed.exchange),
         ..listed
     };
-    Deaths {
-        first: (first != Death::default()).then_some(first),
-        last_reason: text("x-last-death-reason").or_else(|| entries.first()?.reason.clone()),
-        time: last_time(message),
-    }
+    let last = Death {
+        queue: text("x-last-death-queue").or_else(|| entries.first()?.queue.clone()),
+        reason: text("x-last-death-reason").or_else(|| entries.first()?.reason.clone()),
+        ..Death::default()
+    };
+    let known = |death: Death| (death != Death::default()).then_some(death);
+    let entries = entries.into_iter().filter_map(known).collect();
+    Deaths { first: known(first), last: known(last), entries, time: last_time(message) }
 }
 
 /// The latest time of all deaths, as [`Deaths::time`], without the rest.
@@ -87,11 +78,10 @@ pub fn last_time(message: &Message) -> Option<u64> {
     tables(message.properties.header(DEATHS)).filter_map(time).max()
 }
 
-/// When a message entered the queue that it is in, in seconds since 1970: its last death,
-/// else the time that its publisher wrote.
+/// Whether a message was certainly dead-lettered after a time in milliseconds. The broker rounds down to seconds.
 #[must_use]
-pub fn entered(message: &Message) -> Option<u64> {
-    last_time(message).or(message.properties.timestamp)
+pub fn is_after(message: &Message, millis: u64) -> bool {
+    last_time(message).is_some_and(|seconds| seconds.saturating_mul(1_000) > millis)
 }
 
 /// How often a message was delivered, as quorum queues count; the number rises with each
@@ -100,18 +90,6 @@ pub fn entered(message: &Message) -> Option<u64> {
 pub fn delivery_count(message: &Message) -> Option<u64> {
     let header = |name| message.properties.header(name).and_then(HeaderValue::as_count);
     header("x-acquired-count").or_else(|| header("x-delivery-count"))
-}
-
-/// What a message's failure is counted by.
-#[must_use]
-pub fn class(message: &Message) -> Class {
-    let header = |name| message.properties.header(name).and_then(HeaderValue::printed);
-    Class {
-        reason: deaths(message).last_reason,
-        error_type: error_type::error_type(message),
-        category: header("x-opt-category"),
-        stack_hash: header("x-error-stack-hash"),
-    }
 }
 
 fn entries(header: Option<&HeaderValue>) -> Vec<Death> {
@@ -130,7 +108,7 @@ fn tables(header: Option<&HeaderValue>) -> impl Iterator<Item = &HeaderTable> {
 }
 
 fn entry(table: &HeaderTable) -> Death {
-    let text = |name: &str| table.get(name).and_then(HeaderValue::as_text).map(str::to_owned);
+    let text = |name: &str| table.get(name).and_then(text);
     Death {
         queue: text("queue"),
         reason: text("reason"),
@@ -140,16 +118,21 @@ fn entry(table: &HeaderTable) -> Death {
     }
 }
 
-fn time(table: &HeaderTable) -> Option<u64> {
-    match table.get("time") {
-        Some(HeaderValue::Timestamp(seconds)) => Some(*seconds),
-        _ => None,
+/// Clients that publish a copy may write a string as a byte array.
+fn text(value: &HeaderValue) -> Option<String> {
+    match value {
+        HeaderValue::Bytes(bytes) => String::from_utf8(bytes.clone()).ok(),
+        value => value.as_text().map(str::to_owned),
     }
+}
+
+fn time(table: &HeaderTable) -> Option<u64> {
+    table.get("time")?.as_time()
 }
 
 fn routing_keys(table: &HeaderTable) -> Vec<String> {
     let Some(HeaderValue::Array(keys)) = table.get("routing-keys") else { return Vec::new() };
-    keys.iter().filter_map(HeaderValue::as_text).map(str::to_owned).collect()
+    keys.iter().filter_map(text).collect()
 }
 
 #[cfg(test)]
@@ -195,7 +178,7 @@ mod tests {
         let first = found.first.expect("a first death");
         assert_eq!((first.queue.as_deref(), first.exchange.as_deref()), (Some("orders"), Some("shop")));
         assert_eq!((first.routing_keys, first.time), (vec!["orders.created".to_owned()], Some(100)));
-        assert_eq!((found.last_reason.as_deref(), found.time), (Some("rejected"), Some(200)));
+        assert_eq!((found.last.unwrap().reason.as_deref(), found.time), (Some("rejected"), Some(200)));
     }
 
     #[test]
@@ -203,7 +186,7 @@ mod tests {
         let entries = vec![death("b", "expired", "x", "k", 7), death("a", "rejected", "y", "l", 5)];
         let found = deaths(&message([("x-death", HeaderValue::Array(entries))]));
         assert_eq!(found.first.and_then(|death| death.queue).as_deref(), Some("a"));
-        assert_eq!(found.last_reason.as_deref(), Some("expired"));
+        assert_eq!(found.last.unwrap().reason.as_deref(), Some("expired"));
     }
 
     #[test]
@@ -225,30 +208,5 @@ mod tests {
         let odd = message([("x-first-death-queue", HeaderValue::Text(vec![0xFF]))]);
         assert_eq!(deaths(&odd), Deaths::default());
         assert_eq!(deaths(&Message::default()), Deaths::default());
-    }
-
-    #[test]
-    fn a_message_without_deaths_entered_when_it_was_published() {
-        let mut message = message([]);
-        assert_eq!(entered(&message), None);
-        message.properties.timestamp = Some(9);
-        assert_eq!(entered(&message), Some(9));
-        let died = HeaderValue::Array(vec![death("a", "rejected", "y", "l", 5)]);
-        message.properties.headers = Some(HeaderTable::from([("x-death".to_owned(), died)]));
-        assert_eq!(entered(&message), Some(5));
-    }
-
-    #[test]
-    fn failures_are_told_apart_by_what_clients_wrote() {
-        let message = message([
-            ("x-error-type", HeaderValue::from("Timeout")),
-            ("x-opt-category", HeaderValue::I32(7)),
-            ("x-error-stack-hash", HeaderValue::Table(HeaderTable::new())),
-            ("x-delivery-count", HeaderValue::I64(3)),
-        ]);
-        let class = class(&message);
-        assert_eq!((class.error_type.as_deref(), class.category.as_deref()), (Some("Timeout"), Some("7")));
-        assert_eq!((class.stack_hash, class.reason), (None, None));
-        assert_eq!(delivery_count(&message), Some(3));
     }
 }

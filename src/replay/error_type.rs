@@ -1,13 +1,14 @@
 //! The type of the error that a message met, as its consumer or a client framework wrote it down.
 
+use super::envelope::envelope;
 use super::message::{HeaderValue, Message};
-use super::origin;
 
 /// The header in which consumers report it.
 pub const HEADER: &str = "x-error-type";
 
-/// Headers of MassTransit and NServiceBus that hold nothing else.
-const OF_FRAMEWORKS: [&str; 2] = ["MT-Fault-ExceptionType", "NServiceBus.ExceptionInfo.ExceptionType"];
+/// Headers of MassTransit, NServiceBus and Wolverine that hold nothing else.
+const OF_FRAMEWORKS: [&str; 3] =
+    ["MT-Fault-ExceptionType", "NServiceBus.ExceptionInfo.ExceptionType", "exception-type"];
 
 /// Spring's header with the whole stack trace.
 const STACK_TRACE: &str = "x-exception-stacktrace";
@@ -23,7 +24,7 @@ pub fn error_type(message: &Message) -> Option<String> {
     header(HEADER)
         .or_else(|| OF_FRAMEWORKS.into_iter().find_map(header))
         .or_else(|| first_word(cause(&header(STACK_TRACE)?)))
-        .or_else(|| first_word(origin::envelope(message)?.exception()?))
+        .or_else(|| first_word(envelope(message)?.exception()?))
 }
 
 /// The last cause that a stack trace of Java names, else its first line.

@@ -136,6 +136,26 @@ impl HeaderValue {
         }
     }
 
+    /// The value as seconds since 1970: a timestamp or a number in any usual unit, or a string in RFC 3339 or in the
+    /// format of NServiceBus, `2026-01-02 10:00:00:000000 Z`.
+    pub fn as_time(&self) -> Option<u64> {
+        let Some(text) = self.as_text() else {
+            return if let Self::Timestamp(time) = self {
+                to_seconds(*time)
+            } else {
+                to_seconds(self.as_count()?)
+            };
+        };
+        let nservicebus = || {
+            let (time, _) = text.strip_suffix(" Z")?.rsplit_once(':')?;
+            format!("{time}Z").parse().ok()
+        };
+        match text.parse().ok().or_else(nservicebus).map(jiff::Timestamp::as_second) {
+            Some(seconds) => u64::try_from(seconds).ok(),
+            None => to_seconds(text.parse().ok()?),
+        }
+    }
+
     /// The value as users write it: texts as they are, numbers in digits, `true` and
     /// `false`, times in seconds since 1970. Nothing for bytes, lists, tables and void.
     pub fn printed(&self) -> Option<String> {
@@ -156,6 +176,16 @@ impl HeaderValue {
             Self::Array(_) | Self::Table(_) | Self::Bytes(_) | Self::Void => None,
         }
     }
+}
+
+/// Seconds since 1970. AMQP prescribes seconds, but many publishers write milliseconds, microseconds or nanoseconds,
+/// and some write zero for no time.
+pub(super) fn to_seconds(mut time: u64) -> Option<u64> {
+    // The year 5138 in seconds, and 1973 in milliseconds.
+    while time >= 100_000_000_000 {
+        time /= 1_000;
+    }
+    (time > 0).then_some(time)
 }
 
 /// All digits with the point before the last `scale` of them.

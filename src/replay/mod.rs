@@ -1,25 +1,30 @@
 //! Replays of dead letters, as pure data and pure functions.
 //!
-//! What it is: which messages move ([`run::Run`]), what a moved message looks like, how fast
+//! What it is: which messages move ([`selection`]), what a moved message looks like, how fast
 //! it is published, when a run pauses or stops automatically, and the state machine that reads,
 //! publishes, records and settles. The clock is an argument; the driver around the AMQP
 //! client is `broker::replay`.
 //!
-//! What it guarantees: a message is acknowledged on its origin queue only after a clean
-//! confirm of the target and its audit record, so that it is in origin or target at every
+//! What it guarantees: a message is acknowledged on the replayed queue only after a clean
+//! confirm of the target and its audit record, so that it is in that queue or the target at every
 //! moment; a crash doubles at most one window.
 //!
 //! What it leaves out: AMQP, Kubernetes, time and chance.
 
+pub mod body;
 pub mod breaker;
 pub mod classifier;
 pub mod death;
+pub mod drain;
 pub mod engine;
+mod envelope;
 pub mod error_type;
+pub mod failure;
 pub mod id;
 pub mod message;
 pub mod origin;
 pub mod outcome;
+pub mod pipeline_queues;
 pub mod plan;
 pub mod rate;
 pub mod relocate;
@@ -27,3 +32,5 @@ pub mod rewrite;
 pub mod run;
 pub mod selection;
 pub mod size;
+pub mod sketch;
+pub mod statistics;

@@ -5,6 +5,7 @@
 //! against the allowed exchanges.
 
 use super::death::{self, Death};
+use super::envelope::envelope;
 use super::message::{HeaderValue, Message};
 
 /// Headers in which a replayed message keeps its origin.
@@ -23,15 +24,9 @@ pub mod header {
     pub const USER_ID: &str = "x-redrive-origin-user-id";
 }
 
-/// The kind of message in which EasyNetQ wraps what failed.
-const EASYNETQ_ENVELOPE: &str = "EasyNetQ.SystemMessages.Error";
-
-/// The largest envelope that is opened, in bytes.
-const MAX_ENVELOPE: usize = 1 << 20;
-
 /// What recorded the origin of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OriginSource {
+pub enum OriginWitness {
     /// Redrive, at an earlier replay.
     Redrive,
     /// The broker, at the first death.
@@ -54,18 +49,18 @@ pub struct Origin {
     /// The routing key.
     pub routing_key: String,
     /// What recorded this origin.
-    pub witness: OriginSource,
+    pub witness: OriginWitness,
 }
 
 impl Origin {
     /// Whether the message can be published to its origin unchanged: an envelope can't.
     #[must_use]
     pub fn is_direct(&self) -> bool {
-        self.witness != OriginSource::EasyNetQ
+        self.witness != OriginWitness::EasyNetQ
     }
 }
 
-/// The origin of a message, from the first [`OriginSource`] in their order that names an exchange and a routing key.
+/// The origin of a message, from the first [`OriginWitness`] in their order that names an exchange and a routing key.
 #[must_use]
 pub fn origin(message: &Message) -> Option<Origin> {
     by_redrive(message)
@@ -84,25 +79,25 @@ fn by_redrive(message: &Message) -> Option<Origin> {
     let exchange = text(message, header::EXCHANGE)?;
     let Some(HeaderValue::Array(keys)) = message.properties.header(header::KEYS) else { return None };
     let routing_key = keys.first()?.as_text()?.to_owned();
-    Some(Origin { exchange, routing_key, witness: OriginSource::Redrive })
+    Some(Origin { exchange, routing_key, witness: OriginWitness::Redrive })
 }
 
 fn by_broker(message: &Message) -> Option<Origin> {
     let Death { exchange, routing_keys, .. } = death::deaths(message).first?;
     let routing_key = routing_keys.into_iter().next()?;
-    Some(Origin { exchange: exchange?, routing_key, witness: OriginSource::Broker })
+    Some(Origin { exchange: exchange?, routing_key, witness: OriginWitness::Broker })
 }
 
 fn by_rabbitkit(message: &Message) -> Option<Origin> {
     let exchange = text(message, "x-rabbitkit-original-exchange")?;
     let routing_key = text(message, "x-rabbitkit-original-routing-key")?;
-    Some(Origin { exchange, routing_key, witness: OriginSource::Rabbitkit })
+    Some(Origin { exchange, routing_key, witness: OriginWitness::Rabbitkit })
 }
 
 fn by_spring(message: &Message) -> Option<Origin> {
     let exchange = text(message, "x-original-exchange")?;
     let routing_key = text(message, "x-original-routingKey")?;
-    Some(Origin { exchange, routing_key, witness: OriginSource::Spring })
+    Some(Origin { exchange, routing_key, witness: OriginWitness::Spring })
 }
 
 fn by_easynetq(message: &Message) -> Option<Origin> {
@@ -110,42 +105,21 @@ fn by_easynetq(message: &Message) -> Option<Origin> {
     Some(Origin {
         exchange: envelope.field(["Exchange", "exchange"])?.to_owned(),
         routing_key: envelope.field(["RoutingKey", "routingKey"])?.to_owned(),
-        witness: OriginSource::EasyNetQ,
+        witness: OriginWitness::EasyNetQ,
     })
 }
 
-/// What EasyNetQ puts into its error queue in the place of a message.
-pub(super) struct Envelope(serde_json::Value);
-
-impl Envelope {
-    /// A text; newer versions write names in camel case.
-    fn field(&self, names: [&str; 2]) -> Option<&str> {
-        names.into_iter().find_map(|name| self.0.get(name)?.as_str())
-    }
-
-    /// The exception as it prints.
-    pub(super) fn exception(&self) -> Option<&str> {
-        self.field(["Exception", "exception"])
-    }
-}
-
-/// Opens a message that is such an envelope.
-pub(super) fn envelope(message: &Message) -> Option<Envelope> {
-    let is_envelope = message.properties.kind.as_ref().is_some_and(|kind| kind.contains(EASYNETQ_ENVELOPE));
-    if !is_envelope || message.body.len() > MAX_ENVELOPE {
-        return None;
-    }
-    serde_json::from_slice(&message.body).ok().map(Envelope)
-}
-
 fn by_masstransit(message: &Message) -> Option<Origin> {
+    let exchange = masstransit_queue(message)?;
+    Some(Origin { exchange, routing_key: String::new(), witness: OriginWitness::MassTransit })
+}
+
+/// The receive endpoint whose consumer has failed.
+pub(super) fn masstransit_queue(message: &Message) -> Option<String> {
     let address = text(message, "MT-Fault-InputAddress")?;
     let path = address.split(['?', '#']).next()?;
     let (before, name) = path.rsplit_once('/')?;
-    if name.is_empty() || !before.contains("://") {
-        return None;
-    }
-    Some(Origin { exchange: name.to_owned(), routing_key: String::new(), witness: OriginSource::MassTransit })
+    (!name.is_empty() && before.contains("://")).then(|| name.to_owned())
 }
 
 #[cfg(test)]
@@ -165,11 +139,15 @@ mod tests {
         HeaderValue::Array(vec![HeaderValue::from(key)])
     }
 
-    fn found(message: &Message) -> Option<(String, String, OriginSource)> {
+    fn found(message: &Message) -> Option<(String, String, OriginWitness)> {
         origin(message).map(|origin| (origin.exchange, origin.routing_key, origin.witness))
     }
 
-    fn expected(exchange: &str, key: &str, witness: OriginSource) -> Option<(String, String, OriginSource)> {
+    fn expected(
+        exchange: &str,
+        key: &str,
+        witness: OriginWitness,
+    ) -> Option<(String, String, OriginWitness)> {
         Some((exchange.to_owned(), key.to_owned(), witness))
     }
 
@@ -190,11 +168,11 @@ mod tests {
             ("MT-Fault-InputAddress", HeaderValue::from("rabbitmq://host:5672/vhost/by-mt?durable=true")),
         ];
         let order = [
-            (2, expected("by-redrive", "r", OriginSource::Redrive)),
-            (1, expected("by-broker", "b", OriginSource::Broker)),
-            (2, expected("by-kit", "k", OriginSource::Rabbitkit)),
-            (2, expected("by-spring", "s", OriginSource::Spring)),
-            (1, expected("by-mt", "", OriginSource::MassTransit)),
+            (2, expected("by-redrive", "r", OriginWitness::Redrive)),
+            (1, expected("by-broker", "b", OriginWitness::Broker)),
+            (2, expected("by-kit", "k", OriginWitness::Rabbitkit)),
+            (2, expected("by-spring", "s", OriginWitness::Spring)),
+            (1, expected("by-mt", "", OriginWitness::MassTransit)),
         ];
         for (used, expected) in order {
             assert_eq!(found(&message(headers.clone())), expected);

@@ -53,7 +53,7 @@ pub struct Checkpoint {
 }
 
 impl Checkpoint {
-    /// How many messages the origin queue must still hold.
+    /// How many messages the replayed queue must still hold.
     #[must_use]
     pub fn expected_in_queue(&self) -> u64 {
         self.not_moved().saturating_sub(self.under_way)
@@ -82,9 +82,10 @@ pub enum RunEnd {
 }
 
 /// What a run does at present.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Activity {
     /// Messages move.
+    #[default]
     Running,
     /// It is held, with the reason in words.
     Paused(String),

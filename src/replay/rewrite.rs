@@ -22,6 +22,8 @@ pub mod header {
     pub const AT: &str = "x-redrive-replayed-at";
     /// The replay as `namespace/name`.
     pub const REQUEST: &str = "x-redrive-request";
+    /// The work queue of the replay's pipeline. The other headers act only in that pipeline.
+    pub const WORK_QUEUE: &str = "x-redrive-work-queue";
     /// `dead-letter` if the message is dead-lettered without a retry when it fails again.
     pub const ON_FAILURE: &str = "x-redrive-on-failure";
 }
@@ -58,6 +60,9 @@ pub const RETRY_COUNTERS: [&str; 7] = [
     "NServiceBus.FLRetries",
 ];
 
+/// Retry counters with an ordinary name, each with a header that identifies its library: Celery, Wolverine.
+const LIBRARY_COUNTERS: [(&str, &str); 2] = [("retries", "task"), ("attempts", "exception-type")];
+
 /// The pseudo-queue of direct reply-to, which is valid only on the requester's own channel.
 pub(super) const DIRECT_REPLY: &str = "amq.rabbitmq.reply-to";
 
@@ -88,7 +93,7 @@ pub enum Purpose {
     /// To be worked on again.
     Replay,
     /// To be moved to the queue for messages replayed too often: this is not a replay, so its count is unchanged.
-    PutAside,
+    Quarantine,
 }
 
 /// Why a message can't be published, however it is tried.
@@ -132,18 +137,18 @@ pub fn rewrite(
 ) -> Result<Outgoing, Unmovable> {
     check(&message, rewriting, wire)?;
     let id = replay_id(&rewriting.run, &message);
-    let ours = ours(&message, purpose, rewriting, id, now);
-    let origins = origins(&message);
+    let replay_headers = replay_headers(&message, purpose, rewriting, id, now);
+    let origin_headers = origin_headers(&message);
     let mut properties = strip(message.properties, rewriting);
-    properties.headers.get_or_insert_default().extend(ours);
+    properties.headers.get_or_insert_default().extend(replay_headers);
     let fits = |bytes: usize| wire.frame_max == 0 || bytes <= wire.frame_max as usize;
     let bytes = size::header_frame(&properties);
     if !fits(bytes) {
         return Err(Unmovable::Headers { bytes });
     }
-    if fits(bytes + size::fields(&origins)) {
+    if fits(bytes + size::fields(&origin_headers)) {
         let headers = properties.headers.get_or_insert_default();
-        for (name, value) in origins {
+        for (name, value) in origin_headers {
             headers.entry(name).or_insert(value);
         }
     }
@@ -176,6 +181,11 @@ fn strip(properties: Properties, rewriting: &Rewriting) -> Properties {
     let strip = |name: &str| STRIPPED.contains(&name) || RETRY_COUNTERS.contains(&name);
     let headers = properties.headers.map(|mut headers| {
         headers.retain(|name, _| !strip(name) || kept == Some(name));
+        for (counter, library) in LIBRARY_COUNTERS {
+            if headers.contains_key(library) {
+                headers.remove(counter);
+            }
+        }
         headers
     });
     let expiration = properties.expiration.filter(|_| rewriting.keep_expiration);
@@ -183,13 +193,20 @@ fn strip(properties: Properties, rewriting: &Rewriting) -> Properties {
 }
 
 /// What every consumer and the next replay must find.
-fn ours(message: &Message, purpose: Purpose, rewriting: &Rewriting, id: String, now: u64) -> HeaderTable {
+fn replay_headers(
+    message: &Message,
+    purpose: Purpose,
+    rewriting: &Rewriting,
+    id: String,
+    now: u64,
+) -> HeaderTable {
     let replayed = purpose == Purpose::Replay;
     let count = replays(message).saturating_add(u64::from(replayed));
     let mut headers = HeaderTable::from([
         (header::COUNT.to_owned(), HeaderValue::I64(i64::try_from(count).unwrap_or(i64::MAX))),
         (header::AT.to_owned(), HeaderValue::I64(i64::try_from(now).unwrap_or(i64::MAX))),
         (header::REQUEST.to_owned(), HeaderValue::from(rewriting.request.as_str())),
+        (header::WORK_QUEUE.to_owned(), HeaderValue::from(rewriting.work_queue.as_str())),
     ]);
     if replayed && rewriting.on_failure == FailureHandling::DeadLetter {
         headers.insert(header::ON_FAILURE.to_owned(), HeaderValue::from("dead-letter"));
@@ -206,7 +223,7 @@ fn ours(message: &Message, purpose: Purpose, rewriting: &Rewriting, id: String, 
 }
 
 /// The first origin of the message. The headers of an earlier replay are kept as a whole.
-fn origins(message: &Message) -> HeaderTable {
+fn origin_headers(message: &Message) -> HeaderTable {
     let mut headers = HeaderTable::new();
     let mut add = |name: &str, value: Option<HeaderValue>| {
         if let Some(value) = value.filter(|_| message.properties.header(name).is_none()) {

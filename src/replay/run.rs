@@ -49,6 +49,8 @@ pub struct IdempotencyHeader {
 pub struct Rewriting {
     /// The replay as `namespace/name`, kept in a header.
     pub request: String,
+    /// The pipeline's work queue. The headers of a replay act only in its pipeline.
+    pub work_queue: String,
     /// The resource's UID, part of each replay id.
     pub run: String,
     /// What happens to a message that fails again.
@@ -59,7 +61,7 @@ pub struct Rewriting {
     pub idempotency: Option<IdempotencyHeader>,
     /// How often one message may be replayed.
     pub max_replays: u32,
-    /// The queue for messages replayed too often; without it they are left in the origin queue.
+    /// The queue for messages replayed too often; without it they are left in the replayed queue.
     pub replay_limit_queue: Option<String>,
 }
 
@@ -132,9 +134,9 @@ pub struct Limits {
     pub scan: u64,
     /// The longest time from the first message on.
     pub deadline: Duration,
-    /// For how long the broker lets a message be held unacknowledged, where that can't be set by
-    /// the consumer: in half that time all is returned, and read again.
-    pub hold: Option<Duration>,
+    /// The broker's consumer timeout, if the consumer can't set its own. After half of it the run requeues all
+    /// messages and reads them again.
+    pub consumer_timeout: Option<Duration>,
     /// What reading may take of the worker and the broker.
     pub resources: ReadResources,
 }
@@ -198,6 +200,8 @@ pub enum MessageDecision {
 pub enum KeptReason {
     /// The selection does not want it.
     NotSelected,
+    /// It has failed in a queue of another pipeline or application.
+    OtherQueue,
     /// This run moved it before, and it returned.
     Returned,
     /// It was dead-lettered after the fence.
@@ -210,6 +214,14 @@ pub enum KeptReason {
     Unmovable,
 }
 
+impl KeptReason {
+    /// Whether the message counts as selected although it stays.
+    #[must_use]
+    pub fn is_selected(self) -> bool {
+        matches!(self, Self::UnknownOrigin | Self::TooManyReplays | Self::Unmovable)
+    }
+}
+
 /// What may change while a run is under way. A change ends the batch under way.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReplayControls {
@@ -217,8 +229,8 @@ pub struct ReplayControls {
     pub pace: RunPace,
     /// When to pause or stop.
     pub guard: RunGuard,
-    /// Why nothing may move for now, in words; nothing stays unacknowledged meanwhile.
-    pub hold: Option<String>,
+    /// Why the run must pause. It requeues its messages and releases the queue.
+    pub pause: Option<String>,
     /// End the run permanently.
     pub cancel: bool,
 }

@@ -18,7 +18,7 @@ const WATCH_SECONDS: u32 = 240;
 const WATCH_LIMIT: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 30);
 
 /// The wait before the next read after an error of the API server.
-const AFTER_FAILURE: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// The newest state of an object; nothing where it is gone, or another one has its name.
 pub(super) type WatchedObject<K> = Option<Arc<K>>;
@@ -37,7 +37,7 @@ pub(super) async fn follow<K>(
         loop {
             if let Err(error) = read_and_watch(&api, &name, uid.as_deref(), &newest).await {
                 tracing::warn!(%error, name, "can't watch the object; retrying");
-                tokio::time::sleep(AFTER_FAILURE).await;
+                tokio::time::sleep(RETRY_DELAY).await;
             }
         }
     };
@@ -62,7 +62,7 @@ where
     // A watch needs a version to begin with; of an object that is gone there is none.
     let Some(object) = found.filter(|object| is_it(object)) else {
         newest.send_replace(None);
-        tokio::time::sleep(AFTER_FAILURE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
         return Ok(());
     };
     let version = object.resource_version().unwrap_or_default();

@@ -3,21 +3,27 @@
 //! The same code as in a Job. A run that fails is tried again as a Job would, and given up after
 //! as many failures.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use futures::FutureExt;
+use kube::ResourceExt;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::{WorkerEnd, WorkerInput, WorkerState, work};
+use crate::api::DlqReplay;
 
 /// Failures until a run is given up.
-const FAILURES: u32 = 6;
+const MAX_FAILURES: u32 = 6;
 
 /// The wait after the first failure; it doubles with each.
 const FIRST_WAIT: Duration = Duration::from_secs(1);
+
+/// The cause of a worker's kill.
+const WITH_OPERATOR: &str = "together with the operator";
 
 /// All runs, by the replay's UID.
 #[derive(Default)]
@@ -26,49 +32,69 @@ pub(crate) struct InProcessWorkers(Mutex<Runs>);
 #[derive(Default)]
 struct Runs {
     by_uid: HashMap<String, Run>,
-    /// Runs that a killed operator has left to this one.
-    inherited: HashSet<String>,
-    /// The operator stops: nothing begins any more.
+    /// The operator stops: no worker starts any more.
     closed: bool,
 }
 
+#[derive(Default)]
 struct Run {
     stop: CancellationToken,
-    task: JoinHandle<Result<WorkerEnd, String>>,
+    /// `None` between two attempts.
+    task: Option<JoinHandle<Result<WorkerEnd, String>>>,
     failures: u32,
     last_failure: String,
-    again_at: Option<Instant>,
+    not_before: Option<Instant>,
+}
+
+impl Run {
+    /// Takes the result of a task that has ended.
+    fn collect(&mut self) {
+        let Some(result) = self.task.as_mut().and_then(FutureExt::now_or_never) else { return };
+        self.task = None;
+        if let Err(why) = result.unwrap_or_else(|panic| Err(panic.to_string())) {
+            tracing::warn!(why, "a replay's worker failed");
+            self.failures += 1;
+            self.last_failure = why;
+            self.not_before = Some(Instant::now() + FIRST_WAIT * (1 << self.failures.min(MAX_FAILURES)));
+        }
+    }
 }
 
 impl InProcessWorkers {
-    /// Starts the run if it is not active, and returns its state. `ended` is called whenever a task ends.
-    pub(crate) async fn ensure(
-        &self,
-        uid: &str,
-        job: impl FnOnce() -> WorkerInput,
-        ended: impl FnOnce() + Send + 'static,
-    ) -> WorkerState {
-        if let Some(task) = self.take_finished(uid) {
-            let result = task.await.unwrap_or_else(|panic| Err(panic.to_string()));
-            self.record_result(uid, result);
+    /// The state of a replay's worker.
+    pub(crate) fn state(&self, replay: &DlqReplay) -> WorkerState {
+        let status = replay.status.as_ref();
+        let kills = status.and_then(|status| status.operator_kills).unwrap_or(0);
+        let in_flight = status.and_then(|status| status.progress.as_ref()).map_or(0, |last| last.in_flight);
+        let mut runs = self.lock();
+        let is_closed = runs.closed;
+        let Some(run) = runs.by_uid.get_mut(&replay.uid().unwrap_or_default()) else {
+            return if in_flight > 0 && !is_closed { WorkerState::Orphaned } else { WorkerState::Absent };
+        };
+        run.collect();
+        match run.task {
+            Some(_) if run.stop.is_cancelled() => WorkerState::Stopping,
+            Some(_) if kills > 0 => WorkerState::Restarted(WITH_OPERATOR),
+            Some(_) => WorkerState::Working,
+            None if kills > 1 => WorkerState::KilledTwice(WITH_OPERATOR),
+            None if run.failures < MAX_FAILURES => WorkerState::Absent,
+            None => WorkerState::Failed(format!("it failed {MAX_FAILURES} times: {}", run.last_failure)),
         }
+    }
+
+    /// Starts a worker, unless one runs or the wait after a failure lasts. `ended` is called when its task has ended.
+    pub(crate) fn ensure(&self, input: WorkerInput, ended: impl FnOnce() + Send + 'static) {
         let mut runs = self.lock();
         if runs.closed {
-            return WorkerState::Working;
+            return;
         }
-        let runs = &mut runs.by_uid;
-        match runs.get(uid) {
-            Some(run) if run.failures >= FAILURES => {
-                return WorkerState::Failed(format!("it failed {FAILURES} times: {}", run.last_failure));
-            }
-            Some(run) if run.again_at.is_none_or(|at| at > Instant::now()) => return WorkerState::Working,
-            _ => {}
+        let run = runs.by_uid.entry(input.uid.clone()).or_default();
+        if run.task.is_some() || run.not_before.is_some_and(|time| time > Instant::now()) {
+            return;
         }
-        let (failures, last_failure) =
-            runs.get(uid).map_or((0, String::new()), |run| (run.failures, run.last_failure.clone()));
-        let stop = CancellationToken::new();
-        let running = work(job(), stop.clone());
-        let task = tokio::spawn(async move {
+        run.stop = CancellationToken::new();
+        let running = work(input, run.stop.clone());
+        run.task = Some(tokio::spawn(async move {
             let result = running.await.map_err(|error| error.to_string());
             // Runs after the task has ended, so that the next reconciliation sees its result.
             tokio::spawn(async move {
@@ -76,37 +102,25 @@ impl InProcessWorkers {
                 ended();
             });
             result
-        });
-        runs.insert(uid.to_owned(), Run { stop, task, failures, last_failure, again_at: None });
-        WorkerState::Working
+        }));
     }
 
-    /// Whether this process has neither started nor inherited the run.
-    pub(crate) fn is_new(&self, uid: &str) -> bool {
-        let runs = self.lock();
-        !(runs.closed || runs.by_uid.contains_key(uid) || runs.inherited.contains(uid))
-    }
-
-    /// Notes that the kill which has left the run to this process is counted.
-    pub(crate) fn inherit(&self, uid: String) {
-        self.lock().inherited.insert(uid);
+    /// Takes over an orphaned run, so that its kill is counted once.
+    pub(crate) fn adopt(&self, uid: String) {
+        self.lock().by_uid.entry(uid).or_default();
     }
 
     /// Stops a run, so that nothing remains unacknowledged, and returns whether it has ended.
     pub(crate) fn stop(&self, uid: &str) -> bool {
         let runs = &mut self.lock().by_uid;
-        let Some(run) = runs.get(uid) else { return true };
+        let Some(run) = runs.get_mut(uid) else { return true };
         run.stop.cancel();
-        let is_over = run.task.is_finished();
-        if is_over {
+        run.collect();
+        let has_ended = run.task.is_none();
+        if has_ended {
             runs.remove(uid);
         }
-        is_over
-    }
-
-    /// Whether a run is under way.
-    pub(crate) fn is_at_work(&self, uid: &str) -> bool {
-        self.lock().by_uid.get(uid).is_some_and(|run| run.again_at.is_none() && !run.task.is_finished())
+        has_ended
     }
 
     /// Stops all runs and waits until they have settled.
@@ -115,36 +129,12 @@ impl InProcessWorkers {
         for run in runs.values() {
             run.stop.cancel();
         }
-        for run in runs.into_values() {
-            let _ = run.task.await;
+        for task in runs.into_values().filter_map(|run| run.task) {
+            let _ = task.await;
         }
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Runs> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// The task of a run that has ended and whose result was not read yet.
-    fn take_finished(&self, uid: &str) -> Option<JoinHandle<Result<WorkerEnd, String>>> {
-        let mut runs = self.lock();
-        let run = runs.by_uid.get_mut(uid).filter(|run| run.again_at.is_none() && run.task.is_finished())?;
-        // The placeholder prevents another start until the result is recorded.
-        Some(std::mem::replace(&mut run.task, tokio::spawn(std::future::pending())))
-    }
-
-    fn record_result(&self, uid: &str, result: Result<WorkerEnd, String>) {
-        let mut runs = self.lock();
-        let Some(run) = runs.by_uid.get_mut(uid) else { return };
-        run.task.abort();
-        run.again_at = Some(Instant::now());
-        match result {
-            Ok(WorkerEnd::Finished | WorkerEnd::Interrupted | WorkerEnd::Disconnected) => {}
-            Err(why) => {
-                tracing::warn!(uid, why, "a replay's worker failed");
-                run.failures += 1;
-                run.last_failure = why;
-                run.again_at = Some(Instant::now() + FIRST_WAIT * (1 << run.failures.min(6)));
-            }
-        }
     }
 }

@@ -10,18 +10,20 @@
 //! decides that.
 
 pub(crate) mod audit;
-mod driver;
+mod controls;
 pub(crate) mod files;
 mod follow;
 pub(crate) mod in_process;
+mod input;
 pub(crate) mod job;
-mod orders;
 pub(crate) mod plan;
 mod progress;
 mod supervise;
+mod task;
 mod worker;
 
-pub(crate) use worker::{WorkerEnd, WorkerInput, work};
+pub(crate) use input::WorkerInput;
+pub(crate) use worker::{WorkerEnd, work};
 
 /// The exit code of a worker that was stopped. Another one continues the run.
 pub(crate) const INTERRUPTED: u8 = 75;
@@ -32,6 +34,12 @@ pub(crate) const MEMORY: &str = "REDRIVE_REPLAY_MEMORY";
 /// The state of a worker as the operator sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WorkerState {
+    /// There is none.
+    Absent,
+    /// There is none, because it ran inside an operator that was killed while messages were in flight.
+    Orphaned,
+    /// It was told to stop, and still settles its messages.
+    Stopping,
     /// It works, or is about to.
     Working,
     /// It works, or is about to, after the one before it was killed for this reason.
@@ -44,4 +52,16 @@ pub(crate) enum WorkerState {
     Overdue,
     /// It is given up, with the reason in words.
     Failed(String),
+}
+
+impl WorkerState {
+    /// Whether a task or a Job is left.
+    pub(crate) fn exists(&self) -> bool {
+        !matches!(self, Self::Absent | Self::Orphaned)
+    }
+
+    /// Whether the worker may still report an outcome.
+    pub(crate) fn is_running(&self) -> bool {
+        matches!(self, Self::Working | Self::Restarted(_) | Self::Stopping)
+    }
 }

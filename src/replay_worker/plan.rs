@@ -1,28 +1,33 @@
 //! Plans a replay: what it would do, found out without moving anything.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
+use tokio_util::sync::CancellationToken;
 
 use super::audit::Stream;
 use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{
-    Broker, DlqReplay, Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, QueueRole, ReplayPlan,
-    ReplayRun, RetryPipeline, RunName, Severity,
+    DlqReplay, Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayPlan, ReplayRun, RetryPipeline,
+    RunName, Severity,
 };
-use crate::broker::replay::examine::{Examination, ExamineError, HOLD};
+use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
-use crate::broker::replay::{ReplaySource, lock};
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, ReadingConnection};
 use crate::replay::classifier::ReplayClassifier;
+use crate::replay::message::Message;
+use crate::replay::plan::counts::{SelectionCounter, SelectionCounts};
 use crate::replay::plan::facts::PreflightFacts;
 use crate::replay::plan::preflight::{self, findings};
-use crate::replay::plan::survey::Survey;
 use crate::replay::plan::{self, PlannedReplay};
 use crate::replay::rewrite::Wire;
 use crate::replay::run::{ReplayTarget, RunFence};
 use crate::replay::selection::CompiledSelection;
+use crate::topology::observed::BrokerFacts;
 use crate::topology::validate::Problem;
 
 /// What a plan is made from.
@@ -43,60 +48,54 @@ pub(crate) struct PlanFailure {
     /// What is wrong, in sentences.
     pub(crate) message: String,
     /// Whether another attempt may succeed.
-    pub(crate) again: bool,
-    /// Whether another address or other credentials could help.
-    pub(crate) concerns_connection: bool,
+    pub(crate) can_pass: bool,
 }
 
 impl PlanFailure {
-    fn for_good(reason: ReplayReason, message: impl Into<String>) -> Self {
-        Self { reason, message: message.into(), again: false, concerns_connection: false }
+    pub(crate) fn permanent(reason: ReplayReason, message: impl Into<String>) -> Self {
+        Self { reason, message: message.into(), can_pass: false }
     }
 
-    fn with_connection_source(mut self, pipeline: &RetryPipeline) -> Self {
-        if self.concerns_connection {
-            let own = pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.secret_ref.clone());
-            let broker = own.map_or_else(|| pipeline.spec.broker.clone(), Broker::SecretRef);
-            self.message = format!("{} ({})", self.message, broker.connection_source());
-        }
-        self
-    }
-}
-
-impl From<BrokerError> for PlanFailure {
-    fn from(error: BrokerError) -> Self {
-        Self {
-            reason: ReplayReason::PreflightFailed,
-            message: error.to_string(),
-            again: error.is_transient() || error.is_outage(),
-            concerns_connection: error.concerns_connection(),
-        }
+    fn from_scan(error: &ScanError, pipeline: &RetryPipeline) -> Self {
+        let message = match error {
+            ScanError::Broker(error) if error.concerns_connection() => {
+                format!("{error} ({})", pipeline.spec.broker_for_replays().connection_source())
+            }
+            error => error.to_string(),
+        };
+        Self { reason: ReplayReason::PreflightFailed, message, can_pass: error.can_pass() }
     }
 }
 
-impl From<ExamineError> for PlanFailure {
-    fn from(error: ExamineError) -> Self {
-        match error {
-            ExamineError::Broker(error) => error.into(),
-            error => Self::for_good(ReplayReason::PreflightFailed, error.to_string()),
-        }
+impl MessageVisitor for SelectionCounter {
+    fn visit(&mut self, message: Message) {
+        self.add(message);
     }
 }
 
-/// Makes a plan; no other replay reads the queue meanwhile.
-pub(crate) async fn make_plan(request: PlanRequest) -> Result<ReplayPlan, PlanFailure> {
-    let PlanRequest { replay, pipeline, endpoint, guard, audit } = &request;
-    let run = run(replay, pipeline)
-        .map_err(|problems| PlanFailure::for_good(ReplayReason::InvalidSpec, problems.join("; ")))?;
-    let management = Management::new(endpoint, guard.clone())?;
-    let plan = read(&run, &management, endpoint, guard, pipeline.spec.vhost()).await;
-    let mut plan = plan.map_err(|failure| failure.with_connection_source(pipeline))?;
+/// Makes a plan while it has the lock on the queue. `stop` cancels it without reordering the queue.
+pub(crate) async fn make_plan(
+    request: PlanRequest,
+    stop: CancellationToken,
+) -> Result<ReplayPlan, PlanFailure> {
+    let PlanRequest { replay, pipeline, endpoint, guard, audit } = request;
+    let run = run(&replay, &pipeline)
+        .map_err(|problems| PlanFailure::permanent(ReplayReason::InvalidSpec, problems.join("; ")))?;
+    let from =
+        ReplayedQueue { endpoint, guard, vhost: pipeline.spec.vhost().to_owned(), queue: run.from.clone() };
+    let scan = async {
+        let scanner = Scanner::open(&from, "redrive plan of a replay", LockPolicy::Required).await?;
+        let plan = plan_with(&scanner, &run, &stop).await;
+        scanner.close().await;
+        plan
+    };
+    let mut plan = scan.await.map_err(|error| PlanFailure::from_scan(&error, &pipeline))?;
     plan.findings.truncate(MAX_PLAN_ITEMS - 1);
-    plan.findings.extend(check_audit(audit.as_ref(), guard).await);
+    plan.findings.extend(check_audit(audit.as_ref(), &from.guard).await);
     Ok(plan)
 }
 
-/// Says if the audit stream takes no records. It is no part of what an approval refers to: it may end.
+/// A finding if the audit stream takes no records. The plan's hash leaves it out, because it can pass.
 async fn check_audit(audit: Option<&Result<Stream, String>>, guard: &AddressGuard) -> Option<Finding> {
     let why = match audit? {
         Ok(stream) => stream.check(guard).await.err()?,
@@ -110,55 +109,48 @@ async fn check_audit(audit: Option<&Result<Stream, String>>, guard: &AddressGuar
     Some(Finding { severity: Severity::Warning, check, message: cut(&message, MAX_FINDING) })
 }
 
-/// Checks all objects that the run touches. If no finding forbids it, reads the queue and returns every message.
-async fn read(
+/// Checks all objects that the run touches, and scans the queue unless a finding forbids that.
+async fn plan_with(
+    scanner: &Scanner,
     run: &ReplayRun,
-    management: &Management,
-    endpoint: &Endpoint,
-    guard: &AddressGuard,
-    vhost: &str,
-) -> Result<ReplayPlan, PlanFailure> {
-    let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive plan of a replay").await?;
-    // The lock excludes other replays until this connection closes.
-    lock::acquire(&connection, endpoint, vhost, &run.origin).await?;
-    let reader = PreflightReader { management, connection: &connection, endpoint, vhost };
-    let facts = facts(run, reader).await?;
-    let routing_keys = check_routing_keys(run, reader).await?;
-    let summary = if dangers(run, &facts).is_some() {
-        None
-    } else {
-        let hold = facts.takes_timeout().then_some(HOLD);
-        let (queue, most) = (&run.origin, run.limits.scan);
-        let examination = Examination { connection: &connection, endpoint, vhost, queue, most, hold };
-        let mut survey = survey(run, &facts)?;
-        examination.run(|message| survey.observe(message)).await?;
-        Some(survey.summary())
+    stop: &CancellationToken,
+) -> Result<ReplayPlan, ScanError> {
+    let facts = facts(run, &scanner.broker, scanner.preflight()).await?;
+    let routing_keys = check_routing_keys(run, scanner.preflight()).await?;
+    let counts = match dangers(run, &facts) {
+        Some(_) => None,
+        None => Some(count_selection(scanner, run, &facts, stop).await?),
     };
-    lock::unlock(&connection, &run.origin).await;
-    let request = plan::PlanInput {
-        spec: &run.immutable,
-        pace: &run.pace,
-        guard: &run.guard,
-        asked: run.asked,
-        limit: run.limits.messages,
-        scan: run.limits.scan,
-    };
-    let mut plan = ReplayPlan::from(PlannedReplay::new(&request, &facts, summary));
+    let ReplayRun { immutable, pace, guard, asked, limits, .. } = run;
+    let input = plan::PlanInput { spec: immutable, pace, guard, asked: *asked, limit: limits.messages };
+    let mut plan = ReplayPlan::from(PlannedReplay::new(&input, &facts, counts));
     plan.settings_hash = Some(settings_hash(run));
     plan.findings.extend(routing_keys);
     Ok(plan)
 }
 
-/// Says if messages can't keep their routing key on the way to the work queue. It is no part of what an approval
-/// refers to: it may end.
+async fn count_selection(
+    scanner: &Scanner,
+    run: &ReplayRun,
+    facts: &PreflightFacts,
+    stop: &CancellationToken,
+) -> Result<SelectionCounts, ScanError> {
+    let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
+    let classifier = build_classifier(run, facts.frame_max).map_err(ScanError::Failed)?;
+    let fence = RunFence { count: ready, time: clock() };
+    let counter = SelectionCounter::new(classifier, &run.rewriting.run, fence, &run.audit_headers);
+    Ok(scanner.scan(run.limits.scan, stop, counter).await?.counts())
+}
+
+/// A finding if messages can't keep their routing key. The plan's hash leaves it out, because it can pass.
 async fn check_routing_keys(
     run: &ReplayRun,
     reader: PreflightReader<'_>,
 ) -> Result<Option<Finding>, BrokerError> {
-    let (Some(exchange), ReplayTarget::Queue(queue)) = (&run.return_exchange, &run.target) else {
+    let (Some(exchange), ReplayTarget::Queue(queue)) = (&run.replay_exchange, &run.target) else {
         return Ok(None);
     };
-    let Some(why) = reader.return_exchange_problem(exchange, queue).await? else { return Ok(None) };
+    let Some(why) = reader.replay_exchange_problem(exchange, queue).await? else { return Ok(None) };
     let message = format!(
         "messages arrive with the routing key {queue:?} instead of their own, which affects consumers that \
          use it: {why}"
@@ -167,15 +159,24 @@ async fn check_routing_keys(
     Ok(Some(Finding { severity: Severity::Warning, check, message: cut(&message, MAX_FINDING) }))
 }
 
-/// What tells whether a plan was made with the pace and guard of this run.
+/// A hash of the pace and the guard of a run.
 pub(crate) fn settings_hash(run: &ReplayRun) -> String {
     plan::hash::hash("", &run.pace, &run.guard, &[], &[])
 }
 
-async fn facts(run: &ReplayRun, reader: PreflightReader<'_>) -> Result<PreflightFacts, BrokerError> {
-    let broker = reader.management.overview().await?.facts;
+/// A queue that does not answer is an error that can pass, and no finding.
+async fn facts(
+    run: &ReplayRun,
+    broker: &BrokerFacts,
+    reader: PreflightReader<'_>,
+) -> Result<PreflightFacts, ScanError> {
     let limit_queue = run.rewriting.replay_limit_queue.as_deref();
-    reader.facts(&broker, TouchedObjects { origin: &run.origin, target: &run.target, limit_queue }).await
+    let facts =
+        reader.facts(broker, TouchedObjects { from: &run.from, target: &run.target, limit_queue }).await?;
+    match facts.unavailable_queue() {
+        Some(queue) => Err(ScanError::Unavailable { queue: queue.to_owned() }),
+        None => Ok(facts),
+    }
 }
 
 /// What forbids a run, whatever the messages are.
@@ -194,12 +195,12 @@ pub(super) async fn check_again(
     run: &ReplayRun,
     planned: &[String],
     management: &Management,
-    site: &ReplaySource,
-) -> Result<PreflightResult, BrokerError> {
-    let ReplaySource { endpoint, guard, vhost, .. } = site;
+    from: &ReplayedQueue,
+) -> Result<PreflightResult, ScanError> {
+    let ReplayedQueue { endpoint, guard, vhost, .. } = from;
     let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive start of a replay").await?;
     let reader = PreflightReader { management, connection: &connection, endpoint, vhost };
-    let facts = facts(run, reader).await?;
+    let facts = facts(run, &management.overview().await?.facts, reader).await?;
     let routing_keys = check_routing_keys(run, reader).await?;
     if let Some(finding) = &routing_keys {
         tracing::warn!("{}", finding.message);
@@ -215,14 +216,14 @@ pub(super) async fn check_again(
             )
         })
     });
-    let return_exchange = run.return_exchange.clone().filter(|_| routing_keys.is_none());
+    let replay_exchange = run.replay_exchange.clone().filter(|_| routing_keys.is_none());
     Ok(PreflightResult {
         danger,
         frame_max: facts.frame_max,
-        hold: facts.hold(),
+        consumer_timeout: facts.consumer_timeout(),
         sets_consumer_timeout: facts.takes_timeout(),
         channels: connection.consumer_channels(),
-        return_exchange,
+        replay_exchange,
     })
 }
 
@@ -233,20 +234,12 @@ pub(super) struct PreflightResult {
     /// The largest frame that the broker takes, which bounds a message's headers.
     pub(super) frame_max: u32,
     /// For how long the broker lets messages be held, where the consumer can't say so itself.
-    pub(super) hold: Option<std::time::Duration>,
+    pub(super) consumer_timeout: Option<Duration>,
     pub(super) sets_consumer_timeout: bool,
     /// How many channels may hold messages.
     pub(super) channels: u16,
     /// The exchange through which messages keep their routing key, if they can.
-    pub(super) return_exchange: Option<String>,
-}
-
-fn survey(run: &ReplayRun, facts: &PreflightFacts) -> Result<Survey, PlanFailure> {
-    let ready = facts.origin_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
-    let fence = RunFence { count: ready, time: clock() };
-    let classifier = build_classifier(run, facts.frame_max)
-        .map_err(|why| PlanFailure::for_good(ReplayReason::InvalidSpec, why))?;
-    Ok(Survey::new(classifier, &run.rewriting.run, fence, &run.audit_headers))
+    pub(super) replay_exchange: Option<String>,
 }
 
 /// The classifier of a run.
@@ -256,7 +249,7 @@ pub(super) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<Replay
     let wire = Wire { frame_max, max_body: None };
     let (target, rewriting) = (run.target.clone(), run.rewriting.clone());
     let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(clock));
-    Ok(classifier.through(run.return_exchange.clone()))
+    Ok(classifier.through(run.replay_exchange.clone()))
 }
 
 /// Milliseconds since 1970.
@@ -274,8 +267,8 @@ pub(crate) fn run(replay: &DlqReplay, pipeline: &RetryPipeline) -> Result<Replay
     let (namespace, name, uid) =
         (replay.namespace().unwrap_or_default(), replay.name_any(), replay.uid().unwrap_or_default());
     let name = RunName { namespace: &namespace, name: &name, uid: &uid };
-    let queues = pipeline.status.iter().flat_map(|status| &status.queues);
-    let final_queues = queues.filter(|queue| !matches!(queue.role, QueueRole::Source | QueueRole::Retry));
-    let listed: Vec<&str> = final_queues.map(|queue| queue.name.as_str()).collect();
-    replay.spec.to_run(name, &checked, &listed, &policy).map_err(|problems| texts("", problems))
+    replay
+        .spec
+        .to_run(name, &checked, &pipeline.dead_letter_queues(), &policy)
+        .map_err(|problems| texts("", problems))
 }

@@ -7,12 +7,14 @@ use std::sync::Mutex;
 use std::sync::PoisonError;
 use std::time::Duration;
 
+use k8s_openapi::ByteString;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 use tokio::time::Instant;
 
+use super::audit::{AuditRecord, StatusLog};
 use crate::api::conditions::{cut, now, shortened};
 use crate::api::{self, DlqReplay, ProgressOutcome, ProgressState, ReplayProgress, Time};
 use crate::broker::replay::RunReport;
@@ -23,7 +25,7 @@ use crate::replay::run::RunFence;
 const MANAGER: &str = "redrive-worker";
 
 /// The shortest time between two writes.
-const APART: Duration = Duration::from_secs(1);
+const MIN_WRITE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The age of the last write after which changes are written without a checkpoint. Checkpoints come every second
 /// and include these changes, so a separate write would only delay them.
@@ -37,6 +39,7 @@ pub(super) struct Progress {
     /// How many messages there are to move, for the time that is left.
     total: i64,
     current: Mutex<ReplayProgress>,
+    records: Mutex<StatusLog>,
     written: tokio::sync::Mutex<WrittenProgress>,
 }
 
@@ -54,17 +57,26 @@ impl Progress {
             name: replay.name_any(),
             uid: replay.uid(),
             total,
+            records: Mutex::new(StatusLog::new(
+                progress.audit_records.as_ref().map_or(&[], |stored| &stored.0),
+            )),
             current: Mutex::new(progress.clone()),
             written: tokio::sync::Mutex::new(WrittenProgress { progress, at: None }),
         }
     }
 
-    /// Notes something; it is written with the next write.
-    pub(super) fn update(&self, change: impl FnOnce(&mut ReplayProgress)) {
-        change(&mut self.current.lock().unwrap_or_else(PoisonError::into_inner));
+    /// Changes the progress for the next write.
+    pub(super) fn update<T>(&self, change: impl FnOnce(&mut ReplayProgress) -> T) -> T {
+        change(&mut self.current.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Notes what the run shows of itself.
+    /// Adds audit records to the next write.
+    pub(super) fn keep_records(&self, records: &[AuditRecord]) {
+        let mut log = self.records.lock().unwrap_or_else(PoisonError::into_inner);
+        records.iter().for_each(|record| log.add(record));
+    }
+
+    /// Takes over a report of the run.
     pub(super) fn show(&self, report: &RunReport) {
         let total = self.total;
         self.update(|progress| {
@@ -75,6 +87,7 @@ impl Progress {
             };
             progress.state = Some(state);
             progress.message = message;
+            progress.queue_released = report.has_released_queue && state == ProgressState::Paused;
             if let Some(fence) = report.fence {
                 progress.fence = Some(fence_status(fence));
             }
@@ -102,7 +115,7 @@ impl Progress {
     pub(super) async fn write_now(&self) -> Result<(), String> {
         let mut written = self.written.lock().await;
         if let Some(at) = written.at {
-            tokio::time::sleep_until(at + APART).await;
+            tokio::time::sleep_until(at + MIN_WRITE_INTERVAL).await;
         }
         self.write(&mut written).await
     }
@@ -135,6 +148,7 @@ impl Progress {
         self.update(|progress| {
             progress.outcome = Some(outcome.clone());
             progress.message = None;
+            progress.queue_released = false;
             progress.rate = None;
             progress.eta = None;
         });
@@ -142,7 +156,10 @@ impl Progress {
     }
 
     async fn write(&self, written: &mut WrittenProgress) -> Result<(), String> {
-        let progress = self.current.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let mut progress = self.update(|progress| progress.clone());
+        // After the numbers, so that each message that they count has its record.
+        progress.audit_records =
+            self.records.lock().unwrap_or_else(PoisonError::into_inner).bytes().map(ByteString);
         if written.at.is_some() && progress == written.progress {
             return Ok(());
         }

@@ -1,4 +1,4 @@
-//! Watches the replay and its pipeline for a worker, and turns what changes into orders.
+//! Watches the replay and its pipeline for a worker, and turns what changes into controls.
 
 use std::sync::{Arc, OnceLock};
 
@@ -7,17 +7,17 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
+use super::controls::{Directive, RequestedEnd, directive};
 use super::follow::{WatchedObject, follow};
-use super::orders::{Directive, OrderedEnd, directive};
 use crate::api::{DlqReplay, RetryPipeline};
 use crate::broker::replay::ReplayControls;
 
-/// The orders for a worker, kept up to date until this is dropped.
+/// The controls for a worker, kept up to date until this is dropped.
 pub(super) struct ReplaySupervision {
-    pub(super) orders: watch::Receiver<ReplayControls>,
+    pub(super) controls: watch::Receiver<ReplayControls>,
     /// Cancelled once the run is to end permanently.
     pub(super) ended: CancellationToken,
-    requested_end: Arc<OnceLock<OrderedEnd>>,
+    requested_end: Arc<OnceLock<RequestedEnd>>,
     /// Aborted when dropped.
     _tasks: JoinSet<()>,
 }
@@ -28,16 +28,16 @@ impl ReplaySupervision {
         client: &Client,
         replay: &Arc<DlqReplay>,
         pipeline: Option<&Arc<RetryPipeline>>,
-        has_trail: bool,
-    ) -> Result<Self, OrderedEnd> {
-        let first = match directive(Some(replay), pipeline.map(Arc::as_ref), has_trail) {
-            Directive::Go(orders) => orders,
+        has_stream: bool,
+    ) -> Result<Self, RequestedEnd> {
+        let first = match directive(Some(replay), pipeline.map(Arc::as_ref), has_stream) {
+            Directive::Go(controls) => controls,
             Directive::End(requested_end) => return Err(requested_end),
         };
         let namespace = replay.namespace().unwrap_or_default();
         let (seen_replay, replays) = watch::channel(Some(replay.clone()));
         let (seen_pipeline, pipelines) = watch::channel(pipeline.cloned());
-        let (sender, orders) = watch::channel(first);
+        let (sender, controls) = watch::channel(first);
         let requested_end = Arc::new(OnceLock::new());
         let ended = CancellationToken::new();
         let mut tasks = JoinSet::new();
@@ -46,40 +46,40 @@ impl ReplaySupervision {
         let api: Api<RetryPipeline> = Api::namespaced(client.clone(), &namespace);
         let uid = pipeline.and_then(|pipeline| pipeline.uid());
         tasks.spawn(follow(api, replay.spec.pipeline_ref.name.clone(), uid, seen_pipeline));
-        let (said, token) = (requested_end.clone(), ended.clone());
+        let (slot, token) = (requested_end.clone(), ended.clone());
         tasks.spawn(async move {
-            if let Some(end) = give_orders(replays, pipelines, has_trail, &sender).await {
-                let _ = said.set(end);
-                sender.send_modify(|orders| orders.cancel = true);
+            if let Some(end) = update_controls(replays, pipelines, has_stream, &sender).await {
+                let _ = slot.set(end);
+                sender.send_modify(|controls| controls.cancel = true);
                 token.cancel();
-                // Keeps the channel open: the engine still reads its last orders.
+                // Keeps the channel open: the engine still reads its last controls.
                 sender.closed().await;
             }
         });
-        Ok(Self { orders, ended, requested_end, _tasks: tasks })
+        Ok(Self { controls, ended, requested_end, _tasks: tasks })
     }
 
     /// Why the run was ordered to end, if it was.
-    pub(super) fn requested_end(&self) -> Option<OrderedEnd> {
+    pub(super) fn requested_end(&self) -> Option<RequestedEnd> {
         self.requested_end.get().cloned()
     }
 }
 
-/// Sends orders whenever they change, until the run is to end.
-async fn give_orders(
+/// Sends controls whenever they change, until the run is to end.
+async fn update_controls(
     mut replays: watch::Receiver<WatchedObject<DlqReplay>>,
     mut pipelines: watch::Receiver<WatchedObject<RetryPipeline>>,
-    has_trail: bool,
-    orders: &watch::Sender<ReplayControls>,
-) -> Option<OrderedEnd> {
+    has_stream: bool,
+    controls: &watch::Sender<ReplayControls>,
+) -> Option<RequestedEnd> {
     loop {
         let (replay, pipeline) = (replays.borrow_and_update().clone(), pipelines.borrow_and_update().clone());
-        match directive(replay.as_deref(), pipeline.as_deref(), has_trail) {
-            Directive::Go(next) => drop(orders.send_if_modified(|orders| {
-                let changed = *orders != next;
+        match directive(replay.as_deref(), pipeline.as_deref(), has_stream) {
+            Directive::Go(next) => drop(controls.send_if_modified(|controls| {
+                let changed = *controls != next;
                 if changed {
-                    tracing::info!(?next, "the orders have changed");
-                    *orders = next;
+                    tracing::info!(?next, "the controls have changed");
+                    *controls = next;
                 }
                 changed
             })),

@@ -8,55 +8,39 @@ mod returns;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use kube::{Api, Client};
+use kube::Api;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use self::journal::RunJournal;
-use self::outcome::{ordered_outcome, outcome, outcome_of};
-use super::audit::{AuditSubject, AuditTrail, Stream};
-use super::driver::{self, ReplayTask};
-use super::orders::is_checked_by_operator;
+use self::outcome::{outcome, outcome_of, requested_outcome};
+use super::audit::{AuditSubject, AuditTrail};
+use super::controls::is_checked_by_operator;
+use super::input::WorkerInput;
 use super::progress::{Progress, total};
 use super::supervise::ReplaySupervision;
+use super::task::{self, ReplayTask};
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{AuditLevel, DlqReplay, ProgressOutcome, ProgressState, RetryPipeline};
 use crate::broker::replay::RunReport;
-use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
-use crate::replay::outcome::{Activity, Counts, ReplayOutcome, RunEnd};
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::{BrokerError, Management};
+use crate::replay::outcome::{ReplayOutcome, RunEnd};
 
 /// The interval between reads of a run's report.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// How long to wait between two attempts at something that failed.
-const AGAIN: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// How long a worker without a connection waits until the next one reads its Secret again.
-const CONNECT_AGAIN: Duration = Duration::from_secs(10);
+const RECONNECT_DELAY: Duration = Duration::from_secs(10);
 
 /// Reads of a pipeline that was just edited, until the worker fails.
 const READ_ATTEMPTS: usize = 5;
 
 /// How long a worker that has to stop tries to write its outcome.
-const LAST_WORDS: Duration = Duration::from_secs(15);
-
-/// What a worker is started with.
-#[derive(Clone)]
-pub(crate) struct WorkerInput {
-    pub(crate) client: Client,
-    /// The replay's namespace.
-    pub(crate) namespace: String,
-    pub(crate) name: String,
-    /// The worker ignores another replay of the same name.
-    pub(crate) uid: String,
-    pub(crate) endpoint: Arc<Endpoint>,
-    pub(crate) guard: AddressGuard,
-    pub(crate) stream: Option<Stream>,
-    /// Whether audit records go to standard output as well.
-    pub(crate) print_records: bool,
-    /// Its memory limit, in MiB.
-    pub(crate) memory: u32,
-}
+const FINAL_WRITE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How a worker ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,7 +49,7 @@ pub(crate) enum WorkerEnd {
     Finished,
     /// The worker was stopped. Another one continues the run.
     Interrupted,
-    /// The broker can't be reached, or refuses the credentials. The run continues with what its Secret has then.
+    /// The broker can't be reached, or refuses the run. The next worker reads the Secret again.
     Disconnected,
 }
 
@@ -86,10 +70,16 @@ pub(crate) enum WorkerError {
     NotChecked,
     /// The broker.
     #[error(transparent)]
-    Broker(#[from] BrokerError),
-    /// The outcome could not be kept.
+    Broker(#[from] ScanError),
+    /// The outcome could not be written.
     #[error("{0}")]
     Unrecorded(String),
+}
+
+impl From<BrokerError> for WorkerError {
+    fn from(error: BrokerError) -> Self {
+        Self::Broker(error.into())
+    }
 }
 
 /// Runs a replay until it is over or `stop` is cancelled; nothing stays unacknowledged then.
@@ -114,14 +104,14 @@ pub(crate) async fn work(work: WorkerInput, stop: CancellationToken) -> Result<W
             if let Some(pipeline) = pipeline.filter(|_| requested_end.reason == ReplayReason::Cancelled) {
                 missing::count(&work, &replay, &pipeline, &progress).await;
             }
-            return finish(&progress, ordered_outcome(&requested_end), &stop).await;
+            return finish(&progress, requested_outcome(&requested_end), &stop).await;
         }
         (Ok(_), None) => return Ok(WorkerEnd::Interrupted),
     };
     let worker =
         Worker { work: &work, replay: &replay, pipeline: &pipeline, progress: &progress, supervision };
     let (result, has_waited) = match worker.run(&stop).await {
-        Err(WorkerError::Broker(error)) if error.is_outage() => {
+        Err(WorkerError::Broker(error)) if error.can_pass() => {
             (worker.wait_for_broker(&error, &stop).await, !stop.is_cancelled())
         }
         other => (other?, false),
@@ -148,7 +138,7 @@ impl WorkerInput {
         let api: Api<RetryPipeline> = Api::namespaced(self.client.clone(), &self.namespace);
         for _ in 0..READ_ATTEMPTS {
             match read("RetryPipeline", api.get_opt(&replay.spec.pipeline_ref.name)).await? {
-                Some(edited) if !is_checked_by_operator(&edited) => tokio::time::sleep(AGAIN).await,
+                Some(edited) if !is_checked_by_operator(&edited) => tokio::time::sleep(RETRY_DELAY).await,
                 found => return Ok(found.map(Arc::new)),
             }
         }
@@ -163,11 +153,10 @@ async fn read<T>(
     call.await.map_err(|source| WorkerError::Kubernetes { what, source: Box::new(source) })
 }
 
-/// How the work is over.
 enum WorkResult {
-    /// For good.
+    /// The run has ended.
     Ended(ProgressOutcome),
-    /// For this worker.
+    /// Another worker continues it.
     Interrupted,
 }
 
@@ -192,86 +181,65 @@ impl Worker<'_> {
                 "the connection leads to the broker {found}, but the pipeline's queues are on {recorded}: correct the connection, then create a new replay"
             ));
         }
-        let task = match self.task() {
-            Ok(task) => task,
-            Err(why) => return failed(&why),
-        };
-        self.run_with_lock(task, &management, stop).await
-    }
-
-    /// Drives the run once no other replay, plan or inspection has the lock on the queue.
-    async fn run_with_lock(
-        &self,
-        mut task: ReplayTask,
-        management: &Management,
-        halt: &CancellationToken,
-    ) -> Result<WorkResult, WorkerError> {
-        loop {
-            if let Some(danger) = task.check(management).await? {
-                return Ok(WorkResult::Ended(outcome(ReplayReason::PreflightFailed, &danger)));
-            }
-            match self.drive(task, halt).await {
-                Err(WorkerError::Broker(BrokerError::InUse { .. })) => {
-                    self.pause("another replay, plan or inspection reads the same queue");
-                }
-                other => return other,
-            }
-            if self.is_over_within(AGAIN, halt).await {
-                return Ok(self.early_end());
-            }
-            task = match self.task() {
+        let mut task =
+            match task::new_task(self.replay, self.pipeline, self.work, self.progress.checkpoint_so_far()) {
                 Ok(task) => task,
-                Err(why) => return Ok(WorkResult::Ended(outcome(ReplayReason::Failed, &why))),
+                Err(why) => return failed(&why),
             };
+        match task.check(&management).await? {
+            Some(danger) => Ok(WorkResult::Ended(outcome(ReplayReason::PreflightFailed, &danger))),
+            None => self.drive(task, &management, stop).await,
         }
     }
 
     /// Waits, and says whether the run is over meanwhile.
-    async fn is_over_within(&self, time: Duration, halt: &CancellationToken) -> bool {
+    async fn is_over_within(&self, time: Duration, stop: &CancellationToken) -> bool {
         let _ = self.progress.write_if_changed().await;
         tokio::select! {
             () = tokio::time::sleep(time) => false,
-            () = halt.cancelled() => true,
+            () = stop.cancelled() => true,
             () = self.supervision.ended.cancelled() => true,
         }
     }
 
-    fn task(&self) -> Result<ReplayTask, String> {
-        // Not what the status said when this worker began: it may have moved messages since.
-        let checkpoint = self.progress.checkpoint_so_far();
-        driver::task(self.replay, self.pipeline, self.work, checkpoint)
-    }
-
     fn early_end(&self) -> WorkResult {
         match self.supervision.requested_end() {
-            Some(requested_end) => WorkResult::Ended(ordered_outcome(&requested_end)),
+            Some(requested_end) => WorkResult::Ended(requested_outcome(&requested_end)),
             None => WorkResult::Interrupted,
         }
     }
 
-    /// A restart of the broker or a new password is no failure. The next worker starts with the newest Secret.
-    async fn wait_for_broker(&self, error: &BrokerError, halt: &CancellationToken) -> WorkResult {
+    /// An outage, a limit, a new password or another reader is no failure before the deadline. The next worker starts with the newest Secret.
+    async fn wait_for_broker(&self, error: &ScanError, stop: &CancellationToken) -> WorkResult {
         self.pause(&error.to_string());
-        if self.is_over_within(CONNECT_AGAIN, halt).await {
+        let is_locked = matches!(error, ScanError::Broker(BrokerError::InUse { .. }));
+        if self.is_over_within(if is_locked { RETRY_DELAY } else { RECONNECT_DELAY }, stop).await {
             return self.early_end();
         }
+        match self.is_past_deadline() {
+            true => WorkResult::Ended(outcome_of(ReplayOutcome::DeadlineExceeded, None, self.replay)),
+            false => WorkResult::Interrupted,
+        }
+    }
+
+    fn is_past_deadline(&self) -> bool {
         let started = self.progress.checkpoint_so_far().and_then(|checkpoint| checkpoint.started);
         let admitted = || {
             let admission = self.replay.status.as_ref()?.admission.as_ref()?;
             u64::try_from(admission.time.0.as_millisecond()).ok()
         };
-        let started = started.or_else(admitted);
-        let passed = started.map_or(Duration::ZERO, |started| since(Duration::from_millis(started)));
-        if passed < self.replay.spec.time_limit() {
-            return WorkResult::Interrupted;
-        }
-        WorkResult::Ended(outcome_of(ReplayOutcome::DeadlineExceeded, None, self.replay))
+        started
+            .or_else(admitted)
+            .is_some_and(|started| since(Duration::from_millis(started)) >= self.replay.spec.time_limit())
     }
 
+    /// Reports a pause outside the engine. The replay keeps its turn, unless it is suspended.
     fn pause(&self, why: &str) {
+        let is_suspended = self.supervision.controls.borrow().pause.is_some();
         self.progress.update(|progress| {
             progress.state = Some(ProgressState::Paused);
             progress.message = Some(shortened(why));
+            progress.queue_released = is_suspended;
         });
     }
 
@@ -285,54 +253,55 @@ impl Worker<'_> {
         }
     }
 
-    async fn drive(&self, task: ReplayTask, halt: &CancellationToken) -> Result<WorkResult, WorkerError> {
+    async fn drive(
+        &self,
+        task: ReplayTask,
+        management: &Management,
+        stop: &CancellationToken,
+    ) -> Result<WorkResult, WorkerError> {
         let required = self.pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.audit);
         let about =
-            AuditSubject::new(self.replay, self.pipeline, &task.site.queue, task.replay_limit_queue());
+            AuditSubject::new(self.replay, self.pipeline, &task.from.queue, task.replay_limit_queue());
         let (stream, guard) = (self.work.stream.clone(), self.work.guard.clone());
         let required = required == Some(AuditLevel::Required);
         let trail = AuditTrail::new(about, stream, guard, required, self.work.print_records);
         while let Err(why) = trail.check().await {
             self.pause(&why);
-            if self.is_over_within(AGAIN, halt).await {
+            if self.is_over_within(RETRY_DELAY, stop).await {
                 return Ok(self.early_end());
             }
         }
-        let nothing =
-            RunReport { activity: Activity::Running, fence: None, counts: Counts::default(), rate: 0.0 };
-        let (sender, reports) = watch::channel(nothing);
+        if self.progress.checkpoint_so_far().is_none() {
+            let depth = task.target_depth(management).await.and_then(|depth| i64::try_from(depth).ok());
+            self.progress.update(|progress| progress.target_depth_before = depth);
+        }
+        let (sender, reports) = watch::channel(RunReport::default());
         let journal = RunJournal { trail, progress: self.progress.clone() };
-        let orders = self.supervision.orders.clone();
-        let searches = task.return_searches();
+        let controls = self.supervision.controls.clone();
         let ended = tokio::select! {
-            ended = driver::drive(task, orders, sender, journal, halt.clone()) => ended?,
+            ended = task::drive(task.clone(), controls, sender, journal, stop.clone()) => ended,
             never = self.show(reports.clone()) => never,
         };
-        if reports.borrow().fence.is_some() {
-            self.progress.show(&reports.borrow());
-        }
-        let RunEnd::Finished(ended) = ended else { return Ok(WorkResult::Interrupted) };
-        let is_at_end = ended.is_at_end();
-        if !is_at_end {
-            missing::count(self.work, self.replay, self.pipeline, self.progress).await;
-        }
         let report = reports.borrow().clone();
-        let mut corrected = outcome::after_crash(&ended, &report.counts, self.replay.message_limit());
-        if corrected.is_none() && ended == ReplayOutcome::Completed {
-            self.progress.update(|progress| {
-                corrected = outcome::after_shrinking(self.replay, self.pipeline, progress)
-            });
+        if report.fence.is_some() {
+            self.progress.show(&report);
         }
-        let outcome =
-            corrected.unwrap_or_else(|| outcome_of(ended, self.supervision.requested_end(), self.replay));
-        Ok(match is_at_end {
-            true => self.with_returns(outcome, &searches, &report, halt).await,
-            false => WorkResult::Ended(outcome),
-        })
+        let RunEnd::Finished(ended) = ended? else { return Ok(WorkResult::Interrupted) };
+        if !ended.is_at_end() {
+            missing::count(self.work, self.replay, self.pipeline, self.progress).await;
+            return Ok(WorkResult::Ended(outcome_of(ended, self.supervision.requested_end(), self.replay)));
+        }
+        // Other replays may have ended during a pause.
+        let pipeline = self.work.pipeline(self.replay).await.ok().flatten();
+        let pipeline = pipeline.as_ref().unwrap_or(self.pipeline);
+        let reached = self
+            .progress
+            .update(|progress| outcome::at_end(ended, self.replay, pipeline, &report.counts, progress));
+        Ok(self.with_returns(reached, &task, management, &report, stop).await)
     }
 
     /// Writes the run's reports until it is dropped.
-    async fn show(&self, mut reports: watch::Receiver<RunReport>) -> RunEnd {
+    async fn show<T>(&self, mut reports: watch::Receiver<RunReport>) -> T {
         loop {
             if reports.has_changed().unwrap_or(false) {
                 self.progress.show(&reports.borrow_and_update());
@@ -357,11 +326,11 @@ async fn finish(
     outcome: ProgressOutcome,
     stop: &CancellationToken,
 ) -> Result<WorkerEnd, WorkerError> {
-    let last_words = async {
+    let final_write = async {
         stop.cancelled().await;
-        tokio::time::sleep(LAST_WORDS).await;
+        tokio::time::sleep(FINAL_WRITE_TIMEOUT).await;
     };
-    tokio::pin!(last_words);
+    tokio::pin!(final_write);
     loop {
         let why = match progress.end(&outcome).await {
             Ok(()) => return Ok(WorkerEnd::Finished),
@@ -369,8 +338,8 @@ async fn finish(
         };
         tracing::warn!(why, "the outcome can't be written yet");
         tokio::select! {
-            () = tokio::time::sleep(AGAIN) => {}
-            () = &mut last_words => return Err(WorkerError::Unrecorded(why)),
+            () = tokio::time::sleep(RETRY_DELAY) => {}
+            () = &mut final_write => return Err(WorkerError::Unrecorded(why)),
         }
     }
 }

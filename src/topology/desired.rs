@@ -25,11 +25,11 @@
 //! can't do that itself, since it routes to *every* binding that matches. The end
 //! of the chain is part of the generation, so that another DLQ is such a change too.
 
+mod in_use;
 mod queues;
 mod routing;
 mod source;
 
-use super::generations::Generations;
 use super::model::{ApplyTo, Arg, Args, Binding, Destination, Exchange, Policy, Queue, QueueType};
 use super::names;
 use super::observed::BrokerFacts;
@@ -37,8 +37,10 @@ use super::ownership::policy_name;
 use super::plan::Stage;
 use super::spec::{Mode, SettingsSpec};
 use super::validate::Pipeline;
+pub use in_use::{Generations, TemporaryQueues};
 pub(super) use queues::retry_queue;
 use queues::{holding_queue, new_queue};
+pub(super) use routing::replayed_match;
 pub use source::delivery_limit;
 
 /// The broker's own delivery limit of quorum queues since 4.0.

@@ -1,4 +1,4 @@
-//! What differs between the wanted and the observed, and the plan that closes it.
+//! Compares the desired topology with the vhost, and plans the writes that remove the differences.
 //!
 //! The comparison is stateless: it takes whatever exists, half-done work of an
 //! operator that was killed included, and plans what is left. Nothing that a
@@ -7,7 +7,6 @@
 mod bindings;
 mod edits;
 mod leaderless;
-mod mismatch;
 mod objects;
 mod policies;
 mod refusals;
@@ -15,72 +14,29 @@ mod repairs;
 mod summary;
 mod takeover;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+pub use super::comparison::ComparisonInput;
 use super::desired::Desired;
-use super::effective::PolicyIndex;
 use super::generations;
 use super::model::{Binding, Destination, ObjectKey};
 use super::names::{OWNER_EXCHANGE, replaced_queue};
-use super::observed::{BrokerFacts, Observed};
-use super::ownership::{self, ExistingPipelines, Inventory, ObjectRecord, PipelineMarkers, RecordState};
+use super::ownership::{self, Inventory, ObjectRecord, PipelineMarkers, RecordState};
 use super::plan::{Blocked, BlockedBy, Plan, PlannedStep, Stage, Step};
 use super::recreation::{self, Recreation};
 use super::removal;
 use super::temporary_queues;
 use super::unmarked;
 use super::validate::Pipeline;
-pub use mismatch::{PRIORITIES, SettingMismatch, queue_mismatches};
-pub(super) use mismatch::{describe_mismatches, exchange_mismatches, mismatches_in_role};
 pub use objects::default_type_advice;
 pub use summary::{at_most_once_queues, client_contract, policy_count};
-
-/// Everything that a comparison looks at.
-#[derive(Clone, Copy, Debug)]
-pub struct ComparisonInput<'a> {
-    /// The checked pipeline.
-    pub pipeline: &'a Pipeline,
-    /// The broker's version and abilities.
-    pub facts: &'a BrokerFacts,
-    /// What the vhost holds.
-    pub observed: &'a Observed,
-    /// The vhost's policies, compiled.
-    pub policies: &'a PolicyIndex,
-    /// What status says we have.
-    pub inventory: &'a Inventory,
-    /// Whether equal objects that exist already may be taken over.
-    pub adopt: bool,
-    /// Queues proven empty twice, with nothing leading to them.
-    pub proven_empty: &'a BTreeSet<String>,
-    /// Names that an older claim than ours takes, with whose it is.
-    pub contested: &'a BTreeMap<ObjectKey, String>,
-    /// Whether the specification is another one than that which was carried out last,
-    /// or none was yet.
-    pub edited: bool,
-    /// The hash of the pending plan that a person has consented to.
-    pub consent: Option<&'a str>,
-    /// Whether the inventory was recorded for the resource with this UID. A backup can restore the
-    /// status of an earlier one.
-    pub inventory_is_own: bool,
-    /// The other pipelines of this Kubernetes cluster, if they are known.
-    pub existing_pipelines: Option<&'a ExistingPipelines>,
-    /// The specification that was applied last, if this one differs and that one is known. Its
-    /// topology is repaired while the edit waits.
-    pub applied: Option<&'a Pipeline>,
-}
-
-impl ComparisonInput<'_> {
-    pub(super) fn is_unfinished(&self, object: &Destination) -> bool {
-        unmarked::is_unfinished(object, self.pipeline, self.inventory, self.observed)
-    }
-}
 
 /// The result of a comparison.
 #[derive(Clone, Debug)]
 pub struct Diff {
-    /// What the pipeline wants, in the generations chosen.
+    /// The desired topology, with the chosen generations.
     pub desired: Desired,
-    /// What to do.
+    /// The writes.
     pub plan: Plan,
     /// The inventory once the plan is applied.
     pub inventory: Inventory,
@@ -128,7 +84,7 @@ impl Diff {
     }
 }
 
-/// Compares. Markers that were lost are restored, and until then taken for being there.
+/// Compares a pipeline with its vhost. The plan restores lost ownership markers, and treats them as present.
 #[must_use]
 pub fn diff(context: &ComparisonInput<'_>) -> Diff {
     let undeleted = context.inventory.iter().filter_map(|(key, record)| match key {
@@ -159,7 +115,7 @@ pub fn diff(context: &ComparisonInput<'_>) -> Diff {
     diff
 }
 
-/// No marker can be written without it, also where only repairs are left of a plan.
+/// Every ownership marker needs this exchange, also in a plan that only repairs.
 fn declare_owner_exchange(context: &ComparisonInput<'_>, plan: &mut Plan) {
     let step = Step::CreateExchange { exchange: ownership::owner_exchange(), marker: None };
     let is_missing = !context.observed.exchanges.contains_key(OWNER_EXCHANGE);
@@ -171,7 +127,7 @@ fn declare_owner_exchange(context: &ComparisonInput<'_>, plan: &mut Plan) {
 fn compare(context: &ComparisonInput<'_>) -> Diff {
     let pipeline = &takeover::with_previous_owners(context);
     let context = &ComparisonInput { pipeline, ..*context };
-    // What is on its way continues until it is done.
+    // A recreation that has begun is completed first.
     let edited = context.edited || recreation::is_under_way(context);
     let inventory = ownership::with_marked(context.inventory, context.observed, &context.pipeline.identity);
     let context = &ComparisonInput { edited, inventory: &inventory, ..*context };
@@ -179,7 +135,7 @@ fn compare(context: &ComparisonInput<'_>) -> Diff {
     differ.finish(desired)
 }
 
-/// What is wanted, and all that differs from it.
+/// The desired topology, and all differences from it.
 fn differ<'a>(context: &'a ComparisonInput<'a>) -> (DiffBuilder<'a>, Desired) {
     let ComparisonInput { pipeline, facts, observed, inventory, edited, .. } = *context;
     let mut desired = generations::wanted(pipeline, facts, observed, inventory, edited);
@@ -230,7 +186,7 @@ struct DiffBuilder<'a> {
     /// Objects that are there and may be bound, or will be once the plan has
     /// declared them.
     usable: BTreeSet<Destination>,
-    /// Queues of ours that are not as wanted.
+    /// The pipeline's queues that differ from the specification.
     unequal: BTreeSet<String>,
     /// Objects that block the specification and were not in use before: no route may lead to them.
     blocking: BTreeSet<Destination>,
@@ -239,9 +195,9 @@ struct DiffBuilder<'a> {
     /// The user's bindings that are missing, with their key.
     inflow: Vec<(ObjectKey, Binding)>,
     forgotten: Vec<ObjectKey>,
-    /// What the specification asks for and can't have.
+    /// Edited fields that can't be changed in place.
     refusals: refusals::RefusedEdits,
-    /// The queues for whose sake.
+    /// The queues that those edits would recreate.
     going: BTreeSet<String>,
 }
 
@@ -296,10 +252,10 @@ impl<'a> DiffBuilder<'a> {
         gone.into_iter().filter(|key| wanted.contains(key) || in_use(key)).collect()
     }
 
-    /// What becomes of an edit that can't be carried out in place: queues are recreated where a
-    /// person has consented, and else the whole of it waits.
+    /// Handles an edit that can't be applied in place: recreates the queues if a user has approved that, and otherwise
+    /// withholds the whole edit.
     fn refused_edit(&mut self) -> Option<Recreation<'a>> {
-        // What else an edit would need is for the one that replaces it.
+        // The other steps of a refused edit are dropped: the next edit plans its own.
         let needs = |blocked: &Blocked| matches!(blocked.by, BlockedBy::Missing | BlockedBy::PolicyConflict);
         self.plan.blocked.retain(|blocked| !needs(blocked));
         let refused = std::mem::take(&mut self.refusals);
@@ -334,8 +290,7 @@ impl<'a> DiffBuilder<'a> {
             && (self.context.applied.is_some() || self.plan.steps.iter().any(leads_there))
     }
 
-    /// Withholds everything where the edit is refused, or where another user's rights
-    /// or a dangerous policy stand against the first write.
+    /// Withholds all writes if the edit is refused, or if another owner or a dangerous policy forbids the first write.
     fn finish(mut self, desired: Desired) -> Diff {
         let edit_refused = !self.refusals.is_empty();
         let recreation = if edit_refused { self.refused_edit() } else { None };

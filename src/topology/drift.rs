@@ -8,17 +8,20 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use super::comparison::ComparisonInput;
 use super::desired::{self, Desired};
-use super::diff::{ComparisonInput, Diff, describe_mismatches, exchange_mismatches, mismatches_in_role};
+use super::diff::Diff;
 use super::effective::{Subject, exact_name};
 use super::generations;
+use super::mismatch::{describe_mismatches, exchange_mismatches, mismatches_in_role};
 use super::model::{Binding, Destination, ObjectKey, Policy};
-use super::names::OWNER_EXCHANGE;
+use super::names::{self, OWNER_EXCHANGE};
 use super::observed::Observed;
 use super::ownership::marker_ownership;
 use super::plan::{PlannedStep, Stage, Step};
 use super::spec::SourceOwnership;
 use super::uses;
+use super::validate::Pipeline;
 
 /// If more markers than this are missing, the exchange of the markers was deleted: one finding for all.
 const FEW_MARKERS: usize = 3;
@@ -145,6 +148,7 @@ impl<'a> Causes<'a> {
     /// Whether a step repairs a difference of its own, not a consequence of another one.
     fn is_cause(&self, planned: &PlannedStep) -> bool {
         match &planned.step {
+            step if replaces_released_rule(step, self.context.pipeline, self.context.observed) => false,
             Step::Bind(binding) => {
                 let source = Destination::Exchange(binding.source.clone());
                 let follows = [&binding.destination, &source]
@@ -258,6 +262,17 @@ impl<'a> Causes<'a> {
         let lost = lost.filter(|rule| !observed.has_binding(rule)).map(|rule| Step::Bind((*rule).clone()));
         extra.chain(lost).filter_map(|step| undone(&step, |_| true)).collect()
     }
+}
+
+/// Whether a step replaces the rule by which released versions route replayed messages. That is an upgrade.
+fn replaces_released_rule(step: &Step, pipeline: &Pipeline, observed: &Observed) -> bool {
+    let (Step::Bind(rule) | Step::Unbind(rule)) = step else { return false };
+    let released = Binding { arguments: desired::replayed_match(None), ..rule.clone() };
+    let is_current = rule.arguments == desired::replayed_match(Some(&pipeline.spec.source.queue));
+    (is_current || *rule == released)
+        && rule.destination == Destination::Queue(pipeline.dlq.clone())
+        && names::generation_of(&pipeline.names().dead(), &rule.source).is_some()
+        && observed.has_binding(&released)
 }
 
 /// The source, where it belongs to an application and is bound again.

@@ -6,49 +6,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::desired::{self, Desired};
-use super::diff::{ComparisonInput, exchange_mismatches, queue_mismatches};
+use super::comparison::ComparisonInput;
+use super::desired::{self, Desired, Generations};
+use super::mismatch::{exchange_mismatches, queue_mismatches};
 use super::model::{Arg, Binding, Destination, ObjectKey};
 use super::names;
 use super::observed::{BrokerFacts, Observed, ObservedQueue};
 use super::ownership::{Inventory, marker_ownership};
 use super::plan::Stage;
 use super::spec::Mode;
-use super::temporary_queues::{self, TemporaryQueues};
+use super::temporary_queues::{self};
 use super::uses;
 use super::validate::{Pipeline, Tier};
-
-/// The generations in use; one that is not named is the first.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Generations {
-    /// By the tier's number.
-    pub tiers: BTreeMap<u32, u32>,
-    /// Of the chain of exchanges.
-    pub chain: u32,
-    /// Numbers of removed tiers whose messages may still be on their way.
-    pub retired: BTreeSet<u32>,
-    /// The temporary queues for queues whose names must not change.
-    pub temporary_queues: TemporaryQueues,
-}
-
-impl Default for Generations {
-    fn default() -> Self {
-        Self {
-            tiers: BTreeMap::new(),
-            chain: 1,
-            retired: BTreeSet::new(),
-            temporary_queues: TemporaryQueues::default(),
-        }
-    }
-}
-
-impl Generations {
-    /// The generation of a tier.
-    #[must_use]
-    pub fn tier(&self, number: u32) -> u32 {
-        self.tiers.get(&number).copied().unwrap_or(1)
-    }
-}
 
 /// What is wanted in the generations that are recorded.
 #[must_use]

@@ -8,6 +8,7 @@
 
 mod budget;
 pub mod changes;
+mod comparison;
 pub mod consumers;
 pub mod desired;
 pub mod diff;
@@ -16,6 +17,7 @@ pub mod effective;
 mod expand;
 pub mod generations;
 pub mod import;
+pub mod mismatch;
 pub mod model;
 pub mod names;
 pub mod observed;
@@ -33,6 +35,7 @@ pub mod spec;
 pub mod temporary_queues;
 pub mod unlisted_bindings;
 mod unmarked;
+mod unused_policies;
 mod uses;
 pub mod validate;
 pub mod warnings;

@@ -447,3 +447,6 @@ impl fmt::Display for ObjectKey {
         }
     }
 }
+
+/// The argument that gives a classic queue priorities. No policy can set it.
+pub const PRIORITIES: &str = "x-max-priority";

@@ -149,6 +149,15 @@ pub fn replay_lock(queue: &str) -> String {
     format!("redrive.lock.{hex}")
 }
 
+/// A queue's name without the suffix of its generation, and the generation.
+pub(super) fn without_generation(name: &str) -> (&str, u32) {
+    let split = name.rsplit_once(".g").and_then(|(base, digits)| Some((base, digits.parse::<u32>().ok()?)));
+    match split {
+        Some((base, number)) if generation_of(base, name) == Some(number) => (base, number),
+        _ => (name, 1),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

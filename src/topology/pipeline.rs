@@ -6,6 +6,7 @@
 use super::model::Args;
 use super::names;
 use super::spec::{Identity, Mode, PipelineSpec};
+use std::collections::BTreeSet;
 
 /// The quarantine category that replays use, so that users can't.
 pub const REPLAY_LIMIT_CATEGORY: &str = "replay-limit";
@@ -54,7 +55,7 @@ impl Tier {
 /// A specification that holds, with its names and delays expanded.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Pipeline {
-    /// Who it is.
+    /// The resource's cluster, namespace, name and UID.
     pub identity: Identity,
     /// What it asks for.
     pub spec: PipelineSpec,
@@ -245,5 +246,20 @@ impl PipelineNames<'_> {
     #[must_use]
     pub fn parking_lot(&self) -> String {
         format!("{}.parking", self.dlq)
+    }
+}
+
+impl Pipeline {
+    /// Exchanges that bindings name and the pipeline does not declare.
+    #[must_use]
+    pub fn foreign_exchanges(&self) -> BTreeSet<&str> {
+        let source = &self.spec.source;
+        let ours = source.exchange.as_ref().map(|exchange| exchange.name.as_str());
+        source
+            .bindings
+            .iter()
+            .map(|binding| binding.exchange.as_str())
+            .filter(|exchange| Some(*exchange) != ours)
+            .collect()
     }
 }

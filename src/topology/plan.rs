@@ -9,9 +9,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::effective::exact_name;
 use super::model::{Arg, Args, Binding, Destination, Exchange, ObjectKey, Policy, Queue, write_args};
-use super::observed::Observed;
 
 /// The order of writes. Whatever messages could reach next exists before them;
 /// what they could still need is deleted last.
@@ -323,29 +321,6 @@ impl Plan {
         self.steps.shrink_to_fit();
         let unused_policies = self.unused_policies.clone();
         (self, Self { steps: late, unused_policies, ..Self::default() })
-    }
-
-    /// The policies whose queue does not exist yet, or is deleted before them.
-    #[must_use]
-    pub fn find_unused_policies(&self, observed: &Observed) -> Vec<String> {
-        let is_absent = |policy: &Policy, is_removal: bool| {
-            exact_name(&policy.pattern).is_some_and(|queue| {
-                let is_deleted = |planned: &PlannedStep| matches!(&planned.step, Step::DeleteQueue(name) if *name == queue);
-                !observed.queues.contains_key(&queue) || (is_removal && self.steps.iter().any(is_deleted))
-            })
-        };
-        let unused = self.steps.iter().filter_map(|planned| match &planned.step {
-            Step::SetPolicy(policy) => {
-                let replaced = observed.policy(&policy.name);
-                (is_absent(policy, false) && replaced.is_none_or(|old| is_absent(old, false)))
-                    .then_some(&policy.name)
-            }
-            Step::ClearPolicy(name) => {
-                observed.policy(name).is_none_or(|old| is_absent(old, true)).then_some(name)
-            }
-            _ => None,
-        });
-        unused.cloned().collect()
     }
 
     /// Puts the steps into the order in which they must run.

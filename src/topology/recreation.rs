@@ -23,8 +23,8 @@ use std::fmt::Write as _;
 
 use sha2::{Digest, Sha256};
 
+use super::comparison::ComparisonInput;
 use super::desired;
-use super::diff::ComparisonInput;
 use super::model::{Arg, Args, Binding, Destination, Exchange, ObjectKey, Queue};
 use super::names::{self, OWNER_EXCHANGE};
 use super::ownership::{Inventory, ObjectRecord, RecordState, marker, marker_ownership};

@@ -16,10 +16,8 @@
 //! Which of these is the present is read from what exists, so that an operator that was killed
 //! continues where it stopped, and an edit that is taken back returns.
 
-use std::collections::BTreeMap;
-
-use super::desired::{self, DesiredQueue, QueuePurpose};
-use super::diff::{SettingMismatch, queue_mismatches};
+use super::desired::{self, DesiredQueue, QueuePurpose, TemporaryQueues};
+use super::mismatch::{SettingMismatch, queue_mismatches};
 use super::model::{Destination, ObjectKey, Queue};
 use super::names;
 use super::observed::{BrokerFacts, Observed};
@@ -29,18 +27,6 @@ use super::validate::Pipeline;
 
 /// An edit may arrive while the previous edit's temporary queue, which differs, still holds messages.
 const CANDIDATES: u32 = 4;
-
-/// Queues of a pipeline that are known by name, and their current temporary queues.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct TemporaryQueues(BTreeMap<String, String>);
-
-impl TemporaryQueues {
-    /// The name of the queue that is in use.
-    #[must_use]
-    pub fn in_use(&self, queue: &str) -> String {
-        self.0.get(queue).map_or(queue, String::as_str).to_owned()
-    }
-}
 
 /// Chooses the temporary queues that are needed.
 pub(super) fn choose(

@@ -83,7 +83,7 @@ async fn dead_letters_are_shown_and_stay_in_their_order() {
     let (code, out, _) = inspect(&world, &["--parking-lot"], &[]).await;
     assert_eq!((code, out.as_str()), (0, "orders.queue.dlq.parking: 0 messages, 0 of them read\n"));
     let (code, _, err) = inspect(&world, &["--quarantine", "other"], &[]).await;
-    let wanted = "error: --quarantine other: the pipeline has no such category, only poison, replay-limit\n";
+    let wanted = "error: --quarantine: \"other\": the pipeline has no such category: write one of poison, replay-limit\n";
     assert_eq!((code, err.as_str()), (1, wanted));
     world.leave().await;
 }

@@ -49,7 +49,7 @@ async fn headers_are_read_and_moved_however_deeply_they_are_nested(#[values("43"
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
 async fn an_id_that_is_no_text_is_explained_and_stays(#[values("43", "40")] version: &str) {
-    const WHY: &str = "It may have an id that is not UTF-8";
+    const WHY: &str = "an id that is not UTF-8";
     let world = world(version, "odd-binary").await;
     let replay = world.replay("r", json!({})).await;
     let mut run = Run::of(&world, &replay).await;

@@ -1,4 +1,4 @@
-//! What the first release has stored is taken over: pipelines with their status, and what they have on the broker.
+//! What the releases have stored is taken over: pipelines with their status, and what they have on the broker.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,8 +14,8 @@ use crate::support::world::{World, describe};
 use crate::support::{eventually, kubernetes};
 
 /// What that version has written on a version of the broker, as text.
-fn stored(version: &str, file: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/b669898");
+fn stored(commit: &str, version: &str, file: &str) -> String {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(commit);
     std::fs::read_to_string(folder.join(format!("rabbitmq-{version}")).join(file)).unwrap()
 }
 
@@ -27,14 +27,21 @@ struct List {
 /// The only objects that later versions add to a pipeline.
 const ADDED: &str = ".return.replay";
 
+/// The rule for replayed messages, and the header by which its replacement is limited to one pipeline.
+const RULE: &str = "x-redrive-on-failure";
+const SCOPE: &str = "x-redrive-work-queue";
+
 #[rstest]
 #[case::on_4_3("43")]
 #[case::differs_on_4_0("40")]
 #[tokio::test]
-async fn pipelines_of_the_first_release_are_taken_over_as_they_are(#[case] version: &str) {
+async fn pipelines_of_a_release_are_taken_over_as_they_are(
+    #[case] version: &str,
+    #[values("b669898", "edcfc26")] commit: &str,
+) {
     let mut world = World::on(version, "released").await;
-    let pipelines: List = serde_yaml::from_str(&stored(version, "pipelines.yaml")).unwrap();
-    let mut definitions = stored(version, "definitions.json");
+    let pipelines: List = serde_yaml::from_str(&stored(commit, version, "pipelines.yaml")).unwrap();
+    let mut definitions = stored(commit, version, "definitions.json");
     // The markers name the namespace and the UIDs, which are others here.
     definitions = definitions.replace(&format!("released-{version}"), &world.namespace);
     let mut created = BTreeMap::new();
@@ -69,10 +76,11 @@ async fn pipelines_of_the_first_release_are_taken_over_as_they_are(#[case] versi
     world.start();
     for name in created.keys() {
         let source = world.get(name).await.spec.source.queue.name;
-        eventually(&format!("{name} has its exchange for replays"), async || {
-            let exchange = format!("{source}{ADDED}");
-            let exists = world.broker.exists("exchanges", &world.vhost, &exchange).await;
-            if exists { Ok(()) } else { Err(describe(&world.get(name).await)) }
+        eventually(&format!("{name} has its exchange and its rule for replays"), async || {
+            let contents = world.broker.contents(&world.vhost).await;
+            let has_exchange = contents.iter().any(|line| line.contains(&format!("{source}{ADDED}")));
+            let has_old_rule = contents.iter().any(|line| line.contains(RULE) && !line.contains(SCOPE));
+            if has_exchange && !has_old_rule { Ok(()) } else { Err(describe(&world.get(name).await)) }
         })
         .await;
     }
@@ -83,8 +91,11 @@ async fn pipelines_of_the_first_release_are_taken_over_as_they_are(#[case] versi
         world.assert_no_event(name, "DriftFound").await;
     }
     let after = world.broker.contents(&world.vhost).await;
-    let gone: Vec<_> = before.iter().filter(|line| !after.contains(line)).collect();
-    let new: Vec<_> = after.iter().filter(|line| !before.contains(line) && !line.contains(ADDED)).collect();
+    let rules = |lines: &[String]| lines.iter().filter(|line| line.contains(RULE)).count();
+    assert_eq!(rules(&after), rules(&before));
+    let gone: Vec<_> = before.iter().filter(|line| !after.contains(line) && !line.contains(RULE)).collect();
+    let is_expected = |line: &str| line.contains(ADDED) || line.contains(SCOPE);
+    let new: Vec<_> = after.iter().filter(|line| !before.contains(line) && !is_expected(line)).collect();
     assert!(gone.is_empty() && new.is_empty(), "gone: {gone:#?}, new: {new:#?}");
     world.leave().await;
 }

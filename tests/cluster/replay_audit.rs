@@ -77,7 +77,28 @@ async fn each_moved_message_has_a_record_without_body_and_foreign_headers() {
     world.leave().await;
 }
 
-/// The same, and the Secret of the stream leads to a port where nobody listens.
+#[tokio::test]
+async fn without_a_stream_the_command_prints_the_records_of_the_status() {
+    let world = World::with_dead_letters("ra-status", json!({}), 3).await;
+    world.replay("r", json!({})).await;
+    world.until_phase("r", "Completed").await;
+    let audit = || {
+        let output =
+            Command::new(env!("CARGO_BIN_EXE_redrive")).args(["audit", "r", "-n", &world.namespace]).output();
+        let output = output.unwrap();
+        assert!(output.status.success(), "{output:?}");
+        (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
+    };
+    let (records, warnings) = audit();
+    assert_eq!((records.matches(r#""outcome":"Replayed""#).count(), warnings.as_str()), (3, ""), "{records}");
+    // As after a replay whose records exceed the limit.
+    let more = kube::api::Patch::Merge(json!({"status": {"progress": {"replayed": 10}}}));
+    world.replays().patch_status("r", &Default::default(), &more).await.unwrap();
+    assert!(audit().1.contains("the records of at least 7 messages are missing"));
+    world.leave().await;
+}
+
+/// A world whose Secret for the audit stream leads to a port where nobody listens.
 async fn with_broken_stream(purpose: &str, messages: usize) -> World {
     let mut world = audited(purpose, messages).await;
     world.stop().await;

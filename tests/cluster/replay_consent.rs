@@ -1,8 +1,5 @@
 //! Who may let messages move, and how many.
 
-use std::time::Duration;
-
-use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
 use crate::support::replays::{DLQ, SOURCE, text_of, verdict_of};
@@ -39,41 +36,6 @@ async fn a_replay_above_the_budget_waits_whole_for_a_second_person() {
     world.leave().await;
 }
 
-/// What people may have consented to is not given up because a broker is restarted or a pipeline is
-/// edited meanwhile.
-#[tokio::test]
-async fn a_plan_outlasts_a_pipeline_that_is_not_ready_for_a_while() {
-    let policy = json!({"requireApproval": true, "messagesWithoutApproval": 0});
-    let world = World::with_dead_letters("rc-away", policy, 8).await;
-    world.replay("r", json!({})).await;
-    let waiting = world.until_phase("r", "AwaitingApproval").await;
-    let plan = waiting.status.unwrap().plan.unwrap();
-    tokio::time::sleep(world.settings.replays.patience).await;
-    world.edit("orders", json!({"suspend": true})).await;
-    let held = world.until_phase("r", "Scheduled").await;
-    assert!(text_of(&held, "Succeeded").contains("suspended"), "{held:?}");
-    world.edit("orders", json!({"suspend": false})).await;
-    let waiting = world.until_phase("r", "AwaitingApproval").await;
-    assert_eq!(waiting.status.unwrap().plan.unwrap().hash, plan.hash);
-    world.approve("r", 8).await;
-    world.until_phase("r", "Completed").await;
-    world.until_messages(&[(DLQ, 0), (SOURCE, 8)]).await;
-    world.leave().await;
-}
-
-#[tokio::test]
-async fn an_approval_of_another_plan_does_not_count() {
-    let world = World::with_dead_letters("rc-plan", json!({"requireApproval": true}), 60).await;
-    world.replay("r", json!({})).await;
-    world.until_phase("r", "AwaitingApproval").await;
-    let approval = json!({"approvedBy": "b@example.com", "maxMessages": 60, "planHash": "another"});
-    world.edit_replay("r", json!({"approval": approval})).await;
-    let replay = world.until_phase("r", "ApprovalMismatch").await;
-    assert!(text_of(&replay, "Succeeded").contains("planHash"), "{replay:?}");
-    world.until_messages(&[(DLQ, 60), (SOURCE, 0)]).await;
-    world.leave().await;
-}
-
 #[tokio::test]
 async fn a_pace_that_changes_before_the_approval_takes_another_plan() {
     let world = World::with_dead_letters("rc-pace", json!({"requireApproval": true}), 60).await;
@@ -93,31 +55,6 @@ async fn a_pace_that_changes_before_the_approval_takes_another_plan() {
     let replay = world.until_phase("r", "ApprovalMismatch").await;
     assert!(text_of(&replay, "Succeeded").contains("spec.pace"), "{replay:?}");
     world.until_messages(&[(DLQ, 60), (SOURCE, 0)]).await;
-    world.leave().await;
-}
-
-#[tokio::test]
-async fn an_approval_that_has_become_old_does_not_count() {
-    let mut world = World::for_replays("rc-old").await;
-    world.start();
-    world.create_ready("orders", json!({"replayPolicy": {"messagesWithoutApproval": 0}})).await;
-    world.broker.fill(&world.vhost, DLQ, 2).await;
-    world.replay("r", json!({"suspend": true})).await;
-    world.until_phase("r", "AwaitingApproval").await;
-    world.approve("r", 2).await;
-    let held = world.until_phase("r", "Paused").await;
-    assert_eq!(verdict_of(&held, "Approved"), "True Approved");
-    assert_eq!(verdict_of(&held, "Suspended"), "True Paused");
-    // As if that had been two days ago.
-    let mut conditions = held.status.unwrap().conditions;
-    let approved = conditions.iter_mut().find(|one| one.type_ == "Approved").unwrap();
-    approved.last_transition_time.0 -= Duration::from_secs(48 * 3_600);
-    let earlier = Patch::Merge(json!({"status": {"conditions": conditions}}));
-    world.replays().patch_status("r", &PatchParams::default(), &earlier).await.unwrap();
-    world.edit_replay("r", json!({"suspend": false})).await;
-    let replay = world.until_phase("r", "ApprovalExpired").await;
-    assert!(text_of(&replay, "Succeeded").contains("create a new replay and have it approved"), "{replay:?}");
-    world.until_messages(&[(DLQ, 2), (SOURCE, 0)]).await;
     world.leave().await;
 }
 

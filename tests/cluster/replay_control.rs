@@ -244,3 +244,44 @@ pub(crate) async fn rotate_password_late(world: &World, tags: &str) {
     secret.insert("password", "another-one".to_owned());
     world.write_secret(&secret).await;
 }
+
+#[tokio::test]
+async fn a_suspended_replay_blocks_neither_an_inspection_nor_another_replay() {
+    let world = slow("ro-yield", json!({}), 20).await;
+    world.replay("next", json!({"select": {"limit": 5}})).await;
+    world.until_phase("next", "Scheduled").await;
+    world.edit_replay("r", json!({"suspend": true})).await;
+    assert_eq!(moved(&world.until_phase("next", "Completed").await), 5);
+    let (code, _, errors) = crate::inspect::inspect(&world, &[], &[]).await;
+    assert_eq!(code, 0, "{errors}");
+    let faster = json!({"messagesPerSecond": 50, "batch": 50, "pauseBetweenBatches": null});
+    world.edit_replay("r", json!({"suspend": false, "pace": faster})).await;
+    assert_eq!(moved(&world.until_phase("r", "Completed").await), 15);
+    world.until_messages(&[(DLQ, 0), (SOURCE, 20)]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_limit_of_connections_is_named_and_waited_for() {
+    let world = slow("ro-limit", json!({}), 20).await;
+    let limit = ["vhost-limits", &world.vhost, "max-connections"];
+    world.broker.put(&limit, json!({"value": 0})).await;
+    let connections = eventually("the worker's connections are listed", async || {
+        let listed = world.broker.get(&["vhosts", &world.vhost, "connections"]).await;
+        listed.as_array().cloned().filter(|listed| listed.len() >= 2).ok_or_else(|| listed.to_string())
+    });
+    for connection in connections.await {
+        world.broker.delete(&["connections", connection["name"].as_str().unwrap()]).await;
+    }
+    let names_it = |replay: &DlqReplay| text_of(replay, "Succeeded").contains("connection limit");
+    assert_eq!(
+        verdict_of(&world.until_replay("r", "names the limit", names_it).await, "Running"),
+        "False Paused"
+    );
+    world.broker.delete(&limit).await;
+    let faster = json!({"messagesPerSecond": 50, "batch": 50, "pauseBetweenBatches": null});
+    world.edit_replay("r", json!({"pace": faster})).await;
+    world.until_phase("r", "Completed").await;
+    world.until_messages(&[(DLQ, 0)]).await;
+    world.leave().await;
+}

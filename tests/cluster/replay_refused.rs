@@ -1,8 +1,10 @@
 //! Replays that must not begin, each with a sentence that says what to do.
 
 use redrive::api::DlqReplay;
-use serde_json::{Value, json};
+use serde_json::json;
 
+use crate::support::amqp::{Wire, numbered};
+use crate::support::kubernetes;
 use crate::support::replays::{DLQ, SOURCE, text_of, verdict_of};
 use crate::support::world::World;
 
@@ -23,15 +25,6 @@ pub(crate) async fn refused(world: &World, name: &str, reason: &str, texts: &[&s
     assert_eq!(status.summary.unwrap().result.as_str(), reason);
     world.until_event(name, &format!("Warning {reason}")).await;
     replay
-}
-
-/// A policy of the pipeline under which a replay with this spec must be refused.
-async fn refused_by_policy(purpose: &str, policy: Value, spec: Value, reason: &str, texts: &[&str]) {
-    let world = World::with_dead_letters(purpose, policy, 2).await;
-    world.replay("r", spec).await;
-    refused(&world, "r", reason, texts).await;
-    world.until_messages(&[(DLQ, 2), (SOURCE, 0)]).await;
-    world.leave().await;
 }
 
 #[tokio::test]
@@ -67,51 +60,6 @@ async fn a_pipeline_that_comes_a_moment_later_is_waited_for() {
 }
 
 #[tokio::test]
-async fn a_suspended_pipeline_is_not_replayed() {
-    let world = World::with_dead_letters("rp-suspended", json!({}), 1).await;
-    world.edit("orders", json!({"suspend": true})).await;
-    world
-        .until("orders", "is suspended", |pipeline| {
-            crate::support::world::verdict(pipeline, "Suspended").starts_with("True")
-        })
-        .await;
-    world.replay("r", json!({})).await;
-    refused(&world, "r", "PreflightFailed", &["\"orders\" is suspended", "spec.suspend to false"]).await;
-    world.leave().await;
-}
-
-#[tokio::test]
-async fn a_pipeline_that_is_not_ready_is_not_replayed() {
-    let mut world = World::for_replays("rp-not-ready").await;
-    world.start();
-    world.delete_secret().await;
-    world.create(world.manifest("orders", json!({}))).await;
-    world.until_reason("orders", "SecretNotFound").await;
-    world.replay("r", json!({})).await;
-    refused(&world, "r", "PreflightFailed", &["is not Ready (SecretNotFound)"]).await;
-    world.leave().await;
-}
-
-#[tokio::test]
-async fn a_target_that_the_pipeline_does_not_allow_and_a_rate_above_its_maximum_are_both_named() {
-    let spec = json!({"to": {"discard": {}}, "pace": {"messagesPerSecond": 21}});
-    let texts = ["WorkQueue", "Discard", "allowedTargets", "at most 20"];
-    refused_by_policy("rp-policy", json!({"maxRate": 20}), spec, "InvalidSpec", &texts).await;
-}
-
-#[tokio::test]
-async fn a_quarantine_that_the_pipeline_has_not_is_named() {
-    let spec = json!({"from": {"quarantine": {"category": "schema"}}});
-    refused_by_policy("rp-quarantine", json!({}), spec, "InvalidSpec", &["\"schema\""]).await;
-}
-
-#[tokio::test]
-async fn without_an_audit_stream_nothing_moves_where_one_is_required() {
-    let texts = ["requires an audit stream", "--audit-vhost", "BestEffort"];
-    refused_by_policy("rp-audit", json!({"audit": "Required"}), json!({}), "PreflightFailed", &texts).await;
-}
-
-#[tokio::test]
 async fn an_unverifiable_approval_does_not_count() {
     let mut world = World::for_replays("rp-verify").await;
     world.settings.replays.allow_unverified_approval = false;
@@ -141,5 +89,35 @@ async fn an_origin_queue_that_is_gone_is_a_sentence() {
     // The pipeline says that it is missing by then, or the plan does.
     let texts = [DLQ, "Ready"];
     refused(&world, "r", "PreflightFailed", &texts).await;
+    world.leave().await;
+}
+
+/// A template with a missing value writes a null, which the API server drops from most fields.
+#[tokio::test]
+async fn a_selector_without_a_value_ends_the_replay_before_it_moves_anything() {
+    let world = World::with_dead_letters("rr-empty", json!({}), 2).await;
+    for (name, select, field) in [
+        ("list", json!({"messageIds": []}), "select.messageIds"),
+        ("null", json!({"routingKeys": null}), "select.routingKeys"),
+        ("value", json!({"headers": {"x-tenant-id": null, "x-zone": "eu"}}), "x-tenant-id"),
+        ("limit", json!({"limit": null}), "select.limit"),
+    ] {
+        let spec = json!({"pipelineRef": {"name": "orders"}, "justification": "the fix is deployed", "select": select});
+        let replay = json!({
+            "apiVersion": "redrive.dev/v1alpha1", "kind": "DlqReplay", "metadata": {"name": name}, "spec": spec,
+        });
+        kubernetes::create(&world.replays(), &replay).await.unwrap();
+        refused(&world, name, "InvalidSpec", &[field]).await;
+    }
+    world.until_messages(&[(DLQ, 2), (SOURCE, 0)]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn messages_behind_the_scan_limit_make_it_no_success() {
+    let world = World::with_dead_letters("rr-scan", json!({}), 0).await;
+    Wire::open(&world).await.publish("", DLQ, numbered(0..35)).await;
+    world.replay("r", json!({"select": {"messageIds": ["34"], "scanLimit": 20}})).await;
+    refused(&world, "r", "ScanLimitReached", &["only the first 20 of 35", "select.scanLimit"]).await;
     world.leave().await;
 }

@@ -6,7 +6,7 @@ use redrive::broker::replay::lock;
 use redrive::broker::{AddressGuard, Endpoint};
 use serde_json::json;
 
-use crate::support::amqp::{Wire, numbered};
+use crate::support::amqp::{Wire, died_later, numbered};
 use crate::support::replays::{DLQ, SOURCE, moved, text_of, verdict_of};
 use crate::support::world::World;
 
@@ -69,7 +69,7 @@ async fn messages_from_a_quarantine_that_fail_again_are_counted() {
 }
 
 #[tokio::test]
-async fn a_replay_that_fails_to_count_returned_messages_is_no_success() {
+async fn a_replay_waits_for_another_reader_to_count_returned_messages() {
     let world = with_quarantine("ro-unknown").await;
     world.broker.fill(&world.vhost, DLQ, 3).await;
     let amqp = Wire::open(&world).await;
@@ -81,8 +81,10 @@ async fn a_replay_that_fails_to_count_returned_messages_is_no_success() {
         connect(&endpoint, &AddressGuard::new(true, []), &world.vhost, "an inspection").await.unwrap();
     lock::acquire(&reader, &endpoint, &world.vhost, QUARANTINE).await.unwrap();
     world.replay("r", json!({"guard": {"waitForReturns": "1s"}})).await;
-    let text = text_of(&world.until_phase("r", "CompletedWithFailures").await, "Succeeded");
-    assert!(text.contains("whether some came back is unknown") && text.contains(QUARANTINE), "{text}");
+    let is_waiting = |text: String| text.contains("waiting to count") && text.contains(QUARANTINE);
+    world.until_replay("r", "waits for the lock", |replay| is_waiting(text_of(replay, "Succeeded"))).await;
+    reader.close(200, "OK".into()).await.unwrap();
+    world.until_phase("r", "Completed").await;
     world.leave().await;
 }
 
@@ -120,5 +122,42 @@ async fn a_quarantine_that_reading_would_empty_is_not_searched_for_returns() {
     let text = text_of(&world.until_phase("r", "CompletedWithFailures").await, "Succeeded");
     assert!(text.contains("reading could delete them"), "{text}");
     world.until_messages(&[(QUARANTINE, 2)]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_replay_waits_for_consumers_that_fail_later_than_its_wait() {
+    let world = World::with_dead_letters("ro-slow", json!({}), 3).await;
+    let amqp = Wire::open(&world).await;
+    let busy = amqp.keep(SOURCE).await;
+    world.replay("r", json!({"guard": {"requireConsumers": true, "waitForReturns": "1s"}})).await;
+    let is_waiting =
+        |replay: &DlqReplay| text_of(replay, "Succeeded").contains("until the consumers have finished");
+    world.until_replay("r", "waits for the consumers", is_waiting).await;
+    let failing = amqp.fail(SOURCE).await;
+    busy.close(200, "OK".into()).await.unwrap();
+    assert_eq!(returned(&world.until_phase("r", "MessagesReturned").await), Some(3));
+    failing.stop().await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_replay_ends_while_unrelated_dead_letters_keep_arriving() {
+    let world = World::with_dead_letters("ro-arrivals", json!({}), 200).await;
+    let amqp = Wire::open(&world).await;
+    world.replay("r", json!({"pace": {"messagesPerSecond": 50, "batch": 10}})).await;
+    world.until_replay("r", "has moved something", |replay| moved(replay) > 0).await;
+    let arrivals = async {
+        let mut pace = tokio::time::interval(std::time::Duration::from_millis(20));
+        loop {
+            pace.tick().await;
+            amqp.publish("", DLQ, died_later(0..1)).await;
+        }
+    };
+    let replay = tokio::select! {
+        replay = world.until_phase("r", "Completed") => replay,
+        never = arrivals => never,
+    };
+    assert_eq!(moved(&replay), 200);
     world.leave().await;
 }

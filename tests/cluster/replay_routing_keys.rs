@@ -3,8 +3,9 @@
 use rstest::rstest;
 use serde_json::json;
 
+use crate::support::amqp::{Wire, numbered};
 use crate::support::eventually;
-use crate::support::replays::{DLQ, SOURCE, moved};
+use crate::support::replays::{DLQ, SOURCE, moved, text_of};
 use crate::support::world::World;
 
 const RETURN: &str = "orders.queue.return.replay";
@@ -94,5 +95,23 @@ async fn a_replayed_message_keeps_its_routing_key_however_often_it_fails() {
         assert_eq!(take_keys(&world, SOURCE, KEYS.len(), "reject_requeue_false").await, KEYS);
         world.until_messages(&[(DLQ, 3)]).await;
     }
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn dead_letters_of_another_queue_stay_and_are_counted() {
+    let world = World::with_dead_letters("rk-shared", json!({}), 2).await;
+    let arguments =
+        json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": DLQ, "x-message-ttl": 0});
+    world
+        .broker
+        .put(&["queues", &world.vhost, "shipping"], json!({"durable": true, "arguments": arguments}))
+        .await;
+    Wire::open(&world).await.publish("", "shipping", numbered(0..3)).await;
+    world.until_messages(&[(DLQ, 5)]).await;
+    world.replay("r", json!({})).await;
+    let text = text_of(&world.until_phase("r", "Completed").await, "Succeeded");
+    assert!(text.contains("have failed in another queue") && text.contains("(3 in all)"), "{text}");
+    world.until_messages(&[(DLQ, 3), (SOURCE, 2)]).await;
     world.leave().await;
 }

@@ -88,11 +88,13 @@ fn no_schema_has_a_default() {
 }
 
 #[test]
-fn no_schema_allows_null_but_the_status_as_a_whole() {
+fn only_the_status_and_the_selectors_allow_null() {
     let nullable = |path: &str, part: &Value| {
         part.get("nullable").is_some()
             && !path.ends_with("RetryPipeline.status")
             && !path.ends_with("DlqReplay.status")
+            // The API server drops other nulls, which would widen a selection.
+            && !path.contains("DlqReplay.spec.select.")
     };
     assert_eq!(findings(nullable), nothing());
 }

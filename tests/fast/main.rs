@@ -24,6 +24,7 @@ mod full;
 mod granted;
 #[path = "../support/helm.rs"]
 mod helm;
+mod imports;
 #[path = "../support/lab.rs"]
 mod lab;
 mod linters;
@@ -33,6 +34,7 @@ mod references;
 mod released;
 mod replay_engine;
 mod replay_examples;
+mod replay_failures;
 mod replay_golden;
 mod replay_rewriting;
 #[path = "../support/routing.rs"]

@@ -15,11 +15,12 @@ fn read(below: &str) -> String {
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
+/// The lines of a file in all releases.
 fn released(file: &str) -> Vec<String> {
-    let lines: Vec<String> =
-        read(&format!("tests/released/b669898/{file}")).lines().map(str::to_owned).collect();
+    let text = ["b669898", "edcfc26"].map(|commit| read(&format!("tests/released/{commit}/{file}")));
+    let lines: BTreeSet<&str> = text.iter().flat_map(|text| text.lines()).collect();
     assert!(lines.len() > 20, "{file} has {} lines", lines.len());
-    lines
+    lines.into_iter().map(str::to_owned).collect()
 }
 
 fn assert_none(what: &str, missing: &[String]) {

@@ -12,12 +12,12 @@ use redrive::api::{DlqReplay, ReplayPlan};
 use redrive::cli::replay_plan_text;
 use redrive::replay::classifier::ReplayClassifier;
 use redrive::replay::message::{HeaderTable, HeaderValue, Message, Properties};
+use redrive::replay::plan::counts::SelectionCounter;
 use redrive::replay::plan::facts::{
     ExchangeFacts, PreflightFacts, QueueFacts, QueueKind, Routes, TargetFacts,
 };
 use redrive::replay::plan::hash::hash;
 use redrive::replay::plan::preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
-use redrive::replay::plan::survey::Survey;
 use redrive::replay::plan::{PlanInput, PlannedReplay};
 use redrive::replay::rewrite::{Wire, header};
 use redrive::replay::run::{
@@ -74,7 +74,12 @@ fn guard() -> RunGuard {
 }
 
 fn asked() -> RequestedRun {
-    RequestedRun { allow_fanout: false, keep_expiration: false, deadline: Duration::from_secs(3_600) }
+    RequestedRun {
+        allow_fanout: false,
+        scan_limit: 1_000_000,
+        keep_expiration: false,
+        deadline: Duration::from_secs(3_600),
+    }
 }
 
 fn queue(name: &str) -> QueueFacts {
@@ -98,8 +103,8 @@ fn queue(name: &str) -> QueueFacts {
 fn facts() -> PreflightFacts {
     let work = QueueFacts { consumers: Some(2), ..queue("orders") };
     PreflightFacts {
-        origin: "orders.dlq".into(),
-        origin_queue: Some(queue("orders.dlq")),
+        from: "orders.dlq".into(),
+        from_queue: Some(queue("orders.dlq")),
         target: TargetFacts::Queue("orders".into(), Some(work)),
         limit_queue: None,
         alarms: Vec::new(),
@@ -137,8 +142,9 @@ fn dead_letter(number: u64) -> Message {
     }
 }
 
-fn survey(criteria: Criteria, target: ReplayTarget) -> Survey {
+fn counter(criteria: Criteria, target: ReplayTarget) -> SelectionCounter {
     let rewriting = Rewriting {
+        work_queue: "orders".to_owned(),
         request: "shop/orders-1".into(),
         run: "uid-1".into(),
         on_failure: FailureHandling::DeadLetter,
@@ -150,19 +156,18 @@ fn survey(criteria: Criteria, target: ReplayTarget) -> Survey {
     let selection = CompiledSelection::new(criteria, false).expect("an expression");
     let wire = Wire { frame_max: 131_072, max_body: Some(1_000) };
     let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(|| FENCE.time));
-    Survey::new(classifier, "uid-1", FENCE, &["x-tenant-id".into()])
+    SelectionCounter::new(classifier, "uid-1", FENCE, &["x-tenant-id".into()])
 }
 
-fn plan(facts: &PreflightFacts, survey: Option<&Survey>) -> PlannedReplay {
+fn plan(facts: &PreflightFacts, counter: Option<&SelectionCounter>) -> PlannedReplay {
     let (pace, guard) = (pace(), guard());
-    let request =
-        PlanInput { spec: "{}", pace: &pace, guard: &guard, asked: asked(), limit: None, scan: 1_000_000 };
-    PlannedReplay::new(&request, facts, survey.map(Survey::summary))
+    let request = PlanInput { spec: "{}", pace: &pace, guard: &guard, asked: asked(), limit: None };
+    PlannedReplay::new(&request, facts, counter.map(SelectionCounter::counts))
 }
 
 /// How many messages were read, and how many stay in the queue for each reason.
-fn read_and_left(survey: &Survey) -> (u64, BTreeMap<KeptReason, u64>) {
-    let summary = survey.summary();
+fn read_and_left(counter: &SelectionCounter) -> (u64, BTreeMap<KeptReason, u64>) {
+    let summary = counter.counts();
     (summary.examined, summary.left)
 }
 
@@ -172,10 +177,10 @@ fn to_work() -> ReplayTarget {
 
 #[test]
 fn everything_goes_back_to_the_work_queue() {
-    let mut survey = survey(Criteria::default(), to_work());
-    (0..120).for_each(|number| survey.observe(dead_letter(number)));
-    assert_eq!(read_and_left(&survey), (120, BTreeMap::new()));
-    golden("work-queue", "workQueue: {}", plan(&facts(), Some(&survey)));
+    let mut counter = counter(Criteria::default(), to_work());
+    (0..120).for_each(|number| counter.add(dead_letter(number)));
+    assert_eq!(read_and_left(&counter), (120, BTreeMap::new()));
+    golden("work-queue", "workQueue: {}", plan(&facts(), Some(&counter)));
 }
 
 #[test]
@@ -187,15 +192,15 @@ fn one_error_type_of_the_last_hour_is_selected() {
         expression: Some("headers[\"x-tenant-id\"] < 10".into()),
         ..Criteria::default()
     };
-    let mut survey = survey(criteria, to_work());
-    (0..120).for_each(|number| survey.observe(dead_letter(number)));
-    assert_eq!(read_and_left(&survey), (120, BTreeMap::from([(KeptReason::NotSelected, 114)])));
-    golden("selected", "workQueue: {}", plan(&facts(), Some(&survey)));
+    let mut counter = counter(criteria, to_work());
+    (0..120).for_each(|number| counter.add(dead_letter(number)));
+    assert_eq!(read_and_left(&counter), (120, BTreeMap::from([(KeptReason::NotSelected, 114)])));
+    golden("selected", "workQueue: {}", plan(&facts(), Some(&counter)));
 }
 
 #[test]
 fn odd_messages_are_told_one_kind_by_another() {
-    let mut survey = survey(Criteria::default(), ReplayTarget::Origin { exchanges: vec!["shop".into()] });
+    let mut counter = counter(Criteria::default(), ReplayTarget::Origin { exchanges: vec!["shop".into()] });
     let with = |name: &str, value: HeaderValue| {
         let mut message = dead_letter(1);
         message.properties.headers.get_or_insert_default().insert(name.into(), value);
@@ -213,12 +218,12 @@ fn odd_messages_are_told_one_kind_by_another() {
         large,
         expiring,
     ];
-    odd.into_iter().for_each(|message| survey.observe(message));
+    odd.into_iter().for_each(|message| counter.add(message));
     let shop = ExchangeFacts { name: "shop".into(), internal: false, alternate: Some("unrouted".into()) };
     let facts = PreflightFacts { target: TargetFacts::Origin(vec![shop]), ..facts() };
     let left = [(KeptReason::UnknownOrigin, 2), (KeptReason::TooManyReplays, 1), (KeptReason::Unmovable, 1)];
-    assert_eq!(read_and_left(&survey), (7, BTreeMap::from(left)));
-    golden("odd-messages", "origin: {}", plan(&facts, Some(&survey)));
+    assert_eq!(read_and_left(&counter), (7, BTreeMap::from(left)));
+    golden("odd-messages", "origin: {}", plan(&facts, Some(&counter)));
 }
 
 #[test]
@@ -235,7 +240,7 @@ fn a_queue_that_reading_would_destroy_is_not_read() {
     let queues = [copy, queue("orders")].map(|queue| (queue.name.clone(), Some(queue))).into();
     let target = TargetFacts::Exchange("shop".into(), Some(shop), Routes { queues, unknown: None });
     let alarms = vec!["memory on rabbit@a".into()];
-    let facts = PreflightFacts { origin_queue: Some(origin), target, alarms, own_timeout: false, ..facts() };
+    let facts = PreflightFacts { from_queue: Some(origin), target, alarms, own_timeout: false, ..facts() };
     let plan = plan(&facts, None);
     assert!(plan.is_refused());
     golden("refused", "exchange: {name: shop, routingKey: orders.created}", plan);
@@ -312,13 +317,13 @@ fn the_hash_ignores_what_changes_by_itself() {
 
 #[test]
 fn counts_ages_and_histogram_are_no_part_of_a_plans_hash() {
-    let mut few = survey(Criteria::default(), to_work());
-    few.observe(dead_letter(3));
-    let mut many = survey(Criteria::default(), to_work());
-    (0..90).for_each(|number| many.observe(dead_letter(number)));
+    let mut few = counter(Criteria::default(), to_work());
+    few.add(dead_letter(3));
+    let mut many = counter(Criteria::default(), to_work());
+    (0..90).for_each(|number| many.add(dead_letter(number)));
     let fuller = QueueFacts { ready: Some(9_999), ..queue("orders.dlq") };
     let first = plan(&facts(), Some(&few));
-    let second = plan(&PreflightFacts { origin_queue: Some(fuller), ..facts() }, Some(&many));
+    let second = plan(&PreflightFacts { from_queue: Some(fuller), ..facts() }, Some(&many));
     assert_ne!((first.in_source, &first.summary), (second.in_source, &second.summary));
     assert_eq!(first.hash, second.hash);
 }

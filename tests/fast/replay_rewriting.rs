@@ -16,6 +16,7 @@ const TO: PublishAddress<'static> = PublishAddress { exchange: "", routing_key: 
 
 fn rewriting() -> Rewriting {
     Rewriting {
+        work_queue: "orders".to_owned(),
         request: "shop/orders-1".into(),
         run: "uid-1".into(),
         on_failure: FailureHandling::DeadLetter,
@@ -74,7 +75,7 @@ fn value() -> impl Strategy<Value = HeaderValue> {
 
 /// Names that some list knows, and others.
 fn name() -> impl Strategy<Value = String> {
-    let ours = [header::ID, header::COUNT, header::AT, header::REQUEST];
+    let ours = [header::ID, header::COUNT, header::AT, header::REQUEST, "x-redrive-work-queue"];
     let origins = [origin::header::QUEUE, origin::header::EXCHANGE, origin::header::KEYS];
     let kept = ["traceparent", "x-tenant-id", "x-deaths"];
     let known = [&STRIPPED[..], &RETRY_COUNTERS[..], &ours[..], &origins[..], &kept[..]].concat();
@@ -118,7 +119,7 @@ fn message() -> impl Strategy<Value = Message> {
 
 /// Headers that a replay may change or add.
 fn touched() -> BTreeSet<String> {
-    let ours = [header::ID, header::COUNT, header::AT, header::REQUEST];
+    let ours = [header::ID, header::COUNT, header::AT, header::REQUEST, "x-redrive-work-queue"];
     let origins = origin::header::USER_ID;
     let all = [&STRIPPED[..], &RETRY_COUNTERS[..], &ours[..], &[origins][..]].concat();
     texts(&all).into_iter().collect()
@@ -191,7 +192,7 @@ fn each_replay_counts_although_the_broker_starts_over() {
 #[test]
 fn putting_aside_is_no_replay_and_asks_for_no_dead_letter() {
     let message = with_headers([(header::COUNT, HeaderValue::I64(3))]);
-    let outgoing = rewrite(message, TO, Purpose::PutAside, &rewriting(), WIRE, NOW).expect("moved");
+    let outgoing = rewrite(message, TO, Purpose::Quarantine, &rewriting(), WIRE, NOW).expect("moved");
     assert_eq!(header_value(&outgoing, header::COUNT), Some(HeaderValue::I64(3)));
     assert_eq!(header_value(&outgoing, header::ON_FAILURE), None);
 }

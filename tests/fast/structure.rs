@@ -1,11 +1,13 @@
-//! How the code is arranged: the pure modules need no broker, cluster, clock or randomness, imports inside the
-//! controller run in one direction, and a type is found by its name.
+//! How the code is arranged: the pure modules need no broker, cluster, clock or randomness, imports run in one
+//! direction, and a type is found by its name.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use crate::imports::{Module, imports};
+
 /// Crates and modules that a pure module must not name, and what they bring.
-const FORBIDDEN: [(&str, &str); 17] = [
+const FORBIDDEN: [(&str, &str); 13] = [
     ("kube::", "a Kubernetes client"),
     ("k8s_openapi", "Kubernetes types"),
     ("lapin", "an AMQP client"),
@@ -17,18 +19,14 @@ const FORBIDDEN: [(&str, &str); 17] = [
     ("std::env", "the environment"),
     ("std::fs", "files"),
     ("std::net", "the network"),
-    ("rand::", "luck"),
-    ("crate::api", "the resources"),
-    ("crate::broker", "the broker"),
-    ("crate::controller", "the controller"),
-    ("crate::cli", "the command line"),
-    ("crate::ops", "telemetry"),
+    ("rand::", "randomness"),
+    ("::now(", "a clock"),
 ];
 
 /// The pure modules, each with the crates that it may use.
 const ALLOWED: [(&str, &[&str]); 2] = [
     ("topology", &["std", "serde", "serde_json", "sha2", "fancy_regex", "litemap"]),
-    ("replay", &["std", "serde", "serde_json", "sha2", "cel", "regex"]),
+    ("replay", &["std", "serde", "serde_json", "sha2", "cel", "regex", "flate2", "jiff"]),
 ];
 
 fn sources(folder: &Path) -> Vec<PathBuf> {
@@ -44,7 +42,7 @@ fn code_lines(path: &Path) -> Vec<(usize, String)> {
 }
 
 #[test]
-fn pure_modules_use_no_client_no_clock_and_no_luck() {
+fn pure_modules_use_no_client_no_clock_and_no_randomness() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let topology = sources(&root.join("topology"));
     assert!(topology.len() > 10, "the topology is where it was");
@@ -86,68 +84,51 @@ fn is_module(folder: &Path, name: &str) -> bool {
     folder.join(format!("{name}.rs")).exists() || folder.join(name).join("mod.rs").exists()
 }
 
-/// The modules of the controller; each imports only those before it.
-const CONTROLLER: [&str; 19] = [
-    "settings",
-    "api_server",
-    "backoff",
-    "crds",
-    "events",
-    "kubernetes_cluster",
-    "patch_status",
-    "shared_pipeline",
-    "pipeline_name",
-    "secrets",
-    "watching",
-    "claims",
-    "rabbitmq_cluster",
-    "broker_events",
-    "vhost",
-    "queue_metrics",
-    "retry_pipeline",
-    "dlq_replay",
-    "metrics",
-];
+#[test]
+fn the_layers_import_what_the_architecture_lists() {
+    let text =
+        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("ARCHITECTURE.md")).unwrap();
+    let quoted = |cell: &str| cell.split('`').skip(1).step_by(2).map(str::to_owned).collect::<Vec<_>>();
+    let mut listed = BTreeSet::new();
+    for row in text.lines().filter(|line| line.starts_with("| `src/")) {
+        let cells: Vec<&str> = row.split('|').collect();
+        let layer = quoted(cells[1])[0].trim_start_matches("src/").trim_end_matches('/').to_owned();
+        listed.extend(quoted(cells[3]).into_iter().map(|other| (layer.clone(), other)));
+    }
+    let layers = |(from, to): (Module, Module)| Some((from.first()?.clone(), to.first()?.clone()));
+    let found: BTreeSet<_> =
+        imports().into_iter().filter_map(layers).filter(|(from, to)| from != to).collect();
+    let (unlisted, unused) = (&found - &listed, &listed - &found);
+    assert!(
+        unlisted.is_empty() && unused.is_empty(),
+        "not in the table: {unlisted:?}; not imported: {unused:?}"
+    );
+}
 
-/// The modules of the controller that a file below it imports.
-fn imported_from_controller<'a>(below: &Path, text: &'a str) -> Vec<&'a str> {
-    let is_root = below.file_name().is_some_and(|name| name == "mod.rs");
-    let relative = "super::".repeat(below.components().count() - usize::from(is_root));
-    let mut found = Vec::new();
-    for prefix in [relative.as_str(), "crate::controller::"] {
-        for (at, _) in text.match_indices(prefix).filter(|(at, _)| !text[..*at].ends_with("::")) {
-            let path = &text[at + prefix.len()..];
-            let end = if path.starts_with('{') { path.find(';') } else { path.find(|c: char| !is_word(c)) };
-            found.extend(path[..end.unwrap_or_default()].split(|c| !is_word(c)));
+/// A directory counts as one module for those beside it, so a circle is found at every depth. A module and its own
+/// parts may use each other.
+#[test]
+fn no_modules_import_each_other_in_a_circle() {
+    let mut edges: BTreeMap<(String, String), String> = BTreeMap::new();
+    for (from, to) in imports() {
+        let depth = from.iter().zip(&to).take_while(|(left, right)| left == right).count();
+        if depth < from.len() && depth < to.len() {
+            let example = format!("{} imports {}", from.join("/"), to.join("/"));
+            edges.insert((from[..=depth].join("/"), to[..=depth].join("/")), example);
         }
     }
-    found
+    assert!(edges.len() > 500, "{} imports are found", edges.len());
+    // Drops the imports at both ends of a chain, until only circles are left.
+    let mut count = 0;
+    while std::mem::replace(&mut count, edges.len()) != edges.len() {
+        let (importing, imported): (BTreeSet<String>, BTreeSet<String>) = edges.keys().cloned().unzip();
+        edges.retain(|(from, to), _| imported.contains(from) && importing.contains(to));
+    }
+    assert!(edges.is_empty(), "{:#?}", edges.values());
 }
 
 fn is_word(character: char) -> bool {
     character.is_alphanumeric() || character == '_'
-}
-
-#[test]
-fn imports_inside_the_controller_run_in_one_direction() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/controller");
-    let rank = |module: &str| CONTROLLER.iter().position(|known| *known == module);
-    let mut imports = 0;
-    for path in sources(&root) {
-        let below = path.strip_prefix(&root).expect("a file below it");
-        let Some(first) = below.components().next().filter(|_| below != Path::new("mod.rs")) else {
-            continue;
-        };
-        let module = Path::new(first.as_os_str()).file_stem().and_then(|name| name.to_str()).expect("a name");
-        let own = rank(module).unwrap_or_else(|| panic!("add {module} to the list above, where it belongs"));
-        let text: String = code_lines(&path).into_iter().map(|(_, line)| line + "\n").collect();
-        for imported in imported_from_controller(below, &text) {
-            let Some(other) = rank(imported).filter(|other| *other != own) else { continue };
-            imports += 1;
-            assert!(other < own, "{} imports {imported}, which stands above {module}", below.display());
-        }
-    }
-    assert!(imports > 30, "{imports} imports are found");
 }
 
 #[test]

@@ -36,6 +36,10 @@ pub fn deaths(pipelines: &[&Pipeline], numbers: &BTreeSet<u32>) -> Vec<Death> {
     let mut headers = vec![
         Args::new(),
         Args::from([("x-redrive-on-failure".to_owned(), Arg::from("dead-letter"))]),
+        Args::from([
+            ("x-redrive-on-failure".to_owned(), Arg::from("dead-letter")),
+            ("x-redrive-work-queue".to_owned(), Arg::from(pipelines[0].spec.source.queue.as_str())),
+        ]),
         Args::from([("x-opt-redrive".to_owned(), Arg::from("dead"))]),
     ];
     headers.extend(pipelines.iter().flat_map(|pipeline| {
@@ -94,7 +98,8 @@ pub fn right_way(pipeline: &Pipeline, death: &Death) -> Right {
         return dlq;
     }
     let has = |key: &str, value: &str| death.headers.get(key) == Some(&Arg::from(value));
-    if has("x-redrive-on-failure", "dead-letter") || has("x-opt-redrive", "dead") {
+    let is_replayed_here = has("x-redrive-work-queue", &pipeline.spec.source.queue);
+    if (is_replayed_here && has("x-redrive-on-failure", "dead-letter")) || has("x-opt-redrive", "dead") {
         return dlq;
     }
     let takes = |category: &&QuarantineSpec| {

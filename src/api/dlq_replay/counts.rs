@@ -33,6 +33,13 @@ impl DlqReplay {
         Some(self.status.as_ref()?.plan.as_ref()?.matching)
     }
 
+    /// The message of the plan's finding with this name.
+    #[must_use]
+    pub fn finding(&self, check: &str) -> Option<&str> {
+        let findings = &self.status.as_ref()?.plan.as_ref()?.findings;
+        findings.iter().find(|finding| finding.check == check).map(|finding| finding.message.as_str())
+    }
+
     /// How many messages of the queue its plan did not select.
     #[must_use]
     pub fn unselected(&self) -> i64 {

@@ -10,7 +10,8 @@ mod status;
 pub use pace::*;
 pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE};
 pub use run::{ReplayRun, RunName};
-pub use select::*;
+pub use select::Selection;
+use select::deserialize_selection;
 pub use status::*;
 
 use kube::CustomResource;
@@ -65,7 +66,7 @@ pub struct DlqReplaySpec {
     pub to: Option<ReplayTo>,
 
     /// Selects the messages to move: all given conditions must match. Default: all messages.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "deserialize_selection")]
     pub select: Option<Selection>,
 
     /// The speed. Can change while the replay runs.
@@ -144,6 +145,26 @@ impl DlqReplay {
     pub fn succeeded(&self) -> Option<&Condition> {
         let conditions = &self.status.as_ref()?.conditions;
         conditions.iter().find(|condition| condition.type_ == ReplayCondition::Succeeded.as_str())
+    }
+
+    /// The phase with its cause, such as `Paused: 12 of the last 50 messages came back`.
+    pub fn describe_phase(&self) -> String {
+        match self.succeeded() {
+            Some(one) if one.message.is_empty() => one.reason.clone(),
+            // Further lines show the position of an error in an expression.
+            Some(one) => format!("{}: {}", one.reason, one.message.lines().next().unwrap_or_default()),
+            None => "waiting for the operator".to_owned(),
+        }
+    }
+
+    /// Why the replay may move messages, once it has started.
+    pub fn admission(&self) -> Option<&Admission> {
+        self.status.as_ref()?.admission.as_ref()
+    }
+
+    /// How the replay has ended, if it has.
+    pub fn summary(&self) -> Option<&ReplaySummary> {
+        self.status.as_ref()?.summary.as_ref()
     }
 
     /// The reason of the condition `Succeeded`.

@@ -4,9 +4,9 @@ use super::{Bucket, Finding, HeaderBuckets, Histogram, ReplayPlan, Severity};
 use crate::api::Duration;
 use crate::api::conditions::{cut, now};
 use crate::replay::plan::PlannedReplay;
+use crate::replay::plan::counts::SelectionCounts;
 use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
-use crate::replay::plan::sketch::TopValues;
-use crate::replay::plan::survey::Summary;
+use crate::replay::sketch::TopValues;
 
 /// The maximum number of findings, and of routes, in a status.
 pub(crate) const MAX_PLAN_ITEMS: usize = 64;
@@ -53,7 +53,7 @@ fn finding(found: &PreflightFinding) -> Finding {
     }
 }
 
-fn histogram(summary: &Summary) -> Histogram {
+fn histogram(summary: &SelectionCounts) -> Histogram {
     let found = &summary.histogram;
     let header =
         |(name, top): &(String, TopValues)| HeaderBuckets { name: name.clone(), values: buckets(top) };
@@ -73,7 +73,7 @@ fn buckets(top: &TopValues) -> Vec<Bucket> {
     };
     let mut buckets: Vec<Bucket> = top.values.iter().map(|one| bucket(&one.value, one.count)).collect();
     if top.other > 0 {
-        buckets.push(bucket("other", top.other));
+        buckets.push(bucket(Bucket::OTHER, top.other));
     }
     buckets
 }

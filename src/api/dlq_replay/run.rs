@@ -4,10 +4,11 @@
 mod numbers;
 mod places;
 
+use crate::replay::pipeline_queues::{OWN_HEADERS, PipelineQueues};
 use crate::replay::plan::preflight::RequestedRun;
 use crate::replay::rewrite;
 use crate::replay::run as replay;
-use crate::replay::selection::{CompiledSelection as Ready, Criteria};
+use crate::replay::selection::{CompiledSelection, Criteria};
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 use crate::topology::validate::Problem;
 
@@ -22,9 +23,6 @@ const DEFAULT_REPLAYS: i32 = 3;
 
 /// The longest time from the first message on where the user names none.
 const DEFAULT_DEADLINE: Duration = Duration::from_secs(3_600);
-
-/// The beginning of the headers that are Redrive's own.
-const OWN_HEADERS: &str = "x-redrive-";
 
 /// Which resource a run belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,14 +39,14 @@ pub struct RunName<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReplayRun {
     /// The queue it reads.
-    pub origin: String,
+    pub from: String,
     /// The queues in which messages end that fail again.
     pub failure_queues: Vec<String>,
     /// Where it publishes to.
     pub target: replay::ReplayTarget,
     /// The exchange that leads to the target queue and lets messages keep their routing key.
-    pub return_exchange: Option<String>,
-    /// Which messages it moves; [`Ready::new`] takes them, as it took them when they were
+    pub replay_exchange: Option<String>,
+    /// Which messages it moves; [`CompiledSelection::new`] takes them, as it took them when they were
     /// checked.
     pub criteria: Criteria,
     /// Whether the expression may read bodies.
@@ -83,14 +81,15 @@ impl DlqReplaySpec {
         policy: &ReplayPolicy,
     ) -> Result<ReplayRun, Vec<Problem>> {
         let mut problems = Vec::new();
-        let origin = places::origin(&self.from(), pipeline, listed, &mut problems);
-        let target = places::target(&self.to(), origin.as_deref(), pipeline, policy, &mut problems);
-        let criteria = self.criteria(policy, &mut problems);
-        let rewriting = self.rewriting(name, origin.as_deref(), pipeline, &mut problems);
+        let from = places::replayed_queue(&self.from(), pipeline, listed, &mut problems);
+        let target = places::target(&self.to(), from.as_deref(), pipeline, policy, &mut problems);
+        let criteria =
+            Criteria { queues: PipelineQueues::of(pipeline), ..self.criteria(policy, &mut problems) };
+        let rewriting = self.rewriting(name, from.as_deref(), pipeline, &mut problems);
         let limits = self.limits(&mut problems);
         let pace = collected(self.to_pace(policy), &mut problems);
         let guard = collected(self.to_guard(), &mut problems);
-        let (Some(origin), Some(target), Some(pace), Some(guard)) = (origin, target, pace, guard) else {
+        let (Some(from), Some(target), Some(pace), Some(guard)) = (from, target, pace, guard) else {
             return Err(problems);
         };
         if !problems.is_empty() {
@@ -100,13 +99,14 @@ impl DlqReplaySpec {
             allow_fanout: self.allow_fanout,
             keep_expiration: rewriting.keep_expiration,
             deadline: limits.deadline,
+            scan_limit: limits.scan,
         };
         Ok(ReplayRun {
             failure_queues: places::failure_queues(pipeline),
-            return_exchange: (target == replay::ReplayTarget::Queue(pipeline.spec.source.queue.clone()))
+            replay_exchange: (target == replay::ReplayTarget::Queue(pipeline.spec.source.queue.clone()))
                 .then(|| pipeline.names().replays())
                 .flatten(),
-            origin,
+            from,
             target,
             criteria,
             allow_body: policy.allow_body,
@@ -140,8 +140,13 @@ impl DlqReplaySpec {
             older_than: select.older_than.map(Duration::to_std),
             newer_than: select.newer_than.map(Duration::to_std),
             expression: select.expression.clone(),
+            queues: PipelineQueues::default(),
         };
-        if let Err(error) = Ready::new(criteria.clone(), policy.allow_body) {
+        for field in &select.empty_fields {
+            let message = "has no value, and would select all messages: give it a value, or leave it out";
+            add(problems, &format!("select.{field}"), message);
+        }
+        if let Err(error) = CompiledSelection::new(criteria.clone(), policy.allow_body) {
             add(problems, "select.expression", error.to_string());
         }
         if let (Some(older), Some(newer)) = (select.older_than, select.newer_than)
@@ -158,7 +163,7 @@ impl DlqReplaySpec {
     fn rewriting(
         &self,
         name: RunName<'_>,
-        origin: Option<&str>,
+        from: Option<&str>,
         pipeline: &Pipeline,
         problems: &mut Vec<Problem>,
     ) -> replay::Rewriting {
@@ -167,11 +172,12 @@ impl DlqReplaySpec {
             .quarantine_categories()
             .find(|category| *category == REPLAY_LIMIT_CATEGORY)
             .map(|category| pipeline.names().quarantine(category))
-            .filter(|queue| origin != Some(queue));
+            .filter(|queue| from != Some(queue));
         let replays = self.max_replays_per_message.unwrap_or(DEFAULT_REPLAYS);
         let max_replays = numbers::within(problems, "maxReplaysPerMessage", replays, 1, 100);
         replay::Rewriting {
             request: format!("{}/{}", name.namespace, name.name),
+            work_queue: pipeline.spec.source.queue.clone(),
             run: name.uid.to_owned(),
             on_failure: match self.on_failure.unwrap_or_default() {
                 OnFailure::DeadLetter => replay::FailureHandling::DeadLetter,
@@ -229,7 +235,7 @@ impl DlqReplaySpec {
             scan: numbers::positive(problems, "select.scanLimit", scan),
             deadline,
             // The broker's, known after the preflight.
-            hold: None,
+            consumer_timeout: None,
             unselected: 0,
             resources: replay::ReadResources::default(),
         }

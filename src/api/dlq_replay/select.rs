@@ -3,14 +3,17 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::{Map, Value};
 
 use super::super::{DeathReason, Duration, rules, schema};
 
-/// Selects the messages to move: all given conditions must match.
+/// Selects the messages to move: all given conditions must match. A condition without a value ends the replay as
+/// InvalidSpec.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[schemars(extend("x-kubernetes-validations" = rules::select()))]
+#[schemars(extend("x-kubernetes-validations" = rules::select()), transform = schema::keep_nulls)]
 pub struct Selection {
     /// Headers and the exact value that each must have, at most 16.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -72,4 +75,31 @@ pub struct Selection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub scan_limit: Option<i64>,
+
+    /// The filters that the manifest names without a value, as a template does whose variable is empty. They are not
+    /// serialized, so that the hash of a finished replay stays the same.
+    #[serde(skip)]
+    pub empty_fields: Vec<String>,
+}
+
+/// Deserializes a selection, and records its empty filters.
+pub(super) fn deserialize_selection<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<Selection>, D::Error> {
+    let Some(mut fields) = Option::<Map<String, Value>>::deserialize(deserializer)? else { return Ok(None) };
+    let is_empty = |value: &Value| {
+        value.is_null()
+            || value.as_array().is_some_and(Vec::is_empty)
+            || value.as_object().is_some_and(Map::is_empty)
+    };
+    let empty = fields.iter().filter(|(name, value)| is_empty(value) && *name != "scanLimit");
+    let mut empty_fields: Vec<String> = empty.map(|(name, _)| name.clone()).collect();
+    fields.retain(|_, value| !is_empty(value));
+    if let Some(Value::Object(headers)) = fields.get_mut("headers") {
+        let empty = headers.iter().filter(|(_, value)| value.is_null());
+        empty_fields.extend(empty.map(|(name, _)| format!("headers[{name}]")));
+        headers.retain(|_, value| !value.is_null());
+    }
+    let selection = Selection::deserialize(Value::Object(fields)).map_err(D::Error::custom)?;
+    Ok(Some(Selection { empty_fields, ..selection }))
 }

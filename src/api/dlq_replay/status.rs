@@ -1,10 +1,11 @@
 //! What is reported about a replay: the controller owns all but `progress`, the worker owns that.
 
+use k8s_openapi::ByteString;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::conditions::ReplayReason;
-use super::super::{Condition, Duration, Time, schema};
+use super::super::{Condition, Duration, Time, is_false, schema};
 
 /// The status of a replay, written by the operator and the replay worker.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -18,6 +19,10 @@ pub struct DlqReplayStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
+    /// When the pipeline first accepted the replay. From then on the replay waits if the pipeline is not Ready.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub accepted: Option<Time>,
     /// The plan: what the replay would do. It is made before an approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<ReplayPlan>,
@@ -172,6 +177,15 @@ pub struct Bucket {
     pub count: i64,
 }
 
+impl Bucket {
+    /// In a plan, the value that stands for all less frequent ones.
+    pub const OTHER: &str = "other";
+    /// The same in an inspection.
+    pub const ALL_OTHERS: &str = "all others";
+    /// In an inspection, the value of messages that have none.
+    pub const NONE: &str = "(none)";
+}
+
 /// The values of one header, with their frequency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -231,6 +245,9 @@ pub struct ReplayProgress {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub message: Option<String>,
+    /// Whether the paused replay has released its queue, so that other replays and inspections can read it.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub queue_released: bool,
     /// When the worker began to read; the deadline counts from then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
@@ -292,6 +309,14 @@ pub struct ReplayProgress {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub audit_error: Option<String>,
+    /// The audit records that no audit stream has taken, compressed, up to 256 KiB. `redrive audit` prints them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "audit_records")]
+    pub audit_records: Option<ByteString>,
+    /// Messages in the target and its retry queues before the first message moved. At its end the replay waits until
+    /// consumers have reduced them to this number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target_depth_before: Option<i64>,
     /// The most messages that may have moved since the last checkpoint without being counted. A worker that
     /// continues the replay needs this number.
     pub under_way: i64,
@@ -308,6 +333,13 @@ pub struct ReplayProgress {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub last_checkpoint: Option<Time>,
+}
+
+/// The maximum size of `status.progress.auditRecords`, in bytes.
+pub const MAX_AUDIT_BYTES: usize = 256 << 10;
+
+fn audit_records(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({"type": "string", "format": "byte", "maxLength": MAX_AUDIT_BYTES.div_ceil(3) * 4})
 }
 
 /// What the replay worker currently does.

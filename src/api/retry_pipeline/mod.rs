@@ -114,7 +114,24 @@ pub struct RetryPipelineSpec {
     pub suspend: bool,
 }
 
+impl RetryPipeline {
+    /// The queues of dead letters that the status lists, including those that were removed from the spec.
+    #[must_use]
+    pub fn dead_letter_queues(&self) -> Vec<&str> {
+        let queues = self.status.iter().flat_map(|status| &status.queues);
+        let holding = queues.filter(|queue| !matches!(queue.role, QueueRole::Source | QueueRole::Retry));
+        holding.map(|queue| queue.name.as_str()).collect()
+    }
+}
+
 impl RetryPipelineSpec {
+    /// The connection that replays and inspections use.
+    #[must_use]
+    pub fn broker_for_replays(&self) -> Broker {
+        let own = self.replay_policy.as_ref().and_then(|policy| policy.secret_ref.clone());
+        own.map_or_else(|| self.broker.clone(), Broker::SecretRef)
+    }
+
     /// The virtual host that the pipeline lives in.
     pub fn vhost(&self) -> &str {
         self.vhost.as_deref().unwrap_or("/")

@@ -110,6 +110,11 @@ pub struct RetryPipelineStatus {
     #[schemars(schema_with = "earlier_replays")]
     pub earlier_replays: Option<ByteString>,
 
+    /// Messages that those earlier replays have moved without approval, for each hour, the newest last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 25), extend("x-kubernetes-list-type" = "atomic"))]
+    pub earlier_unapproved: Option<Vec<HourlyMoves>>,
+
     /// An edit that waits for a user's approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending_plan: Option<PendingPlan>,
@@ -351,6 +356,16 @@ pub struct ReplayRecord {
     /// Whether another user approved it.
     #[serde(default, skip_serializing_if = "is_false")]
     pub approved: bool,
+}
+
+/// The messages that the replays of one hour have moved.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HourlyMoves {
+    /// When the last of these replays ended.
+    #[schemars(schema_with = "schema::moment")]
+    pub finished: Time,
+    /// The number of messages.
+    pub moved: i64,
 }
 
 /// An edit that waits for a user's approval.

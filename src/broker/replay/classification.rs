@@ -1,15 +1,15 @@
-//! The classifier's own thread: expressions and rewriting keep no IO waiting.
+//! Classifies messages on a thread of its own, so that expressions and rewriting don't delay IO.
 
+use crate::broker::convert;
 use std::sync::Arc;
 
 use lapin::message::Delivery;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
-use super::largest::MessageSizeLimit;
-use super::publisher::OutgoingPublish;
-use super::reader::ReaderOutput;
-use super::{MessageClassifier, convert};
-use crate::replay::engine::{PublishOutcome, Tag};
+use super::signals::{ClassifierInput, OutgoingPublish, ReaderOutput};
+use super::size_limit::MessageSizeLimit;
+use crate::replay::classifier::MessageClassifier;
+use crate::replay::engine::{MessageAction, Tag};
 use crate::replay::message::Message;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay::size;
@@ -22,7 +22,7 @@ pub(super) struct MessageContent {
     /// What was read, without its body, where records are kept.
     pub(super) original: Option<Arc<Message>>,
     /// The exchange and routing key that it is published to.
-    pub(super) went: Option<(String, String)>,
+    pub(super) target: Option<(String, String)>,
     pub(super) replay_id: Option<String>,
 }
 
@@ -31,7 +31,7 @@ pub(super) struct MessageContent {
 pub(super) struct ClassifiedMessage {
     pub(super) tag: Tag,
     pub(super) bytes: u64,
-    pub(super) decision: PublishOutcome,
+    pub(super) decision: MessageAction,
     pub(super) content: Option<MessageContent>,
 }
 
@@ -43,70 +43,63 @@ pub(super) enum ClassifierOutput {
     Cancelled,
 }
 
-/// Something on its way through, with its session and the fence of that time.
-#[derive(Debug)]
-pub(super) struct ClassifierInput {
-    pub(super) session: u32,
-    pub(super) fence: RunFence,
-    pub(super) brought: ReaderOutput,
-    pub(super) memory: OwnedSemaphorePermit,
-}
-
 /// The classifier with what it needs.
 pub(super) struct ClassifierThread<J> {
     pub(super) classifier: J,
     pub(super) keeps_records: bool,
-    pub(super) largest: MessageSizeLimit,
+    pub(super) size_limit: MessageSizeLimit,
 }
 
 impl<J: MessageClassifier> ClassifierThread<J> {
     /// Classifies until one of its channels is closed. Blocks its thread.
     pub(super) fn run(
         mut self,
-        mut cases: mpsc::Receiver<ClassifierInput>,
+        mut input: mpsc::Receiver<ClassifierInput>,
         classified: &mpsc::Sender<(u32, ClassifierOutput)>,
     ) {
-        while let Some(ClassifierInput { session, fence, brought, memory }) = cases.blocking_recv() {
-            let what = match brought {
+        while let Some(ClassifierInput { session, fence, output, memory }) = input.blocking_recv() {
+            let output = match output {
                 ReaderOutput::Cancelled => ClassifierOutput::Cancelled,
                 ReaderOutput::Messages(messages) => {
                     let classified =
-                        messages.into_iter().map(|(tag, delivery)| self.one(tag, delivery, fence));
+                        messages.into_iter().map(|(tag, delivery)| self.classify(tag, delivery, fence));
                     ClassifierOutput::Classified(classified.collect(), memory)
                 }
             };
-            if classified.blocking_send((session, what)).is_err() {
+            if classified.blocking_send((session, output)).is_err() {
                 return;
             }
         }
     }
 
-    fn one(&mut self, tag: Tag, delivery: Delivery, fence: RunFence) -> ClassifiedMessage {
-        let message = convert::message(delivery);
+    fn classify(&mut self, tag: Tag, delivery: Delivery, fence: RunFence) -> ClassifiedMessage {
+        let mut message = convert::message(delivery);
+        self.classifier.prepare(&mut message);
         let size = size::header_frame(&message.properties).saturating_add(message.body.len());
         let classified = |decision, content| ClassifiedMessage { tag, bytes: size as u64, decision, content };
         let name = message.properties.message_id.clone();
         let original = self.keeps_records.then(|| Arc::new(without_body(&message)));
         match self.classifier.classify(message, fence) {
             MessageDecision::Publish { message, over_limit } => {
-                let went = Some((message.exchange.clone(), message.routing_key.clone()));
-                let fits = self.largest.takes(message.body.len());
+                let target = Some((message.exchange.clone(), message.routing_key.clone()));
+                let fits = self.size_limit.takes(message.body.len());
                 let Some(outgoing) = fits.then(|| OutgoingPublish::pack(*message).ok()).flatten() else {
-                    let decision = PublishOutcome::Leave { why: KeptReason::Unmovable, name };
+                    let decision = MessageAction::Leave { why: KeptReason::Unmovable, name };
                     return classified(decision, None);
                 };
                 let replay_id = Some(outgoing.id.clone());
                 let outgoing = Some(Arc::new(outgoing));
-                let content = Some(MessageContent { outgoing, original, went, replay_id });
-                classified(PublishOutcome::Publish { over_limit }, content)
+                let content = Some(MessageContent { outgoing, original, target, replay_id });
+                classified(MessageAction::Publish { over_limit }, content)
             }
             MessageDecision::Discard => {
-                let content = Some(MessageContent { outgoing: None, original, went: None, replay_id: None });
-                classified(PublishOutcome::Discard, content)
+                let content =
+                    Some(MessageContent { outgoing: None, original, target: None, replay_id: None });
+                classified(MessageAction::Discard, content)
             }
             MessageDecision::Leave(why) => {
                 let name = if why == KeptReason::Unmovable { name } else { None };
-                classified(PublishOutcome::Leave { why, name }, None)
+                classified(MessageAction::Leave { why, name }, None)
             }
         }
     }

@@ -20,7 +20,7 @@ use lapin::Confirmation;
 use lapin::message::BasicReturnMessage;
 use tokio::sync::Notify;
 
-use super::convert;
+use crate::broker::convert;
 use crate::replay::message::HeaderValue;
 
 /// The header by which a return is matched.
@@ -30,7 +30,7 @@ pub(super) const REPLAY_ID: &str = "x-redrive-replay-id";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PublishResult {
     Confirmed,
-    Returned,
+    Unroutable,
     Refused,
 }
 
@@ -100,7 +100,7 @@ impl PendingPublishes {
         results: &mut Vec<(u64, PublishResult)>,
     ) -> bool {
         let Some(pending) = self.pending.get(&number) else { return true };
-        let result = if pending.returned { Some(PublishResult::Returned) } else { clean };
+        let result = if pending.returned { Some(PublishResult::Unroutable) } else { clean };
         if let Some(result) = result {
             self.pending.remove(&number);
             results.push((number, result));
@@ -231,7 +231,7 @@ mod tests {
         assert_eq!(results.handle_confirms(vec![came(1, Some("b"))]), []);
         assert_eq!(
             results.handle_confirms(vec![came(2, None)]),
-            [(1, PublishResult::Confirmed), (2, PublishResult::Returned)]
+            [(1, PublishResult::Confirmed), (2, PublishResult::Unroutable)]
         );
         assert_eq!(results.handle_confirms(vec![came(3, None)]), [(3, PublishResult::Confirmed)]);
     }
@@ -243,7 +243,7 @@ mod tests {
         assert_eq!(results.handle_confirms(vec![came(2, Some("a"))]), []);
         let mut settled = results.handle_confirms(vec![came(1, Some("b"))]);
         settled.sort_unstable_by_key(|(number, _)| *number);
-        assert_eq!(settled, [(1, PublishResult::Returned), (2, PublishResult::Returned)]);
+        assert_eq!(settled, [(1, PublishResult::Unroutable), (2, PublishResult::Unroutable)]);
     }
 
     #[test]
@@ -251,7 +251,7 @@ mod tests {
         let mut results = results(&[(1, "a"), (2, "b")]);
         let settled = results.handle_confirms(vec![came(1, Some("b")), came(2, Some("x"))]);
         assert!(
-            settled.contains(&(2, PublishResult::Returned))
+            settled.contains(&(2, PublishResult::Unroutable))
                 && settled.contains(&(1, PublishResult::Confirmed))
         );
         assert!(results.pending.is_empty());
@@ -263,7 +263,7 @@ mod tests {
         let refused = ReceivedConfirm { acked: false, ..came(1, None) };
         assert_eq!(results.handle_confirms(vec![refused]), [(1, PublishResult::Refused)]);
         let refused = ReceivedConfirm { acked: false, ..came(2, Some("b")) };
-        assert_eq!(results.handle_confirms(vec![refused]), [(2, PublishResult::Returned)]);
+        assert_eq!(results.handle_confirms(vec![refused]), [(2, PublishResult::Unroutable)]);
     }
 
     #[test]

@@ -1,239 +1,226 @@
 //! The loop around the engine: reports events to it, and carries out its commands.
 //!
-//! It never waits for anything but the next event: whatever takes time runs as a future of
-//! its own, and its end is an event. Content is kept here by tag, from its classification until
-//! the message is settled or left in the queue.
-
-mod returns;
-mod tasks;
+//! The loop waits only for the next event. A command that takes time runs as a future whose result is an event. The
+//! driver keeps the content of a selected message from its classification until it is recorded or left in the queue.
 
 use std::collections::{HashMap, VecDeque};
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use tokio::sync::{mpsc, watch};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::classification::{ClassifiedMessage, ClassifierOutput, MessageContent};
 use super::clock::WallClock;
-use super::opening::SessionOpening;
-use super::publisher::Published;
-use super::session::{Session, SessionSettings, SessionSignal};
-use super::{Journal, RunReport, reader};
+use super::journal::{Journal, MovedMessage, RunReport};
+use super::opening::{OpeningResult, SessionOpening};
+use super::reader::ReaderCommand;
+use super::replayed_queue::ReplayedQueue;
+use super::returns::ReturnSearch;
+use super::scanner::Scanner;
+use super::session::Session;
+use super::signals::{Published, SessionSignal};
 use crate::broker::BrokerError;
-use crate::replay::engine::{CommandNumber, Engine, EngineCommand, EngineEvent, Tag};
+use crate::replay::engine::{CommandNumber, Engine, EngineCommand, EngineEvent, ReturnCount, Tag};
 use crate::replay::outcome::{Checkpoint, RunEnd};
 use crate::replay::run::ReplayControls;
 
-/// The minimum interval between reports.
-const REPORT_EACH: Duration = Duration::from_millis(200);
-/// The most events that are handled before the orders are checked again.
-const AT_ONCE: usize = 64;
+const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 
-type DriverAnswer = Pin<Box<dyn Future<Output = FinishedTask> + Send>>;
+/// The maximum number of signals that are handled before other events get their turn.
+const MAX_SIGNALS: usize = 64;
 
-/// The end of something that took time.
+/// How long a run that is over waits for its cancelled scan. A pod has 30 seconds to end.
+const SCAN_END_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The result of a command that took time.
 enum FinishedTask {
-    /// Of a session that may be gone by now.
+    /// An event of the session with this number, which may have ended meanwhile.
     OfSession(u32, EngineEvent),
-    Kept(EngineEvent),
-    /// The count of returned messages, from a session; `None` if there was none.
-    Counted(CommandNumber, returns::ReturnCount),
+    Checkpoint(EngineEvent),
+    /// The session of the scan, and its result.
+    Scan(u32, CommandNumber, Option<u64>),
     Recorded(CommandNumber, Vec<Tag>, Result<(), String>),
 }
 
-pub(super) struct Driver<R> {
+/// What the driver works with.
+pub(super) struct DriverParts<R> {
     pub(super) engine: Engine,
-    pub(super) plan: SessionSettings,
+    pub(super) from: ReplayedQueue,
+    pub(super) returns: ReturnSearch,
+    pub(super) opening: SessionOpening,
     pub(super) journal: Arc<R>,
     pub(super) clock: WallClock,
     pub(super) reports: watch::Sender<RunReport>,
-    pub(super) opening: SessionOpening,
+}
+
+pub(super) struct Driver<R> {
+    parts: DriverParts<R>,
     session: Option<Session>,
     contents: HashMap<Tag, MessageContent>,
-    answers: FuturesUnordered<DriverAnswer>,
-    /// Kept one after the other.
+    tasks: FuturesUnordered<BoxFuture<'static, FinishedTask>>,
+    /// Checkpoints to save, one after the other. The first one is being saved.
     checkpoints: VecDeque<(CommandNumber, Checkpoint)>,
-    /// Returned with the next flush.
-    returns: Vec<(u16, u64)>,
-    keeping: bool,
-    /// Whether returned messages are being counted.
-    is_counting: bool,
-    reported: Option<Instant>,
-    /// When the next report is due, since something happened.
-    report_at: Option<Instant>,
-    ended: Option<RunEnd>,
+    /// Channels to close with the next flush, with the number of their messages.
+    requeues: Vec<(u16, u64)>,
+    /// Cancels the scan for returned messages, while there is one.
+    scan: Option<CancellationToken>,
+    last_report: Option<Instant>,
+    next_report: Option<Instant>,
+    /// Why this worker can't continue. The engine is stopped, and saves a last checkpoint.
+    failure: Option<BrokerError>,
+    end: Option<RunEnd>,
 }
 
 /// Everything that wakes the loop.
 pub(super) struct Inputs {
-    pub(super) orders: watch::Receiver<ReplayControls>,
+    pub(super) controls: watch::Receiver<ReplayControls>,
     pub(super) classified: mpsc::Receiver<(u32, ClassifierOutput)>,
     pub(super) signals: mpsc::Receiver<(u32, SessionSignal)>,
     pub(super) stop: CancellationToken,
 }
 
 impl<R: Journal> Driver<R> {
-    pub(super) fn new(
-        engine: Engine,
-        plan: SessionSettings,
-        journal: Arc<R>,
-        clock: WallClock,
-        reports: watch::Sender<RunReport>,
-        opening: SessionOpening,
-    ) -> Self {
+    pub(super) fn new(parts: DriverParts<R>) -> Self {
         Self {
-            engine,
-            plan,
-            journal,
-            clock,
-            reports,
-            opening,
+            parts,
             session: None,
             contents: HashMap::new(),
-            answers: FuturesUnordered::new(),
+            tasks: FuturesUnordered::new(),
             checkpoints: VecDeque::new(),
-            returns: Vec::new(),
-            keeping: false,
-            is_counting: false,
-            reported: None,
-            report_at: None,
-            ended: None,
+            requeues: Vec::new(),
+            scan: None,
+            last_report: None,
+            next_report: None,
+            failure: None,
+            end: None,
         }
     }
 
     /// Runs until the engine reports the end of the run.
     ///
     /// # Errors
-    /// Where the broker can't be reached as it is meant to, and trying again won't help.
-    pub(super) async fn run(&mut self, mut inputs: Inputs) -> Result<RunEnd, BrokerError> {
+    /// A refusal of the broker that another attempt with the same connection settings would meet again.
+    pub(super) async fn run(mut self, mut inputs: Inputs) -> Result<RunEnd, BrokerError> {
         self.send_events([EngineEvent::Tick]);
-        let ended = loop {
-            if let Some(ended) = self.ended.take() {
-                break Ok(ended);
+        let end = loop {
+            if let Some(end) = self.end.take() {
+                break end;
             }
-            if let Err(error) = self.next(&mut inputs).await {
-                break Err(error);
-            }
-            self.report(false);
+            self.report_if_due();
+            self.next(&mut inputs).await;
         };
-        self.report(true);
-        self.finish_count().await;
-        for session in self.opening.abandon().into_iter().chain(self.session.take()) {
-            session.close().await;
-        }
-        ended
+        self.report();
+        self.finish_scan().await;
+        self.close_session();
+        self.parts.opening.finish().await;
+        self.failure.filter(|_| end == RunEnd::Interrupted).map_or(Ok(end), Err)
     }
 
-    async fn next(&mut self, inputs: &mut Inputs) -> Result<(), BrokerError> {
-        let wake = self.engine.wake().map(|moment| self.clock.instant(moment));
-        let wake = wake.into_iter().chain(self.report_at).min();
-        let wake = async {
-            match wake {
-                Some(at) => sleep_until(at).await,
-                None => std::future::pending().await,
-            }
-        };
+    async fn next(&mut self, inputs: &mut Inputs) {
+        let wake = self.parts.engine.wake().map(|moment| self.parts.clock.instant(moment));
+        let wake = wake.into_iter().chain(self.next_report).min();
         tokio::select! {
-            Ok(()) = inputs.orders.changed() => {
-                let orders = inputs.orders.borrow_and_update().clone();
-                self.send_events([EngineEvent::Ordered(orders)]);
+            Ok(()) = inputs.controls.changed() => {
+                let controls = inputs.controls.borrow_and_update().clone();
+                self.send_events([EngineEvent::ControlsChanged(controls)]);
             }
-            () = inputs.stop.cancelled(), if !self.engine.is_stopping() => self.send_events([EngineEvent::Stop]),
-            Some(finished) = self.answers.next(), if !self.answers.is_empty() => self.on_task_finished(finished),
+            () = inputs.stop.cancelled(), if !self.parts.engine.is_stopping() => self.send_events([EngineEvent::Stop]),
+            Some(finished) = self.tasks.next(), if !self.tasks.is_empty() => self.on_task_finished(finished),
             Some((session, signal)) = inputs.signals.recv() => {
-                self.signal(session, signal);
-                for _ in 0..AT_ONCE {
-                    let Ok((session, signal)) = inputs.signals.try_recv() else { break };
-                    self.signal(session, signal);
+                self.on_signal(session, signal);
+                for (session, signal) in std::iter::from_fn(|| inputs.signals.try_recv().ok()).take(MAX_SIGNALS) {
+                    self.on_signal(session, signal);
                 }
             }
             Some((session, classified)) = inputs.classified.recv() => self.on_classified(session, classified),
-            opened = self.opening.done() => self.opened(opened)?,
-            () = wake => self.send_events([EngineEvent::Tick]),
+            result = self.parts.opening.next() => self.on_opening(result),
+            () = sleep_until(wake.unwrap_or_else(Instant::now)), if wake.is_some() => self.send_events([EngineEvent::Tick]),
         }
-        Ok(())
-    }
-
-    fn on_task_finished(&mut self, finished: FinishedTask) {
-        match finished {
-            FinishedTask::OfSession(number, event) => {
-                if self.is_current(number) {
-                    self.send_session_event(event);
-                }
-            }
-            FinishedTask::Kept(event) => {
-                self.keeping = false;
-                self.keep_next();
-                self.send_events([event]);
-            }
-            FinishedTask::Counted(order, answer) => {
-                self.is_counting = false;
-                let counted = self.counted(answer);
-                self.send_events([EngineEvent::ReturnsCounted(order, counted)]);
-            }
-            FinishedTask::Recorded(order, tags, Ok(())) => {
-                for tag in tags {
-                    self.contents.remove(&tag);
-                }
-                self.send_events([EngineEvent::Recorded(order)]);
-            }
-            FinishedTask::Recorded(order, _, Err(why)) => {
-                self.send_events([EngineEvent::RecordFailed(order, why)])
-            }
-        }
-    }
-
-    fn send_session_event(&mut self, event: EngineEvent) {
-        if matches!(event, EngineEvent::Lost | EngineEvent::Failed(_)) {
-            self.lose();
-        }
-        self.send_events([event]);
     }
 
     fn is_current(&self, number: u32) -> bool {
         self.session.as_ref().is_some_and(|session| session.number == number)
     }
 
-    fn signal(&mut self, number: u32, signal: SessionSignal) {
-        if !self.is_current(number) {
+    fn on_opening(&mut self, result: OpeningResult) {
+        match result {
+            OpeningResult::Opened(session, ready) => {
+                self.session = Some(*session);
+                // The broker reports again if a new connection is blocked.
+                self.send_events([EngineEvent::Unblocked, EngineEvent::Opened { ready }]);
+            }
+            OpeningResult::Retrying(error) => self.send_events([EngineEvent::OpenFailed(error.to_string())]),
+            OpeningResult::Failed(error) => self.give_up(error),
+        }
+    }
+
+    fn give_up(&mut self, error: BrokerError) {
+        self.close_session();
+        self.send_events([EngineEvent::Lost, EngineEvent::OpenFailed(error.to_string()), EngineEvent::Stop]);
+        self.failure = Some(error);
+    }
+
+    fn on_task_finished(&mut self, finished: FinishedTask) {
+        let event = match finished {
+            FinishedTask::OfSession(session, _) if !self.is_current(session) => return,
+            FinishedTask::OfSession(_, event) => event,
+            FinishedTask::Checkpoint(event) => {
+                self.checkpoints.pop_front();
+                self.save_first_checkpoint();
+                event
+            }
+            FinishedTask::Scan(session, number, returned) => {
+                self.scan = None;
+                // An error in a session that is still open would recur.
+                let unknown = if self.is_current(session) { ReturnCount::TooMany } else { ReturnCount::Lost };
+                EngineEvent::ReturnsCounted(number, returned.map_or(unknown, ReturnCount::Returned))
+            }
+            FinishedTask::Recorded(number, tags, Ok(())) => {
+                tags.iter().for_each(|tag| drop(self.contents.remove(tag)));
+                EngineEvent::Recorded(number)
+            }
+            FinishedTask::Recorded(number, _, Err(why)) => EngineEvent::RecordFailed(number, why),
+        };
+        self.send_event(event);
+    }
+
+    fn on_signal(&mut self, session: u32, signal: SessionSignal) {
+        if !self.is_current(session) {
             return;
         }
         match signal {
-            SessionSignal::Blocked => self.send_events([EngineEvent::Blocked]),
-            SessionSignal::Unblocked => self.send_events([EngineEvent::Unblocked]),
-            SessionSignal::Lost => self.send_session_event(EngineEvent::Lost),
-            SessionSignal::Failed(why) => self.send_session_event(EngineEvent::Failed(why)),
-            SessionSignal::Published(published) => {
-                let events: Vec<_> = published.into_iter().map(|one| self.published(one)).collect();
+            SessionSignal::Blocked => self.send_event(EngineEvent::Blocked),
+            SessionSignal::Unblocked => self.send_event(EngineEvent::Unblocked),
+            SessionSignal::Lost => self.send_event(EngineEvent::Lost),
+            SessionSignal::Failed(why) => self.send_event(EngineEvent::Failed(why)),
+            SessionSignal::Refused(error) => self.give_up(error),
+            SessionSignal::Published(answers) => {
+                let events: Vec<_> = answers.into_iter().map(|answer| self.on_published(answer)).collect();
                 self.send_events(events);
             }
         }
     }
 
-    fn published(&mut self, published: Published) -> EngineEvent {
-        match published {
+    fn on_published(&mut self, answer: Published) -> EngineEvent {
+        match answer {
             Published::Confirmed(tag) => EngineEvent::Confirmed(tag),
-            Published::Returned(tag) => EngineEvent::Returned(tag),
+            Published::Unroutable(tag) => EngineEvent::Unroutable(tag),
             Published::Refused(tag, outgoing) => {
-                if let Some(content) = self.contents.get_mut(&tag) {
-                    content.outgoing = Some(outgoing);
-                }
+                self.contents.entry(tag).and_modify(|content| content.outgoing = Some(outgoing));
                 EngineEvent::Refused(tag)
             }
         }
     }
 
-    fn on_classified(&mut self, number: u32, classified: ClassifierOutput) {
-        if !self.is_current(number) {
-            return;
-        }
+    fn on_classified(&mut self, session: u32, classified: ClassifierOutput) {
         match classified {
-            ClassifierOutput::Cancelled => self.send_events([EngineEvent::Cancelled]),
+            _ if !self.is_current(session) => {}
+            ClassifierOutput::Cancelled => self.send_event(EngineEvent::Cancelled),
             ClassifierOutput::Classified(messages, _memory) => {
                 let mut events = Vec::with_capacity(messages.len());
                 for ClassifiedMessage { tag, bytes, decision, content } in messages {
@@ -245,106 +232,194 @@ impl<R: Journal> Driver<R> {
         }
     }
 
-    fn opened(&mut self, opened: Result<(Session, u64), BrokerError>) -> Result<(), BrokerError> {
-        let (session, ready) = opened?;
-        self.session = Some(session);
-        // The broker reports again if a new connection is blocked.
-        self.send_events([EngineEvent::Unblocked]);
-        self.send_events([EngineEvent::Opened { ready }]);
-        Ok(())
-    }
-
-    /// Drops both connections, whichever of them was lost.
-    fn lose(&mut self) {
+    /// Closes both connections, whichever of them was lost.
+    fn close_session(&mut self) {
         self.contents.clear();
-        self.returns.clear();
+        self.requeues.clear();
         if let Some(session) = self.session.take() {
-            self.opening.close_first(session);
+            self.parts.opening.close(session);
         }
     }
 
+    fn send_event(&mut self, event: EngineEvent) {
+        if matches!(event, EngineEvent::Lost | EngineEvent::Failed(_)) {
+            self.close_session();
+        }
+        self.send_events([event]);
+    }
+
     fn send_events(&mut self, events: impl IntoIterator<Item = EngineEvent>) {
-        let commands = self.engine.step(events, self.clock.now());
-        for command in commands {
+        for command in self.parts.engine.step(events, self.parts.clock.now()) {
             self.handle_command(command);
         }
     }
 
     fn handle_command(&mut self, command: EngineCommand) {
         match command {
-            EngineCommand::Open { expected } => self.open(expected),
+            EngineCommand::Open { expected } => {
+                self.contents.clear();
+                self.parts.opening.begin(self.session.take(), expected);
+            }
             EngineCommand::Consume { pass, channel, prefetch } => {
                 // The engine consumes only once it has a fence.
-                if let Some(fence) = self.engine.fence() {
-                    self.read(reader::ReaderCommand::Consume { pass, channel, prefetch, fence });
+                if let Some(fence) = self.parts.engine.fence() {
+                    self.read(ReaderCommand::Consume { pass, channel, prefetch, fence });
                 }
             }
-            EngineCommand::Cancel => self.read(reader::ReaderCommand::Cancel),
+            EngineCommand::Cancel => self.read(ReaderCommand::Cancel),
             EngineCommand::Publish(tag) => self.publish(tag),
-            EngineCommand::Record(order, tags) => self.record(order, tags),
+            EngineCommand::Record(number, tags) => self.record(number, tags),
             EngineCommand::Forget(tag) => drop(self.contents.remove(&tag)),
             EngineCommand::Ack { channel, number, multiple } => {
-                if let Some(session) = &self.session {
-                    session.channels.ack(channel, number, multiple);
+                self.session.iter().for_each(|session| session.channels.ack(channel, number, multiple));
+            }
+            EngineCommand::Requeue { channel, messages } => self.requeues.push((channel, messages)),
+            EngineCommand::Flush(number) => self.flush(number),
+            EngineCommand::Checkpoint(number, checkpoint) => {
+                self.checkpoints.push_back((number, checkpoint));
+                if self.checkpoints.len() == 1 {
+                    self.save_first_checkpoint();
                 }
             }
-            EngineCommand::Return { channel, messages } => self.returns.push((channel, messages)),
-            EngineCommand::Flush(order) => self.flush(order),
-            EngineCommand::Checkpoint(order, checkpoint) => {
-                self.checkpoints.push_back((order, checkpoint));
-                self.keep_next();
+            EngineCommand::CheckQueues(number) => self.check_queues(number),
+            EngineCommand::CountReturns(number) => self.count_returns(number),
+            EngineCommand::Unlock => {
+                self.session.iter().for_each(|session| self.parts.opening.unlock(session))
             }
-            EngineCommand::CheckQueues(order) => self.count_queues(order),
-            EngineCommand::CountReturns(order) => self.count_returns(order),
-            EngineCommand::Close => self.lose(),
-            EngineCommand::End(ended) => self.ended = Some(ended),
+            EngineCommand::Close => self.close_session(),
+            EngineCommand::End(end) => self.end = Some(end),
         }
     }
 
-    fn open(&mut self, expected: u64) {
-        self.contents.clear();
-        let session = self.session.take();
-        self.opening.begin(self.plan.clone(), session, expected);
-    }
-
-    fn read(&mut self, order: reader::ReaderCommand) {
+    /// Runs a task of the current session. An error means that the session is lost.
+    fn spawn_in_session<F>(&mut self, task: impl FnOnce(&Session) -> F)
+    where
+        F: Future<Output = Option<EngineEvent>> + Send + 'static,
+    {
         let Some(session) = &self.session else { return };
-        if session.reads.try_send(order).is_err() {
-            self.lost_later();
-        }
+        let number = session.number;
+        let finished = task(session)
+            .map(move |event| FinishedTask::OfSession(number, event.unwrap_or(EngineEvent::Lost)));
+        self.tasks.push(finished.boxed());
     }
 
-    /// Whatever can't be handed on shows that its task is gone.
-    fn lost_later(&mut self) {
-        if let Some(session) = &self.session {
-            let finished = FinishedTask::OfSession(session.number, EngineEvent::Lost);
-            self.answers.push(std::future::ready(finished).boxed());
+    /// A task that takes no more input has ended with its connection.
+    fn report_lost_session(&mut self) {
+        self.spawn_in_session(|_| std::future::ready(None));
+    }
+
+    fn read(&mut self, command: ReaderCommand) {
+        if self.session.as_ref().is_some_and(|session| session.reads.try_send(command).is_err()) {
+            self.report_lost_session();
         }
     }
 
     fn publish(&mut self, tag: Tag) {
         let Some(session) = &self.session else { return };
         let outgoing = self.contents.get_mut(&tag).and_then(|content| content.outgoing.take());
-        let handed = outgoing.is_some_and(|outgoing| session.publishes.try_send((tag, outgoing)).is_ok());
-        if !handed {
-            self.lost_later();
+        if outgoing.is_none_or(|outgoing| session.publishes.try_send((tag, outgoing)).is_err()) {
+            self.report_lost_session();
         }
     }
 
-    fn report(&mut self, last: bool) {
-        let due = self.reported.is_none_or(|reported| reported.elapsed() >= REPORT_EACH);
-        if !due && !last {
-            self.report_at = self.reported.map(|reported| reported + REPORT_EACH);
-            return;
+    fn record(&mut self, number: CommandNumber, tags: Vec<Tag>) {
+        let journal = Arc::clone(&self.parts.journal);
+        let time = u64::try_from(self.parts.clock.now().as_millis()).unwrap_or(u64::MAX);
+        // The contents stay, because a failed record is repeated.
+        let entry = |content: &MessageContent| MovedMessage {
+            message: content.original.clone().unwrap_or_default(),
+            target: content.target.clone(),
+            replay_id: content.replay_id.clone(),
+            time,
+        };
+        let contents = tags.iter().filter_map(|tag| self.contents.get(tag));
+        let entries = journal.keeps_records().then(|| contents.map(entry).collect());
+        let record = async move {
+            let result = match entries {
+                Some(entries) => journal.record(entries).await,
+                None => Ok(()),
+            };
+            FinishedTask::Recorded(number, tags, result)
+        };
+        self.tasks.push(record.boxed());
+    }
+
+    fn flush(&mut self, number: CommandNumber) {
+        let requeues = std::mem::take(&mut self.requeues);
+        self.spawn_in_session(|session| {
+            let (channels, counter) = (session.channels.clone(), Arc::clone(&session.queue_counter));
+            async move {
+                channels.flush().await.ok()?;
+                counter.requeue(&channels, requeues).await.ok()?;
+                Some(EngineEvent::Flushed(number))
+            }
+        });
+    }
+
+    fn check_queues(&mut self, number: CommandNumber) {
+        self.spawn_in_session(|session| {
+            let counter = Arc::clone(&session.queue_counter);
+            async move {
+                let (ready, target) = counter.count_queues().await.ok()?;
+                Some(EngineEvent::QueuesChecked { number, ready, target })
+            }
+        });
+    }
+
+    fn save_first_checkpoint(&mut self) {
+        let Some((number, checkpoint)) = self.checkpoints.front().cloned() else { return };
+        let journal = Arc::clone(&self.parts.journal);
+        let save = async move {
+            FinishedTask::Checkpoint(match journal.checkpoint(checkpoint).await {
+                Ok(()) => EngineEvent::Checkpointed(number),
+                Err(why) => EngineEvent::CheckpointFailed(number, why),
+            })
+        };
+        self.tasks.push(save.boxed());
+    }
+
+    fn count_returns(&mut self, number: CommandNumber) {
+        let stop = self.scan.insert(CancellationToken::new()).clone();
+        let (session, connection) =
+            self.session.as_ref().map(|session| (session.number, session.reading())).unzip();
+        let (from, returns, fence) =
+            (self.parts.from.clone(), self.parts.returns.clone(), self.parts.engine.fence());
+        let released = self.parts.opening.released();
+        let count = async move {
+            released.await;
+            let scanner = Scanner::over(&from, connection?).await.ok()?;
+            returns.count(&scanner, fence?, &stop).await.ok()?
+        };
+        // No session has the number 0.
+        self.tasks
+            .push(count.map(move |count| FinishedTask::Scan(session.unwrap_or(0), number, count)).boxed());
+    }
+
+    /// Cancels a scan and waits for it. Closing its connection would requeue its messages out of order.
+    async fn finish_scan(&mut self) {
+        let Some(scan) = self.scan.take() else { return };
+        scan.cancel();
+        let finish = self.tasks.by_ref().any(async |finished| matches!(finished, FinishedTask::Scan(..)));
+        let _ = timeout(SCAN_END_TIMEOUT, finish).await;
+    }
+
+    fn report_if_due(&mut self) {
+        self.next_report =
+            self.last_report.map(|last| last + REPORT_INTERVAL).filter(|next| *next > Instant::now());
+        if self.next_report.is_none() {
+            self.report();
         }
-        self.reported = Some(Instant::now());
-        self.report_at = None;
-        let now = self.clock.now();
-        self.reports.send_replace(RunReport {
-            activity: self.engine.activity(now),
-            fence: self.engine.fence(),
-            counts: self.engine.counts().clone(),
-            rate: self.engine.per_second(now),
+    }
+
+    fn report(&mut self) {
+        self.last_report = Some(Instant::now());
+        let (engine, now) = (&self.parts.engine, self.parts.clock.now());
+        self.parts.reports.send_replace(RunReport {
+            activity: engine.activity(now),
+            has_released_queue: engine.has_released_queue(),
+            fence: engine.fence(),
+            counts: engine.counts().clone(),
+            rate: engine.per_second(now),
         });
     }
 }

@@ -1,4 +1,4 @@
-//! The lock on an origin queue: an exclusive queue that lives as long as our connection.
+//! The lock on a replayed queue: an exclusive queue that lives as long as our connection.
 //!
 //! It prevents a second replay of the same queue from any cluster. It also proves that the messages of a crashed
 //! worker were requeued, since closing that worker's connection releases both.
@@ -15,28 +15,13 @@ pub(super) use crate::topology::names::replay_lock as name;
 /// The broker's reply where another connection has the queue to itself.
 const RESOURCE_LOCKED: u16 = 405;
 
-/// Who has the lock.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Lock {
-    /// This connection, until it closes.
-    Acquired,
-    /// Another one.
-    Taken,
-}
-
-/// Takes the lock for this connection. Taking it again is no change.
-///
-/// # Errors
-/// Whatever else the broker answers, such as missing rights.
-pub(super) async fn take(connection: &Connection, queue: &str) -> lapin::Result<Lock> {
+/// Whether the connection has the lock now. Taking it again changes nothing.
+async fn take(connection: &Connection, queue: &str) -> lapin::Result<bool> {
     let channel = connection.create_channel().await?;
     let options = QueueDeclareOptions { exclusive: true, ..QueueDeclareOptions::default() };
     match channel.queue_declare(name(queue).into(), options, FieldTable::default()).await {
-        Ok(_) => {
-            channel.close(200, "OK".into()).await?;
-            Ok(Lock::Acquired)
-        }
-        Err(error) if is_locked(&error) => Ok(Lock::Taken),
+        Ok(_) => channel.close(200, "OK".into()).await.map(|()| true),
+        Err(error) if is_locked(&error) => Ok(false),
         Err(error) => Err(error),
     }
 }
@@ -51,7 +36,7 @@ pub(super) async fn release(connection: &Connection, queue: &str) -> lapin::Resu
     Ok(())
 }
 
-/// Takes the lock for a plan or an inspection, within the time limit of a call; it is held until the connection closes.
+/// Takes the lock within the time limit of a call; it is held until the connection closes.
 ///
 /// # Errors
 /// [`BrokerError::InUse`] where another replay has it, from whatever cluster, and every error of a
@@ -63,8 +48,8 @@ pub async fn acquire(
     queue: &str,
 ) -> Result<(), BrokerError> {
     match timeout(REQUEST_TIMEOUT, take(connection, queue)).await {
-        Ok(Ok(Lock::Acquired)) => Ok(()),
-        Ok(Ok(Lock::Taken)) => Err(BrokerError::InUse {
+        Ok(Ok(true)) => Ok(()),
+        Ok(Ok(false)) => Err(BrokerError::InUse {
             action: format!("read the queue {queue:?}: another replay, plan or inspection reads it"),
         }),
         Ok(Err(error)) => Err(amqp::sort(endpoint, vhost, &format!("lock queue {queue:?}"), error)),

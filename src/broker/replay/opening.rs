@@ -1,115 +1,143 @@
-//! Opening the origin queue, again and again where that can help.
+//! Opens sessions and takes the lock, with retries. Closes them and releases the lock in the background.
 
-use std::future::Future;
-use std::pin::Pin;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use futures::FutureExt;
+use futures::future::{BoxFuture, Shared};
+use tokio::time::sleep;
 
+use super::lock;
 use super::session::{Session, SessionSettings};
 use crate::broker::{BrokerError, amqp};
 
-/// The first wait before trying again.
-const FIRST_WAIT: Duration = Duration::from_millis(500);
-/// The longest.
-const LONGEST_WAIT: Duration = Duration::from_secs(15);
-/// How long the lock of a crashed worker may outlive it: until the broker misses its
-/// heartbeats, which takes up to three intervals of 60 s (`rabbit_heartbeat:start_heartbeat_receiver/4`).
-const LOCK_PATIENCE: Duration = Duration::from_secs(190);
+const FIRST_DELAY: Duration = Duration::from_millis(500);
+const MAX_DELAY: Duration = Duration::from_secs(5);
 
-type OpenSessionFuture = Pin<Box<dyn Future<Output = Result<(Session, u64), BrokerError>> + Send>>;
+/// The result of an attempt to open the queue.
+pub(super) enum OpeningResult {
+    /// With the number of ready messages.
+    Opened(Box<Session>, u64),
+    /// Another attempt follows.
+    Retrying(BrokerError),
+    /// Another attempt with the same credentials is unlikely to succeed.
+    Failed(BrokerError),
+}
 
-/// An opening under way, if there is one.
 pub(super) struct SessionOpening {
-    under_way: Option<OpenSessionFuture>,
+    settings: SessionSettings,
+    attempt: Option<BoxFuture<'static, Result<(Session, u64), BrokerError>>>,
+    /// The ready messages that the attempt waits for.
+    expected: u64,
+    delay: Duration,
     sessions: u32,
-    /// A session that must be closed before the next opens, since it has the lock.
-    closing: Option<Session>,
-    /// Whether a lock that is taken may be that of this run's own past.
-    had_lock: bool,
+    /// Completes when earlier sessions have released the lock.
+    released: Shared<BoxFuture<'static, ()>>,
+    /// Whether the run waits for a lock that is taken. That lock may be its own, until the broker misses three
+    /// heartbeats of a lost connection.
+    waits_for_lock: bool,
 }
 
 impl SessionOpening {
-    /// `resumes` is true if an earlier worker may have left its lock behind.
-    pub(super) fn new(resumes: bool) -> Self {
-        Self { under_way: None, sessions: 0, closing: None, had_lock: resumes }
+    /// `resumes` is true if an earlier worker has begun the run.
+    pub(super) fn new(settings: SessionSettings, resumes: bool) -> Self {
+        let released = std::future::ready(()).boxed().shared();
+        Self {
+            settings,
+            attempt: None,
+            expected: 0,
+            delay: Duration::ZERO,
+            sessions: 0,
+            released,
+            waits_for_lock: resumes,
+        }
     }
 
-    /// Begins to open, with the session that is open already if there is one.
-    pub(super) fn begin(&mut self, plan: SessionSettings, session: Option<Session>, expected: u64) {
+    /// Begins to open the queue, over the open session if there is one.
+    pub(super) fn begin(&mut self, session: Option<Session>, expected: u64) {
+        (self.expected, self.delay) = (expected, Duration::ZERO);
+        self.start_attempt(session);
+    }
+
+    fn start_attempt(&mut self, session: Option<Session>) {
         self.sessions += 1;
-        let number = self.sessions;
-        let closing = self.closing.take();
-        let patient = self.had_lock;
-        self.had_lock = true;
-        self.under_way = Some(Box::pin(async move {
-            if let Some(closing) = closing {
-                closing.close().await;
+        let (number, settings, expected) = (self.sessions, self.settings.clone(), self.expected);
+        let (released, delay) = (self.released.clone(), self.delay);
+        let attempt = async move {
+            released.await;
+            sleep(delay).await;
+            open(number, &settings, session, expected).await
+        };
+        self.attempt = Some(attempt.boxed());
+    }
+
+    /// Waits for the end of the current attempt. Safe to cancel.
+    pub(super) async fn next(&mut self) -> OpeningResult {
+        let Some(attempt) = &mut self.attempt else { return std::future::pending().await };
+        let result = attempt.await;
+        self.attempt = None;
+        let error = match result {
+            Ok((session, ready)) => {
+                self.waits_for_lock = true;
+                return OpeningResult::Opened(Box::new(session), ready);
             }
-            open(number, plan, session, expected, patient).await
-        }));
-    }
-
-    /// Closes a session with the next opening, or at the end.
-    pub(super) fn close_first(&mut self, session: Session) {
-        self.closing = Some(session);
-    }
-
-    /// Gives up, with the session that is still to be closed if there is one.
-    pub(super) fn abandon(&mut self) -> Option<Session> {
-        self.under_way = None;
-        self.closing.take()
-    }
-
-    /// Waits until it is open.
-    pub(super) async fn done(&mut self) -> Result<(Session, u64), BrokerError> {
-        let Some(under_way) = &mut self.under_way else { return std::future::pending().await };
-        let done = under_way.await;
-        self.under_way = None;
-        done
-    }
-}
-
-async fn open(
-    number: u32,
-    plan: SessionSettings,
-    mut session: Option<Session>,
-    expected: u64,
-    patient: bool,
-) -> Result<(Session, u64), BrokerError> {
-    let began = Instant::now();
-    let mut wait = FIRST_WAIT;
-    loop {
-        let error = match attempt(number, &plan, session.take(), expected).await {
-            Ok(opened) => return Ok(opened),
             Err(error) => error,
         };
-        let again = match &error {
-            BrokerError::InUse { .. } => patient && began.elapsed() < LOCK_PATIENCE,
+        let is_retried = match &error {
+            BrokerError::InUse { .. } => self.waits_for_lock,
             BrokerError::NotFound { .. } => false,
             // The node of a classic queue is down.
             BrokerError::Refused { status: amqp::code::NOT_FOUND, .. } => true,
             error => error.is_transient(),
         };
-        if !again {
-            return Err(error);
+        if !is_retried {
+            return OpeningResult::Failed(error);
         }
-        sleep(wait).await;
-        wait = (wait * 2).min(LONGEST_WAIT);
+        self.delay = (self.delay * 2).clamp(FIRST_DELAY, MAX_DELAY);
+        self.start_attempt(None);
+        OpeningResult::Retrying(error)
+    }
+
+    pub(super) fn close(&mut self, session: Session) {
+        self.release_with(session.close());
+    }
+
+    pub(super) fn unlock(&mut self, session: &Session) {
+        let (connection, queue) = (session.reading(), self.settings.from.queue.clone());
+        self.release_with(async move { lock::unlock(&connection, &queue).await });
+    }
+
+    fn release_with(&mut self, release: impl Future<Output = ()> + Send + 'static) {
+        let task = tokio::spawn(self.released.clone().then(|()| release));
+        self.released = task.map(drop).boxed().shared();
+    }
+
+    pub(super) fn released(&self) -> impl Future<Output = ()> + use<> {
+        self.released.clone()
+    }
+
+    /// Cancels the current attempt, and waits until all closed sessions have ended.
+    pub(super) async fn finish(&mut self) {
+        self.attempt = None;
+        self.released.clone().await;
     }
 }
 
-async fn attempt(
+async fn open(
     number: u32,
-    plan: &SessionSettings,
+    settings: &SessionSettings,
     session: Option<Session>,
     expected: u64,
 ) -> Result<(Session, u64), BrokerError> {
     let session = match session {
         Some(session) => session,
-        None => Session::open(number, plan).await?,
+        None => Session::open(number, settings).await?,
     };
-    match session.queue_counter.settled(expected).await {
+    let from = &settings.from;
+    let count = async {
+        lock::acquire(&session.reading(), &from.endpoint, &from.vhost, &from.queue).await?;
+        session.queue_counter.settled(expected).await
+    };
+    match count.await {
         Ok(ready) => Ok((session, ready)),
         Err(error) => {
             session.close().await;

@@ -1,19 +1,17 @@
-//! Observes what bears on a replay, before anything moves: the origin queue, the target with
+//! Observes what bears on a replay, before anything moves: the replayed queue, the target with
 //! the queues it reaches, alarms.
 //!
 //! Guarantees: nothing is written; policies count, not only arguments. Left out: what it
 //! means, which `replay::plan::preflight` decides.
 
 mod effective;
-mod return_exchange;
+mod replay_exchange;
 mod routes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lapin::Connection;
-
 use super::super::amqp::{self, PassiveDeclaration};
-use super::super::{BrokerError, Endpoint, Management, ObjectNames};
+use super::super::{BrokerError, Endpoint, Management, ObjectNames, ReadingConnection};
 use crate::replay::plan::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
 use crate::replay::run::ReplayTarget;
 use crate::topology::observed::{BrokerFacts, Observed};
@@ -22,7 +20,7 @@ use crate::topology::observed::{BrokerFacts, Observed};
 const MAX_HOPS: usize = 16;
 
 /// The version from which on a consumer may bring its own timeout.
-const OWN_TIMEOUT: (u32, u32, u32) = (4, 3, 0);
+pub(super) const OWN_TIMEOUT: (u32, u32, u32) = (4, 3, 0);
 
 /// Reads the facts for the preflight checks from a broker.
 #[derive(Clone, Copy)]
@@ -30,7 +28,7 @@ pub struct PreflightReader<'a> {
     /// The management API.
     pub management: &'a Management,
     /// A connection into the vhost, for exact counts.
-    pub connection: &'a Connection,
+    pub connection: &'a ReadingConnection,
     /// Where that connection leads.
     pub endpoint: &'a Endpoint,
     /// The vhost.
@@ -41,7 +39,7 @@ pub struct PreflightReader<'a> {
 #[derive(Clone, Copy, Debug)]
 pub struct TouchedObjects<'a> {
     /// The queue it reads.
-    pub origin: &'a str,
+    pub from: &'a str,
     /// Where it publishes to.
     pub target: &'a ReplayTarget,
     /// The queue for messages replayed too often.
@@ -60,7 +58,7 @@ impl PreflightReader<'_> {
         touched: TouchedObjects<'_>,
     ) -> Result<PreflightFacts, BrokerError> {
         let alarms = self.management.alarms().await?;
-        let mut names: BTreeSet<String> = [touched.origin.to_owned()].into();
+        let mut names: BTreeSet<String> = [touched.from.to_owned()].into();
         names.extend(touched.limit_queue.map(str::to_owned));
         let mut routes = Routes::default();
         let mut exchanges = BTreeSet::new();
@@ -76,17 +74,17 @@ impl PreflightReader<'_> {
         }
         let names = ObjectNames { queues: names, exchanges, closed: BTreeSet::new() };
         let observed = self.management.read_objects(self.vhost, &names).await?;
-        let mut queues = self.queues(&observed, names.queues, touched.origin).await?;
+        let mut queues = self.queues(&observed, names.queues, touched.from).await?;
         let limit_queue = touched.limit_queue.map(|name| (name.to_owned(), queues.get(name).cloned()));
         let target = target(touched.target, &observed, routes, &queues);
         Ok(PreflightFacts {
-            origin: touched.origin.to_owned(),
-            origin_queue: queues.remove(touched.origin),
+            from: touched.from.to_owned(),
+            from_queue: queues.remove(touched.from),
             target,
             limit_queue,
             alarms,
             own_timeout: broker.version >= OWN_TIMEOUT,
-            frame_max: self.connection.configuration().frame_max(),
+            frame_max: self.connection.frame_max(),
             has_amqp10_clients: self.management.has_amqp10_clients(self.vhost).await.unwrap_or(false),
         })
     }
@@ -102,12 +100,12 @@ impl PreflightReader<'_> {
     }
 
     /// The queues of these names that exist, with counts. To publish to a queue takes no permission on it, so that only
-    /// those of the origin must be exact.
+    /// those of the replayed queue must be exact.
     async fn queues(
         &self,
         observed: &Observed,
         names: BTreeSet<String>,
-        origin: &str,
+        from: &str,
     ) -> Result<BTreeMap<String, QueueFacts>, BrokerError> {
         let policies = effective::policies(observed);
         let mut queues = BTreeMap::new();
@@ -117,7 +115,7 @@ impl PreflightReader<'_> {
             // One that belongs to another connection, or doesn't answer, can't be asked.
             let counts = if available && !queue.exclusive {
                 match amqp::declared(self.connection, self.endpoint, self.vhost, &name).await {
-                    Err(BrokerError::Forbidden { .. }) if name != origin => {
+                    Err(BrokerError::Forbidden { .. }) if name != from => {
                         self.management.listed_counts(self.vhost, &name).await?
                     }
                     counts => counts?,

@@ -10,89 +10,49 @@ use std::time::Duration;
 
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::ShortString;
-use lapin::{BasicProperties, Channel, Confirmation, Connection};
+use lapin::{Channel, Confirmation, Connection};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
-use super::LINGER;
-use super::confirms::{Confirms, PendingPublishes, PublishResult, REPLAY_ID};
-use super::convert::{self, TooLong};
-use super::largest::MessageSizeLimit;
-use super::return_exchange::ReturnExchange;
-use super::session::SessionSignal;
+use super::confirms::{Confirms, PendingPublishes, PublishResult};
+use super::replay_exchange::ReplayExchange;
+use super::signals::{BATCH_DELAY, OutgoingPublish, Published, SessionSignal};
+use super::size_limit::MessageSizeLimit;
 use crate::broker::amqp;
 use crate::replay::engine::Tag;
-use crate::replay::message::{HeaderValue, Outgoing};
 
 /// How long the reason of a closed channel may take to reach what was under way.
-const REASON: Duration = Duration::from_secs(1);
+const CLOSE_REASON_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Publishes that are taken over at once.
-const AT_ONCE: usize = 256;
-/// With so many under way, one confirm more or less waits for others.
-const MANY: usize = 64;
+const MAX_BATCH: usize = 256;
+/// With this many unconfirmed publishes, confirms are handled in batches.
+const BATCH_DELAY_FROM: usize = 64;
 
-/// A message as it is published, kept until its result is known.
-#[derive(Debug)]
-pub(super) struct OutgoingPublish {
-    exchange: ShortString,
-    routing_key: ShortString,
-    properties: BasicProperties,
-    body: Vec<u8>,
-    pub(super) id: String,
-}
-
-impl OutgoingPublish {
-    /// Packs a message.
-    ///
-    /// # Errors
-    /// [`TooLong`] where it fits no frame, or has no replay id to match a return by.
-    pub(super) fn pack(message: Outgoing) -> Result<Self, TooLong> {
-        let id =
-            message.properties.header(REPLAY_ID).and_then(HeaderValue::as_text).ok_or(TooLong)?.to_owned();
-        Ok(Self {
-            exchange: convert::short(message.exchange)?,
-            routing_key: convert::short(message.routing_key)?,
-            properties: convert::to_properties(message.properties)?,
-            body: message.body,
-            id,
-        })
-    }
-}
-
-/// What became of publishes.
-#[derive(Debug)]
-pub(super) enum Published {
-    Confirmed(Tag),
-    Returned(Tag),
-    /// With the message, to be published again.
-    Refused(Tag, Arc<OutgoingPublish>),
-}
-
-/// Opens the channel and publishes its input until `parcels` ends or the channel is closed.
+/// Opens the channel and publishes its input until that ends or the channel is closed.
 pub(super) struct Publisher {
     channel: Arc<Channel>,
     confirms: Confirms,
     results: PendingPublishes,
     publishes: HashMap<u64, Sent>,
     last: u64,
-    largest: MessageSizeLimit,
-    return_exchange: Option<ReturnExchange>,
+    size_limit: MessageSizeLimit,
+    replay_exchange: Option<ReplayExchange>,
 }
 
 /// A message whose confirm is due.
 struct Sent {
     tag: Tag,
     outgoing: Arc<OutgoingPublish>,
-    /// Whether it went through the return exchange.
+    /// Whether it went through the replay exchange.
     keeps_key: bool,
 }
 
 impl Publisher {
     pub(super) async fn open(
         connection: &Connection,
-        largest: MessageSizeLimit,
-        return_exchange: Option<ReturnExchange>,
+        size_limit: MessageSizeLimit,
+        replay_exchange: Option<ReplayExchange>,
     ) -> lapin::Result<Self> {
         let channel = connection.create_channel().await?;
         channel.confirm_select(ConfirmSelectOptions::default()).await?;
@@ -102,8 +62,8 @@ impl Publisher {
             results: PendingPublishes::default(),
             publishes: HashMap::new(),
             last: 0,
-            largest,
-            return_exchange,
+            size_limit,
+            replay_exchange,
         })
     }
 
@@ -122,14 +82,13 @@ impl Publisher {
             Err(error) => error,
         };
         let error = self.reason(error).await;
-        self.largest.learn(&error);
+        self.size_limit.learn(&error);
         Err(error)
     }
 
-    /// Why the channel is gone: a publish meets a closed channel only, what was under way gets
-    /// the broker's own words.
+    /// Why the channel was closed. Only the unconfirmed publishes get the broker's reply.
     async fn reason(&mut self, error: lapin::Error) -> lapin::Error {
-        let words = async {
+        let reply = async {
             while !self.confirms.is_empty() {
                 match self.confirms.take() {
                     Err(error) if amqp::reply(&error).is_some() => return Some(error),
@@ -141,7 +100,7 @@ impl Publisher {
         };
         match amqp::reply(&error) {
             Some(_) => error,
-            None => timeout(REASON, words).await.ok().flatten().unwrap_or(error),
+            None => timeout(CLOSE_REASON_TIMEOUT, reply).await.ok().flatten().unwrap_or(error),
         }
     }
 
@@ -151,11 +110,11 @@ impl Publisher {
         session: u32,
         signals: mpsc::Sender<(u32, SessionSignal)>,
     ) -> lapin::Result<()> {
-        let mut batch = Vec::with_capacity(AT_ONCE);
+        let mut batch = Vec::with_capacity(MAX_BATCH);
         loop {
             tokio::select! {
                 () = self.confirms.wait_for_confirm() => {}
-                count = publishes.recv_many(&mut batch, AT_ONCE) => {
+                count = publishes.recv_many(&mut batch, MAX_BATCH) => {
                     if count == 0 {
                         return Ok(());
                     }
@@ -171,8 +130,8 @@ impl Publisher {
             {
                 return Ok(());
             }
-            if self.publishes.len() >= MANY {
-                sleep(LINGER).await;
+            if self.publishes.len() >= BATCH_DELAY_FROM {
+                sleep(BATCH_DELAY).await;
             }
         }
     }
@@ -182,14 +141,14 @@ impl Publisher {
         let results = if came.is_empty() { Vec::new() } else { self.results.handle_confirms(came) };
         let settled = results.into_iter().filter_map(|(number, result)| {
             let Sent { tag, outgoing, keeps_key } = self.publishes.remove(&number)?;
-            Some(match (result, &self.return_exchange) {
-                // It leads nowhere: once more, past it.
-                (PublishResult::Returned, Some(exchange)) if keeps_key => {
+            Some(match (result, &self.replay_exchange) {
+                // The exchange has lost its binding: the next attempt bypasses it.
+                (PublishResult::Unroutable, Some(exchange)) if keeps_key => {
                     exchange.give_up();
                     Published::Refused(tag, outgoing)
                 }
                 (PublishResult::Confirmed, _) => Published::Confirmed(tag),
-                (PublishResult::Returned, _) => Published::Returned(tag),
+                (PublishResult::Unroutable, _) => Published::Unroutable(tag),
                 (PublishResult::Refused, _) => Published::Refused(tag, outgoing),
             })
         });
@@ -201,7 +160,7 @@ impl Publisher {
         for (tag, outgoing) in batch.drain(..) {
             self.last += 1;
             self.results.add(self.last, outgoing.id.clone());
-            let exchange = self.return_exchange.as_ref();
+            let exchange = self.replay_exchange.as_ref();
             let keeps_key = exchange.is_some_and(|exchange| exchange.carries(&outgoing.exchange));
             let detour = exchange.and_then(|exchange| exchange.detour(&outgoing.exchange));
             let address = detour.unwrap_or_else(|| (outgoing.exchange.clone(), outgoing.routing_key.clone()));
@@ -223,5 +182,5 @@ async fn publish(
 }
 
 fn room(batch: &[(Tag, Arc<OutgoingPublish>)]) -> bool {
-    batch.len() < AT_ONCE
+    batch.len() < MAX_BATCH
 }

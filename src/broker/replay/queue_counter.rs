@@ -1,5 +1,6 @@
-//! How many messages are ready, in the origin queue and in the target.
+//! How many messages are ready, in the replayed queue and in the target.
 
+use crate::broker::convert;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -8,25 +9,25 @@ use lapin::options::BasicGetOptions;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
+use super::lock;
 use super::reader::Channels;
-use super::session::ask;
-use super::{ReplaySource, convert, lock};
+use super::replayed_queue::ReplayedQueue;
 use crate::broker::amqp::{self, PassiveDeclaration};
 use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::engine::TargetQueueState;
 
 /// How long the broker may take to put back what a lost connection held.
-const PUT_BACK: Duration = Duration::from_secs(10);
+const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often it is asked for that.
-const ASK_EACH: Duration = Duration::from_millis(10);
+const COUNT_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How many messages a queue that no replay reads has ready; 0 if it was deleted. Waits some seconds for `expected` ones.
-pub(crate) async fn count_remaining(site: &ReplaySource, expected: u64) -> Result<u64, BrokerError> {
-    let ReplaySource { endpoint, guard, vhost, queue } = site;
+pub(crate) async fn count_remaining(from: &ReplayedQueue, expected: u64) -> Result<u64, BrokerError> {
+    let ReplayedQueue { endpoint, guard, vhost, queue } = from;
     let connection =
         Arc::new(ReadingConnection::open(endpoint, guard, vhost, "redrive end of a replay").await?);
     lock::acquire(&connection, endpoint, vhost, queue).await?;
-    let counted = QueueCounter::new(connection.clone(), site.clone(), None).proven(expected).await;
+    let counted = QueueCounter::new(connection.clone(), from.clone(), None).proven(expected).await;
     lock::unlock(&connection, queue).await;
     match counted {
         Err(BrokerError::NotFound { .. }) => Ok(0),
@@ -34,11 +35,20 @@ pub(crate) async fn count_remaining(site: &ReplaySource, expected: u64) -> Resul
     }
 }
 
+/// Whether a queue has a consumer, or is missing.
+pub(crate) async fn may_have_consumers(from: &ReplayedQueue, queue: &str) -> Result<bool, BrokerError> {
+    let ReplayedQueue { endpoint, guard, vhost, .. } = from;
+    let connection = amqp::connect(endpoint, guard, vhost, "redrive end of a replay").await?;
+    Ok(amqp::declared(&connection, endpoint, vhost, queue)
+        .await?
+        .is_none_or(|declared| declared.consumers > 0))
+}
+
 /// Counts by passive declarations, on a channel of its own: a missing queue closes it.
 pub(super) struct QueueCounter {
     connection: Arc<ReadingConnection>,
     channel: Mutex<Option<Channel>>,
-    site: ReplaySource,
+    from: ReplayedQueue,
     target: Option<String>,
     /// Counts the target once the broker has refused its passive declaration.
     management: OnceLock<Management>,
@@ -47,26 +57,26 @@ pub(super) struct QueueCounter {
 impl QueueCounter {
     pub(super) fn new(
         connection: Arc<ReadingConnection>,
-        site: ReplaySource,
+        from: ReplayedQueue,
         target: Option<String>,
     ) -> Self {
-        Self { connection, channel: Mutex::new(None), site, target, management: OnceLock::new() }
+        Self { connection, channel: Mutex::new(None), from, target, management: OnceLock::new() }
     }
 
-    /// Ready messages in the origin queue, once there are at least `expected`, or after ten seconds: the broker may
+    /// Ready messages in the replayed queue, once there are at least `expected`, or after ten seconds: the broker may
     /// take a moment to requeue held messages.
     ///
     /// # Errors
     /// [`BrokerError::NotFound`] where there is no such queue, and every error of a
     /// connection.
     pub(super) async fn settled(&self, expected: u64) -> Result<u64, BrokerError> {
-        let until = Instant::now() + PUT_BACK;
+        let until = Instant::now() + REQUEUE_TIMEOUT;
         loop {
-            let ready = self.origin().await?;
+            let ready = self.ready().await?;
             if ready >= expected || Instant::now() >= until {
                 return Ok(ready);
             }
-            sleep(ASK_EACH).await;
+            sleep(COUNT_INTERVAL).await;
         }
     }
 
@@ -83,11 +93,11 @@ impl QueueCounter {
         let read = async {
             let channel = self.connection.create_channel().await?;
             let first =
-                channel.basic_get(self.site.queue.as_str().into(), BasicGetOptions::default()).await?;
+                channel.basic_get(self.from.queue.as_str().into(), BasicGetOptions::default()).await?;
             channel.close(200, "OK".into()).await?;
             Ok(first.map_or(0, |first| u64::from(first.message_count) + 1))
         };
-        ask(&self.site, &format!("read the queue {:?}", self.site.queue), read).await
+        self.from.call(&format!("read the queue {:?}", self.from.queue), read).await
     }
 
     /// Requeues the messages of one channel after the other: the next only once the broker counts those of the
@@ -95,25 +105,25 @@ impl QueueCounter {
     ///
     /// # Errors
     /// As above.
-    pub(super) async fn give_back(
+    pub(super) async fn requeue(
         &self,
         channels: &Channels,
-        returns: Vec<(u16, u64)>,
+        held: Vec<(u16, u64)>,
     ) -> Result<(), BrokerError> {
-        for (channel, messages) in returns {
-            let before = self.origin().await?;
-            ask(&self.site, "return messages", channels.close(channel)).await?;
+        for (channel, messages) in held {
+            let before = self.ready().await?;
+            self.from.call("requeue messages", channels.close(channel)).await?;
             self.settled(before + messages).await?;
         }
         Ok(())
     }
 
-    /// Ready messages in the origin queue, and the state of the target queue, if known.
+    /// Ready messages in the replayed queue, and the state of the target queue, if known.
     ///
     /// # Errors
     /// As above.
     pub(super) async fn count_queues(&self) -> Result<(u64, Option<TargetQueueState>), BrokerError> {
-        let ready = self.origin().await?;
+        let ready = self.ready().await?;
         let Some(target) = &self.target else { return Ok((ready, None)) };
         let (ready_there, consumers) = self.count_target(target).await?;
         Ok((ready, Some(TargetQueueState { ready: ready_there, consumers })))
@@ -126,22 +136,22 @@ impl QueueCounter {
                 // Its node is down.
                 Err(BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }) => return Ok((0, 0)),
                 Err(BrokerError::Forbidden { .. }) => {
-                    let management = Management::new(&self.site.endpoint, self.site.guard.clone())?;
+                    let management = Management::new(&self.from.endpoint, self.from.guard.clone())?;
                     self.management.get_or_init(|| management)
                 }
                 counted => return Ok(counted?.unwrap_or_default()),
             },
         };
-        let counted = management.listed_counts(&self.site.vhost, target).await?;
+        let counted = management.listed_counts(&self.from.vhost, target).await?;
         Ok(counted.map_or((0, 0), |counted| (counted.ready.into(), counted.consumers.into())))
     }
 
-    async fn origin(&self) -> Result<u64, BrokerError> {
-        let queue = &self.site.queue;
+    async fn ready(&self) -> Result<u64, BrokerError> {
+        let queue = &self.from.queue;
         let found = self.count(queue).await?;
         let missing = || BrokerError::NotFound {
             action: format!("count the queue {queue:?}"),
-            reason: format!("there is no queue {queue:?} in vhost {:?}", self.site.vhost),
+            reason: format!("there is no queue {queue:?} in vhost {:?}", self.from.vhost),
         };
         found.map(|(ready, _)| ready).ok_or_else(missing)
     }
@@ -150,7 +160,7 @@ impl QueueCounter {
         let Ok(name) = convert::short(queue.to_owned()) else { return Ok(None) };
         let mut kept = self.channel.lock().await;
         let verb = format!("count the queue {queue:?}");
-        let counted = ask(&self.site, &verb, async {
+        let counted = self.from.call(&verb, async {
             let channel = match kept.take() {
                 Some(channel) => channel,
                 None => self.connection.create_channel().await?,

@@ -11,8 +11,7 @@ use lapin::types::{AMQPValue, FieldTable, ShortString};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::sleep;
 
-use super::LINGER;
-use super::classification::ClassifierInput;
+use super::signals::{BATCH_DELAY, ClassifierInput, ReaderOutput};
 use crate::broker::ReadingConnection;
 use crate::broker::reading::Deliveries;
 use crate::replay::engine::Tag;
@@ -20,10 +19,10 @@ use crate::replay::run::RunFence;
 
 /// How long a quorum queue may take to carry out single acknowledgements. Its channel answers
 /// before that is so, and keeps what is above its limit of commands until then.
-const CARRIED_OUT: Duration = Duration::from_millis(20);
+const SINGLE_ACK_DELAY: Duration = Duration::from_millis(20);
 
 /// The most deliveries in one batch for the classifier.
-const AT_ONCE: usize = 128;
+const MAX_BATCH: usize = 128;
 
 /// The most bytes of bodies between the reader and the engine. A larger batch is admitted alone.
 pub(super) const UNCLASSIFIED_BYTES: u32 = 4 << 20;
@@ -37,15 +36,6 @@ pub(super) enum ReaderCommand {
     Cancel,
 }
 
-/// What the reading task brings.
-#[derive(Debug)]
-pub(super) enum ReaderOutput {
-    /// Messages of one consumer, ascending.
-    Messages(Vec<(Tag, Delivery)>),
-    /// The consumer is cancelled, and all its deliveries precede this signal.
-    Cancelled,
-}
-
 /// The channels of one session, each with one consumer. Cloning shares them.
 #[derive(Clone, Default)]
 pub(super) struct Channels(Arc<Mutex<Vec<OpenChannel>>>);
@@ -55,7 +45,7 @@ struct OpenChannel {
     /// Whether something was acknowledged since the last flush.
     acked: bool,
     /// Whether messages were acknowledged one by one since then.
-    singly: bool,
+    has_single_acks: bool,
 }
 
 impl Channels {
@@ -73,43 +63,43 @@ impl Channels {
     }
 
     fn push(&self, channel: Channel) {
-        self.lock().push(OpenChannel { channel, acked: false, singly: false });
+        self.lock().push(OpenChannel { channel, acked: false, has_single_acks: false });
     }
 
     /// Queues an acknowledgement. Whether it arrived is known after [`Channels::flush`].
     pub(super) fn ack(&self, number: u16, delivery: u64, multiple: bool) {
         if let Some(open) = self.lock().get_mut(usize::from(number)) {
             open.acked = true;
-            open.singly |= !multiple;
+            open.has_single_acks |= !multiple;
             let _ = open.channel.basic_ack(delivery, BasicAckOptions { multiple }).now_or_never();
         }
     }
 
     /// Waits until the broker has handled what was acknowledged before: a channel answers in
-    /// order.
+    /// command.
     pub(super) async fn flush(&self) -> lapin::Result<()> {
         let acked: Vec<(Channel, bool)> = {
             let mut open = self.lock();
             let acked = open.iter_mut().filter_map(|open| {
-                let singly = std::mem::take(&mut open.singly);
-                std::mem::take(&mut open.acked).then(|| (open.channel.clone(), singly))
+                let has_single_acks = std::mem::take(&mut open.has_single_acks);
+                std::mem::take(&mut open.acked).then(|| (open.channel.clone(), has_single_acks))
             });
             acked.collect()
         };
-        let singly = acked.iter().any(|(_, singly)| *singly);
+        let has_single_acks = acked.iter().any(|(_, has_single_acks)| *has_single_acks);
         for (channel, _) in &acked {
             channel.channel_flow(ChannelFlowOptions { active: true }).await?;
         }
-        if singly {
-            sleep(CARRIED_OUT).await;
-            for (channel, _) in acked.iter().filter(|(_, singly)| *singly) {
+        if has_single_acks {
+            sleep(SINGLE_ACK_DELAY).await;
+            for (channel, _) in acked.iter().filter(|(_, has_single_acks)| *has_single_acks) {
                 channel.channel_flow(ChannelFlowOptions { active: true }).await?;
             }
         }
         Ok(())
     }
 
-    /// Returns what a channel holds by closing it. A `basic.nack` would do so too, but a quorum
+    /// Requeues the messages of a channel by closing it. A `basic.nack` would do so too, but a quorum
     /// queue without a delivery limit puts what is nacked at its end, and what a closed
     /// channel held at its front, ascending.
     pub(super) async fn close(&self, number: u16) -> lapin::Result<()> {
@@ -128,7 +118,7 @@ pub(super) struct ReaderTask {
     /// The consumer timeout in milliseconds, if the broker allows setting it.
     pub(super) consumer_timeout: Option<u64>,
     pub(super) session: u32,
-    pub(super) cases: mpsc::Sender<ClassifierInput>,
+    pub(super) unclassified: mpsc::Sender<ClassifierInput>,
     /// A permit for each of [`UNCLASSIFIED_BYTES`].
     pub(super) memory: Arc<Semaphore>,
 }
@@ -155,7 +145,7 @@ impl ActiveConsumer {
 
     /// Takes the messages that have arrived, up to one batch of the classifier.
     fn drain_deliveries(&mut self, messages: &mut Vec<(Tag, Delivery)>) {
-        while messages.len() < AT_ONCE {
+        while messages.len() < MAX_BATCH {
             let Some(Ok(Some(delivery))) = self.next().now_or_never() else { return };
             messages.push((self.tag(&delivery), delivery));
         }
@@ -179,18 +169,18 @@ impl From<lapin::Error> for ReadingEnd {
 
 impl ReaderTask {
     /// Executes read commands until their channel is closed or the read is interrupted.
-    pub(super) async fn run(self, mut orders: mpsc::Receiver<ReaderCommand>) -> ReadingEnd {
+    pub(super) async fn run(self, mut commands: mpsc::Receiver<ReaderCommand>) -> ReadingEnd {
         let mut active: Option<ActiveConsumer> = None;
         loop {
             let done = tokio::select! {
                 biased;
-                order = orders.recv() => match order {
-                    Some(order) => self.handle_command(order, &mut active).await,
+                command = commands.recv() => match command {
+                    Some(command) => self.handle_command(command, &mut active).await,
                     None => Err(ReadingEnd::Unwanted),
                 },
                 next = next(&mut active) => match (next, &mut active) {
-                    (Ok(Some(delivery)), Some(active)) => self.bring(delivery, active).await,
-                    // Cancelled by the broker, or worse.
+                    (Ok(Some(delivery)), Some(active)) => self.forward(delivery, active).await,
+                    // The broker has cancelled the consumer, or its channel has failed.
                     _ => Err(ReadingEnd::Lost),
                 },
             };
@@ -202,14 +192,14 @@ impl ReaderTask {
 
     async fn handle_command(
         &self,
-        order: ReaderCommand,
+        command: ReaderCommand,
         active: &mut Option<ActiveConsumer>,
     ) -> Result<(), ReadingEnd> {
         let fence = match active.take() {
             Some(before) => Some(self.cancel(before).await?),
             None => None,
         };
-        match order {
+        match command {
             ReaderCommand::Cancel => match fence {
                 Some(fence) => self.send(fence, ReaderOutput::Cancelled).await,
                 None => Ok(()),
@@ -222,14 +212,14 @@ impl ReaderTask {
         }
     }
 
-    /// Cancels a consumer and brings what it still got.
+    /// Cancels a consumer and forwards its remaining deliveries.
     async fn cancel(&self, mut active: ActiveConsumer) -> Result<RunFence, ReadingEnd> {
         let channel = self.channels.get(active.channel).ok_or(ReadingEnd::Lost)?;
         let tag = active.consumer.tag().ok_or(ReadingEnd::Lost)?;
         let cancel = async { Ok(channel.basic_cancel(tag, BasicCancelOptions::default()).await?) };
         let rest = async {
             while let Some(delivery) = active.next().await? {
-                self.bring(delivery, &mut active).await?;
+                self.forward(delivery, &mut active).await?;
             }
             Ok::<_, ReadingEnd>(())
         };
@@ -254,19 +244,19 @@ impl ReaderTask {
     }
 
     /// Forwards a delivery together with those that arrive shortly after it: one wake-up for all.
-    async fn bring(&self, first: Delivery, active: &mut ActiveConsumer) -> Result<(), ReadingEnd> {
-        let mut messages = Vec::with_capacity(AT_ONCE);
+    async fn forward(&self, first: Delivery, active: &mut ActiveConsumer) -> Result<(), ReadingEnd> {
+        let mut messages = Vec::with_capacity(MAX_BATCH);
         messages.push((active.tag(&first), first));
         active.drain_deliveries(&mut messages);
-        if messages.len() < AT_ONCE {
-            sleep(LINGER).await;
+        if messages.len() < MAX_BATCH {
+            sleep(BATCH_DELAY).await;
             active.drain_deliveries(&mut messages);
         }
         self.send(active.fence, ReaderOutput::Messages(messages)).await
     }
 
-    async fn send(&self, fence: RunFence, brought: ReaderOutput) -> Result<(), ReadingEnd> {
-        let bytes = match &brought {
+    async fn send(&self, fence: RunFence, output: ReaderOutput) -> Result<(), ReadingEnd> {
+        let bytes = match &output {
             ReaderOutput::Messages(messages) => {
                 messages.iter().map(|(_, delivery)| delivery.data.len()).sum()
             }
@@ -274,8 +264,8 @@ impl ReaderTask {
         };
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(UNCLASSIFIED_BYTES);
         let memory = self.memory.clone().acquire_many_owned(bytes).await.map_err(|_| ReadingEnd::Unwanted)?;
-        let case = ClassifierInput { session: self.session, fence, brought, memory };
-        self.cases.send(case).await.map_err(|_| ReadingEnd::Unwanted)
+        let input = ClassifierInput { session: self.session, fence, output, memory };
+        self.unclassified.send(input).await.map_err(|_| ReadingEnd::Unwanted)
     }
 }
 

@@ -13,12 +13,16 @@ use kube::api::{ListParams, PostParams};
 use kube::{Api, ResourceExt as _};
 use serde::Serialize;
 
+use crate::actions::cluster::Connected;
+use crate::actions::credentials;
+use crate::actions::error::ActionError;
+use crate::actions::error::chain;
+use crate::actions::error::explain;
 use crate::api::{GROUP, RetryPipeline};
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, amqp};
 use crate::cli::CommandOutcome;
-use crate::cli::broker_access::{self, AccessError, BrokerAccess};
-use crate::cli::causes::chain;
-use crate::cli::cluster::{Connected, answered, explain};
+use crate::cli::broker_access::{BrokerAccess, with_advice};
+use crate::cli::cluster::answered;
 use crate::cli::replay::text::clean;
 use crate::cli::version;
 use crate::controller::check_crds_once;
@@ -192,8 +196,7 @@ fn operator(deployment: &Deployment) -> CheckedPart {
 async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPart {
     let part = "audit stream";
     let Some((vhost, name)) = version::audit_settings(deployment) else {
-        let message =
-            "none: replay workers write records to standard output only (chart value replays.audit)";
+        let message = "none: each replay keeps its first records in its status (chart value replays.audit)";
         return CheckedPart::new(part, PartState::NotChecked, message);
     };
     let namespace = deployment.namespace().unwrap_or_default();
@@ -259,16 +262,16 @@ async fn broker(
 ) -> CheckedPart {
     let (endpoint, cure) = match access.endpoint() {
         Ok(Some(given)) => (Ok(given), ""),
-        Ok(None) => (broker_access::of_operator(cluster, pipeline).await, UNREACHABLE),
-        Err(why) => (Err(AccessError::Unusable(why)), ""),
+        Ok(None) => (credentials::of_broker(cluster, pipeline, &pipeline.spec.broker).await, UNREACHABLE),
+        Err(why) => (Err(ActionError::Invalid(why)), ""),
     };
     match endpoint {
         Ok(endpoint) => {
             let answer = answers(&endpoint, pipeline.spec.vhost(), cure).await;
             CheckedPart::of(part, answer.map_err(|error| access.explain_for(&pipeline.spec.broker, error)))
         }
-        Err(AccessError::Forbidden(why)) => CheckedPart::new(part, PartState::NotChecked, why),
-        Err(AccessError::Unusable(why)) => CheckedPart::new(part, PartState::Problem, why),
+        Err(ActionError::Forbidden(why)) => CheckedPart::new(part, PartState::NotChecked, why),
+        Err(error) => CheckedPart::new(part, PartState::Problem, with_advice(error)),
     }
 }
 

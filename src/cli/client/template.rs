@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 use serde_json::Value;
 
 use crate::api::{Ownership, RetryPipelineSpec};
-use crate::topology::diff::PRIORITIES;
+use crate::topology::model::PRIORITIES;
 
 const QUEUE_TYPE: &str = "x-queue-type";
 

@@ -8,8 +8,9 @@ use kube::Client;
 use tokio_util::sync::CancellationToken;
 
 use super::stop_on_signals;
-use crate::cli::causes::chain;
-use crate::cli::cluster::{ClusterAccess, explain};
+use crate::actions::error::chain;
+use crate::actions::error::explain;
+use crate::cli::cluster::ClusterAccess;
 use crate::controller::{self, OperatorProcess, OperatorSettings};
 use crate::ops::admin::{self, Health, ProcessStage};
 use crate::ops::kubernetes;

@@ -13,8 +13,6 @@ use crate::topology::import::{AdoptionEffect, ImportedPipeline};
 use crate::topology::model::{Arg, QueueType as TopologyQueueType};
 use crate::topology::spec as topology;
 
-use super::text;
-
 #[derive(Debug)]
 pub(super) struct ImportedManifest {
     pub(super) namespace: String,
@@ -43,7 +41,12 @@ struct Metadata<'a> {
 impl ImportedManifest {
     /// Writes the manifest, parses it and compares the result, so that nothing is lost that a
     /// manifest can't express.
-    pub(super) fn new(described: &ImportedPipeline, vhost: &str, broker: &Broker) -> Result<Self, String> {
+    pub(super) fn new(
+        described: &ImportedPipeline,
+        comments: &str,
+        vhost: &str,
+        broker: &Broker,
+    ) -> Result<Self, String> {
         let identity = &described.pipeline.identity;
         let spec = specification(&described.pipeline.spec, vhost, broker)?;
         let document = Document {
@@ -63,7 +66,7 @@ impl ImportedManifest {
             name: identity.name.clone(),
             effect: described.effect.clone(),
             resource: serde_json::json!(document),
-            text: format!("{}{yaml}", text::comments(described)),
+            text: format!("{comments}{yaml}"),
         })
     }
 

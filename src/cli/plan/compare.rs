@@ -9,8 +9,9 @@ use super::report::{BrokerReport, PlannedPipeline};
 use crate::broker::Overview;
 use crate::cli::manifest::Manifest;
 use crate::cli::units::Version;
-use crate::topology::diff::{self, ComparisonInput, Diff, PRIORITIES};
+use crate::topology::diff::{self, ComparisonInput, Diff};
 use crate::topology::effective::PolicyIndex;
+use crate::topology::model::PRIORITIES;
 use crate::topology::model::{Args, ObjectKey};
 use crate::topology::observed::{BrokerFacts, Observed, ObservedExchange, ObservedQueue, Totals};
 use crate::topology::ownership::Inventory;
@@ -229,7 +230,7 @@ fn assume(pipeline: &Pipeline) -> Observed {
         };
         observed.queues.insert(source.queue.clone(), queue);
     }
-    for exchange in foreign_exchanges(pipeline) {
+    for exchange in pipeline.foreign_exchanges() {
         let assumed = ObservedExchange {
             kind: "topic".to_owned(),
             durable: true,
@@ -240,16 +241,4 @@ fn assume(pipeline: &Pipeline) -> Observed {
         observed.exchanges.insert(exchange.to_owned(), assumed);
     }
     observed
-}
-
-/// Exchanges that bindings name and the pipeline does not declare.
-pub(super) fn foreign_exchanges(pipeline: &Pipeline) -> BTreeSet<&str> {
-    let source = &pipeline.spec.source;
-    let ours = source.exchange.as_ref().map(|exchange| exchange.name.as_str());
-    source
-        .bindings
-        .iter()
-        .map(|binding| binding.exchange.as_str())
-        .filter(|exchange| Some(*exchange) != ours)
-        .collect()
 }

@@ -13,9 +13,10 @@ use kube::runtime::watcher::{self, watch_object};
 
 use super::ending::Ending;
 use super::text;
+use crate::actions::cluster::Connected;
+use crate::actions::error::refusal;
 use crate::api::DlqReplay;
 use crate::api::conditions::ReplayReason;
-use crate::cli::cluster::{Connected, refusal};
 use crate::cli::output::OutputFormat;
 use crate::cli::print;
 
@@ -69,7 +70,7 @@ fn for_good(error: watcher::Error) -> Result<String, String> {
         {
             Err(refusal(status))
         }
-        other => Ok(crate::cli::causes::chain(other)),
+        other => Ok(crate::actions::error::chain(other)),
     }
 }
 

@@ -4,6 +4,7 @@
 
 use std::fmt::Write as _;
 
+use super::settings::settings;
 use crate::api::conditions::ReplayReason;
 use crate::api::{
     Bucket, DlqReplay, Finding, Histogram, ReplayFrom, ReplayPlan, ReplayProgress, ReplaySummary, ReplayTo,
@@ -85,6 +86,11 @@ pub fn plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     if plan.colliding_ids > 0 {
         row(&mut out, "Same id", &format!("{}, indistinguishable", number(plan.colliding_ids)));
     }
+    for (name, parts) in settings(&replay.spec) {
+        for (index, part) in parts.iter().enumerate() {
+            row(&mut out, if index == 0 { name } else { "" }, &clean(part));
+        }
+    }
     row(&mut out, "Plan", &clean(&plan.hash));
     if let Some(found) = &plan.histogram {
         histogram(&mut out, found);
@@ -129,14 +135,15 @@ pub(in crate::cli) fn buckets(out: &mut String, name: &str, values: &[Bucket]) {
         return;
     }
     let _ = writeln!(out, "\nBy {name}");
-    let rest: i64 = values.iter().skip(SHOWN).map(|bucket| bucket.count).sum();
-    let counts = values.iter().take(SHOWN).map(|bucket| bucket.count).chain([rest]);
-    let width = counts.map(|count| number(count).len()).max().unwrap_or(0);
-    for bucket in values.iter().take(SHOWN) {
+    let (without, values): (Vec<_>, Vec<_>) = values.iter().partition(|bucket| bucket.value == Bucket::NONE);
+    let (shown, rest) = values.split_at(values.len().min(SHOWN));
+    let rest =
+        Bucket { value: Bucket::ALL_OTHERS.to_owned(), count: rest.iter().map(|bucket| bucket.count).sum() };
+    let rows: Vec<&Bucket> =
+        shown.iter().copied().chain((rest.count > 0).then_some(&rest)).chain(without).collect();
+    let width = rows.iter().map(|bucket| number(bucket.count).len()).max().unwrap_or(0);
+    for bucket in rows {
         let _ = writeln!(out, "  {:>width$}  {}", number(bucket.count), clean(&bucket.value));
-    }
-    if rest > 0 {
-        let _ = writeln!(out, "  {:>width$}  all others", number(rest));
     }
 }
 
@@ -183,12 +190,7 @@ pub(in crate::cli) fn is_moving(replay: &DlqReplay) -> bool {
 
 /// The phase and why: `Paused: 12 of the last 50 came back`.
 pub(in crate::cli) fn phase(replay: &DlqReplay) -> String {
-    match replay.succeeded() {
-        Some(one) if one.message.is_empty() => one.reason.clone(),
-        // Further lines show the position of an error in an expression.
-        Some(one) => format!("{}: {}", one.reason, clean(one.message.lines().next().unwrap_or_default())),
-        None => "waiting for the operator".to_owned(),
-    }
+    clean(&replay.describe_phase())
 }
 
 /// The progress in one line.
@@ -281,7 +283,7 @@ pub(in crate::cli) fn clean(text: &str) -> String {
 }
 
 /// Like [`clean`], but keeps line breaks.
-fn lines(text: &str) -> String {
+pub(in crate::cli) fn lines(text: &str) -> String {
     text.lines().map(clean).collect::<Vec<_>>().join("\n")
 }
 

@@ -9,7 +9,7 @@ use crate::api::conditions::shortened;
 use crate::api::{DlqReplay, DlqReplaySpec, DlqReplayStatus, ReplayChange};
 
 /// Changes that the status keeps. The first entry, the creation, is always kept.
-const MOST: usize = 20;
+const MAX_CHANGES: usize = 20;
 
 /// The fields that may change while a replay runs, but for its approval, which has a record of its own.
 const FIELDS: [&str; 4] = ["suspend", "cancel", "pace", "guard"];
@@ -27,7 +27,7 @@ pub(super) fn record(object: &DlqReplay, status: &mut DlqReplayStatus, now: &Tim
         _ if status.observed_generation != Some(generation - 1) => None,
         _ => changed_by(object, generation),
     };
-    if changes.len() == MOST {
+    if changes.len() == MAX_CHANGES {
         changes.remove(1);
     }
     changes.push(ReplayChange { generation, time: now.clone(), by, settings });
@@ -41,8 +41,8 @@ fn changed_by(object: &DlqReplay, generation: i64) -> Option<String> {
 
 fn settings(spec: &DlqReplaySpec) -> String {
     let is_set = |value: &Value| !matches!(value, Value::Null | Value::Bool(false));
-    let whole = serde_json::to_value(spec).unwrap_or_default();
-    let fields = FIELDS.iter().filter_map(|field| Some((*field, whole.get(field)?)));
+    let all = serde_json::to_value(spec).unwrap_or_default();
+    let fields = FIELDS.iter().filter_map(|field| Some((*field, all.get(field)?)));
     let set = fields.filter(|(_, value)| is_set(value));
     let settings: Map<String, Value> = set.map(|(field, value)| (field.to_owned(), value.clone())).collect();
     shortened(Value::Object(settings).to_string())
@@ -116,6 +116,6 @@ mod tests {
             record(&replay, &mut status, &now());
         }
         let changes = status.changes;
-        assert_eq!((changes.len(), changes[0].generation, changes[19].generation), (MOST, 1, 30));
+        assert_eq!((changes.len(), changes[0].generation, changes[19].generation), (MAX_CHANGES, 1, 30));
     }
 }

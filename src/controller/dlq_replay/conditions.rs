@@ -11,7 +11,7 @@ pub(super) enum ReplayPhase {
     /// A replay worker moves messages.
     Moving,
     /// The replay is paused.
-    Held,
+    Paused,
     /// The replay has ended.
     Ended,
 }
@@ -33,6 +33,14 @@ impl ReplayConditionUpdate {
 
     pub(super) fn waiting(reason: ReplayReason, message: impl Into<String>) -> Self {
         Self::new(ReplayPhase::Waiting, reason, message)
+    }
+
+    pub(super) fn starting() -> Self {
+        Self::new(ReplayPhase::Moving, ReplayReason::Running, "the worker starts")
+    }
+
+    pub(super) fn paused(message: impl Into<String>) -> Self {
+        Self::new(ReplayPhase::Paused, ReplayReason::Paused, message)
     }
 
     pub(super) fn ended(reason: ReplayReason, message: impl Into<String>) -> Self {
@@ -146,7 +154,7 @@ mod tests {
 
     #[test]
     fn every_condition_is_there_in_every_phase() {
-        for phase in [ReplayPhase::Waiting, ReplayPhase::Moving, ReplayPhase::Held, ReplayPhase::Ended] {
+        for phase in [ReplayPhase::Waiting, ReplayPhase::Moving, ReplayPhase::Paused, ReplayPhase::Ended] {
             let update = ReplayConditionUpdate::new(phase, ReplayReason::Planning, "text");
             assert_eq!(texts(&replay(false), &update).len(), ReplayCondition::ALL.len());
         }
@@ -164,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_said_about_consent_stays() {
+    fn the_condition_approved_keeps_its_value() {
         let mut status = DlqReplayStatus::default();
         let given = ReplayConditionUpdate::waiting(ReplayReason::Scheduled, "later").with_approval(
             "True",

@@ -1,29 +1,42 @@
 //! The finished replays of a pipeline, recorded in its status, so that a replay that is deleted and created again
 //! never runs twice.
 //!
-//! The status holds the last 50 as full records, and 1,000 more as hashes of eight bytes each.
+//! The status holds the last 50 as full records, and 1,000 more as hashes of eight bytes each. What those have moved
+//! without approval is kept as sums for each hour, so that the budget stays exact.
 
-use k8s_openapi::ByteString;
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
 use crate::api::annotations::HAS_RUN;
-use crate::api::{DlqReplay, DlqReplaySpec, ReplayRecord, RetryPipeline, RetryPipelineStatus};
+use crate::api::{
+    AdmittedBy, DlqReplay, DlqReplaySpec, HourlyMoves, ReplayRecord, RetryPipeline, RetryPipelineStatus, Time,
+};
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::patch_status::{patch_status, set};
 
 /// Replays with a full record.
-pub(super) const WHOLE: usize = 50;
+const MAX_RECORDS: usize = 50;
 
 /// Replays with only a hash.
-const HASHED: usize = 1_000;
+const MAX_HASHES: usize = 1_000;
 
 /// Length of a hash in bytes.
-const BYTES: usize = 8;
+const HASH_LENGTH: usize = 8;
+
+/// The period of the budget for replays without approval.
+const BUDGET_WINDOW: SignedDuration = SignedDuration::from_hours(24);
+
+/// The hours that a window of the budget can touch.
+const MAX_HOURS: usize = 25;
 
 /// Immediate attempts to write a record, before the usual backoff.
 const ATTEMPTS: usize = 10;
+
+/// The message for a replay of which only a hash is known.
+pub(super) const HAS_RUN_BEFORE: &str =
+    "a replay of this name and spec has run before: use another name for a new replay";
 
 /// A SHA-256 in hex over all of a spec that never changes.
 pub(super) fn spec_hash(spec: &DlqReplaySpec) -> String {
@@ -31,10 +44,10 @@ pub(super) fn spec_hash(spec: &DlqReplaySpec) -> String {
 }
 
 /// The hash by which an earlier replay is remembered.
-fn short_hash(name: &str, spec_hash: &str) -> [u8; BYTES] {
+fn short_hash(name: &str, spec_hash: &str) -> [u8; HASH_LENGTH] {
     let digest = Sha256::digest(format!("{name}\n{spec_hash}"));
-    let mut short = [0; BYTES];
-    short.copy_from_slice(&digest[..BYTES]);
+    let mut short = [0; HASH_LENGTH];
+    short.copy_from_slice(&digest[..HASH_LENGTH]);
     short
 }
 
@@ -49,9 +62,7 @@ pub(super) fn has_run(status: &RetryPipelineStatus, name: &str, spec_hash: &str)
     }
     let short = short_hash(name, spec_hash);
     let earlier = status.earlier_replays.as_ref().map(|bytes| bytes.0.as_slice()).unwrap_or_default();
-    earlier.chunks_exact(BYTES).any(|known| known == short).then(|| {
-        "a replay of this name and spec has run before: use another name for a new replay".to_owned()
-    })
+    earlier.chunks_exact(HASH_LENGTH).any(|known| known == short).then(|| HAS_RUN_BEFORE.to_owned())
 }
 
 /// The annotation that a replay gets before it may move messages.
@@ -74,21 +85,73 @@ pub(super) fn is_copy_of_run(object: &DlqReplay) -> bool {
         .is_some_and(|((uid, hash), (own_uid, own_hash))| hash == own_hash && uid != own_uid)
 }
 
-/// The records and hashes with this replay added, or `None` if it is recorded already.
-fn with(status: &RetryPipelineStatus, record: ReplayRecord) -> Option<(Vec<ReplayRecord>, Vec<u8>)> {
-    if has_run(status, &record.name, &record.spec_hash).is_some() {
+/// The pipeline's record of an ended replay, or `None` for one that could not move a message and may be created
+/// again.
+pub(super) fn record(object: &DlqReplay) -> Option<ReplayRecord> {
+    let status = object.status.as_ref()?;
+    let summary = status.summary.as_ref()?;
+    let quarantined = status.progress.as_ref().map_or(0, |progress| progress.quarantined);
+    let is_approved = status.admission.as_ref().map(|admission| admission.by == AdmittedBy::Approval);
+    if is_approved.is_none() && !object.spec.cancel {
         return None;
     }
-    let mut whole = status.replays.clone();
-    let mut hashed = status.earlier_replays.clone().map(|bytes| bytes.0).unwrap_or_default();
-    whole.push(record);
-    while whole.len() > WHOLE {
-        let oldest = whole.remove(0);
-        hashed.extend(short_hash(&oldest.name, &oldest.spec_hash));
+    Some(ReplayRecord {
+        name: object.name_any(),
+        spec_hash: spec_hash(&object.spec),
+        result: summary.result,
+        finished: summary.finished.clone(),
+        moved: summary
+            .replayed
+            .saturating_add(quarantined)
+            .saturating_add(summary.uncounted.unwrap_or_default()),
+        approved: is_approved.unwrap_or(false),
+    })
+}
+
+/// Messages that finished replays have moved without approval in the last 24 hours.
+pub(super) fn moved_without_approval(status: &RetryPipelineStatus, now: Timestamp) -> i64 {
+    let is_recent = |time: &Time| now.duration_since(time.0) < BUDGET_WINDOW;
+    // Earlier versions and their CRDs keep no sums for the records that they drop.
+    let lacks_sums = status.earlier_replays.is_some() && status.earlier_unapproved.is_none();
+    if lacks_sums && status.replays.iter().all(|record| is_recent(&record.finished)) {
+        return i64::MAX;
     }
-    let surplus = (hashed.len() / BYTES).saturating_sub(HASHED) * BYTES;
-    hashed.drain(..surplus);
-    Some((whole, hashed))
+    let records =
+        status.replays.iter().filter(|record| !record.approved).map(|one| (&one.finished, one.moved));
+    let sums = status.earlier_unapproved.iter().flatten().map(|hour| (&hour.finished, hour.moved));
+    let recent = records.chain(sums).filter(|(finished, _)| is_recent(finished));
+    recent.map(|(_, moved)| moved).fold(0, i64::saturating_add)
+}
+
+/// Adds a record to the status. Returns false if it has that record already.
+fn add(status: &mut RetryPipelineStatus, record: ReplayRecord) -> bool {
+    if has_run(status, &record.name, &record.spec_hash).is_some() {
+        return false;
+    }
+    status.replays.push(record);
+    while status.replays.len() > MAX_RECORDS {
+        let oldest = status.replays.remove(0);
+        let hashes = &mut status.earlier_replays.get_or_insert_default().0;
+        hashes.extend(short_hash(&oldest.name, &oldest.spec_hash));
+        hashes.drain(..hashes.len().saturating_sub(MAX_HASHES * HASH_LENGTH));
+        let hours = status.earlier_unapproved.get_or_insert_default();
+        if !oldest.approved && oldest.moved > 0 {
+            add_to_hour(hours, oldest);
+        }
+    }
+    true
+}
+
+fn add_to_hour(hours: &mut Vec<HourlyMoves>, ReplayRecord { finished, moved, .. }: ReplayRecord) {
+    let hour = |time: &Time| time.0.as_second().div_euclid(3_600);
+    match hours.last_mut().filter(|last| hour(&last.finished) >= hour(&finished)) {
+        Some(last) => {
+            last.moved = last.moved.saturating_add(moved);
+            last.finished = finished.max(last.finished.clone());
+        }
+        None => hours.push(HourlyMoves { finished, moved }),
+    }
+    hours.drain(..hours.len().saturating_sub(MAX_HOURS));
 }
 
 /// Records a finished replay in its pipeline, once. Does nothing if the pipeline was deleted.
@@ -104,16 +167,17 @@ pub(super) async fn remember(
             Err(WriteError::Gone) => return Ok(()),
             Err(error) => return Err(error),
         };
-        let status = pipeline.status.clone().unwrap_or_default();
-        let Some((whole, hashed)) = with(&status, record.clone()) else { return Ok(()) };
+        let mut status = pipeline.status.clone().unwrap_or_default();
+        if !add(&mut status, record.clone()) {
+            return Ok(());
+        }
         // The version makes a concurrent write a conflict, so that no record is lost.
         let version = json!({
             "op": "test", "path": "/metadata/resourceVersion", "value": pipeline.metadata.resource_version,
         });
-        let mut steps = vec![version, set("replays", &json!(whole))];
-        if !hashed.is_empty() {
-            steps.push(set("earlierReplays", &json!(ByteString(hashed))));
-        }
+        let mut steps = vec![version, set("replays", &json!(status.replays))];
+        steps.extend(status.earlier_replays.map(|hashes| set("earlierReplays", &json!(hashes))));
+        steps.extend(status.earlier_unapproved.map(|hours| set("earlierUnapproved", &json!(hours))));
         let exists = pipeline.status.is_some();
         match patch_status(client, &pipeline, exists, steps, exists).await {
             Ok(_) | Err(WriteError::Gone) => return Ok(()),
@@ -176,22 +240,67 @@ mod tests {
         assert!(!is_copy_of_run(&replay));
     }
 
+    fn at(second: i64) -> Timestamp {
+        Timestamp::from_second(1_800_000_000 + second).unwrap()
+    }
+
+    /// The status after replays with their end, their messages, and whether they were approved.
+    fn after(replays: impl IntoIterator<Item = (i64, i64, bool)>) -> RetryPipelineStatus {
+        let mut status = RetryPipelineStatus::default();
+        for (number, (finished, moved, approved)) in replays.into_iter().enumerate() {
+            add(
+                &mut status,
+                ReplayRecord { finished: Time(at(finished)), moved, approved, ..record(number) },
+            );
+        }
+        status
+    }
+
+    #[test]
+    fn only_unapproved_moves_of_the_last_day_count() {
+        let status = after([(-86_400, 1_000, false), (-86_399, 5, false), (-60, 7, false), (-60, 500, true)]);
+        assert_eq!([0, 2].map(|now| moved_without_approval(&status, at(now))), [12, 7]);
+    }
+
+    #[test]
+    fn moves_count_after_their_records_are_dropped() {
+        let status = after((0..300).map(|number| (number * 60, 2, number % 3 == 0)));
+        assert_eq!(moved_without_approval(&status, at(18_000)), 400);
+        assert_eq!(moved_without_approval(&status, at(86_400 + 3_600)), 320);
+        assert_eq!(moved_without_approval(&status, at(86_400 + 18_000)), 0);
+    }
+
+    #[test]
+    fn the_sums_are_bounded_and_cover_a_whole_day() {
+        let status = after((0..5_000).map(|number| (number * 60, 1, false)));
+        assert_eq!(status.earlier_unapproved.as_ref().unwrap().len(), MAX_HOURS);
+        // A sum counts until its last replay is a day old.
+        assert!((1_440..1_500).contains(&moved_without_approval(&status, at(4_999 * 60))));
+    }
+
+    #[test]
+    fn recent_records_that_were_dropped_without_sums_use_up_the_budget() {
+        let status = after((0..51).map(|number| (number, 0, false)));
+        assert_eq!(moved_without_approval(&status, at(60)), 0);
+        let without_sums = RetryPipelineStatus { earlier_unapproved: None, ..status };
+        assert_eq!(moved_without_approval(&without_sums, at(60)), i64::MAX);
+        assert_eq!(moved_without_approval(&without_sums, at(86_402)), 0);
+    }
+
     #[test]
     fn the_last_fifty_stay_whole_and_a_thousand_more_are_known() {
         let mut status = RetryPipelineStatus::default();
         for number in 0..1_200 {
-            let (whole, hashed) = with(&status, record(number)).unwrap();
-            status.replays = whole;
-            status.earlier_replays = Some(ByteString(hashed));
+            assert!(add(&mut status, record(number)));
         }
-        assert_eq!(status.replays.len(), WHOLE);
-        assert_eq!(status.earlier_replays.as_ref().unwrap().0.len(), HASHED * BYTES);
+        assert_eq!(status.replays.len(), MAX_RECORDS);
+        assert_eq!(status.earlier_replays.as_ref().unwrap().0.len(), MAX_HASHES * HASH_LENGTH);
         let known = |number: usize| has_run(&status, &record(number).name, &record(number).spec_hash);
         assert!(known(149).is_none() && known(1_200).is_none());
         for number in [150, 1_149, 1_150, 1_199] {
             assert!(known(number).is_some(), "{number}");
         }
-        assert!(with(&status, record(1_199)).is_none(), "a record is made once");
+        assert!(!add(&mut status.clone(), record(1_199)), "a record is made once");
         assert!(has_run(&status, "replay-1199", "another spec").is_none());
     }
 }

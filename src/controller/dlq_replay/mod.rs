@@ -1,50 +1,53 @@
-//! Reconciles a `DlqReplay`: plan, consent, turn, worker, end.
+//! Reconciles a `DlqReplay`: [`gather`] reads the facts, [`decision::decide`] chooses one step, and [`execute`] carries
+//! it out.
 //!
-//! Each reconciliation reads the resource again and takes the next step. The status holds each decision before
-//! it is acted on: `plan` before an approval is requested, `admission` before a worker starts, `summary` before
-//! the pipeline records the run, and that record before the worker's Job is deleted. So an operator that was
-//! killed continues where it stopped, and a run that has ended never starts again.
+//! The status holds each decision before it is acted on: `plan` before an approval is requested, `admission` before a
+//! worker starts, `summary` before the pipeline records the run, and that record before the worker's Job is deleted. So
+//! an operator that was killed continues where it stopped, and a run that has ended never starts again.
 
-mod active;
+mod approval;
 mod changes;
 mod conditions;
-mod consent;
-mod end;
+mod decision;
+mod execute;
+mod facts;
 mod finalizer;
+mod finished_replays;
+mod gather;
 mod history;
-mod memory;
+mod line;
 mod planning;
-mod prepare;
 mod refusal;
 mod resolve;
-mod run;
-mod settings;
+mod step;
 mod update_status;
 pub mod verifiability;
 mod wiring;
+mod workers;
 
 use std::convert::Infallible;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kube::ResourceExt;
 use kube::runtime::controller::Action;
 use kube::runtime::reflector::{ObjectRef, Store};
-use kube::{Api, ResourceExt};
 use tokio::sync::mpsc;
 
 use super::Context;
-use super::api_server::{WriteError, written};
+use super::api_server::WriteError;
 use super::retry_pipeline::ResolveError;
+use super::{ReplaySettings, WorkerMode};
 use crate::api::DlqReplay;
 use crate::broker::AddressGuard;
 use crate::ops::metrics::ReconcileResult;
-use crate::replay_worker::{in_process, job};
+use crate::replay_worker::job;
 
-pub use settings::{AuditStream, ReplaySettings, WorkerMode};
 pub(crate) use wiring::{parts, work};
 
-/// The interval between checks of a replay that waits for another object.
-const RECHECK: Duration = Duration::from_secs(3);
+/// For how long after its end a replay triggers the next one. After that a periodic check has done it.
+const JUST_ENDED: Duration = Duration::from_secs(60);
 
 /// A replay as the watch delivers it. One that can't be decoded does not stop the others.
 pub(crate) type GuardedReplay = kube::core::DeserializeGuard<DlqReplay>;
@@ -55,17 +58,11 @@ pub(crate) struct Replays {
     /// Where Jobs and the audit trail's Secret are.
     namespace: String,
     guard: AddressGuard,
-    launcher: WorkerLauncher,
+    workers: workers::ReplayWorkers,
     plans: planning::Plans,
-    active: active::ActiveReplays,
+    claims: line::TurnClaims,
     store: Store<GuardedReplay>,
     due: mpsc::Sender<ObjectRef<GuardedReplay>>,
-}
-
-/// Where workers run.
-enum WorkerLauncher {
-    Jobs(job::Jobs),
-    InProcess(in_process::InProcessWorkers),
 }
 
 impl Replays {
@@ -76,20 +73,12 @@ impl Replays {
 
     /// Cancels plans and stops workers of this process, so that no message stays unacknowledged.
     pub(crate) async fn finish(&self) {
-        self.plans.stop();
-        if let WorkerLauncher::InProcess(tasks) = &self.launcher {
-            tasks.finish().await;
-        }
-    }
-
-    /// Releases the pipeline of a replay, and triggers the oldest other replay that waits for it.
-    fn hand_over(&self, object: &DlqReplay) {
-        self.active.release(object);
-        let all = self.all();
-        if let Some(next) = active::next_in_line(object, all.iter().filter_map(|other| other.0.as_ref().ok()))
-        {
-            self.wake(next)();
-        }
+        let workers = async {
+            if let Some(tasks) = self.workers.in_process() {
+                tasks.finish().await;
+            }
+        };
+        tokio::join!(self.plans.finish(), workers);
     }
 
     /// Triggers a reconciliation of the replay.
@@ -102,6 +91,11 @@ impl Replays {
 
 fn reference(object: &DlqReplay) -> ObjectRef<GuardedReplay> {
     ObjectRef::new(&object.name_any()).within(&object.namespace().unwrap_or_default())
+}
+
+/// The replays that could be decoded.
+fn decoded(stored: &[Arc<GuardedReplay>]) -> Vec<&DlqReplay> {
+    stored.iter().filter_map(|replay| replay.0.as_ref().ok()).collect()
 }
 
 fn uid(object: &DlqReplay) -> String {
@@ -142,23 +136,23 @@ pub(crate) async fn reconcile(
             return Ok(Action::await_change());
         }
     };
-    match context.reconciles.count(wiring::KIND, pass(object, &context), ended).await {
+    match context.reconciles.count(wiring::KIND, pass(object, &context), metric_result).await {
         Ok(action) => {
             context.backoff.reset(&uid(object));
             Ok(action)
         }
         Err(ReplayError::Write(WriteError::Gone)) => Ok(forget(object, &context)),
         Err(ReplayError::Write(WriteError::Conflict)) => Ok(Action::requeue(Duration::from_millis(200))),
-        Err(trouble) => {
+        Err(error) => {
             let (namespace, name) = (object.namespace(), object.name_any());
-            tracing::warn!(namespace, name, %trouble, "the replay can't be reconciled; retrying later");
+            tracing::warn!(namespace, name, %error, "the replay can't be reconciled; retrying later");
             Ok(Action::requeue(context.backoff.next(&uid(object))))
         }
     }
 }
 
 /// The result of a reconciliation as metrics show it.
-fn ended(passed: &Result<Action, ReplayError>) -> ReconcileResult {
+fn metric_result(passed: &Result<Action, ReplayError>) -> ReconcileResult {
     match passed {
         Ok(action) if *action == Action::await_change() => ReconcileResult::Success,
         Ok(_) | Err(ReplayError::Write(WriteError::Conflict)) => ReconcileResult::RequeueAfter,
@@ -172,38 +166,27 @@ pub(crate) fn on_error(_: Arc<GuardedReplay>, error: &Infallible, _: Arc<Context
     match *error {}
 }
 
-async fn pass(seen: &DlqReplay, context: &Context) -> Result<Action, ReplayError> {
-    let object = latest(seen, context).await?;
-    let summary = object.status.as_ref().and_then(|status| status.summary.as_ref());
-    if summary.is_some() {
-        return end::ended(&object, context).await;
+async fn pass(seen: &DlqReplay, context: &Arc<Context>) -> Result<Action, ReplayError> {
+    let facts = gather::gather(seen, context).await?;
+    // Once the store shows a replay as over, the next one finds the turn free.
+    let has_just_ended = seen.summary().is_some_and(|summary| facts.since(&summary.finished) < JUST_ENDED);
+    if has_just_ended && !finalizer::has(seen) {
+        let stored = context.replays.all();
+        if let Some(next) = line::next(seen, &decoded(&stored)) {
+            context.replays.wake(next)();
+        }
     }
-    if object.metadata.deletion_timestamp.is_some() {
-        return end::deleted(&object, context).await;
-    }
-    let object = match finalizer::has(&object) {
-        true => object,
-        false => finalizer::add(&context.client, &object).await?,
-    };
-    if object.status.as_ref().is_some_and(|status| status.admission.is_some()) {
-        return run::supervise(&object, context).await;
-    }
-    prepare::step(&object, context).await
-}
-
-/// The resource as the API server has it now. The watch's store may lack the operator's last write.
-async fn latest(seen: &DlqReplay, context: &Context) -> Result<DlqReplay, WriteError> {
-    let api: Api<DlqReplay> = Api::namespaced(context.client.clone(), &seen.namespace().unwrap_or_default());
-    let found = written(api.get(&seen.name_any())).await?;
-    if found.metadata.uid == seen.metadata.uid { Ok(found) } else { Err(WriteError::Gone) }
+    let ControlFlow::Break(step) = decision::decide(&facts);
+    let recheck = execute::execute(step, &facts, context).await?;
+    Ok(recheck.map_or_else(Action::await_change, Action::requeue))
 }
 
 /// Drops the memory of a deleted replay.
 fn forget(object: &DlqReplay, context: &Context) -> Action {
     context.replays.plans.forget(&uid(object));
-    context.replays.active.release(object);
+    context.replays.claims.release(object);
     context.backoff.reset(&uid(object));
-    if let WorkerLauncher::InProcess(tasks) = &context.replays.launcher {
+    if let Some(tasks) = context.replays.workers.in_process() {
         tasks.stop(&uid(object));
     }
     Action::await_change()

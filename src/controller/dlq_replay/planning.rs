@@ -1,117 +1,149 @@
 //! Plans in the background: at most two at a time, since each may read a whole queue.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::panic::AssertUnwindSafe;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use futures::FutureExt;
 use tokio::sync::Semaphore;
-use tokio::task::AbortHandle;
+use tokio_util::sync::CancellationToken;
 
-use crate::api::ReplayPlan;
-use crate::replay_worker::plan::{self, PlanFailure, PlanRequest};
+use crate::api::conditions::{ReplayReason, now};
+use crate::api::{ReplayPlan, Time};
+use crate::replay_worker::plan::PlanFailure;
 
 /// Plans that may be made at the same time.
-const AT_A_TIME: usize = 2;
+const CONCURRENCY: u32 = 2;
 
-pub(super) type PlanResult = Result<ReplayPlan, PlanFailure>;
-
-/// Plans that are being made, and finished ones that were not fetched yet.
-pub(super) struct Plans {
-    places: Arc<Semaphore>,
-    known: Arc<Mutex<HashMap<String, PlanSlot>>>,
-    /// Why the last attempt failed, where another one follows.
-    failures: Mutex<HashMap<String, String>>,
+/// The state of a plan that is not in the status yet.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Planning {
+    pub(super) is_running: bool,
+    pub(super) plan: Option<ReplayPlan>,
+    /// The last attempt that has ended, if it has failed.
+    pub(super) failed: Option<FailedPlan>,
 }
 
-enum PlanSlot {
-    Running(AbortHandle),
-    Ready(Box<PlanResult>),
+/// Attempts that have failed in a row.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct FailedPlan {
+    pub(super) failure: PlanFailure,
+    pub(super) first: Time,
+    pub(super) last: Time,
+}
+
+impl Planning {
+    fn after(&self, result: Result<ReplayPlan, PlanFailure>) -> Self {
+        let first = self.failed.as_ref().map_or_else(now, |failed| failed.first.clone());
+        match result {
+            Ok(plan) => Self { plan: Some(plan), ..Self::default() },
+            Err(failure) => {
+                Self { failed: Some(FailedPlan { failure, first, last: now() }), ..Self::default() }
+            }
+        }
+    }
+}
+
+/// The plans of this process, by the replay's UID.
+#[derive(Clone)]
+pub(super) struct Plans {
+    permits: Arc<Semaphore>,
+    shutdown: CancellationToken,
+    by_uid: Arc<Mutex<HashMap<String, (Planning, CancellationToken)>>>,
 }
 
 impl Default for Plans {
     fn default() -> Self {
-        let places = Arc::new(Semaphore::new(AT_A_TIME));
-        Self { places, known: Arc::default(), failures: Mutex::default() }
+        let permits = Arc::new(Semaphore::new(CONCURRENCY as usize));
+        Self { permits, shutdown: CancellationToken::new(), by_uid: Arc::default() }
     }
 }
 
 impl Plans {
-    /// Returns the plan of a replay once it is complete, and starts planning if that has not begun. `made` is
-    /// called when the result can be fetched.
-    pub(super) fn fetch(
+    pub(super) fn state(&self, uid: &str) -> Planning {
+        self.lock().get(uid).map(|(planning, _)| planning.clone()).unwrap_or_default()
+    }
+
+    /// Starts an attempt. `ended` is called once the state shows its result.
+    ///
+    /// An attempt is never dropped: `make` gets a token, so that it can end without reordering the queue.
+    pub(super) fn start<F: Future<Output = Result<ReplayPlan, PlanFailure>> + Send + 'static>(
         &self,
-        uid: &str,
-        request: impl FnOnce() -> PlanRequest,
-        made: impl FnOnce() + Send + 'static,
-    ) -> Option<PlanResult> {
-        let mut known = lock(&self.known);
-        match known.remove(uid) {
-            Some(PlanSlot::Ready(planned)) => {
-                let failure = (*planned).as_ref().err().filter(|failure| failure.again);
-                self.remember(uid, failure.map(|failure| failure.message.clone()));
-                return Some(*planned);
+        uid: String,
+        make: impl FnOnce(CancellationToken) -> F,
+        ended: impl FnOnce() + Send + 'static,
+    ) {
+        let mut by_uid = self.lock();
+        let (planning, stop) =
+            by_uid.entry(uid.clone()).or_insert_with(|| (Planning::default(), self.shutdown.child_token()));
+        planning.is_running = true;
+        let (plans, stop) = (self.clone(), stop.clone());
+        let attempt = AssertUnwindSafe(make(stop.clone())).catch_unwind();
+        tokio::spawn(async move {
+            let Some(_permit) = stop.run_until_cancelled(plans.permits.acquire()).await else { return };
+            let result = attempt.await.unwrap_or_else(|_| {
+                let text = "the plan has failed with an internal error, which the operator's log shows";
+                Err(PlanFailure::permanent(ReplayReason::Failed, text))
+            });
+            if let Some((planning, _)) = plans.lock().get_mut(&uid).filter(|_| !stop.is_cancelled()) {
+                *planning = planning.after(result);
             }
-            Some(running @ PlanSlot::Running(_)) => drop(known.insert(uid.to_owned(), running)),
-            None => {
-                let task = tokio::spawn(make(
-                    self.places.clone(),
-                    self.known.clone(),
-                    uid.to_owned(),
-                    request(),
-                    made,
-                ));
-                known.insert(uid.to_owned(), PlanSlot::Running(task.abort_handle()));
-            }
-        }
-        None
+            ended();
+        });
     }
 
-    /// Why the last attempt failed, if another one is under way or follows.
-    pub(super) fn failure(&self, uid: &str) -> Option<String> {
-        self.failures.lock().unwrap_or_else(PoisonError::into_inner).get(uid).cloned()
-    }
-
-    fn remember(&self, uid: &str, failure: Option<String>) {
-        let mut failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
-        match failure {
-            Some(failure) => drop(failures.insert(uid.to_owned(), failure)),
-            None => drop(failures.remove(uid)),
-        }
-    }
-
-    /// Cancels a plan that is no longer needed.
+    /// Drops the state of a plan, and cancels it if it is running.
     pub(super) fn forget(&self, uid: &str) {
-        self.remember(uid, None);
-        if let Some(PlanSlot::Running(task)) = lock(&self.known).remove(uid) {
-            task.abort();
+        if let Some((_, stop)) = self.lock().remove(uid) {
+            stop.cancel();
         }
     }
 
-    /// Cancels all plans.
-    pub(super) fn stop(&self) {
-        for (_, slot) in lock(&self.known).drain() {
-            if let PlanSlot::Running(task) = slot {
-                task.abort();
-            }
+    /// Cancels all plans, and waits until they have put their messages back.
+    pub(super) async fn finish(&self) {
+        self.shutdown.cancel();
+        let _ = self.permits.acquire_many(CONCURRENCY).await;
+    }
+
+    fn lock(&self) -> MutexGuard<'_, HashMap<String, (Planning, CancellationToken)>> {
+        self.by_uid.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::oneshot;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_panic_is_a_failure_and_frees_its_place() {
+        let plans = Plans::default();
+        for uid in ["a", "b", "c"] {
+            let (ended, has_ended) = oneshot::channel();
+            plans.start(uid.to_owned(), async |_| panic!("a bug"), || ended.send(()).unwrap());
+            has_ended.await.unwrap();
+            let state = plans.state(uid);
+            assert!(!state.is_running && !state.failed.unwrap().failure.can_pass);
         }
     }
-}
 
-async fn make(
-    places: Arc<Semaphore>,
-    known: Arc<Mutex<HashMap<String, PlanSlot>>>,
-    uid: String,
-    request: PlanRequest,
-    made: impl FnOnce(),
-) {
-    // Never closed.
-    let _place = places.acquire_owned().await;
-    let planned = plan::make_plan(request).await;
-    if let Some(slot) = lock(&known).get_mut(&uid) {
-        *slot = PlanSlot::Ready(Box::new(planned));
+    #[tokio::test]
+    async fn a_cancelled_plan_runs_to_its_end_and_leaves_no_result() {
+        let plans = Plans::default();
+        let (started, has_started) = oneshot::channel();
+        let (settled, mut has_settled) = oneshot::channel();
+        let make = async |stop: CancellationToken| {
+            started.send(()).unwrap();
+            stop.cancelled().await;
+            tokio::task::yield_now().await;
+            settled.send(()).unwrap();
+            Err(PlanFailure::permanent(ReplayReason::Failed, "cancelled"))
+        };
+        plans.start("a".to_owned(), make, || ());
+        has_started.await.unwrap();
+        plans.forget("a");
+        plans.finish().await;
+        assert_eq!((has_settled.try_recv(), plans.state("a")), (Ok(()), Planning::default()));
     }
-    made();
-}
-
-fn lock(known: &Mutex<HashMap<String, PlanSlot>>) -> std::sync::MutexGuard<'_, HashMap<String, PlanSlot>> {
-    known.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -29,7 +29,7 @@ pub(super) async fn pipeline(
 
 /// The endpoint for a replay of this pipeline: with the user for replays, where there is one. After a failure
 /// the Secret is read again: it may have been corrected.
-pub(super) async fn endpoint_of(
+pub(super) async fn endpoint(
     pipeline: &RetryPipeline,
     context: &Context,
     failed_before: bool,
@@ -74,17 +74,6 @@ pub(super) async fn beyond_grants(
     }
 }
 
-/// The endpoint of a replay, or `None` if its pipeline was deleted.
-pub(super) async fn endpoint(
-    object: &DlqReplay,
-    context: &Context,
-) -> Result<Option<Arc<Endpoint>>, ReplayError> {
-    match pipeline(object, context).await? {
-        Some(pipeline) => Ok(Some(endpoint_of(&pipeline, context, false).await?)),
-        None => Ok(None),
-    }
-}
-
 /// The audit stream, where the operator has one.
 pub(super) async fn stream(context: &Context) -> Result<Option<Stream>, ReplayError> {
     let replays = &context.replays;
@@ -103,18 +92,18 @@ pub(super) async fn unverifiable(
         return Ok(None);
     }
     let policies = verifiability::verify(&context.client).await?;
-    Ok(doubt(&policies, object.creation_timestamp().as_ref()))
+    Ok(why_unverifiable(&policies, object.creation_timestamp().as_ref()))
 }
 
 /// Why requester and approver of a replay that was created at this moment can't be verified.
-fn doubt(policies: &Verifiability, created: Option<&Time>) -> Option<String> {
+fn why_unverifiable(policies: &Verifiability, created: Option<&Time>) -> Option<String> {
     if !policies.is_verified() {
         return Some(policies.to_string());
     }
-    let is_vouched_for = created.is_some_and(|created| policies.was_enforced_at(created));
+    let was_checked = created.is_some_and(|created| policies.was_enforced_at(created));
     let older = "the replay was created before the admission policies, or less than five seconds after them, so its \
                  requester can't be verified: create it again";
-    (!is_vouched_for).then(|| older.to_owned())
+    (!was_checked).then(|| older.to_owned())
 }
 
 #[cfg(test)]
@@ -122,15 +111,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_created_before_the_policies_were_in_effect_is_not_believed() {
+    fn a_replay_that_is_older_than_the_policies_is_unverifiable() {
         let at = |second: i64| Time(k8s_openapi::jiff::Timestamp::from_second(second).unwrap());
         let verified = Verifiability::Verified { since: Some(at(100)) };
-        assert_eq!(doubt(&verified, Some(&at(105))), None);
+        assert_eq!(why_unverifiable(&verified, Some(&at(105))), None);
         for created in [Some(at(99)), Some(at(100)), Some(at(104)), None] {
-            let why = doubt(&verified, created.as_ref()).unwrap();
+            let why = why_unverifiable(&verified, created.as_ref()).unwrap();
             assert!(why.contains("create it again"), "{why}");
         }
         let unverified = Verifiability::Unverified(Vec::new());
-        assert_eq!(doubt(&unverified, Some(&at(105))), Some(unverified.to_string()));
+        assert_eq!(why_unverifiable(&unverified, Some(&at(105))), Some(unverified.to_string()));
     }
 }

@@ -10,38 +10,40 @@ use super::super::patch_status::{patch_status, steps};
 use super::changes;
 use super::conditions::{self, ReplayConditionUpdate, ReplayPhase};
 use crate::api::conditions::{ReplayReason, now};
-use crate::api::{DlqReplay, DlqReplayStatus, ReplayProgress, ReplayRecord, ReplaySummary};
+use crate::api::{DlqReplay, DlqReplayStatus, ReplayProgress, ReplaySummary};
 
-/// The worker's part.
-const OF_THE_WORKER: [&str; 1] = ["progress"];
+/// The fields of the status that the worker writes.
+const WORKER_FIELDS: [&str; 1] = ["progress"];
 
-/// Writes the conditions and all other changes of the status.
+/// Writes the conditions, and what `change` does to the status.
 pub(super) async fn save(
     object: &DlqReplay,
-    mut next: DlqReplayStatus,
     update: &ReplayConditionUpdate,
     context: &Context,
-) -> Result<DlqReplay, WriteError> {
+    change: impl FnOnce(&mut DlqReplayStatus),
+) -> Result<(), WriteError> {
+    let mut next = object.status.clone().unwrap_or_default();
+    change(&mut next);
     changes::record(object, &mut next, &now());
     conditions::set_conditions(&mut next, object, update);
     let before = object.status.clone().unwrap_or_default();
-    let steps = steps(&before, &next, &OF_THE_WORKER);
+    let steps = steps(&before, &next, &WORKER_FIELDS);
     if steps.is_empty() {
-        return Ok(object.clone());
+        return Ok(());
     }
     let seen = object.status.is_some();
-    let written = patch_status(&context.client, object, seen, steps, seen).await?;
+    patch_status(&context.client, object, seen, steps, seen).await?;
     if let Some(why) = conditions::new_audit_trouble(object, &next) {
         let reason = ReplayReason::AuditStreamUnavailable.as_str();
         context.events.publish(object, EventKind::Warning, reason, "Replay", why).await;
     }
     if object.phase() != Some(update.reason) {
-        let bad = update.phase == ReplayPhase::Ended && update.reason != ReplayReason::Completed;
-        let warns = bad || matches!(update.reason, ReplayReason::Paused) && !object.spec.suspend;
+        let has_failed = update.phase == ReplayPhase::Ended && update.reason != ReplayReason::Completed;
+        let warns = has_failed || matches!(update.reason, ReplayReason::Paused) && !object.spec.suspend;
         let kind = if warns { EventKind::Warning } else { EventKind::Normal };
         context.events.publish(object, kind, update.reason.as_str(), "Replay", &update.message).await;
     }
-    Ok(written)
+    Ok(())
 }
 
 /// Ends a replay for good.
@@ -49,10 +51,9 @@ pub(super) async fn conclude(
     object: &DlqReplay,
     update: &ReplayConditionUpdate,
     context: &Context,
-) -> Result<DlqReplay, WriteError> {
-    let mut next = object.status.clone().unwrap_or_default();
-    let progress = next.progress.clone().unwrap_or_default();
-    next.summary = Some(summary(update, &progress, object.stayed(update.reason)));
+) -> Result<(), WriteError> {
+    let progress = object.status.as_ref().and_then(|status| status.progress.clone()).unwrap_or_default();
+    let summary = summary(update, &progress, object.stayed(update.reason));
     tracing::info!(
         namespace = object.namespace(),
         name = object.name_any(),
@@ -60,7 +61,7 @@ pub(super) async fn conclude(
         replayed = progress.replayed,
         "a replay has ended"
     );
-    save(object, next, update, context).await
+    save(object, update, context, |status| status.summary = Some(summary)).await
 }
 
 fn summary(update: &ReplayConditionUpdate, progress: &ReplayProgress, stayed: Option<i64>) -> ReplaySummary {
@@ -83,28 +84,4 @@ fn summary(update: &ReplayConditionUpdate, progress: &ReplayProgress, stayed: Op
         audited: progress.audited,
         unaudited: progress.unaudited,
     }
-}
-
-/// The pipeline's record of an ended replay, or `None` for one that could not move a message and may be created
-/// again.
-pub(super) fn record(object: &DlqReplay) -> Option<ReplayRecord> {
-    let status = object.status.as_ref()?;
-    let summary = status.summary.as_ref()?;
-    let quarantined = status.progress.as_ref().map_or(0, |progress| progress.quarantined);
-    let is_approved =
-        status.admission.as_ref().map(|admission| admission.by == crate::api::AdmittedBy::Approval);
-    if is_approved.is_none() && !object.spec.cancel {
-        return None;
-    }
-    Some(ReplayRecord {
-        name: object.name_any(),
-        spec_hash: super::history::spec_hash(&object.spec),
-        result: summary.result,
-        finished: summary.finished.clone(),
-        moved: summary
-            .replayed
-            .saturating_add(quarantined)
-            .saturating_add(summary.uncounted.unwrap_or_default()),
-        approved: is_approved.unwrap_or(false),
-    })
 }

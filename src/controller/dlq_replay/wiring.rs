@@ -14,7 +14,8 @@ use kube::{Api, Client, Resource, ResourceExt};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::{GuardedReplay, Replays, WorkerLauncher, WorkerMode, active, on_error, planning, reconcile};
+use super::workers::ReplayWorkers;
+use super::{GuardedReplay, Replays, WorkerMode, line, on_error, planning, reconcile};
 use crate::broker::AddressGuard;
 use crate::controller::{Context, OperatorSettings, watching};
 use crate::replay_worker::{in_process, job};
@@ -41,9 +42,9 @@ pub(crate) fn parts(
     let (sender, due) = mpsc::channel(1_024);
     let own = || client.default_namespace().to_owned();
     let namespace = settings.replays.namespace.clone().unwrap_or_else(own);
-    let launcher = match settings.replays.worker_mode {
-        WorkerMode::InProcess => WorkerLauncher::InProcess(in_process::InProcessWorkers::default()),
-        WorkerMode::Job => WorkerLauncher::Jobs(job::Jobs::new(
+    let workers = match settings.replays.worker_mode {
+        WorkerMode::InProcess => ReplayWorkers::InProcess(in_process::InProcessWorkers::default()),
+        WorkerMode::Job => ReplayWorkers::Jobs(job::Jobs::new(
             client.clone(),
             job::JobTemplate {
                 namespace: namespace.clone(),
@@ -60,9 +61,9 @@ pub(crate) fn parts(
         settings: settings.replays.clone(),
         namespace,
         guard,
-        launcher,
+        workers,
         plans: planning::Plans::default(),
-        active: active::ActiveReplays::default(),
+        claims: line::TurnClaims::default(),
         store: writer.as_reader(),
         due: sender,
     };
@@ -75,7 +76,7 @@ pub(crate) async fn work(parts: ReplayWatch, shutdown: &CancellationToken, conte
     context.reconciles.limit(KIND, CONCURRENCY);
     let apis = watching::apis(&context.client, &context.settings.namespaces);
     let changes = watching::watch(apis, writer.as_reader(), &watching::ListedNamespaces::default())
-        .modify(|object| object.meta_mut().managed_fields = None)
+        .modify(drop_unused_fields)
         .reflect(writer)
         .applied_objects()
         .predicate_filter(hash_trigger_fields, PredicateConfig::default());
@@ -83,7 +84,7 @@ pub(crate) async fn work(parts: ReplayWatch, shutdown: &CancellationToken, conte
     let mut controller = Controller::for_stream(changes, context.replays.store.clone())
         .with_config(kube::runtime::controller::Config::default().concurrency(CONCURRENCY))
         .reconcile_on(due);
-    if matches!(context.replays.launcher, WorkerLauncher::Jobs(_)) {
+    if matches!(context.replays.workers, ReplayWorkers::Jobs(_)) {
         let jobs: Api<Job> = Api::namespaced(context.client.clone(), &context.replays.namespace);
         controller = controller.watches(jobs, watcher::Config::default().labels(job::SELECTOR), replay_of);
     }
@@ -96,6 +97,16 @@ pub(crate) async fn work(parts: ReplayWatch, shutdown: &CancellationToken, conte
             }
         })
         .await;
+}
+
+/// Keeps the largest fields out of the store.
+fn drop_unused_fields(object: &mut GuardedReplay) {
+    object.meta_mut().managed_fields = None;
+    if let Some(progress) =
+        object.0.as_mut().ok().and_then(|replay| replay.status.as_mut()?.progress.as_mut())
+    {
+        progress.audit_records = Default::default();
+    }
 }
 
 /// The replay that a Job works for, by its labels.

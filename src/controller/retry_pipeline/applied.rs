@@ -37,6 +37,13 @@ fn bindings(inventory: &Inventory) -> Value {
     inventory.keys().filter_map(binding).collect()
 }
 
+/// Whether the specification has been carried out before, so that every difference
+/// from now on is drift.
+pub(super) fn is_settled(object: &RetryPipeline) -> bool {
+    let applied = object.status.as_ref().and_then(|status| status.applied_generation);
+    applied.is_some() && applied == object.metadata.generation
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

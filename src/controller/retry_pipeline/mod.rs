@@ -171,7 +171,7 @@ async fn declare(
     context: &Context,
 ) -> Result<(Arc<PreparedPipeline>, PipelineState), Obstacle> {
     let generation = object.metadata.generation.unwrap_or_default();
-    context.convergence.begin(&uid(object), generation, update_status::is_settled(object));
+    context.convergence.begin(&uid(object), generation, applied::is_settled(object));
     let broker = Box::pin(resolve::find(object, context)).await?;
     let pipeline = PreparedPipeline::new(object.clone(), &context.cluster).map_err(Obstacle::Invalid)?;
     broker.check_rights(object, &pipeline.pipeline, context)?;

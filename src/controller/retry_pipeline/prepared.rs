@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 
-use super::{applied, inventory, takeover, uid, update_status};
+use super::{applied, inventory, takeover, uid};
 use crate::api::{ContractQueue, Ownership, RetryPipeline, RetryPipelineSpec};
 use crate::topology::model::Args;
 use crate::topology::ownership::{Inventory, QueueClaim};
@@ -35,7 +35,7 @@ impl PreparedPipeline {
         };
         let pipeline = check(&object.spec)?;
         let inventory = inventory::read(&object);
-        let settled = update_status::is_settled(&object);
+        let settled = applied::is_settled(&object);
         let applied = if settled { None } else { applied::read(&object, &inventory) };
         let applied = applied.and_then(|spec| check(&spec).ok());
         let recorded_for = object.status.as_ref().and_then(|status| status.inventory_uid.as_ref());

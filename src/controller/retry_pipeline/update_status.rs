@@ -26,7 +26,7 @@ use crate::topology::spec::SettingsSpec as TopologySettings;
 use crate::topology::validate::Pipeline;
 
 /// Keys of the status that replays write, and that must not be overwritten.
-const OF_REPLAYS: [&str; 2] = ["replays", "earlierReplays"];
+const OF_REPLAYS: [&str; 3] = ["replays", "earlierReplays", "earlierUnapproved"];
 
 /// The most queues that a status lists.
 const MAX_QUEUES: usize = 112;
@@ -99,13 +99,6 @@ pub(super) fn set_conditions(
 /// Whether a status differs from the resource's in more than a time.
 fn differs(object: &RetryPipeline, next: &RetryPipelineStatus) -> bool {
     object.status.as_ref() != Some(next)
-}
-
-/// Whether the specification has been carried out before, so that every difference
-/// from now on is drift.
-pub(super) fn is_settled(object: &RetryPipeline) -> bool {
-    let applied = object.status.as_ref().and_then(|status| status.applied_generation);
-    applied.is_some() && applied == object.metadata.generation
 }
 
 /// Writes a status if it differs, and returns the resource as it is then; what

@@ -16,9 +16,10 @@ use tracing::{Instrument as _, Span};
 use super::BATCH;
 use super::gathering::DELETIONS;
 use super::observation::{
-    Decision, EmptinessProof, ObserveRequest, ProofRequest, VhostState, WriteRequest, WriteResult,
+    EmptinessProof, ObserveRequest, ProofRequest, ReaderAnswer, WriteRequest, WriteResult,
 };
-use super::read::KnownBroker;
+use super::state::KnownBroker;
+use super::state::VhostState;
 use super::worker::VhostWorker;
 use super::writer::{PLANS, Writer};
 use crate::topology::effective::PolicyIndex;
@@ -144,7 +145,7 @@ impl VhostWorker {
     async fn collect(
         &mut self,
         mut open: usize,
-        mut decisions: mpsc::UnboundedReceiver<Decision>,
+        mut decisions: mpsc::UnboundedReceiver<ReaderAnswer>,
         state: &VhostState,
     ) -> Vec<BegunPlan> {
         let writer = Arc::new(self.writer());
@@ -159,17 +160,17 @@ impl VhostWorker {
                 self.prove(std::mem::take(&mut proofs), state).await;
             }
             let decision = tokio::select! {
-                decision = decisions.recv(), if open > 0 => decision.unwrap_or(Decision::Done),
+                decision = decisions.recv(), if open > 0 => decision.unwrap_or(ReaderAnswer::Done),
                 Some(plan) = writing.next(), if !writing.is_empty() => {
                     begun.extend(plan);
                     continue;
                 }
             };
             match decision {
-                Decision::Prove(proof) => proofs.push(proof),
-                Decision::ForgetProofs(queues) => self.proofs.forget(&queues),
-                Decision::Done => open -= 1,
-                Decision::Write(request) => {
+                ReaderAnswer::Prove(proof) => proofs.push(proof),
+                ReaderAnswer::ForgetProofs(queues) => self.proofs.forget(&queues),
+                ReaderAnswer::Done => open -= 1,
+                ReaderAnswer::Write(request) => {
                     open -= 1;
                     if let Some(known) = &request.known {
                         // Whatever happens to its objects from their declaration on concerns the pipeline.

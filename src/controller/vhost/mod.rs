@@ -18,16 +18,18 @@ mod gathering;
 mod moves;
 mod observation;
 mod poll;
+mod polled;
 mod proof;
 mod queue_activity;
 mod read;
+mod read_activity;
+mod state;
 mod worker;
 mod writer;
 
-pub(crate) use observation::{
-    EmptinessProof, Observation, ObserveRequest, OwnObjects, VhostReader, VhostState,
-};
+pub(crate) use observation::{EmptinessProof, Observation, ObserveRequest, OwnObjects, VhostReader};
 pub(crate) use queue_activity::{QueueActivity, ReportedProblems, WatchedQueues};
+pub(crate) use state::VhostState;
 pub(crate) use writer::write_plan;
 
 use std::collections::HashMap;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Instant;
 
 use tokio::sync::{mpsc, oneshot};
 use tracing::Span;
@@ -10,15 +9,12 @@ use tracing::Span;
 use super::VhostError;
 use super::moves::MoveReport;
 use super::proof::Emptiness;
-use super::queue_activity::QueueActivity;
-use super::read::KnownBroker;
+use super::state::VhostState;
 use crate::broker::{Management, ObjectNames};
-use crate::controller::broker_events::ChangeFeed;
 use crate::controller::pipeline_name::PipelineName;
 use crate::topology::changes::PipelineObjects;
-use crate::topology::effective::PolicyIndex;
-use crate::topology::observed::{BrokerFacts, Observed};
-use crate::topology::ownership::{ExistingPipelines, QueueClaim};
+use crate::topology::observed::BrokerFacts;
+use crate::topology::ownership::QueueClaim;
 use crate::topology::plan::{Move, Plan};
 
 /// The objects that are enough to declare a pipeline, on a broker with these abilities.
@@ -48,22 +44,6 @@ pub(crate) struct ObserveRequest {
     pub(super) reply: oneshot::Sender<Result<Observation, VhostError>>,
 }
 
-/// What a vhost holds.
-#[derive(Clone)]
-pub(crate) struct VhostState {
-    pub(crate) broker: KnownBroker,
-    pub(crate) observed: Observed,
-    pub(crate) policies: PolicyIndex,
-    pub(crate) activity: Arc<QueueActivity>,
-    pub(crate) existing_pipelines: Option<ExistingPipelines>,
-    /// Which users have changed something.
-    pub(crate) changes: Arc<ChangeFeed>,
-    /// The only objects that were read; `None` for all of the vhost.
-    pub(crate) only: Option<ObjectNames>,
-    /// When reading began.
-    pub(super) read: Instant,
-}
-
 /// A state of the vhost, and the turn to write to it.
 ///
 /// A worker declares the first queue of a batch when every reconciliation has used or dropped its observation. So
@@ -80,13 +60,13 @@ impl Observation {
         let (reply, answer) = oneshot::channel();
         let unused = queues.iter().filter(|queue| self.state.observed.has_never_held_messages(queue));
         let (uid, unused) = (self.turn.uid.clone(), unused.cloned().collect());
-        self.turn.send(Decision::Prove(ProofRequest { uid, queues, unused, moves, reply }));
+        self.turn.send(ReaderAnswer::Prove(ProofRequest { uid, queues, unused, moves, reply }));
         answer.await.unwrap_or_default()
     }
 
     /// What was proven of these queues no longer holds: messages may reach them in another way.
     pub(crate) fn forget_proofs(&self, queues: &[&str]) {
-        self.turn.send(Decision::ForgetProofs(queues.iter().map(|&queue| queue.to_owned()).collect()));
+        self.turn.send(ReaderAnswer::ForgetProofs(queues.iter().map(|&queue| queue.to_owned()).collect()));
     }
 
     /// Verifies quorum queues, and adds those without a leader to the state. Returns whether all have one.
@@ -158,7 +138,7 @@ pub(crate) struct EmptinessProof {
 }
 
 /// What a reconciliation does with its observation.
-pub(super) enum Decision {
+pub(super) enum ReaderAnswer {
     Prove(ProofRequest),
     ForgetProofs(Vec<String>),
     Write(WriteRequest),
@@ -171,11 +151,11 @@ struct WritePermit {
     uid: String,
     management: Management,
     vhost: String,
-    decisions: Option<mpsc::UnboundedSender<Decision>>,
+    decisions: Option<mpsc::UnboundedSender<ReaderAnswer>>,
 }
 
 impl WritePermit {
-    fn send(&self, decision: Decision) {
+    fn send(&self, decision: ReaderAnswer) {
         if let Some(decisions) = &self.decisions {
             // Fails if the worker has ended, which the answer then reports.
             let _ = decisions.send(decision);
@@ -184,14 +164,14 @@ impl WritePermit {
 
     fn write(mut self, plan: Plan, known: Option<PipelineObjects>, reply: oneshot::Sender<WriteResult>) {
         let uid = std::mem::take(&mut self.uid);
-        self.send(Decision::Write(WriteRequest { uid, plan, known, reply }));
+        self.send(ReaderAnswer::Write(WriteRequest { uid, plan, known, reply }));
         self.decisions = None;
     }
 }
 
 impl Drop for WritePermit {
     fn drop(&mut self) {
-        self.send(Decision::Done);
+        self.send(ReaderAnswer::Done);
     }
 }
 
@@ -201,7 +181,7 @@ impl ObserveRequest {
         self,
         state: Arc<VhostState>,
         (management, vhost): (&Management, &str),
-        decisions: mpsc::UnboundedSender<Decision>,
+        decisions: mpsc::UnboundedSender<ReaderAnswer>,
     ) {
         let (uid, management, vhost) = (self.reader.uid, management.clone(), vhost.to_owned());
         let turn = WritePermit { uid, management, vhost, decisions: Some(decisions) };

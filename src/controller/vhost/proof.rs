@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 
-use super::observation::VhostState;
+use super::state::VhostState;
 use crate::broker::management::IN_FLIGHT;
 use crate::broker::{AddressGuard, BrokerError, Endpoint, amqp};
 use crate::topology::observed::Observed;

@@ -5,18 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::worker::VhostWorker;
-use crate::broker::{self, BrokerError};
-use crate::topology::consumers::{ConsumerHistory, ConsumerMistake, QueueCounts, WorkQueue};
-use crate::topology::observed::Observed;
+use crate::topology::consumers::{ConsumerHistory, ConsumerMistake};
 use crate::topology::queue_troubles::{ConsumerChecks, HeldDeadLetters, QueueFindings, UnavailableQueues};
-
-/// The most work queues whose consumers are read one by one at a check.
-const MOST_SUSPECTS: usize = 16;
-
-/// How long a queue must be unavailable before it is reported. The broker reports a queue as down for
-/// up to 13 seconds when one of its nodes starts, although the others have a majority.
-const REPORT_UNAVAILABLE_AFTER: Duration = Duration::from_secs(30);
 
 /// The queues of a pipeline whose activity is watched.
 #[derive(Clone, Debug)]
@@ -50,9 +40,9 @@ pub(crate) struct ReportedProblems {
 #[derive(Debug, Default)]
 pub(crate) struct QueueActivity {
     pub(crate) seen: QueueFindings,
-    waiting: HeldDeadLetters,
+    pub(super) waiting: HeldDeadLetters,
     /// How many consumers each queue has, where the broker reports it.
-    consumers: Option<BTreeMap<String, u64>>,
+    pub(super) consumers: Option<BTreeMap<String, u64>>,
 }
 
 impl QueueActivity {
@@ -70,18 +60,18 @@ impl QueueActivity {
 /// What a worker has seen of its queues.
 #[derive(Debug)]
 pub(super) struct ActivityWatch {
-    began: Instant,
-    waiting: HeldDeadLetters,
+    pub(super) began: Instant,
+    pub(super) waiting: HeldDeadLetters,
     /// Queues without a majority.
-    unavailable: UnavailableQueues,
-    consumers: ConsumerChecks,
+    pub(super) unavailable: UnavailableQueues,
+    pub(super) consumers: ConsumerChecks,
     /// What the consumers of work queues do with their messages.
-    consumer_history: ConsumerHistory,
+    pub(super) consumer_history: ConsumerHistory,
     /// Queues that delay requeued messages, which the counts do not distinguish from pending dead letters.
-    delaying: BTreeSet<String>,
-    current: Arc<QueueActivity>,
+    pub(super) delaying: BTreeSet<String>,
+    pub(super) current: Arc<QueueActivity>,
     /// Whether nothing was read yet.
-    is_new: bool,
+    pub(super) is_new: bool,
 }
 
 impl Default for ActivityWatch {
@@ -101,7 +91,7 @@ impl Default for ActivityWatch {
 
 impl ActivityWatch {
     /// Takes over what a status reports, which may be older than this operator.
-    fn restore(&mut self, reported: &ReportedProblems) {
+    pub(super) fn restore(&mut self, reported: &ReportedProblems) {
         if let Some((queue, mistake)) = &reported.consumers {
             self.consumer_history.restore(queue, *mistake);
         }
@@ -127,200 +117,5 @@ impl ActivityWatch {
     /// Whether a verdict on consumers was not reported yet.
     pub(super) fn has_new_verdicts(&self) -> bool {
         self.consumer_history.verdicts() != self.current.seen.verdicts
-    }
-}
-
-/// What a poll reads of queues, in addition to the objects of the vhost.
-pub(super) struct ActivityReading {
-    pipelines: Vec<WatchedQueues>,
-    consumers: Result<broker::VhostConsumers, BrokerError>,
-    /// Missing in the first read, which a start waits for: consumers are evaluated by what changes between two reads.
-    counts: Option<Result<BTreeMap<String, QueueCounts>, BrokerError>>,
-}
-
-impl VhostWorker {
-    fn watched_queues(&self) -> Vec<WatchedQueues> {
-        let members = self.shared.members_of(&self.key).into_iter();
-        members.filter_map(|(_, name)| self.shared.worker_context.pipelines.watched_queues(&name)).collect()
-    }
-
-    /// Reads who consumes, and how much.
-    pub(super) async fn read_activity(&self) -> ActivityReading {
-        let pipelines = self.watched_queues();
-        let consumers = async {
-            match pipelines.iter().any(|queues| queues.has_tiers) {
-                true => self.management.consumers(&self.key.vhost).await,
-                false => Ok(broker::VhostConsumers::default()),
-            }
-        };
-        let counts = async {
-            match self.activity.is_new() {
-                true => None,
-                false => Some(self.management.queue_counts(&self.key.vhost).await),
-            }
-        };
-        let (consumers, counts) = futures::join!(consumers, counts);
-        ActivityReading { pipelines, consumers, counts }
-    }
-
-    /// Updates the queues' activity from a read of the vhost. Values that can't be read are kept.
-    pub(super) async fn update_activity(&mut self, observed: &Observed, reading: ActivityReading) {
-        let ActivityReading { pipelines, consumers, counts } = reading;
-        // Before moves that have ended since are forgotten: their consumers were there.
-        let consumers = self.update_consumers(consumers);
-        self.moves.collect_ended();
-        let slows_requeues = self.broker.as_ref().is_some_and(|broker| broker.facts.has_delayed_retry());
-        let delaying =
-            pipelines.iter().filter(|queues| queues.is_native || (slows_requeues && queues.is_shared));
-        self.activity.delaying = delaying.map(|queues| queues.work_queue.clone()).collect();
-        let totals = observed.queues.iter();
-        let waiting = totals.filter_map(|(name, queue)| Some((name.clone(), queue.totals.waiting()?)));
-        self.update_waiting(waiting.collect()).await;
-        let now = self.activity.began.elapsed();
-        self.activity.unavailable.update(now, observed.unavailable.iter().cloned());
-        if self.activity.is_new() {
-            let members = self.shared.members_of(&self.key).into_iter();
-            let reported =
-                members.filter_map(|(_, name)| self.shared.worker_context.pipelines.reported_problems(&name));
-            reported.for_each(|reported| self.activity.restore(&reported));
-        }
-        if let Some(counts) = counts {
-            self.observe_consumers(&pipelines, counts).await;
-        }
-        let now = self.activity.began.elapsed();
-        let seen = QueueFindings {
-            consumers: consumers.users,
-            stuck: self.activity.waiting.stuck(now, self.shared.worker_context.settings.stuck_after),
-            unavailable: self.activity.unavailable.longer_than(now, REPORT_UNAVAILABLE_AFTER),
-            verdicts: self.activity.consumer_history.verdicts(),
-        };
-        let waiting = self.activity.waiting.clone();
-        self.activity.current = Arc::new(QueueActivity { seen, waiting, consumers: consumers.counts });
-        self.activity.is_new = false;
-    }
-
-    /// Who consumes from each queue, and how many consumers it has.
-    fn update_consumers(
-        &mut self,
-        consumers: Result<broker::VhostConsumers, BrokerError>,
-    ) -> broker::VhostConsumers {
-        match consumers {
-            Ok(broker::VhostConsumers { mut users, counts }) => {
-                // A move consumes what it moves.
-                users.retain(|queue, _| !self.moves.consumes_from(queue));
-                broker::VhostConsumers { users: self.activity.consumers.update(users), counts }
-            }
-            Err(error) => {
-                log_unread(&error);
-                let known = &self.activity.current;
-                broker::VhostConsumers {
-                    users: known.seen.consumers.clone(),
-                    counts: known.consumers.clone(),
-                }
-            }
-        }
-    }
-
-    /// Checks once more dead letters that wait, and suspicious consumers.
-    pub(super) async fn recheck_activity(&mut self) {
-        if self.activity.consumer_history.is_suspicious() {
-            let counts = self.management.queue_counts(&self.key.vhost).await;
-            self.observe_consumers(&self.watched_queues(), counts).await;
-        }
-        if self.activity.waiting.is_empty() {
-            return;
-        }
-        match self.management.waiting(&self.key.vhost).await {
-            Ok(counts) => self.update_waiting(counts).await,
-            Err(error) => log_unread(&error),
-        }
-    }
-
-    /// Finds out what the consumers of the work queues do.
-    async fn observe_consumers(
-        &mut self,
-        pipelines: &[WatchedQueues],
-        counts: Result<BTreeMap<String, QueueCounts>, BrokerError>,
-    ) {
-        let vhost = &self.key.vhost;
-        let counts = match counts {
-            Ok(counts) => counts,
-            Err(error) => return log_unread(&error),
-        };
-        let queues: BTreeMap<String, WorkQueue> =
-            pipelines.iter().filter_map(|pipeline| work_queue(pipeline, &counts)).collect();
-        let mut consumers = BTreeMap::new();
-        for queue in self.activity.consumer_history.suspects(&queues).into_iter().take(MOST_SUSPECTS) {
-            match self.management.consumers_of(vhost, &queue).await {
-                Ok(found) => drop(consumers.insert(queue, found.unwrap_or_default())),
-                Err(error) => return log_unread(&error),
-            }
-        }
-        self.activity.consumer_history.observe(self.activity.began.elapsed(), &queues, &consumers);
-    }
-
-    async fn update_waiting(&mut self, mut counts: BTreeMap<String, i64>) {
-        counts.retain(|_, count| *count > 0);
-        if counts.keys().any(|name| self.activity.delaying.contains(name)) {
-            match self.management.delayed(&self.key.vhost).await {
-                Ok(delayed) => without_delayed(&mut counts, &self.activity.delaying, &delayed),
-                Err(error) => return log_unread(&error),
-            }
-        }
-        self.activity.waiting.update(self.activity.began.elapsed(), counts);
-    }
-}
-
-/// The work queue of a pipeline, if it exists.
-fn work_queue(
-    watched: &WatchedQueues,
-    counts: &BTreeMap<String, QueueCounts>,
-) -> Option<(String, WorkQueue)> {
-    if !watched.has_status {
-        return None;
-    }
-    let retrying = watched.retry_queues.iter().filter_map(|queue| counts.get(queue));
-    let queue = WorkQueue {
-        counts: *counts.get(&watched.work_queue)?,
-        retrying: retrying.map(|counts| counts.messages).sum(),
-        delays: watched.delays.clone(),
-        is_native: watched.is_native,
-        is_quorum: watched.is_quorum,
-    };
-    Some((watched.work_queue.clone(), queue))
-}
-
-/// Subtracts delayed messages; if the broker does not report their number, the result is unknown.
-fn without_delayed(
-    counts: &mut BTreeMap<String, i64>,
-    delaying: &BTreeSet<String>,
-    delayed: &BTreeMap<String, i64>,
-) {
-    for name in delaying {
-        let left = counts.get(name).zip(delayed.get(name)).map(|(count, delayed)| count - delayed);
-        match left {
-            Some(left) => drop(counts.insert(name.clone(), left)),
-            None => drop(counts.remove(name)),
-        }
-    }
-}
-
-fn log_unread(error: &BrokerError) {
-    tracing::info!(%error, "what queues do can't be read");
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn delayed_retries_are_no_dead_letters() {
-        let table = |pairs: &[(&str, i64)]| -> BTreeMap<String, i64> {
-            pairs.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect()
-        };
-        let mut counts = table(&[("native", 9), ("unknown", 3), ("all", 4), ("orders", 5)]);
-        let delaying = ["native", "unknown", "all", "quiet"].map(str::to_owned).into();
-        without_delayed(&mut counts, &delaying, &table(&[("native", 7), ("all", 4), ("orders", 5)]));
-        assert_eq!(counts, table(&[("native", 2), ("all", 0), ("orders", 5)]));
     }
 }

@@ -7,8 +7,9 @@
 
 use std::time::{Duration, Instant};
 
-use super::observation::{ObserveRequest, VhostState};
-use super::poll::PolledRead;
+use super::observation::ObserveRequest;
+use super::polled::PolledRead;
+use super::state::{KnownBroker, VhostState};
 use super::worker::VhostWorker;
 use super::{SharedByWorkers, VhostError};
 use crate::broker::{BrokerError, ObjectNames};
@@ -24,15 +25,6 @@ const MANY: usize = 30;
 
 /// How far apart the two reads are that must agree on a missing vhost.
 const VHOST_RECHECK: Duration = Duration::from_secs(2);
-
-/// A broker that has identified itself.
-#[derive(Clone, Debug)]
-pub(crate) struct KnownBroker {
-    pub(crate) facts: BrokerFacts,
-    pub(crate) id: Option<String>,
-    pub(crate) has_statistics: bool,
-    read: Instant,
-}
 
 impl VhostWorker {
     /// Reads what these requests need. If that fails, all of them are answered.

@@ -9,10 +9,10 @@ use tokio::time::{Instant, sleep_until};
 
 use super::moves::Moves;
 use super::observation::ObserveRequest;
-use super::poll::{PolledRead, PolledVhost};
+use super::polled::{PolledRead, PolledVhost};
 use super::proof::Proofs;
 use super::queue_activity::ActivityWatch;
-use super::read::KnownBroker;
+use super::state::KnownBroker;
 use super::{SharedByWorkers, VhostWorkerContext, WorkerKey};
 use crate::broker::{Endpoint, Management};
 use crate::controller::backoff::jittered;

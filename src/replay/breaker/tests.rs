@@ -17,8 +17,8 @@ fn guard() -> RunGuard {
 }
 
 /// A check of a queue of 1,000 messages, of which `moved` were moved and `back` returned.
-fn look(moved: u64, back: u64, held: u64, second: u64) -> OriginQueueCheck {
-    OriginQueueCheck {
+fn look(moved: u64, back: u64, held: u64, second: u64) -> DepthCheck {
+    DepthCheck {
         ready: 1_000 - moved - held + back,
         held,
         expected: 1_000 - moved,
@@ -74,7 +74,7 @@ fn what_arrives_anyhow_does_not_count() {
 fn messages_that_are_under_way_to_us_are_no_returns_when_they_are_seen() {
     let mut breaker = started(0.0);
     // 54 were delivered and not processed yet: neither ready nor held.
-    breaker.record_check(OriginQueueCheck { ready: 846, held: 50, ..look(50, 0, 0, 1) });
+    breaker.record_check(DepthCheck { ready: 846, held: 50, ..look(50, 0, 0, 1) });
     breaker.record_check(look(100, 0, 100, 2));
     assert_eq!(breaker.returns(50), 0);
 }
@@ -84,8 +84,7 @@ fn a_new_pass_keeps_what_came_back_before() {
     let mut breaker = started(0.0);
     breaker.record_check(look(20, 8, 0, 1));
     breaker.begin_pass(20, Duration::from_secs(2));
-    let in_pass =
-        OriginQueueCheck { ready: 980, held: 0, expected: 978, moved: 30, time: Duration::from_secs(3) };
+    let in_pass = DepthCheck { ready: 980, held: 0, expected: 978, moved: 30, time: Duration::from_secs(3) };
     breaker.record_check(in_pass);
     assert_eq!(breaker.returns(50), 10);
     breaker.forget();

@@ -2,198 +2,199 @@
 
 use std::time::Duration;
 
-use super::super::outcome::{Checkpoint, RunEnd};
-use super::super::run::{KeptReason, Limits, ReplayControls, RunFence};
+use crate::replay::outcome::{Checkpoint, RunEnd};
+use crate::replay::run::{KeptReason, Limits, ReplayControls, RunFence};
 
-/// A message that was read, until it is settled or returned.
+/// Identifies a message from its delivery until it is acknowledged or requeued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Tag {
-    /// Which opening of the origin queue it belongs to; events of earlier ones are ignored.
+    /// The pass that has read it. Events of earlier passes are ignored.
     pub pass: u32,
     /// The channel that it was read on.
     pub channel: u16,
-    /// Its delivery tag there; each is one more than the one before.
+    /// Its delivery tag on that channel.
     pub number: u64,
 }
 
-/// The number of an order, by which its answer is known. Answers to orders that do not
-/// matter any more are ignored.
+/// Matches an answer with its command. Answers to outdated commands are ignored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CommandNumber(pub u64);
 
-/// A decision without the message.
+/// The classifier's decision, without the content of the message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum PublishOutcome {
-    /// Publish it; the flag selects the queue for messages replayed too often.
+pub enum MessageAction {
+    /// Publish it.
     Publish {
-        /// Whether it goes to the queue for those replayed too often.
+        /// Whether it goes to the queue for messages that were replayed too often.
         over_limit: bool,
     },
     /// Record it and delete it.
     Discard,
-    /// Leave it where it is.
+    /// Leave it in the queue.
     Leave {
-        /// Why.
+        /// The reason.
         why: KeptReason,
-        /// The message id for the status, where the message is named there.
+        /// The message id, if the status lists the message.
         name: Option<String>,
     },
 }
 
-/// What the engine works with from the start.
+/// The initial state of the engine.
 #[derive(Clone, Debug)]
 pub struct Setup {
     /// The limits of the run.
     pub limits: Limits,
-    /// Pace, guard and holds at the start.
-    pub orders: ReplayControls,
+    /// Pace, guard and pause at the start.
+    pub controls: ReplayControls,
     /// The checkpoint of an earlier worker.
     pub checkpoint: Option<Checkpoint>,
-    /// The ready messages when the run was planned: together with the fence this gives the usual arrival rate.
+    /// The ready messages when the run was planned. With the fence this gives the usual arrival rate.
     pub planned: Option<RunFence>,
 }
 
 /// What the driver reports.
 #[derive(Clone, Debug, PartialEq)]
 pub enum EngineEvent {
-    /// The origin queue can be read, and so many are ready; this run holds no unacknowledged messages.
+    /// The run has the lock on the replayed queue, and holds no messages.
     Opened {
-        /// Messages ready.
+        /// Ready messages.
         ready: u64,
     },
+    /// An attempt to open the queue has failed for this reason.
+    OpenFailed(String),
     /// A message was read and classified.
     Read {
-        /// Which.
+        /// The message.
         tag: Tag,
-        /// How much it takes on the wire, about.
+        /// Its approximate size.
         bytes: u64,
-        /// What is to become of it.
-        decision: PublishOutcome,
+        /// What to do with it.
+        decision: MessageAction,
     },
-    /// The consumer is cancelled, and whatever it still brought was reported.
+    /// The consumer is cancelled, and all its deliveries were reported.
     Cancelled,
-    /// The target's broker has it for sure.
+    /// The broker has confirmed the publish.
     Confirmed(Tag),
-    /// It was routed nowhere.
-    Returned(Tag),
-    /// The target's broker refused it.
+    /// The broker has routed the publish to no queue.
+    Unroutable(Tag),
+    /// The broker has refused the publish with a nack.
     Refused(Tag),
-    /// The records of this order are written.
+    /// The audit records are written.
     Recorded(CommandNumber),
-    /// They are not, with the reason in words.
+    /// The audit records are not written, for this reason.
     RecordFailed(CommandNumber, String),
-    /// The broker has every acknowledgement and return ordered before this flush.
+    /// The broker has processed every acknowledgement and requeue before this flush.
     Flushed(CommandNumber),
-    /// The checkpoint of this order is kept.
+    /// The checkpoint is saved.
     Checkpointed(CommandNumber),
-    /// It is not, with the reason in words.
+    /// The checkpoint is not saved, for this reason.
     CheckpointFailed(CommandNumber, String),
-    /// What a check showed.
+    /// The answer to [`EngineCommand::CheckQueues`].
     QueuesChecked {
-        /// Which check.
-        order: CommandNumber,
-        /// Messages ready in the origin queue.
+        /// The command.
+        number: CommandNumber,
+        /// Ready messages in the replayed queue.
         ready: u64,
-        /// The target, where it is one queue.
+        /// The target, if it is one known queue.
         target: Option<TargetQueueState>,
     },
-    /// The messages of this run that are in the origin queue again are counted.
-    ReturnsCounted(CommandNumber, Counted),
-    /// The broker takes no publishes for now.
+    /// The answer to [`EngineCommand::CountReturns`].
+    ReturnsCounted(CommandNumber, ReturnCount),
+    /// The broker has blocked the publishing connection.
     Blocked,
-    /// It takes them again.
+    /// The broker accepts publishes again.
     Unblocked,
-    /// A connection, a channel or the consumer is gone; the driver has closed the rest, so
-    /// that everything unacknowledged is back in the origin queue.
+    /// A connection, a channel or the consumer has ended. The driver has closed the rest, so that the broker has
+    /// requeued all unacknowledged messages.
     Lost,
-    /// As [`EngineEvent::Lost`], because the broker takes no publishes to the target, now or later,
-    /// with the reason in words.
+    /// As [`EngineEvent::Lost`], for a reason that another connection can't remove.
     Failed(String),
-    /// Pace, guard or holds changed.
-    Ordered(ReplayControls),
-    /// The worker is to stop: settle, and leave the rest to another.
+    /// Pace, guard or pause have changed.
+    ControlsChanged(ReplayControls),
+    /// The worker must settle its messages and stop. Another worker continues the run.
     Stop,
     /// Time has passed.
     Tick,
 }
 
-/// The result of a count of returned messages.
+/// How many messages of the run have failed again and are in the replayed queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Counted {
-    /// So many of this run are in the origin queue again.
+pub enum ReturnCount {
+    /// The exact number.
     Returned(u64),
-    /// The queue holds more messages than the run may read. Every new dead letter counts as returned.
+    /// The queue can't be read to its end. Every new dead letter counts as returned.
     TooMany,
-    /// The connection was lost meanwhile.
+    /// The connection was lost during the count.
     Lost,
 }
 
-/// What a passive declaration shows of the target.
+/// The result of a passive declaration of the target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TargetQueueState {
-    /// Messages ready there.
+    /// Its ready messages.
     pub ready: u64,
     /// Its consumers.
     pub consumers: u64,
 }
 
-/// What the driver is to do, in this order.
+/// What the driver must do. It carries out commands in their order.
 #[derive(Clone, Debug, PartialEq)]
 pub enum EngineCommand {
-    /// Connect, take the lock, and count the ready messages.
+    /// Connect if necessary, take the lock, and count the ready messages.
     Open {
-        /// So many should be ready, once the broker has taken back what was held before.
+        /// The ready messages to wait for, while the broker requeues held ones.
         expected: u64,
     },
-    /// Consume on this new channel, after cancelling the previous consumer, whose deliveries remain unacknowledged.
+    /// Cancel the previous consumer, whose deliveries stay unacknowledged, and consume on a new channel.
     Consume {
-        /// The pass that messages read from now on belong to.
+        /// The pass that the deliveries belong to.
         pass: u32,
-        /// The channel.
+        /// The new channel.
         channel: u16,
-        /// How many unacknowledged messages this consumer may have.
+        /// The consumer's prefetch.
         prefetch: u16,
     },
     /// Cancel the consumer.
     Cancel,
-    /// Publish it, mandatory and with a confirm.
+    /// Publish the message, mandatory and with a confirm.
     Publish(Tag),
-    /// Write the records of these.
+    /// Write the audit records of these messages.
     Record(CommandNumber, Vec<Tag>),
-    /// Its content is not needed any more.
+    /// Drop the content of the message from memory.
     Forget(Tag),
-    /// Acknowledge on the origin queue.
+    /// Acknowledge on the replayed queue.
     Ack {
         /// The channel.
         channel: u16,
         /// The delivery tag.
         number: u64,
-        /// Whether all below are meant too.
+        /// Whether lower delivery tags are acknowledged too.
         multiple: bool,
     },
-    /// Return to the origin queue everything unacknowledged of this channel, before what is
-    /// returned next.
-    Return {
+    /// Requeue all unacknowledged messages of a channel, in front of those that are requeued next.
+    Requeue {
         /// The channel.
         channel: u16,
-        /// How many messages that are.
+        /// The number of its messages.
         messages: u64,
     },
-    /// Make sure that the broker has what was acknowledged and returned.
+    /// Wait until the broker has processed all earlier acknowledgements and requeues.
     Flush(CommandNumber),
-    /// Keep this, after those ordered before.
+    /// Save this checkpoint, after the earlier ones.
     Checkpoint(CommandNumber, Checkpoint),
-    /// Count the origin queue and the target.
+    /// Count the ready messages of the replayed queue and of the target.
     CheckQueues(CommandNumber),
-    /// Count the messages of this run that are in the origin queue again.
+    /// Scan the replayed queue for messages of this run that have failed again.
     CountReturns(CommandNumber),
-    /// Close both connections at once, whatever is under way.
+    /// Release the lock, so that others can read the queue. The connections stay open.
+    Unlock,
+    /// Close both connections immediately.
     Close,
-    /// It is over; nothing is unacknowledged.
+    /// The worker's part is over, and no message is unacknowledged.
     End(RunEnd),
 }
 
-/// Milliseconds of a moment that counts from 1970.
+/// Milliseconds of a time that counts from 1970.
 pub(super) fn millis(moment: Duration) -> u64 {
     u64::try_from(moment.as_millis()).unwrap_or(u64::MAX)
 }

@@ -6,74 +6,67 @@
 //! requeued messages are being read again puts the read ones behind the others, so that a later message, read
 //! ahead, may end up in front.
 
-use std::cmp::min;
-
-use super::pass::Pass;
-
-/// What is known of the place of the fence. Every number errs towards more.
+/// What is known about the position of the fence. Every number is an upper bound, except `certain`.
 #[derive(Debug, Default)]
 pub(super) struct FenceEstimate {
-    /// Messages that may be gone from the origin queue without being counted.
-    doubt: u64,
-    /// Whether later messages may be at any position.
-    scattered: bool,
-    /// The most messages that a pass has read and did not take up.
+    /// Messages that may have left the queue without being counted.
+    uncounted: u64,
+    /// Whether newer messages may be at any position.
+    is_reordered: bool,
+    /// The maximum number of messages that a pass has received beyond its limit.
     read_ahead: u64,
     /// Messages that were certainly before the fence when this pass began.
     certain: u64,
-    /// Later messages that this pass may still move.
-    possible: u64,
+    /// Newer messages that this pass may still move.
+    newer: u64,
 }
 
 impl FenceEstimate {
-    /// After a crash: it is unknown how often connections were lost before it.
-    pub(super) fn after_crash(doubt: u64) -> Self {
-        Self { doubt, scattered: true, read_ahead: u64::from(u16::MAX), ..Self::default() }
+    /// After a crash it is unknown how often connections were lost before.
+    pub(super) fn after_crash(uncounted: u64) -> Self {
+        Self { uncounted, is_reordered: true, read_ahead: u64::from(u16::MAX), ..Self::default() }
     }
 
-    /// A pass begins, with so many messages in the queue and so many not counted as moved.
-    pub(super) fn begin_pass(&mut self, ready: u64, left: u64) {
-        self.certain = self.surely(left);
-        let astray = if self.scattered { self.read_ahead } else { 0 };
-        self.possible = min(ready.saturating_sub(self.certain), self.doubt + astray);
+    /// `remaining` messages before the fence are not counted as moved.
+    pub(super) fn begin_pass(&mut self, ready: u64, remaining: u64) {
+        self.certain = self.without_uncounted(remaining);
+        let displaced = if self.is_reordered { self.read_ahead } else { 0 };
+        self.newer = ready.saturating_sub(self.certain).min(self.uncounted + displaced);
     }
 
-    /// How many of those left are surely there.
-    pub(super) fn surely(&self, left: u64) -> u64 {
-        left.saturating_sub(self.doubt)
+    pub(super) fn uncounted(&self) -> u64 {
+        self.uncounted
     }
 
-    /// Whether the message read as this one of the pass may be a later one.
-    pub(super) fn may_hold(&self, place: u64) -> bool {
-        self.scattered || place > self.certain
+    pub(super) fn without_uncounted(&self, messages: u64) -> u64 {
+        messages.saturating_sub(self.uncounted)
     }
 
-    /// How many of the moved ones that may be later ones can be.
-    pub(super) fn moved(&mut self, maybe_later: u64) -> u64 {
-        let later = min(maybe_later, self.possible);
-        self.possible -= later;
-        later
+    /// Whether the message at this position of the pass may have arrived after the fence.
+    pub(super) fn may_be_newer(&self, position: u64) -> bool {
+        self.is_reordered || position > self.certain
     }
 
-    /// The most later messages among the next so many that move.
-    pub(super) fn among(&self, next: u64) -> u64 {
-        min(next, self.possible)
+    /// The maximum number of newer messages among the next ones that move.
+    pub(super) fn newer_among(&self, next: u64) -> u64 {
+        next.min(self.newer)
     }
 
-    /// Messages that may have moved with a checkpoint that was never corrected.
-    pub(super) fn may_have_moved(&self, allowed: u64) -> u64 {
-        self.doubt + allowed
+    /// Records that possibly newer messages have moved, and returns how many of them can be newer.
+    pub(super) fn take_newer(&mut self, moved: u64) -> u64 {
+        let newer = self.newer_among(moved);
+        self.newer -= newer;
+        newer
     }
 
-    /// Records an interrupted pass. `back` is the number of messages requeued before it.
-    pub(super) fn cut_off(&mut self, pass: &Pass, back: u64, uncounted: u64) {
-        self.doubt += uncounted;
-        self.read_ahead = self.read_ahead.max(pass.taken - pass.read);
-        self.scattered |= pass.is_cut_in_disorder(back);
+    /// Records the end of a pass that has received `read_ahead` messages beyond its limit.
+    pub(super) fn end_pass(&mut self, read_ahead: u64) {
+        self.read_ahead = self.read_ahead.max(read_ahead);
     }
 
-    /// A pass has returned what it held, in order.
-    pub(super) fn returned(&mut self, pass: &Pass) {
-        self.read_ahead = self.read_ahead.max(pass.taken - pass.read);
+    /// Records a lost connection, with the acknowledgements that may have been lost with it.
+    pub(super) fn on_connection_lost(&mut self, uncounted: u64, is_reordered: bool) {
+        self.uncounted += uncounted;
+        self.is_reordered |= is_reordered;
     }
 }

@@ -1,14 +1,13 @@
-//! Every unacknowledged message of a pass, and how to settle them in as few words as possible.
+//! The state of each unacknowledged message of a pass, and the fewest acknowledgements that settle them.
 
 use std::collections::VecDeque;
 
 use super::event::{EngineCommand, Tag};
 
-/// The most single acknowledgements sent at once. A quorum queue's channel passes on 32 commands and
-/// keeps what comes above until some of them are carried out; what it keeps is lost with it.
-const SINGLES: usize = 16;
+/// A channel sends 32 commands to a quorum queue and buffers further ones. Buffered acknowledgements are lost if the
+/// channel closes, so one flush must stay below that number.
+const MAX_SINGLE_ACKS: usize = 16;
 
-/// Where a message is on its way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MessageState {
     /// Selected, and not published yet.
@@ -19,10 +18,9 @@ pub(super) enum MessageState {
     Confirmed,
     /// Recorded, and not acknowledged yet.
     Recorded,
-    /// To be returned at the end.
+    /// Stays unacknowledged until the pass requeues it.
     Held,
-    /// Acknowledged.
-    Gone,
+    Acknowledged,
 }
 
 /// A message's state and what it counts as.
@@ -34,22 +32,22 @@ pub(super) struct LedgerSlot {
     /// It needs no publish.
     pub(super) discard: bool,
     /// It may be behind the fence.
-    pub(super) beyond: bool,
+    pub(super) may_be_newer: bool,
 }
 
 impl LedgerSlot {
     pub(super) fn new(state: MessageState) -> Self {
-        Self { state, over_limit: false, discard: false, beyond: false }
+        Self { state, over_limit: false, discard: false, may_be_newer: false }
     }
 }
 
 #[derive(Debug, Default)]
-struct Channel {
+struct LedgerChannel {
     /// The delivery tag of the first slot.
     first: u64,
     slots: VecDeque<LedgerSlot>,
     unacked: u64,
-    /// Recorded ones that wait for those below.
+    /// Delivery tags that are recorded and not yet acknowledged.
     recorded: Vec<u64>,
 }
 
@@ -58,7 +56,7 @@ struct Channel {
 pub(super) struct AcknowledgedMessages {
     pub(super) replayed: u64,
     pub(super) quarantined: u64,
-    pub(super) beyond: u64,
+    pub(super) may_be_newer: u64,
 }
 
 impl AcknowledgedMessages {
@@ -70,7 +68,7 @@ impl AcknowledgedMessages {
 /// The unacknowledged messages of one pass.
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
-    channels: Vec<Channel>,
+    channels: Vec<LedgerChannel>,
     unacked: u64,
 }
 
@@ -79,7 +77,7 @@ impl Ledger {
     pub(super) fn insert(&mut self, tag: Tag, slot: LedgerSlot) {
         let index = usize::from(tag.channel);
         while self.channels.len() <= index {
-            self.channels.push(Channel { first: 1, ..Channel::default() });
+            self.channels.push(LedgerChannel { first: 1, ..LedgerChannel::default() });
         }
         self.channels[index].slots.push_back(slot);
         self.channels[index].unacked += 1;
@@ -111,8 +109,7 @@ impl Ledger {
         self.channels.get(usize::from(channel)).map_or(0, |channel| channel.unacked)
     }
 
-    /// Forgets the messages of a channel one by one: all that it will ever bring is held. Their
-    /// number is enough to return them.
+    /// Drops the slots of a channel whose messages are all held. Their number suffices to requeue them.
     pub(super) fn seal(&mut self, channel: u16) {
         if let Some(channel) = self.channels.get_mut(usize::from(channel)) {
             channel.slots = VecDeque::new();
@@ -135,7 +132,7 @@ impl Ledger {
     /// in flight wait for it, and only a few single acknowledgements are sent at once.
     pub(super) fn acks(&mut self, commands: &mut Vec<EngineCommand>) -> AcknowledgedMessages {
         let mut acked = AcknowledgedMessages::default();
-        let mut singles = SINGLES;
+        let mut singles = MAX_SINGLE_ACKS;
         for (index, channel) in (0u16..).zip(&mut self.channels) {
             let count = acked.total();
             channel.acks(index, &mut singles, &mut acked, commands);
@@ -145,16 +142,16 @@ impl Ledger {
         acked
     }
 
-    /// Returns of everything unacknowledged, ascending.
-    pub(super) fn returns(&self) -> Vec<EngineCommand> {
+    /// The commands that requeue all unacknowledged messages in their order.
+    pub(super) fn requeue_commands(&self) -> Vec<EngineCommand> {
         let channels = (0u16..).zip(&self.channels);
         let counted = channels.map(|(channel, slots)| (channel, slots.unacked));
         let held = counted.filter(|(_, messages)| *messages > 0);
-        held.map(|(channel, messages)| EngineCommand::Return { channel, messages }).collect()
+        held.map(|(channel, messages)| EngineCommand::Requeue { channel, messages }).collect()
     }
 }
 
-impl Channel {
+impl LedgerChannel {
     fn acks(
         &mut self,
         index: u16,
@@ -172,7 +169,7 @@ impl Channel {
                     count(slot, acked);
                     prefix = Some(self.first);
                 }
-                MessageState::Gone => {}
+                MessageState::Acknowledged => {}
                 _ => break,
             }
             self.slots.pop_front();
@@ -191,7 +188,7 @@ impl Channel {
                 let slot = usize::try_from(number - first).ok().and_then(|at| self.slots.get_mut(at));
                 if let Some(slot) = slot {
                     count(*slot, acked);
-                    slot.state = MessageState::Gone;
+                    slot.state = MessageState::Acknowledged;
                     commands.push(EngineCommand::Ack { channel: index, number, multiple: false });
                 }
             }
@@ -205,5 +202,5 @@ fn count(slot: LedgerSlot, acked: &mut AcknowledgedMessages) {
     } else {
         acked.replayed += 1;
     }
-    acked.beyond += u64::from(slot.beyond);
+    acked.may_be_newer += u64::from(slot.may_be_newer);
 }

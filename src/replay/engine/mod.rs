@@ -1,296 +1,584 @@
-//! The state machine of a run: what to read, publish, record and settle, and when.
+//! The state machine of a run: what to read, publish, record and acknowledge, and when.
 //!
-//! It receives events ([`EngineEvent`]) and returns commands ([`EngineCommand`]); it knows tags, outcomes
-//! and counts, never a message. A run is a series of *passes*: each opens the origin queue, reads
-//! up to the fence, and ends with nothing unacknowledged, because the run is over, is held, or
-//! lost a connection.
+//! It receives events ([`EngineEvent`]) and returns commands ([`EngineCommand`]). It knows tags and counts, never the
+//! content of a message. A run is a series of *passes*: each takes the lock, reads up to the fence, and ends without
+//! unacknowledged messages, because the run is over, is paused, or has lost a connection.
 //!
-//! Guarantees, whatever the order of events:
-//! - a message is acknowledged only after its clean confirm and its record;
-//! - at most `window` messages are published and not surely settled, so that a crash doubles
-//!   at most so many, and `duplicates_possible` counts them;
-//! - what was not acknowledged is returned ascending, once the consumer is cancelled. Each
-//!   consumer has a channel of its own, which is what the broker returns in one piece;
-//! - what a crash leaves unknown is at most what the last checkpoint allowed: a batch, or two
-//!   seconds' worth where batches are shorter. So far may the next worker read beyond the
-//!   fence, and `beyond_fence` is at least what it moved there.
+//! [`Engine`] owns the phase and connects the parts. No part knows the engine.
+//!
+//! Guarantees, in whatever order events arrive:
+//! - A message is acknowledged only after its confirm and its audit record.
+//! - At most `window` messages are published and not settled. A crash duplicates at most these, and
+//!   `duplicates_possible` counts them.
+//! - Unacknowledged messages are requeued in their order, channel by channel, after the consumer is cancelled.
+//! - A crash leaves at most the allowance of the last checkpoint uncounted: a batch, or two seconds of the rate. The
+//!   next worker may read as many messages beyond the fence, and `beyond_fence` is an upper bound for those it moves.
 
-mod canary;
 mod checkpoints;
 mod event;
 mod fence_estimate;
 mod flow;
+mod guard;
 mod ledger;
+mod outbox;
 mod pass;
 mod phase;
 mod prefetch;
+mod progress;
 mod queue_checks;
 mod retry;
-mod returns;
 
 pub use event::{
-    CommandNumber, Counted, EngineCommand, EngineEvent, PublishOutcome, Setup, Tag, TargetQueueState,
+    CommandNumber, EngineCommand, EngineEvent, MessageAction, ReturnCount, Setup, Tag, TargetQueueState,
 };
+pub use flow::CONFIRM_TIMEOUT;
 
 use std::time::Duration;
 
-use self::canary::CanaryTest;
 use self::checkpoints::Checkpoints;
-use self::fence_estimate::FenceEstimate;
+use self::event::millis;
 use self::flow::Flow;
-use self::ledger::Ledger;
-use self::pass::Pass;
-use self::phase::EnginePhase;
+use self::guard::{CountVerdict, GuardDemand, ReturnGuard};
+use self::outbox::Outbox;
+use self::pass::{ConsumerState, Pass};
+use self::phase::{AfterPass, EnginePhase};
+use self::progress::RunProgress;
 use self::queue_checks::QueueChecks;
-use self::returns::Returns;
-use super::breaker::CircuitBreaker;
-use super::outcome::{Activity, Checkpoint, Counts};
+use self::retry::RetryBackoff;
+use super::breaker::DepthCheck;
+use super::outcome::{Activity, Counts, ReplayOutcome, RunEnd};
 use super::rate::{RateLimit, RateMeter};
-use super::run::{Limits, ReplayControls, RunFence};
+use super::run::{ReplayControls, RunFence};
 
-/// How long a confirm may take, and how long a pass may take to settle.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+/// How long a run holds its messages while it waits for the target. Then it requeues them and releases the queue.
+const MAX_HOLD_FOR_TARGET: Duration = Duration::from_secs(10);
 
-/// One run, or one worker's part of it.
+/// One worker's part of a run.
 #[derive(Debug)]
 pub struct Engine {
-    limits: Limits,
-    orders: ReplayControls,
+    controls: ReplayControls,
     planned: Option<RunFence>,
-    fence: Option<RunFence>,
-    counts: Counts,
-    /// When the first message moved, in milliseconds since 1970.
-    started: Option<u64>,
-    /// When this worker began.
-    began: Duration,
-    fence_estimate: FenceEstimate,
-    /// Whether this worker continues a run, and has found no message from before the fence so far.
-    may_be_purged: bool,
-    /// Messages that the pass before returned: they are served first.
-    back: u64,
     phase: EnginePhase,
-    stop: bool,
-    /// Whether the connection was lost and is not open again.
-    reconnects: bool,
-    /// Whether the next pass continues with the one before, as nothing but time ended that.
-    renews: bool,
+    flags: EngineFlags,
+    progress: RunProgress,
     pass: Pass,
-    ledger: Ledger,
     flow: Flow,
     checkpoints: Checkpoints,
+    checks: QueueChecks,
+    guard: ReturnGuard,
     rate: RateLimit,
     meter: RateMeter,
-    breaker: CircuitBreaker,
-    queue_checks: QueueChecks,
-    canary: CanaryTest,
-    /// Tests that failed in a row.
-    failed_tests: u32,
-    returns: Returns,
-    orders_given: u64,
-    wake: Option<Duration>,
-    out: Vec<EngineCommand>,
+    outbox: Outbox,
+}
+
+#[derive(Debug, Default)]
+struct EngineFlags {
+    is_stopping: bool,
+    /// Why the queue is not open.
+    connection_problem: Option<String>,
+    has_lock: bool,
+    /// Whether the next pass continues at the current step of the ramp.
+    keeps_rate: bool,
 }
 
 impl Engine {
-    /// A run that has not begun: the first event sets it going. Times count from 1970.
+    /// An engine that begins with its first event. Times count from 1970.
     #[must_use]
     pub fn new(setup: Setup, now: Duration) -> Self {
-        let rate = RateLimit::new(setup.orders.pace.clone(), now);
-        let mut engine = Self {
-            limits: setup.limits,
-            orders: setup.orders,
+        let mut guard = ReturnGuard::new();
+        if let Some((planned, checkpoint)) = setup.planned.zip(setup.checkpoint.as_ref()) {
+            guard.set_usual_arrivals(planned, checkpoint.fence);
+        }
+        Self {
+            rate: RateLimit::new(setup.controls.pace.clone(), now),
+            controls: setup.controls,
             planned: setup.planned,
-            fence: None,
-            counts: Counts::default(),
-            started: None,
-            began: now,
-            fence_estimate: FenceEstimate::default(),
-            may_be_purged: false,
-            back: 0,
-            phase: EnginePhase::Closed { opening: false },
-            stop: false,
-            reconnects: false,
-            renews: false,
+            phase: EnginePhase::Idle,
+            flags: EngineFlags::default(),
+            progress: RunProgress::new(setup.limits, setup.checkpoint, now),
             pass: Pass::default(),
-            ledger: Ledger::default(),
             flow: Flow::default(),
             checkpoints: Checkpoints::default(),
-            rate,
+            checks: QueueChecks::default(),
+            guard,
             meter: RateMeter::default(),
-            breaker: CircuitBreaker::new(0.0),
-            queue_checks: QueueChecks::default(),
-            canary: CanaryTest::None,
-            failed_tests: 0,
-            returns: Returns::default(),
-            orders_given: 0,
-            wake: None,
-            out: Vec::new(),
-        };
-        if let Some(checkpoint) = setup.checkpoint {
-            engine.resume(checkpoint);
+            outbox: Outbox::default(),
         }
-        engine
     }
 
-    fn resume(&mut self, checkpoint: Checkpoint) {
-        self.set_fence(checkpoint.fence);
-        self.counts = checkpoint.counts;
-        self.back = self.counts.examined.saturating_sub(self.moved());
-        self.counts.duplicates_possible += checkpoint.in_flight;
-        self.started = checkpoint.started;
-        self.may_be_purged = true;
-        self.fence_estimate = FenceEstimate::after_crash(checkpoint.under_way);
-    }
-
-    fn set_fence(&mut self, fence: RunFence) {
-        self.fence = Some(fence);
-        let usual = self.planned.map_or(0.0, |planned| arrivals_per_second(planned, fence));
-        self.breaker = CircuitBreaker::new(usual);
-    }
-
-    /// Handles a batch of events, and produces the commands for them. `now` never decreases.
+    /// Handles a batch of events, and returns the commands that follow from them. `now` never decreases.
     pub fn step(
         &mut self,
         events: impl IntoIterator<Item = EngineEvent>,
         now: Duration,
     ) -> Vec<EngineCommand> {
         for event in events {
-            self.apply(event, now);
+            self.handle(event, now);
         }
-        self.advance(now);
-        std::mem::take(&mut self.out)
+        self.outbox.wake = None;
+        self.meter.mark(self.progress.moved(), now);
+        if let Some(next) = self.interruption(now) {
+            self.interrupt(next, now);
+        }
+        match self.phase {
+            EnginePhase::Idle => self.wait_or_open(now),
+            EnginePhase::Moving => self.move_messages(now),
+            EnginePhase::Settling(..) => self.settle(now),
+            EnginePhase::Opening
+            | EnginePhase::Requeueing(..)
+            | EnginePhase::Ending(..)
+            | EnginePhase::Ended => {}
+        }
+        std::mem::take(&mut self.outbox.commands)
     }
 
-    /// When to send a [`EngineEvent::Tick`] if nothing happens before.
+    /// When to send an [`EngineEvent::Tick`] if no other event comes first.
     #[must_use]
     pub fn wake(&self) -> Option<Duration> {
-        self.wake
+        self.outbox.wake
     }
 
-    /// What the run does at present.
+    /// Whether messages move, or why they don't.
     #[must_use]
     pub fn activity(&self, now: Duration) -> Activity {
-        if let Some(why) = &self.orders.hold {
-            return Activity::Paused(why.clone());
+        let blocked = "the broker takes no messages for now: it is short of memory or disk";
+        let failing = self.backoffs().into_iter().filter(|backoff| backoff.at > now);
+        let pause = (self.controls.pause.as_deref())
+            .or(self.guard.pause())
+            .or(self.flow.is_blocked.then_some(blocked))
+            .or_else(|| failing.filter_map(|backoff| backoff.why.as_deref()).next())
+            .or_else(|| self.checks.target_problem.as_ref().map(|(why, _)| why.as_str()))
+            .or(self.flags.connection_problem.as_deref());
+        match pause {
+            Some(why) => Activity::Paused(why.to_owned()),
+            None if self.guard.is_testing() => Activity::Canary,
+            None => Activity::Running,
         }
-        if let Some(why) = self.canary.pause() {
-            return Activity::Paused(why.to_owned());
-        }
-        if let Some(why) = self.obstacle(now) {
-            return Activity::Paused(why);
-        }
-        if self.reconnects {
-            return Activity::Paused("the connection to the broker was lost: connecting again".to_owned());
-        }
-        if self.canary == CanaryTest::None { Activity::Running } else { Activity::Canary }
     }
 
-    /// Whether the worker was ordered to stop.
+    /// Whether the run is paused without messages and without the lock.
+    #[must_use]
+    pub fn has_released_queue(&self) -> bool {
+        self.phase == EnginePhase::Idle && !self.flags.has_lock
+    }
+
+    /// Whether the engine has received [`EngineEvent::Stop`].
     #[must_use]
     pub fn is_stopping(&self) -> bool {
-        self.stop
+        self.flags.is_stopping
     }
 
-    /// Where reading stops, once that is known.
+    /// The end marker, once the first pass has begun.
     #[must_use]
     pub fn fence(&self) -> Option<RunFence> {
-        self.fence
+        self.progress.fence
     }
 
     /// The numbers so far.
     #[must_use]
     pub fn counts(&self) -> &Counts {
-        &self.counts
+        &self.progress.counts
     }
 
-    /// Messages per second at present.
+    /// The current rate, in messages per second.
     #[must_use]
     pub fn per_second(&self, now: Duration) -> f64 {
-        self.meter.per_second(self.moved(), now)
+        self.meter.per_second(self.progress.moved(), now)
     }
 
-    /// Messages that surely left the origin queue.
-    fn moved(&self) -> u64 {
-        self.counts.replayed + self.counts.quarantined
-    }
-
-    fn apply(&mut self, event: EngineEvent, now: Duration) {
+    fn handle(&mut self, event: EngineEvent, now: Duration) {
+        let is_moving = self.phase == EnginePhase::Moving;
+        let Self { flow, pass, progress, outbox, .. } = self;
         match event {
-            EngineEvent::Opened { ready } => self.opened(ready, now),
-            EngineEvent::Read { tag, bytes, decision } => self.read(tag, bytes, decision, now),
-            EngineEvent::Cancelled => self.pass.cancelled(),
-            EngineEvent::Confirmed(tag) => self.confirmed(tag),
-            EngineEvent::Returned(tag) => self.returned(tag),
-            EngineEvent::Refused(tag) => self.refused(tag, now),
-            EngineEvent::Recorded(order) => self.recorded(order, now),
-            EngineEvent::RecordFailed(order, why) => self.record_failed(order, &why, now),
-            EngineEvent::Flushed(order) => self.flushed(order, now),
-            EngineEvent::Checkpointed(order) => self.checkpointed(order),
-            EngineEvent::CheckpointFailed(order, why) => self.checkpoint_failed(order, &why, now),
-            EngineEvent::QueuesChecked { order, ready, target } => {
-                self.on_queues_checked(order, ready, target, now)
+            EngineEvent::Opened { ready } => self.on_opened(ready, now),
+            EngineEvent::OpenFailed(why) => self.flags.connection_problem = Some(why),
+            EngineEvent::Read { tag, bytes, decision } if tag.pass == pass.number => {
+                pass.last_read = now;
+                if pass.on_delivery((tag, bytes, decision), is_moving, progress, outbox) {
+                    flow.waiting.push_back(tag);
+                }
             }
-            EngineEvent::ReturnsCounted(order, returned) => self.returns_counted(order, returned, now),
-            EngineEvent::Blocked => self.flow.blocked = true,
-            EngineEvent::Unblocked => self.unblocked(now),
-            EngineEvent::Lost => self.lost(now),
-            EngineEvent::Failed(why) => self.failed(why, now),
-            EngineEvent::Ordered(orders) => self.ordered(orders, now),
-            EngineEvent::Stop => self.stop = true,
-            EngineEvent::Tick => {}
-        }
-    }
-
-    fn advance(&mut self, now: Duration) {
-        self.wake = None;
-        self.meter.mark(self.moved(), now);
-        self.interrupt(now);
-        match self.phase {
-            EnginePhase::Closed { .. } | EnginePhase::Resting => self.rest_or_open(now),
-            EnginePhase::Moving => {
-                self.check_queues_each_second(now);
-                self.advance_in_flight(now);
-                self.publish(now);
-                self.read_on();
-                self.end_pass(now);
+            EngineEvent::Cancelled => pass.on_cancelled(),
+            EngineEvent::Confirmed(tag) => flow.on_confirmed(tag, pass),
+            EngineEvent::Unroutable(tag) => {
+                flow.on_unroutable(tag, pass, outbox);
+                progress.counts.unroutable = progress.counts.unroutable.max(pass.counts.unroutable);
             }
-            EnginePhase::Settling(..) => self.finish_in_flight(now),
-            EnginePhase::Returning(..) | EnginePhase::Parting(..) | EnginePhase::Over => {}
+            EngineEvent::Refused(tag) => progress.counts.nacked += u64::from(flow.on_refused(tag, pass, now)),
+            EngineEvent::Recorded(number) => flow.on_recorded(number, pass, now),
+            EngineEvent::RecordFailed(number, why) => flow.on_record_failed(number, &why, now),
+            EngineEvent::Flushed(number) => self.on_flushed(number, now),
+            EngineEvent::Checkpointed(number) => self.on_checkpoint(number, Ok(()), now),
+            EngineEvent::CheckpointFailed(number, why) => self.on_checkpoint(number, Err(why), now),
+            EngineEvent::QueuesChecked { number, ready, target } => {
+                self.on_queues_checked(number, ready, target, now)
+            }
+            EngineEvent::ReturnsCounted(number, count) => self.on_returns_counted(number, count, now),
+            EngineEvent::Blocked => flow.is_blocked = true,
+            EngineEvent::Unblocked => flow.on_unblocked(now),
+            EngineEvent::Lost => self.on_connection_lost(now),
+            EngineEvent::Failed(why) => {
+                self.on_connection_lost(now);
+                if matches!(self.phase, EnginePhase::Idle | EnginePhase::Opening) {
+                    self.end(AfterPass::End(ReplayOutcome::Failed(why)));
+                }
+            }
+            EngineEvent::ControlsChanged(controls) => {
+                if controls.pace != self.controls.pace {
+                    self.rate.edit(controls.pace.clone(), now);
+                }
+                self.controls = controls;
+            }
+            EngineEvent::Stop => self.flags.is_stopping = true,
+            EngineEvent::Read { .. } | EngineEvent::Tick => {}
         }
     }
 
-    fn ordered(&mut self, orders: ReplayControls, now: Duration) {
-        if orders.pace != self.orders.pace {
-            self.rate.edit(orders.pace.clone(), now);
+    fn on_opened(&mut self, ready: u64, now: Duration) {
+        (self.flags.has_lock, self.flags.connection_problem) = (true, None);
+        if self.phase != EnginePhase::Opening {
+            return;
         }
-        self.orders = orders;
+        if self.progress.fence.is_none() {
+            let fence = *self.progress.fence.insert(RunFence { count: ready, time: millis(now) });
+            self.guard.set_usual_arrivals(self.planned.unwrap_or(fence), fence);
+        }
+        self.pass = self.pass.next(ready, &mut self.progress, now);
+        self.flow.reset();
+        self.checkpoints.backoff.reset();
+        self.checks = QueueChecks::default();
+        self.guard.begin_pass(self.progress.moved(), now);
+        if !std::mem::take(&mut self.flags.keeps_rate) {
+            self.rate.restart(now);
+        }
+        self.phase = EnginePhase::Moving;
+        self.pass.start(&self.progress, self.controls.pace.window, &mut self.outbox);
     }
 
-    fn next_order(&mut self) -> CommandNumber {
-        self.orders_given += 1;
-        CommandNumber(self.orders_given)
+    fn on_flushed(&mut self, number: CommandNumber, now: Duration) {
+        if let Some(acked) = self.flow.on_flushed(number) {
+            let RunProgress { counts, estimate, .. } = &mut self.progress;
+            counts.replayed += acked.replayed;
+            counts.quarantined += acked.quarantined;
+            counts.beyond_fence += estimate.take_newer(acked.may_be_newer);
+        } else if let EnginePhase::Requeueing(next, flush) = &self.phase
+            && *flush == number
+        {
+            self.end_pass(next.clone(), now);
+        }
     }
 
-    fn wake_at(&mut self, at: Duration) {
-        self.wake = Some(self.wake.map_or(at, |wake| wake.min(at)));
+    /// The run ends even if its last checkpoint can't be saved.
+    fn on_checkpoint(&mut self, number: CommandNumber, result: Result<(), String>, now: Duration) {
+        self.checkpoints.on_answer(number, result, now);
+        if let EnginePhase::Ending(end, last) = &self.phase
+            && *last == number
+        {
+            self.outbox.push(EngineCommand::End(end.clone()));
+            self.phase = EnginePhase::Ended;
+        }
     }
 
-    /// When the run must end.
-    fn deadline(&self) -> Duration {
-        let from = self.started.map_or(self.began, Duration::from_millis);
-        from.saturating_add(self.limits.deadline)
+    fn on_queues_checked(
+        &mut self,
+        number: CommandNumber,
+        ready: u64,
+        target: Option<TargetQueueState>,
+        now: Duration,
+    ) {
+        let Some(check) = self.checks.on_answer(number, ready) else { return };
+        self.checks.check_target(target, &self.controls.guard, now);
+        if self.checks.is_queue_drained(ready, self.pass.counts.received, now) {
+            self.pass.cancel(&mut self.outbox);
+        }
+        if self.phase == EnginePhase::Idle {
+            self.guard.watch(check, &self.pass, &self.controls.guard, now);
+        } else if self.phase == EnginePhase::Moving && self.guard.trips(check, &self.controls.guard, now) {
+            self.begin_settling(AfterPass::Idle, now);
+        }
     }
-}
 
-/// How many messages arrive per second anyhow, by two counts before anything moved.
-fn arrivals_per_second(planned: RunFence, fence: RunFence) -> f64 {
-    let arrived = fence.count.saturating_sub(planned.count);
-    let millis = fence.time.saturating_sub(planned.time);
-    if millis == 0 {
-        return 0.0;
+    fn on_returns_counted(&mut self, number: CommandNumber, count: ReturnCount, now: Duration) {
+        if self.phase != EnginePhase::Idle {
+            return;
+        }
+        match self.guard.on_counted(
+            (number, count),
+            self.progress.moved(),
+            &self.pass,
+            &self.controls.guard,
+            now,
+        ) {
+            Some(CountVerdict::FalseAlarm) => self.flags.keeps_rate = true,
+            Some(CountVerdict::Stop(why)) => self.end(AfterPass::End(ReplayOutcome::Stopped(why))),
+            None => {}
+        }
     }
-    // Lossy for counts that no queue ever reaches.
-    #[allow(clippy::cast_precision_loss)]
-    let rate = arrived as f64 * 1_000.0 / millis as f64;
-    rate
+
+    /// The broker has requeued all unacknowledged messages. Unsettled ones may be in the target as well.
+    fn on_connection_lost(&mut self, now: Duration) {
+        self.flags.has_lock = false;
+        self.checks = QueueChecks::default();
+        self.guard.interrupt_test(now);
+        let next = match &self.phase {
+            EnginePhase::Moving | EnginePhase::Settling(AfterPass::Finish, _) => AfterPass::Idle,
+            EnginePhase::Settling(next, _) | EnginePhase::Requeueing(next, _) => next.clone(),
+            EnginePhase::Idle | EnginePhase::Opening | EnginePhase::Ending(..) | EnginePhase::Ended => return,
+        };
+        self.flags.connection_problem =
+            Some("the connection to the broker was lost: connecting again".to_owned());
+        self.progress.counts.duplicates_possible += self.flow.unsettled;
+        let unflushed = self.flow.reset();
+        self.progress.counts.beyond_fence += self.progress.estimate.take_newer(unflushed.may_be_newer);
+        self.pass.on_connection_lost(unflushed.total(), &mut self.progress);
+        self.checkpoints.revoke();
+        self.checkpoints.backoff.reset();
+        self.phase = EnginePhase::Idle;
+        if next != AfterPass::Idle {
+            self.end(next);
+        }
+    }
+
+    /// What a cancellation, a stop, a pause or a time limit requires.
+    fn interruption(&mut self, now: Duration) -> Option<AfterPass> {
+        if self.controls.cancel {
+            return Some(AfterPass::End(ReplayOutcome::Cancelled));
+        }
+        if self.flags.is_stopping {
+            return Some(AfterPass::HandOver);
+        }
+        if self.outbox.is_due(self.progress.deadline(), now) {
+            return Some(AfterPass::End(ReplayOutcome::DeadlineExceeded));
+        }
+        if self.controls.pause.is_some() {
+            return Some(AfterPass::Idle);
+        }
+        if self.phase != EnginePhase::Moving {
+            return None;
+        }
+        let target_problem = self.checks.target_problem.as_ref();
+        if target_problem.is_some_and(|(_, since)| self.outbox.is_due(*since + MAX_HOLD_FOR_TARGET, now)) {
+            return Some(AfterPass::Idle);
+        }
+        // The broker closes a channel at the consumer timeout. Half of the time is left for settling.
+        let timeout = self.progress.limits.consumer_timeout?;
+        self.outbox.is_due(self.pass.began + timeout / 2, now).then(|| self.renew_pass())
+    }
+
+    fn interrupt(&mut self, next: AfterPass, now: Duration) {
+        match &mut self.phase {
+            EnginePhase::Moving => self.begin_settling(next, now),
+            EnginePhase::Settling(planned, _) | EnginePhase::Requeueing(planned, _)
+                if next != AfterPass::Idle && !matches!(planned, AfterPass::End(_)) =>
+            {
+                *planned = next;
+            }
+            EnginePhase::Opening if next == AfterPass::Idle => self.phase = EnginePhase::Idle,
+            EnginePhase::Idle | EnginePhase::Opening if next != AfterPass::Idle => self.end(next),
+            _ => {}
+        }
+    }
+
+    /// What follows a pass that has run out of time or memory. If unroutable messages have taken all of it, they would
+    /// take the next pass too.
+    fn renew_pass(&mut self) -> AfterPass {
+        if self.pass.counts.acked == 0 && self.pass.counts.unroutable > 0 {
+            return AfterPass::End(ReplayOutcome::Unroutable);
+        }
+        self.flags.keeps_rate = true;
+        AfterPass::Idle
+    }
+
+    fn wait_or_open(&mut self, now: Duration) {
+        if self.controls.pause.is_some() {
+            if !self.guard.is_scanning() {
+                self.guard.interrupt_test(now);
+                self.unlock();
+            }
+            return;
+        }
+        match self.guard.advance(&self.controls.guard, &mut self.outbox, now) {
+            GuardDemand::Count => self.flags.has_lock = true,
+            GuardDemand::Watch => self.check_queues(now),
+            GuardDemand::Wait => self.unlock(),
+            GuardDemand::Move if self.checks.target_problem.is_some() => {
+                self.unlock();
+                self.check_queues(now);
+            }
+            GuardDemand::Move => {
+                self.phase = EnginePhase::Opening;
+                let expected = self.progress.estimate.without_uncounted(self.progress.remaining());
+                self.outbox.push(EngineCommand::Open { expected });
+            }
+        }
+    }
+
+    fn unlock(&mut self) {
+        if std::mem::take(&mut self.flags.has_lock) {
+            self.outbox.push(EngineCommand::Unlock);
+        }
+    }
+
+    fn move_messages(&mut self, now: Duration) {
+        self.check_queues(now);
+        self.advance_flow(now);
+        while self.may_publish(now) {
+            self.flow.publish_next(&mut self.pass, &mut self.outbox, now);
+            self.checkpoints.on_publish();
+            self.guard.on_publish();
+            self.progress.started.get_or_insert_with(|| millis(now));
+        }
+        self.pass.advance_consumer(false, &self.progress, self.controls.pace.window, &mut self.outbox);
+        if let Some(next) = self.reason_to_end_pass() {
+            self.begin_settling(next, now);
+        }
+    }
+
+    fn depth_state(&self, now: Duration) -> DepthCheck {
+        let (held, expected) =
+            (self.pass.ledger.unacked(), self.pass.ready.saturating_sub(self.pass.counts.acked));
+        DepthCheck { ready: 0, held, expected, moved: self.progress.moved(), time: now }
+    }
+
+    fn check_queues(&mut self, now: Duration) {
+        self.checks.check_periodically(self.depth_state(now), self.rate.between_batches(), &mut self.outbox);
+    }
+
+    fn advance_flow(&mut self, now: Duration) {
+        let timed_out = self.flow.time_out(&mut self.pass, &mut self.outbox, now);
+        if timed_out > 0 {
+            self.progress.counts.duplicates_possible += timed_out;
+            self.checkpoints.revoke();
+        }
+        self.flow.record(&mut self.outbox, now);
+        self.flow.acknowledge(self.controls.pace.window, &mut self.pass, &mut self.outbox, now);
+    }
+
+    fn backoffs(&self) -> [&RetryBackoff; 3] {
+        [&self.flow.publish_backoff, &self.flow.record_backoff, &self.checkpoints.backoff]
+    }
+
+    /// Whether the next message may be published now. If so, it takes its turn of the rate.
+    fn may_publish(&mut self, now: Duration) -> bool {
+        let backoff = self.backoffs().into_iter().map(|backoff| backoff.at).max().unwrap_or_default();
+        let is_possible = self.outbox.is_due(backoff, now)
+            && !self.flow.is_blocked
+            && self.checks.target_problem.is_none()
+            && !self.flow.waiting.is_empty()
+            && self.flow.unsettled < self.checkpoints.window(&self.controls.pace)
+            && !self.progress.is_limit_reached(self.flow.unsettled)
+            && !self.guard.is_test_sent();
+        if !is_possible {
+            return false;
+        }
+        if self.rate.between_batches() {
+            let (state, lasts) = (self.depth_state(now), self.rate.batch_lasts(now));
+            let may_begin = self.outbox.is_due(self.rate.due(now), now)
+                && self.checks.permit_batch(state, lasts, &mut self.outbox)
+                && self.has_checkpoint(now);
+            if !may_begin {
+                return false;
+            }
+            if self.rate.open_batch(now) {
+                self.checks.on_batch_start();
+            }
+        } else if self.checkpoints.is_used_up() && !self.has_checkpoint(now) {
+            return false;
+        }
+        let has_turn = self.rate.take(now);
+        if !has_turn {
+            self.outbox.wake_at(self.rate.due(now));
+        }
+        has_turn
+    }
+
+    fn has_checkpoint(&mut self, now: Duration) -> bool {
+        self.checkpoints.permit_batch(
+            &self.progress,
+            &self.controls.pace,
+            self.flow.unsettled,
+            &mut self.outbox,
+            now,
+        )
+    }
+
+    fn reason_to_end_pass(&mut self) -> Option<AfterPass> {
+        if self.pass.counts.unroutable >= u64::from(self.controls.guard.max_unroutable.max(1)) {
+            return Some(AfterPass::End(ReplayOutcome::Unroutable));
+        }
+        let is_read = self.pass.is_read() && self.flow.waiting.is_empty();
+        if self.flow.unsettled > 0 {
+            None
+        } else if self.guard.is_test_sent() {
+            Some(AfterPass::Idle)
+        } else if self.progress.is_limit_reached(0) {
+            Some(AfterPass::Finish)
+        } else if is_read && self.pass.is_out_of_memory {
+            Some(self.renew_pass())
+        } else {
+            is_read.then_some(AfterPass::Finish)
+        }
+    }
+
+    fn begin_settling(&mut self, next: AfterPass, now: Duration) {
+        self.phase = EnginePhase::Settling(next, now + CONFIRM_TIMEOUT);
+        self.settle(now);
+    }
+
+    /// Waits for the messages in flight, then requeues the held ones. At the time limit it closes the connections
+    /// instead, which can duplicate the messages in flight.
+    fn settle(&mut self, now: Duration) {
+        self.flow.hold_waiting(&mut self.pass, &mut self.outbox);
+        self.advance_flow(now);
+        let window = self.controls.pace.window;
+        self.pass.advance_consumer(self.flow.is_settled(), &self.progress, window, &mut self.outbox);
+        if self.pass.consumer.state == ConsumerState::Active {
+            self.check_queues(now);
+        }
+        let EnginePhase::Settling(next, until) = self.phase.clone() else { return };
+        if self.pass.consumer.state == ConsumerState::Cancelled && self.flow.is_settled() {
+            let requeues = self.pass.ledger.requeue_commands();
+            if requeues.is_empty() {
+                return self.end_pass(next, now);
+            }
+            self.outbox.commands.extend(requeues);
+            self.phase = EnginePhase::Requeueing(next, self.outbox.request(EngineCommand::Flush));
+        } else if self.outbox.is_due(until.max(self.pass.last_read + CONFIRM_TIMEOUT), now) {
+            self.outbox.push(EngineCommand::Close);
+            self.on_connection_lost(now);
+            // The next step opens the connections again, or releases the lock.
+            self.outbox.wake_at(now + Duration::from_millis(1));
+        }
+    }
+
+    fn end_pass(&mut self, next: AfterPass, now: Duration) {
+        self.pass.on_requeued(&mut self.progress);
+        if next != AfterPass::Idle {
+            return self.end(next);
+        }
+        self.phase = EnginePhase::Idle;
+        self.checks.discard_pending();
+        self.guard.end_pass(&self.controls.guard, now);
+        self.checkpoints.save_settled(&self.progress, &mut self.outbox);
+        self.wait_or_open(now);
+    }
+
+    /// Ends this worker's part, after a last checkpoint.
+    fn end(&mut self, next: AfterPass) {
+        let end = match next {
+            AfterPass::HandOver => RunEnd::Interrupted,
+            AfterPass::End(outcome) => RunEnd::Finished(outcome),
+            AfterPass::Finish | AfterPass::Idle => {
+                let is_limit_reached = self.progress.is_limit_reached(self.flow.unsettled);
+                RunEnd::Finished(self.pass.finish(is_limit_reached, &mut self.progress))
+            }
+        };
+        self.phase = match self.checkpoints.save_settled(&self.progress, &mut self.outbox) {
+            Some(number) => EnginePhase::Ending(end, number),
+            None => {
+                self.outbox.push(EngineCommand::End(end));
+                EnginePhase::Ended
+            }
+        };
+    }
 }

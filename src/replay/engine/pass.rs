@@ -1,268 +1,286 @@
-//! One pass over the origin queue: from its opening until nothing is unacknowledged.
+//! One read of the replayed queue: its consumers, and the messages that they have delivered.
 
 use std::time::Duration;
 
-use super::Engine;
-use super::event::{EngineCommand, PublishOutcome, Tag, millis};
+use super::event::{EngineCommand, MessageAction, Tag};
 use super::ledger::{Ledger, LedgerSlot, MessageState};
-use super::phase::EnginePhase;
-use super::prefetch::MessageMemory;
-use crate::replay::run::{KeptReason, RunFence};
+use super::outbox::Outbox;
+use super::prefetch::{self, MessageMemory};
+use super::progress::RunProgress;
+use crate::replay::outcome::ReplayOutcome;
+use crate::replay::run::KeptReason;
 
-/// How many unmovable messages are named.
-const NAMED: usize = 10;
+/// The maximum number of unmovable messages that the status names.
+const MAX_NAMED: usize = 10;
 
-/// Whether messages still come.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum ReadingState {
-    /// They do.
-    On,
-    /// The consumer is being cancelled.
-    Ending,
-    /// They don't.
+pub(super) enum ConsumerState {
+    Active,
+    Cancelling,
     #[default]
-    Off,
+    Cancelled,
 }
 
-/// What a pass has seen. Messages that stay are seen again by the next pass, so that these
-/// numbers begin again with each.
+/// The current consumer of a pass. When it holds its whole prefetch, a consumer on the next channel replaces it.
+#[derive(Debug, Default)]
+pub(super) struct PassConsumer {
+    pub(super) state: ConsumerState,
+    channel: u16,
+    prefetch: u16,
+    /// Messages that the pass has decided to requeue since this consumer began.
+    held: u64,
+}
+
+/// The next pass reads requeued messages again, so these numbers begin at zero with each pass.
+#[derive(Debug, Default)]
+pub(super) struct PassCounts {
+    /// Deliveries, including those beyond the limit.
+    pub(super) received: u64,
+    received_bytes: u64,
+    /// Deliveries within the limit.
+    read: u64,
+    /// Read messages that arrived after the fence.
+    newer: u64,
+    /// Newer messages in front of an older one.
+    overtaking: u64,
+    selected: u64,
+    skipped: u64,
+    unmovable: u64,
+    pub(super) acked: u64,
+    pub(super) unroutable: u64,
+    pub(super) timed_out: u64,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Pass {
     pub(super) number: u32,
     pub(super) began: Duration,
-    /// Messages ready at its opening.
+    pub(super) last_read: Duration,
+    /// Ready messages at its beginning.
     pub(super) ready: u64,
-    /// Messages moved by the run before this pass.
-    pub(super) base: u64,
-    /// Messages that it reads at most.
-    pub(super) limit: u64,
-    /// Whether the scan limit, not the fence, set `limit`.
-    pub(super) scan_limited: bool,
-    /// Messages read, up to `limit`.
-    pub(super) read: u64,
-    /// How many of these came after the fence.
-    newer: u64,
-    /// How many of the newer ones were in front of an older one.
-    overtaking: u64,
-    /// Messages read, all of them.
-    pub(super) taken: u64,
-    /// The size of these.
-    pub(super) bytes: u64,
-    /// The selected ones whose content is in memory.
-    pub(super) memory: MessageMemory,
+    /// Messages that the run has moved before this pass.
+    moved_before: u64,
+    /// The maximum number of messages to read.
+    limit: u64,
+    /// Whether the scan limit, and not the fence, has set `limit`.
+    is_scan_limited: bool,
     /// Whether `limit` was lowered to the first message that did not fit into memory.
     pub(super) is_out_of_memory: bool,
-    /// When the last one was read.
-    pub(super) last_read: Duration,
-    pub(super) acked: u64,
-    pub(super) selected: u64,
-    pub(super) skipped: u64,
-    pub(super) unmovable: u64,
-    pub(super) unroutable: u64,
-    pub(super) timed_out: u64,
-    pub(super) reading: ReadingState,
-    /// The consumer at present: its channel, its credit, and how much is held since it came.
-    pub(super) channel: u16,
-    prefetch: u16,
-    pub(super) held: u64,
+    pub(super) counts: PassCounts,
+    pub(super) consumer: PassConsumer,
+    pub(super) ledger: Ledger,
+    pub(super) memory: MessageMemory,
 }
 
 impl Pass {
-    pub(super) fn cancelled(&mut self) {
-        if self.reading == ReadingState::Ending {
-            self.reading = ReadingState::Off;
-        }
-    }
-
-    /// Whether what it held may not come back in the order of the queue if its connection is
-    /// lost: what came back before is not all read again, or channels end in any order.
-    pub(super) fn is_cut_in_disorder(&self, back: u64) -> bool {
-        (self.taken > 0 && self.taken < back) || self.channel > 0
-    }
-
-    /// Messages read that were in the queue when the run began.
-    pub(super) fn read_before_fence(&self) -> u64 {
-        self.read - self.newer
-    }
-
-    /// Newer messages in front of an older one have overtaken it by their priority, and take none of its places.
-    fn make_room_for_older(&mut self, scan: u64) {
-        if self.reading == ReadingState::On {
-            let (limit, most) = (self.limit + self.newer - self.overtaking, scan.saturating_sub(self.base));
-            self.scan_limited |= limit > most;
-            (self.limit, self.overtaking) = (limit.min(most), self.newer);
-        }
-    }
-
-    /// Selected messages that stayed.
-    pub(super) fn stayed(&self) -> u64 {
-        self.skipped + self.unmovable + self.unroutable + self.timed_out
-    }
-}
-
-impl Engine {
-    pub(super) fn opened(&mut self, ready: u64, now: Duration) {
-        if self.phase != (EnginePhase::Closed { opening: true }) {
-            return;
-        }
-        self.reconnects = false;
-        if self.fence.is_none() {
-            self.set_fence(RunFence { count: ready, time: millis(now) });
-        }
-        let (moved, left) = (self.moved(), self.left());
-        let scan = self.limits.scan.saturating_sub(moved);
-        let reach = left.min(ready);
-        self.pass = Pass {
-            number: self.pass.number + 1,
+    /// The pass after this one, over a queue with `ready` messages.
+    pub(super) fn next(&self, ready: u64, progress: &mut RunProgress, now: Duration) -> Self {
+        let (moved, remaining) = (progress.moved(), progress.remaining());
+        let (scan, to_fence) = (progress.limits.scan.saturating_sub(moved), remaining.min(ready));
+        progress.estimate.begin_pass(ready, remaining);
+        progress.counts.uncounted = remaining.saturating_sub(ready).min(progress.estimate.uncounted());
+        // Another replay may have moved requeued messages during a pause.
+        progress.requeued = progress.requeued.min(ready);
+        Self {
+            number: self.number + 1,
             began: now,
             ready,
-            base: moved,
-            limit: reach.min(scan),
-            scan_limited: scan < reach,
-            ..Pass::default()
-        };
-        self.fence_estimate.begin_pass(ready, left);
-        self.counts.uncounted = left.saturating_sub(ready).min(self.fence_estimate.may_have_moved(0));
-        self.ledger = Ledger::default();
-        self.flow.begin_pass();
-        self.checkpoints.begin_pass();
-        self.queue_checks.begin_pass();
-        self.breaker.begin_pass(moved, now);
-        if !std::mem::take(&mut self.renews) {
-            self.rate.restart(now);
-        }
-        self.phase = EnginePhase::Moving;
-        if self.pass.limit > 0 {
-            self.pass.reading = ReadingState::On;
-            self.consume();
+            moved_before: moved,
+            limit: to_fence.min(scan),
+            is_scan_limited: scan < to_fence,
+            ..Self::default()
         }
     }
 
-    /// Messages before the fence that are not surely gone.
-    pub(super) fn left(&self) -> u64 {
-        self.fence.map_or(0, |fence| fence.count.saturating_sub(self.moved()))
+    /// Starts the first consumer, if there are messages to read.
+    pub(super) fn start(&mut self, progress: &RunProgress, window: u32, outbox: &mut Outbox) {
+        if self.limit > 0 {
+            self.consumer.state = ConsumerState::Active;
+            self.consume(progress, window, outbox);
+        }
     }
 
-    pub(super) fn read(&mut self, tag: Tag, bytes: u64, decision: PublishOutcome, now: Duration) {
-        if tag.pass != self.pass.number {
-            return;
-        }
-        self.pass.taken += 1;
-        self.pass.bytes = self.pass.bytes.saturating_add(bytes);
-        self.pass.last_read = now;
+    /// Records a delivery, and returns whether it is to be moved. Unless the engine `is_moving`, none is.
+    pub(super) fn on_delivery(
+        &mut self,
+        (tag, bytes, action): (Tag, u64, MessageAction),
+        is_moving: bool,
+        progress: &mut RunProgress,
+        outbox: &mut Outbox,
+    ) -> bool {
+        self.counts.received += 1;
+        self.counts.received_bytes = self.counts.received_bytes.saturating_add(bytes);
         let is_newer = matches!(
-            decision,
-            PublishOutcome::Leave { why: KeptReason::Returned | KeptReason::BehindFence, .. }
+            action,
+            MessageAction::Leave { why: KeptReason::Returned | KeptReason::BehindFence, .. }
         );
-        if !is_newer {
-            self.may_be_purged = false;
-            if self.phase == EnginePhase::Moving {
-                self.pass.make_room_for_older(self.limits.scan);
-            }
+        progress.may_be_purged &= is_newer;
+        if is_moving && !is_newer {
+            self.raise_limit_for_overtaking(progress.limits.scan);
         }
-        let is_wanted = self.pass.read < self.pass.limit && self.phase == EnginePhase::Moving;
-        let is_selected = !matches!(decision, PublishOutcome::Leave { .. });
-        if !is_wanted || (is_selected && !self.reserve_memory(tag, bytes)) {
-            self.forget_content(tag);
-            self.pass.held += 1;
+        let is_selected = !matches!(action, MessageAction::Leave { .. });
+        let mut is_wanted = is_moving && self.counts.read < self.limit;
+        if is_wanted && is_selected && !self.memory.reserve(tag, bytes, &mut progress.limits.resources) {
+            (self.limit, self.is_out_of_memory, is_wanted) = (self.counts.read, true, false);
+        }
+        if !is_wanted {
             self.ledger.insert(tag, LedgerSlot::new(MessageState::Held));
-            return;
+            self.hold(tag, outbox);
+            return false;
         }
-        self.pass.read += 1;
-        self.pass.newer += u64::from(is_newer);
-        let slot = match decision {
-            PublishOutcome::Publish { over_limit } => {
-                LedgerSlot { over_limit, ..LedgerSlot::new(MessageState::Waiting) }
-            }
-            PublishOutcome::Discard => LedgerSlot { discard: true, ..LedgerSlot::new(MessageState::Waiting) },
-            PublishOutcome::Leave { why, name } => {
-                self.leave(why, name);
+        self.counts.read += 1;
+        self.counts.newer += u64::from(is_newer);
+        self.counts.selected += u64::from(is_selected);
+        let waiting = LedgerSlot::new(MessageState::Waiting);
+        let slot = match action {
+            MessageAction::Publish { over_limit } => LedgerSlot { over_limit, ..waiting },
+            MessageAction::Discard => LedgerSlot { discard: true, ..waiting },
+            MessageAction::Leave { why, name } => {
+                self.count_left(why, name, progress);
                 LedgerSlot::new(MessageState::Held)
             }
         };
-        let beyond = self.fence_estimate.may_hold(self.pass.read);
-        self.ledger.insert(tag, LedgerSlot { beyond, ..slot });
-        if slot.state == MessageState::Waiting {
-            self.pass.selected += 1;
-            self.flow.waiting.push_back(tag);
-        }
-        self.counts.examined = self.counts.examined.max(self.pass.base + self.pass.read);
-        self.counts.matched = self.counts.matched.max(self.pass.base + self.pass.selected);
+        let may_be_newer = progress.estimate.may_be_newer(self.counts.read);
+        self.ledger.insert(tag, LedgerSlot { may_be_newer, ..slot });
+        progress.counts.examined = progress.counts.examined.max(self.moved_before + self.counts.read);
+        progress.counts.matched = progress.counts.matched.max(self.moved_before + self.counts.selected);
+        is_selected
     }
 
-    fn leave(&mut self, why: KeptReason, name: Option<String>) {
-        self.pass.held += 1;
-        match why {
-            KeptReason::NotSelected | KeptReason::Returned | KeptReason::BehindFence => return,
-            KeptReason::UnknownOrigin | KeptReason::TooManyReplays => self.pass.skipped += 1,
-            KeptReason::Unmovable => {
-                self.pass.unmovable += 1;
-                self.name_unmovable(name);
-            }
-        }
-        self.pass.selected += 1;
-        self.counts.skipped = self.counts.skipped.max(self.pass.skipped);
-        self.counts.unmovable = self.counts.unmovable.max(self.pass.unmovable);
-    }
-
-    fn name_unmovable(&mut self, name: Option<String>) {
-        let name = name.unwrap_or_else(|| format!("position {}", self.pass.base + self.pass.read));
-        let names = &mut self.counts.unmovable_messages;
-        if names.len() < NAMED && !names.contains(&name) {
-            names.push(name);
+    /// Newer messages in front of an older one have overtaken it by their priority, and don't count against the limit.
+    fn raise_limit_for_overtaking(&mut self, scan: u64) {
+        if self.consumer.state == ConsumerState::Active {
+            let limit = self.limit + self.counts.newer - self.counts.overtaking;
+            let scan = scan.saturating_sub(self.moved_before);
+            self.is_scan_limited |= limit > scan;
+            (self.limit, self.counts.overtaking) = (limit.min(scan), self.counts.newer);
         }
     }
 
-    /// Keeps messages coming: by another consumer once this one's credit is held, none once
-    /// enough are read.
-    pub(super) fn read_on(&mut self) {
-        if self.pass.reading != ReadingState::On {
+    fn count_left(&mut self, why: KeptReason, name: Option<String>, progress: &mut RunProgress) {
+        self.consumer.held += 1;
+        if !why.is_selected() {
             return;
         }
-        let settled = self.phase != EnginePhase::Moving && self.flow.is_settled();
-        let enough = self.pass.read >= self.pass.limit || settled;
-        if enough && self.may_cancel() {
-            self.stop_reading();
-        } else if self.holds_all_credit() {
-            self.ledger.seal(self.pass.channel);
-            self.pass.held = 0;
-            self.pass.channel += 1;
-            self.consume();
+        self.counts.selected += 1;
+        let total = &mut progress.counts;
+        if why == KeptReason::Unmovable {
+            self.counts.unmovable += 1;
+            let name = name.unwrap_or_else(|| format!("position {}", self.moved_before + self.counts.read));
+            if total.unmovable_messages.len() < MAX_NAMED && !total.unmovable_messages.contains(&name) {
+                total.unmovable_messages.push(name);
+            }
+        } else {
+            self.counts.skipped += 1;
+        }
+        total.skipped = total.skipped.max(self.counts.skipped);
+        total.unmovable = total.unmovable.max(self.counts.unmovable);
+    }
+
+    /// Keeps a message unacknowledged until the pass requeues it, and drops its content.
+    pub(super) fn hold(&mut self, tag: Tag, outbox: &mut Outbox) {
+        if let Some(slot) = self.ledger.slot(tag) {
+            slot.state = MessageState::Held;
+        }
+        self.consumer.held += 1;
+        self.memory.free(tag);
+        outbox.push(EngineCommand::Forget(tag));
+    }
+
+    /// Whether no further message of this pass will be selected.
+    pub(super) fn is_read(&self) -> bool {
+        self.consumer.state == ConsumerState::Cancelled || self.counts.read >= self.limit
+    }
+
+    /// Cancels the consumer if the pass is read or `is_settled`, or replaces a consumer that holds its whole prefetch.
+    pub(super) fn advance_consumer(
+        &mut self,
+        is_settled: bool,
+        progress: &RunProgress,
+        window: u32,
+        outbox: &mut Outbox,
+    ) {
+        if self.consumer.state != ConsumerState::Active {
+            return;
+        }
+        let (channel, prefetch) = (self.consumer.channel, u64::from(self.consumer.prefetch));
+        if (is_settled || self.is_read()) && self.can_cancel_in_order(progress.requeued) {
+            self.cancel(outbox);
+        } else if self.consumer.held >= prefetch && self.ledger.held_on(channel) >= prefetch {
+            self.ledger.seal(channel);
+            self.consumer.held = 0;
+            self.consumer.channel += 1;
+            self.consume(progress, window, outbox);
         }
     }
 
-    /// Whether nothing more comes to this consumer. What was held on channels before it counts
-    /// no credit of its own.
-    fn holds_all_credit(&self) -> bool {
-        let prefetch = u64::from(self.pass.prefetch);
-        self.pass.held >= prefetch && self.ledger.held_on(self.pass.channel) >= prefetch
+    /// Whether the queue keeps its order if the consumer is cancelled now.
+    ///
+    /// The broker moves deliveries that are in transit to a cancelled consumer to the end of the queue. None is in
+    /// transit if the prefetch is used up, or the queue is read to its end. The pass must also have received all
+    /// messages that were `requeued` before: unread ones would stay in front of those that it requeues.
+    fn can_cancel_in_order(&self, requeued: u64) -> bool {
+        let is_full = self.ledger.unacked_on(self.consumer.channel) >= u64::from(self.consumer.prefetch);
+        self.counts.received >= requeued && (is_full || self.counts.received >= self.ready)
     }
 
-    /// Whether cancelling and returning keep the order. What the broker has sent to a consumer
-    /// that it cancels it puts at the end of the queue, so nothing may be under way to us: all
-    /// of the credit is used up by what we have seen, and nothing is acknowledged until the
-    /// consumer is cancelled. That we hold nothing at all says nothing: what follows an
-    /// acknowledgement is sent at once. And what the pass before returned must all be read
-    /// again: it would come to stand before what is returned now.
-    fn may_cancel(&self) -> bool {
-        let full = self.ledger.unacked_on(self.pass.channel) >= u64::from(self.pass.prefetch);
-        let drained = self.pass.taken >= self.pass.ready;
-        self.pass.taken >= self.back && (full || drained)
-    }
-
-    pub(super) fn stop_reading(&mut self) {
-        if self.pass.reading == ReadingState::On {
-            self.pass.reading = ReadingState::Ending;
-            self.out.push(EngineCommand::Cancel);
+    pub(super) fn cancel(&mut self, outbox: &mut Outbox) {
+        if self.consumer.state == ConsumerState::Active {
+            self.consumer.state = ConsumerState::Cancelling;
+            outbox.push(EngineCommand::Cancel);
         }
     }
 
-    fn consume(&mut self) {
-        self.pass.prefetch = self.next_prefetch();
-        self.out.push(EngineCommand::Consume {
-            pass: self.pass.number,
-            channel: self.pass.channel,
-            prefetch: self.pass.prefetch,
-        });
+    pub(super) fn on_cancelled(&mut self) {
+        if self.consumer.state == ConsumerState::Cancelling {
+            self.consumer.state = ConsumerState::Cancelled;
+        }
+    }
+
+    fn consume(&mut self, progress: &RunProgress, window: u32, outbox: &mut Outbox) {
+        let (resources, channel) = (progress.limits.resources, self.consumer.channel);
+        let mean_size = self.counts.received_bytes / self.counts.received.max(1);
+        let unread = self.limit.max(progress.requeued).saturating_sub(self.counts.received);
+        let prefetch = prefetch::for_window(window, resources)
+            .max(prefetch::for_held(self.ledger.unacked(), mean_size))
+            .max(prefetch::for_channels(channel, resources.channels, unread));
+        self.consumer.prefetch = u16::try_from(prefetch).unwrap_or(u16::MAX);
+        outbox.push(EngineCommand::Consume { pass: self.number, channel, prefetch: self.consumer.prefetch });
+    }
+
+    /// Records that all held messages are requeued.
+    pub(super) fn on_requeued(&mut self, progress: &mut RunProgress) {
+        progress.requeued = std::mem::take(&mut self.ledger).unacked();
+        progress.estimate.end_pass(self.counts.received - self.counts.read);
+    }
+
+    /// Records that the broker has requeued the held messages of a lost connection, and may have lost the
+    /// acknowledgements of `uncounted` messages.
+    pub(super) fn on_connection_lost(&mut self, uncounted: u64, progress: &mut RunProgress) {
+        let unread = progress.requeued.saturating_sub(self.counts.received);
+        // The broker closes several channels in any order.
+        let is_reordered = (self.counts.received > 0 && unread > 0) || self.consumer.channel > 0;
+        progress.estimate.on_connection_lost(uncounted, is_reordered);
+        self.on_requeued(progress);
+        progress.requeued += unread;
+        self.consumer.state = ConsumerState::Cancelled;
+    }
+
+    /// The outcome of a run whose last pass has reached the fence or a limit. Counts the missing messages.
+    pub(super) fn finish(&self, is_limit_reached: bool, progress: &mut RunProgress) -> ReplayOutcome {
+        let PassCounts { read, newer, skipped, unmovable, unroutable, timed_out, .. } = self.counts;
+        if self.is_scan_limited || is_limit_reached {
+            progress.counts.disappeared = 0;
+        } else {
+            progress.count_missing(self.moved_before + read - newer);
+        }
+        let failed = skipped + unmovable + unroutable + timed_out + progress.counts.disappeared;
+        if self.is_scan_limited {
+            ReplayOutcome::ScanLimitReached
+        } else if failed > 0 || (progress.may_be_purged && progress.counts.uncounted > 0) {
+            ReplayOutcome::CompletedWithFailures
+        } else {
+            ReplayOutcome::Completed
+        }
     }
 }

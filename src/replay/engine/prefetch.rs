@@ -1,18 +1,17 @@
-//! How many messages a consumer requests, and the memory that selected ones take.
+//! The prefetch of a consumer, and the memory that selected messages take.
 //!
 //! The broker counts a prefetch in messages, so that it can only follow the expected size. If larger messages arrive,
 //! those that don't fit are held without their content, and the next pass reads them again with a smaller prefetch.
 
 use std::collections::BTreeMap;
 
-use super::Engine;
-use super::event::{EngineCommand, Tag};
+use super::event::Tag;
+use crate::replay::run::ReadResources;
 
-/// If nearly all messages are held, the prefetch grows by this part of them: each consumer takes a channel.
-const GROWTH: u64 = 8;
-/// It grows up to so many bytes, and so many messages.
-const GROWN_BYTES: u64 = 4 << 20;
-const GROWN_MESSAGES: u64 = 16_384;
+/// Each consumer takes a channel, so the prefetch grows to this fraction of the held messages.
+const GROWTH_DIVISOR: u64 = 8;
+const MAX_GROWN_BYTES: u64 = 4 << 20;
+const MAX_GROWN_MESSAGES: u64 = 16_384;
 
 /// The sizes of the messages whose content the driver keeps.
 #[derive(Debug, Default)]
@@ -22,57 +21,38 @@ pub(super) struct MessageMemory {
 }
 
 impl MessageMemory {
+    /// Whether a message fits. If not, the expected size in `resources` is corrected.
+    pub(super) fn reserve(&mut self, tag: Tag, bytes: u64, resources: &mut ReadResources) -> bool {
+        let total = self.total.saturating_add(bytes);
+        if total > resources.bytes && !self.sizes.is_empty() {
+            resources.mean_size = total / (self.sizes.len() as u64 + 1);
+            return false;
+        }
+        self.sizes.insert(tag, bytes);
+        self.total = total;
+        true
+    }
+
     pub(super) fn free(&mut self, tag: Tag) {
         self.total -= self.sizes.remove(&tag).unwrap_or_default();
     }
 }
 
-impl Engine {
-    /// Whether a selected message fits into memory. If not, the pass ends before it.
-    pub(super) fn reserve_memory(&mut self, tag: Tag, bytes: u64) -> bool {
-        let (memory, resources) = (&mut self.pass.memory, &mut self.limits.resources);
-        let total = memory.total.saturating_add(bytes);
-        if total > resources.bytes && !memory.sizes.is_empty() {
-            resources.mean_size = total / (memory.sizes.len() as u64 + 1);
-            (self.pass.limit, self.pass.is_out_of_memory) = (self.pass.read, true);
-            return false;
-        }
-        memory.sizes.insert(tag, bytes);
-        memory.total = total;
-        true
-    }
+/// Twice the window, so that a full window is available while another one is held. At most half of the memory, as
+/// sizes vary.
+pub(super) fn for_window(window: u32, resources: ReadResources) -> u64 {
+    let fitting = resources.bytes / 2 / resources.mean_size.max(1);
+    (2 * u64::from(window)).min(fitting).max(1)
+}
 
-    /// Has the driver drop the content of a message that stays in the queue.
-    pub(super) fn forget_content(&mut self, tag: Tag) {
-        self.pass.memory.free(tag);
-        self.out.push(EngineCommand::Forget(tag));
-    }
+pub(super) fn for_held(held: u64, mean_size: u64) -> u64 {
+    (held / GROWTH_DIVISOR).min(MAX_GROWN_BYTES / mean_size.max(1)).min(MAX_GROWN_MESSAGES)
+}
 
-    pub(super) fn next_prefetch(&self) -> u16 {
-        let prefetch =
-            self.prefetch_for_window().max(self.prefetch_for_held()).max(self.prefetch_for_channels());
-        u16::try_from(prefetch).unwrap_or(u16::MAX)
+/// Once half of the channels are used, the others must suffice for all unread messages.
+pub(super) fn for_channels(used: u16, available: u16, unread: u64) -> u64 {
+    if used < available / 2 {
+        return 0;
     }
-
-    /// Twice the window, so that one is left where another is held; but only half of the memory, as sizes vary.
-    fn prefetch_for_window(&self) -> u64 {
-        let resources = self.limits.resources;
-        let fitting = resources.bytes / 2 / resources.mean_size.max(1);
-        (2 * u64::from(self.orders.pace.window)).min(fitting).max(1)
-    }
-
-    fn prefetch_for_held(&self) -> u64 {
-        let each = (self.pass.bytes / self.pass.taken.max(1)).max(1);
-        (self.ledger.unacked() / GROWTH).min(GROWN_BYTES / each).min(GROWN_MESSAGES)
-    }
-
-    /// Once half of the channels hold messages, the others must be enough for all that are left to read.
-    fn prefetch_for_channels(&self) -> u64 {
-        let (used, all) = (self.pass.channel, self.limits.resources.channels);
-        if used < all / 2 {
-            return 0;
-        }
-        let unread = self.pass.limit.max(self.back).saturating_sub(self.pass.taken);
-        unread.div_ceil(all.saturating_sub(used).max(1).into())
-    }
+    unread.div_ceil(available.saturating_sub(used).max(1).into())
 }

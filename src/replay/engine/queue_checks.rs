@@ -1,173 +1,114 @@
-//! Checks of the origin queue and the target while messages move, and their consequences.
+//! Periodic counts of the replayed queue and of the target.
 
 use std::time::Duration;
 
-use super::Engine;
-use super::canary::CanaryTest;
 use super::event::{CommandNumber, EngineCommand, TargetQueueState};
-use super::pass::ReadingState;
-use super::phase::{AfterPass, EnginePhase};
-use super::returns::ReturnEstimate;
-use crate::replay::breaker::OriginQueueCheck;
+use super::outbox::Outbox;
+use crate::replay::breaker::DepthCheck;
+use crate::replay::run::RunGuard;
 
-/// How often it checks at least.
-const EACH: Duration = Duration::from_secs(1);
-/// How often it checks at most, however short the batches are.
-const AT_MOST_EACH: Duration = Duration::from_millis(20);
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The minimum interval, however short the batches are.
+const MIN_INTERVAL: Duration = Duration::from_millis(20);
+
 /// The time without ready messages or deliveries after which the queue counts as read. A message is no longer
-/// counted as ready once it is being delivered; and a quorum queue without a leader counts none.
-const SILENCE: Duration = Duration::from_secs(10);
+/// counted as ready once it is being delivered, and a quorum queue without a leader counts none.
+const EMPTY_AFTER: Duration = Duration::from_secs(10);
 
-/// What is known from checks, and what is asked.
 #[derive(Debug, Default)]
 pub(super) struct QueueChecks {
-    asked: Option<PendingCheck>,
-    last: Option<Duration>,
-    /// Whether this pass had one.
-    seen: bool,
-    /// Whether one was asked and answered since the last batch ended.
-    seen_between: bool,
-    /// When a check found nothing ready, and how much was read by then.
-    empty_at: Option<(Duration, u64)>,
-    /// Why the target should get nothing now, in words.
-    pub(super) obstacle: Option<String>,
+    pending: Option<PendingCheck>,
+    last_request: Option<Duration>,
+    /// Whether a check of this pass was answered.
+    has_answer: bool,
+    /// Whether a check was requested and answered after the last batch.
+    covers_last_batch: bool,
+    /// Since when no message is ready, and the deliveries up to then.
+    empty_since: Option<(Duration, u64)>,
+    /// Why the target must get no messages, and since when.
+    pub(super) target_problem: Option<(String, Duration)>,
 }
 
-/// A check under way.
 #[derive(Clone, Copy, Debug)]
 struct PendingCheck {
-    order: CommandNumber,
-    /// What we held when the broker was asked.
-    check: OriginQueueCheck,
-    /// Whether that was after the last batch.
-    between: bool,
+    number: CommandNumber,
+    /// The engine's numbers at the time of the request.
+    state: DepthCheck,
+    is_between_batches: bool,
 }
 
 impl QueueChecks {
-    pub(super) fn begin_pass(&mut self) {
-        *self = Self::default();
+    /// Requests a check if the last one is a second old. `state` has the engine's numbers and the time.
+    pub(super) fn check_periodically(
+        &mut self,
+        state: DepthCheck,
+        is_between_batches: bool,
+        outbox: &mut Outbox,
+    ) {
+        let next = self.last_request.map_or(state.time, |last| last + INTERVAL);
+        if self.pending.is_none() && outbox.is_due(next, state.time) {
+            self.request(state, is_between_batches, outbox);
+        }
+    }
+
+    /// Whether the next batch may begin. It waits for a check of the previous batch, or else the circuit breaker would
+    /// trip one batch late. A batch that `lasts` less than a check overlaps with the check instead.
+    pub(super) fn permit_batch(&mut self, state: DepthCheck, lasts: Duration, outbox: &mut Outbox) -> bool {
+        if self.covers_last_batch || self.pending.is_some() {
+            return self.covers_last_batch;
+        }
+        if self.last_request.is_none_or(|last| last + MIN_INTERVAL <= state.time) {
+            self.request(state, true, outbox);
+            return self.has_answer && lasts < MIN_INTERVAL;
+        }
+        self.has_answer
+    }
+
+    fn request(&mut self, state: DepthCheck, is_between_batches: bool, outbox: &mut Outbox) {
+        let number = outbox.request(EngineCommand::CheckQueues);
+        self.last_request = Some(state.time);
+        self.pending = Some(PendingCheck { number, state, is_between_batches });
+    }
+
+    pub(super) fn on_batch_start(&mut self) {
+        self.covers_last_batch = false;
+        if let Some(pending) = &mut self.pending {
+            pending.is_between_batches = false;
+        }
+    }
+
+    /// Ignores the answer to a pending check, whose numbers are outdated.
+    pub(super) fn discard_pending(&mut self) {
+        (self.pending, self.last_request) = (None, None);
+    }
+
+    /// The completed check, or `None` for an outdated answer.
+    pub(super) fn on_answer(&mut self, number: CommandNumber, ready: u64) -> Option<DepthCheck> {
+        let pending = self.pending.take_if(|pending| pending.number == number)?;
+        self.has_answer = true;
+        self.covers_last_batch |= pending.is_between_batches;
+        Some(DepthCheck { ready, ..pending.state })
+    }
+
+    pub(super) fn check_target(&mut self, target: Option<TargetQueueState>, guard: &RunGuard, now: Duration) {
+        let since = self.target_problem.as_ref().map_or(now, |(_, since)| *since);
+        self.target_problem = target.and_then(|target| target_problem(target, guard)).map(|why| (why, since));
+    }
+
+    /// Whether the queue has ended before the fence, because messages expired or another client took them.
+    pub(super) fn is_queue_drained(&mut self, ready: u64, received: u64, now: Duration) -> bool {
+        let since =
+            self.empty_since.filter(|(_, before)| *before == received).map_or(now, |(since, _)| since);
+        self.empty_since = (ready == 0).then_some((since, received));
+        ready == 0 && since + EMPTY_AFTER <= now
     }
 }
 
-impl Engine {
-    fn check(&mut self, now: Duration) {
-        if self.queue_checks.asked.is_some() {
-            return;
-        }
-        self.queue_checks.last = Some(now);
-        let order = self.next_order();
-        let check = OriginQueueCheck {
-            ready: 0,
-            held: self.ledger.unacked(),
-            expected: self.pass.ready.saturating_sub(self.pass.acked),
-            moved: self.moved(),
-            time: now,
-        };
-        let between = self.rate.between_batches();
-        self.queue_checks.asked = Some(PendingCheck { order, check, between });
-        self.out.push(EngineCommand::CheckQueues(order));
+fn target_problem(target: TargetQueueState, guard: &RunGuard) -> Option<String> {
+    if guard.require_consumers && target.consumers == 0 {
+        return Some("the target has no consumer (one that polls is not counted): start one, or use --without-consumers (guard.requireConsumers: false)".to_owned());
     }
-
-    pub(super) fn check_queues_each_second(&mut self, now: Duration) {
-        let next = self.queue_checks.last.map_or(now, |last| last + EACH);
-        if next <= now {
-            self.check(now);
-        }
-        if self.queue_checks.asked.is_none() {
-            self.wake_at(next.max(now));
-        }
-    }
-
-    /// Checks the queues before a batch. A batch that lasts longer than a check waits for what it shows: else
-    /// a breaker would trip a batch too late. The answer for a shorter one may come while it is
-    /// under way, so that it costs no time; but a batch later it must be there.
-    pub(super) fn check_queues_before_batch(&mut self, now: Duration) -> bool {
-        if self.queue_checks.seen_between {
-            return true;
-        }
-        if self.queue_checks.asked.is_some() {
-            return false;
-        }
-        if self.queue_checks.last.is_none_or(|last| last + AT_MOST_EACH <= now) {
-            self.check(now);
-            return self.queue_checks.seen && self.rate.batch_lasts(now) < AT_MOST_EACH;
-        }
-        self.queue_checks.seen
-    }
-
-    /// What is seen from now on may lack what this batch does.
-    pub(super) fn batch_begins(&mut self) {
-        self.queue_checks.seen_between = false;
-        if let Some(asked) = &mut self.queue_checks.asked {
-            asked.between = false;
-        }
-    }
-
-    pub(super) fn on_queues_checked(
-        &mut self,
-        order: CommandNumber,
-        ready: u64,
-        target: Option<TargetQueueState>,
-        now: Duration,
-    ) {
-        let Some(asked) = self.queue_checks.asked.take_if(|asked| asked.order == order) else { return };
-        let check = OriginQueueCheck { ready, ..asked.check };
-        self.queue_checks.seen = true;
-        self.queue_checks.seen_between |= asked.between;
-        match self.phase {
-            EnginePhase::Moving => {
-                self.queue_checks.obstacle = target.and_then(|target| self.target_obstacle(target));
-                self.notice_the_end(ready, now);
-                self.breaker.record_check(check);
-                self.evaluate_returns(now);
-            }
-            EnginePhase::Settling(..) => self.notice_the_end(ready, now),
-            EnginePhase::Resting => self.evaluate_canary(check, now),
-            _ => {}
-        }
-    }
-
-    fn target_obstacle(&self, target: TargetQueueState) -> Option<String> {
-        let guard = &self.orders.guard;
-        if guard.require_consumers && target.consumers == 0 {
-            return Some("the target has no consumer (one that polls is not counted): start one, or use --without-consumers (guard.requireConsumers: false)".to_owned());
-        }
-        let most = guard.pause_above_target_depth.filter(|most| target.ready > *most)?;
-        Some(format!("the target holds more than {most} messages"))
-    }
-
-    /// Ends reading early if the queue holds fewer messages than the fence counted, as another client took some or
-    /// they expired. Two checks with nothing read between them, ten seconds apart, prove it.
-    fn notice_the_end(&mut self, ready: u64, now: Duration) {
-        if ready > 0 || self.pass.reading != ReadingState::On {
-            self.queue_checks.empty_at = None;
-            return;
-        }
-        match self.queue_checks.empty_at {
-            Some((since, taken)) if taken == self.pass.taken => {
-                if since + SILENCE <= now {
-                    self.stop_reading();
-                }
-            }
-            _ => self.queue_checks.empty_at = Some((now, self.pass.taken)),
-        }
-    }
-
-    fn evaluate_returns(&mut self, now: Duration) {
-        if self.canary != CanaryTest::None {
-            return;
-        }
-        if now < self.returns.trusted_until {
-            return;
-        }
-        if let Some(returns) = self.breaker.trips(&self.orders.guard) {
-            self.canary = CanaryTest::Checking { suspicion: ReturnEstimate::Sample(returns), asked: None };
-            self.begin_settling(AfterPass::Rest, now);
-        }
-    }
-
-    /// Checks again while a test is watched.
-    pub(super) fn check_queues_while_resting(&mut self, now: Duration) {
-        self.check_queues_each_second(now);
-    }
+    let limit = guard.pause_above_target_depth.filter(|limit| target.ready > *limit)?;
+    Some(format!("the target holds more than {limit} messages"))
 }

@@ -1,28 +1,27 @@
-//! Waits between two tries.
+//! Exponential backoff for publishes, audit records and checkpoints.
 
 use std::time::Duration;
 
-/// The first wait after something failed that is tried again.
-const FIRST_WAIT: Duration = Duration::from_secs(1);
-/// The longest such wait.
-const LONGEST_WAIT: Duration = Duration::from_secs(30);
+const FIRST_DELAY: Duration = Duration::from_secs(1);
+const MAX_DELAY: Duration = Duration::from_secs(30);
 
-/// Something that is tried again, each time after twice the wait.
 #[derive(Debug, Default)]
-pub(super) struct RepeatedAttempt {
+pub(super) struct RetryBackoff {
+    /// Why the last attempt failed.
     pub(super) why: Option<String>,
+    /// The earliest time of the next attempt.
     pub(super) at: Duration,
-    wait: Duration,
+    delay: Duration,
 }
 
-impl RepeatedAttempt {
+impl RetryBackoff {
     pub(super) fn fail(&mut self, why: String, now: Duration) {
-        self.wait = (self.wait * 2).clamp(FIRST_WAIT, LONGEST_WAIT);
-        self.at = now + self.wait;
+        self.delay = (self.delay * 2).clamp(FIRST_DELAY, MAX_DELAY);
+        self.at = now + self.delay;
         self.why = Some(why);
     }
 
-    pub(super) fn succeed(&mut self) {
+    pub(super) fn reset(&mut self) {
         *self = Self::default();
     }
 }

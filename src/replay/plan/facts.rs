@@ -109,10 +109,10 @@ impl TargetFacts {
 /// What was observed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PreflightFacts {
-    /// The origin queue's name.
-    pub origin: String,
+    /// The replayed queue's name.
+    pub from: String,
     /// What is known of it; `None` where it does not exist.
-    pub origin_queue: Option<QueueFacts>,
+    pub from_queue: Option<QueueFacts>,
     /// Where the run publishes to.
     pub target: TargetFacts,
     /// The queue for messages replayed too often, where there is to be one.
@@ -128,19 +128,26 @@ pub struct PreflightFacts {
 }
 
 impl PreflightFacts {
-    /// Whether the consumer of the origin queue may set its own consumer timeout: a classic queue refuses that.
+    /// Whether the consumer of the replayed queue may set its own consumer timeout: a classic queue refuses that.
     #[must_use]
     pub fn takes_timeout(&self) -> bool {
-        self.own_timeout && self.origin_queue.as_ref().is_some_and(|queue| queue.kind == QueueKind::Quorum)
+        self.own_timeout && self.from_queue.as_ref().is_some_and(|queue| queue.kind == QueueKind::Quorum)
     }
 
-    /// For how long the broker lets a message of the origin queue be held, as far as can be seen;
+    /// The first queue of the run that does not answer. It may come back.
+    #[must_use]
+    pub fn unavailable_queue(&self) -> Option<&str> {
+        let mut queues = self.from_queue.iter().chain(self.target.reached());
+        queues.find(|queue| !queue.available).map(|queue| queue.name.as_str())
+    }
+
+    /// For how long the broker lets a message of the replayed queue be held, as far as can be seen;
     /// `None` from 4.3 on, where the consumer of a quorum queue sets its own timeout, and classic queues
     /// have no timeout (release notes of 4.3.0). A limit in the broker's own configuration shows
     /// nowhere: where it is shorter, the consumer is cut off, and the run begins to read again.
     #[must_use]
-    pub fn hold(&self) -> Option<Duration> {
-        let set = self.origin_queue.as_ref().and_then(|queue| queue.consumer_timeout);
+    pub fn consumer_timeout(&self) -> Option<Duration> {
+        let set = self.from_queue.as_ref().and_then(|queue| queue.consumer_timeout);
         (!self.own_timeout).then(|| set.unwrap_or(DEFAULT_CONSUMER_TIMEOUT))
     }
 }

@@ -4,29 +4,26 @@
 //! Everything here is computed from what was observed; reading the broker is
 //! `broker::replay`'s.
 
+pub mod counts;
 pub mod duration;
 pub mod facts;
 pub mod hash;
 pub mod preflight;
-pub mod sketch;
-pub mod survey;
 
 use std::time::Duration;
 
 use super::run::{RunGuard, RunPace};
+use counts::SelectionCounts;
 use facts::PreflightFacts;
 use preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
-use survey::Summary;
 
 /// What a replay would do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlannedReplay {
-    /// Messages ready in the origin queue when it was read.
+    /// Messages ready in the replayed queue when it was read.
     pub in_source: u64,
     /// What the read showed; `None` where a finding forbids reading.
-    pub summary: Option<Summary>,
-    /// Whether the queue holds more messages than may be read.
-    pub scan_limit_reached: bool,
+    pub summary: Option<SelectionCounts>,
     /// The queues that the target reaches.
     pub routes: Vec<String>,
     /// The preflight findings, the most severe first.
@@ -50,17 +47,15 @@ pub struct PlanInput<'a> {
     pub asked: RequestedRun,
     /// The most messages to move.
     pub limit: Option<u64>,
-    /// The most messages to read.
-    pub scan: u64,
 }
 
 impl PlannedReplay {
     /// Makes a plan. `summary` is missing where the findings of `facts` alone are errors.
     #[must_use]
-    pub fn new(request: &PlanInput<'_>, facts: &PreflightFacts, summary: Option<Summary>) -> Self {
+    pub fn new(request: &PlanInput<'_>, facts: &PreflightFacts, summary: Option<SelectionCounts>) -> Self {
         let findings = preflight::findings(facts, &request.asked, request.guard, summary.as_ref());
         let routes = facts.target.routes();
-        let in_source = facts.origin_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
+        let in_source = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
         let moving = summary.as_ref().map(|summary| {
             let left: u64 = summary.left_behind();
             let most = request.limit.unwrap_or(u64::MAX);
@@ -68,9 +63,6 @@ impl PlannedReplay {
         });
         Self {
             in_source,
-            scan_limit_reached: summary
-                .as_ref()
-                .is_some_and(|summary| summary.examined >= request.scan && in_source > summary.examined),
             expected: moving.map(|messages| duration::expected(messages, request.pace)),
             hash: hash::hash(request.spec, request.pace, request.guard, &routes, &findings),
             summary,

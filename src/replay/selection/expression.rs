@@ -15,8 +15,9 @@ mod cost;
 use std::sync::Arc;
 
 use cel::extractors::This;
-use cel::{Context, Env, Program, Value as Cel};
+use cel::{Context, Env, ExecutionError, Program, Value as Cel};
 
+use super::super::body;
 use super::super::message::Message;
 use check::{ExpressionPosition, ExpressionProblem};
 
@@ -85,18 +86,19 @@ impl Expression {
         Ok(Self { program, env: SharedEnvironment(Arc::new(env)), uses, length: source.len() as u64 })
     }
 
-    /// Whether it reads bodies.
-    #[must_use]
-    pub fn reads_body(&self) -> bool {
-        self.uses.body
-    }
-
-    /// Whether it holds for a message; `None` where it fails: a missing key, a wrong type, an
-    /// answer that is neither true nor false, or more work than [`cost::MOST`].
-    #[must_use]
-    pub fn holds(&self, message: &Message) -> Option<bool> {
-        if cost::steps(&self.uses, self.length, message) > cost::MOST {
-            return None;
+    /// Whether it is true for a message.
+    ///
+    /// # Errors
+    /// Why it fails on this message, and what to write instead. The text has no content of the message.
+    pub fn evaluate(&self, message: &Message) -> Result<bool, String> {
+        let body = if self.uses.bodies > 0 { Some(body::decoded(message)?) } else { None };
+        if cost::steps(&self.uses, self.length, message, body.as_ref().map_or(0, |body| body.len()))
+            > cost::MAX_STEPS
+        {
+            return Err(
+                "it could read more than 1 GiB of this message: use fewer loops, or name the body less often"
+                    .to_owned(),
+            );
         }
         let mut context = Context::with_env(Arc::clone(&self.env.0));
         if self.uses.headers {
@@ -105,8 +107,8 @@ impl Expression {
         if self.uses.properties {
             context.add_variable_from_value("properties", convert::properties(message));
         }
-        if self.uses.body {
-            context.add_variable_from_value("body", Cel::Bytes(Arc::new(message.body.clone())));
+        if let Some(body) = body {
+            context.add_variable_from_value("body", convert::body(body, self.uses.body_form)?);
         }
         if !self.uses.patterns.is_empty() {
             // The library's own function would compile the pattern at each call.
@@ -114,11 +116,43 @@ impl Expression {
             let matches = move |This(text): This<Arc<String>>, pattern: Arc<String>| {
                 patterns.iter().any(|regex| regex.as_str() == *pattern && regex.is_match(&text))
             };
-            context.add_function("matches", matches).ok()?;
+            context.add_function("matches", matches).map_err(|error| error.to_string())?;
         }
         match self.program.execute(&context) {
-            Ok(Cel::Bool(holds)) => Some(holds),
-            _ => None,
+            Ok(Cel::Bool(result)) => Ok(result),
+            Ok(other) => Err(format!("it gives a value of type {}: compare that value", other.type_of())),
+            Err(error) => Err(self.describe(&error)),
+        }
+    }
+
+    /// The interpreter's own messages print values, which must not reach a status.
+    fn describe(&self, error: &ExecutionError) -> String {
+        let convert = "convert the value with string(), int() or double()";
+        match error {
+            ExecutionError::NoSuchKey(key) if self.program.source_info().source.contains(key.as_str()) => {
+                format!("no such key: {key:?}: test for it first, with has() or the operator in")
+            }
+            ExecutionError::NoSuchKey(_) => "no such key: test for it first, with the operator in".to_owned(),
+            ExecutionError::NoSuchOverload(_) | ExecutionError::UnexpectedType { .. } => {
+                format!("{error}: {convert}")
+            }
+            ExecutionError::ValuesNotComparable(left, right)
+            | ExecutionError::UnsupportedBinaryOperator(_, left, right) => {
+                format!(
+                    "an operator does not accept the types {} and {}: {convert}",
+                    left.type_of(),
+                    right.type_of()
+                )
+            }
+            ExecutionError::FunctionError { function, .. } => {
+                format!("the function {function} does not accept a value")
+            }
+            ExecutionError::IndexOutOfBounds(_) => "an index is out of bounds: test size() first".to_owned(),
+            ExecutionError::DivisionByZero(_) | ExecutionError::RemainderByZero(_) => {
+                "division by zero".to_owned()
+            }
+            ExecutionError::Overflow(operator, ..) => format!("the operator {operator} overflows"),
+            _ => format!("an operation does not accept the type of a value: {convert}"),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Which messages a replay moves: those for which every given part holds.
 //!
 //! Guarantees: no message, however odd, makes it fail; what can't be determined, such as the age of
-//! a message without any time, does not match. Limits of a run, such as how many messages it
+//! a message without any time, does not match, and is reported as unjudged. Limits of a run, such as how many messages it
 //! moves at most, are the engine's.
 
 pub mod expression;
@@ -13,15 +13,18 @@ use std::time::Duration;
 pub use expression::{Expression, ExpressionError};
 pub use topic::Pattern;
 
-use super::death;
 use super::error_type;
+use super::failure::{self, Failure};
 use super::message::{HeaderValue, Message};
 use super::origin;
+use super::pipeline_queues::PipelineQueues;
 use super::run::RunFence;
 
 /// What is asked for; empty parts and `None` ask for nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Criteria {
+    /// Only messages that have failed in these queues are selected, unless `first_death_queues` names others.
+    pub queues: PipelineQueues,
     /// Headers with the exact text each must have; numbers and truths as they print. `x-error-type`
     /// stands for the headers of client frameworks as well.
     pub headers: BTreeMap<String, String>,
@@ -51,14 +54,27 @@ pub struct CompiledSelection {
 }
 
 /// The result of a selection for one message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SelectionAnswer {
     /// It is selected.
     Yes,
     /// It is not.
     No,
-    /// It is not, as the expression failed on it: a missing key, a wrong type, too much work.
-    Failed,
+    /// It passes all filters, and has failed in a queue that is not the pipeline's.
+    OtherQueue,
+    /// No filter excludes it, and one can't be applied to it.
+    Unjudged(UnjudgedBy),
+}
+
+/// A filter that can't be applied to a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum UnjudgedBy {
+    /// The message has no time.
+    Age,
+    /// The message has no reason or queue of a dead-lettering.
+    Death,
+    /// The expression has failed with this error.
+    Expression(String),
 }
 
 impl CompiledSelection {
@@ -73,30 +89,38 @@ impl CompiledSelection {
         Ok(Self { criteria, patterns, expression })
     }
 
-    /// Whether the body must be there when a message is asked about.
+    /// The queues of the replay's pipeline.
     #[must_use]
-    pub fn reads_body(&self) -> bool {
-        self.expression.as_ref().is_some_and(Expression::reads_body)
+    pub fn queues(&self) -> &PipelineQueues {
+        &self.criteria.queues
     }
 
     /// Whether a message is selected. The cheap parts come first, the expression last.
     #[must_use]
     pub fn answer(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
-        let fits = self.fits_headers(message)
-            && self.fits_id(message)
-            && self.fits_deaths(message)
-            && self.fits_routing_key(message)
-            && self.fits_age(message, fence);
-        if !fits {
+        let Criteria { queues, message_ids, reasons, first_death_queues, .. } = &self.criteria;
+        let has_id = any_of(message_ids, message.properties.message_id.as_ref()) == Some(true);
+        if !(has_id && self.fits_headers(message) && self.fits_routing_key(message)) {
             return SelectionAnswer::No;
         }
-        match &self.expression {
-            None => SelectionAnswer::Yes,
-            Some(expression) => match expression.holds(message) {
-                Some(true) => SelectionAnswer::Yes,
-                Some(false) => SelectionAnswer::No,
-                None => SelectionAnswer::Failed,
-            },
+        let failure = Failure::of(message, queues);
+        let age = self.fits_age(message, fence);
+        let death = [
+            any_of(reasons, failure.reason.as_ref()),
+            any_of(first_death_queues, failure.first_queue.as_ref()),
+        ];
+        if age == Some(false) || death.contains(&Some(false)) {
+            return SelectionAnswer::No;
+        }
+        match self.expression.as_ref().map_or(Ok(true), |expression| expression.evaluate(message)) {
+            Ok(false) => SelectionAnswer::No,
+            Err(error) => SelectionAnswer::Unjudged(UnjudgedBy::Expression(error)),
+            Ok(true) if age.is_none() => SelectionAnswer::Unjudged(UnjudgedBy::Age),
+            Ok(true) if death.contains(&None) => SelectionAnswer::Unjudged(UnjudgedBy::Death),
+            Ok(true) if first_death_queues.is_empty() && failure.is_foreign(queues) => {
+                SelectionAnswer::OtherQueue
+            }
+            Ok(true) => SelectionAnswer::Yes,
         }
     }
 
@@ -108,20 +132,6 @@ impl CompiledSelection {
         self.criteria.headers.iter().all(|(name, wanted)| printed(name).as_ref() == Some(wanted))
     }
 
-    fn fits_id(&self, message: &Message) -> bool {
-        any_of(&self.criteria.message_ids, message.properties.message_id.as_ref())
-    }
-
-    fn fits_deaths(&self, message: &Message) -> bool {
-        if self.criteria.reasons.is_empty() && self.criteria.first_death_queues.is_empty() {
-            return true;
-        }
-        let deaths = death::deaths(message);
-        let queue = deaths.first.and_then(|first| first.queue);
-        any_of(&self.criteria.reasons, deaths.last_reason.as_ref())
-            && any_of(&self.criteria.first_death_queues, queue.as_ref())
-    }
-
     fn fits_routing_key(&self, message: &Message) -> bool {
         if self.patterns.is_empty() {
             return true;
@@ -131,20 +141,22 @@ impl CompiledSelection {
         self.patterns.iter().any(|pattern| pattern.matches(key))
     }
 
-    fn fits_age(&self, message: &Message, fence: RunFence) -> bool {
+    /// `None` for a message without a time.
+    fn fits_age(&self, message: &Message, fence: RunFence) -> Option<bool> {
         let Criteria { older_than, newer_than, .. } = &self.criteria;
         if older_than.is_none() && newer_than.is_none() {
-            return true;
+            return Some(true);
         }
-        let Some(entered) = death::entered(message) else { return false };
-        // What entered after the fence, by another clock, is as new as can be.
-        let age = Duration::from_millis(fence.time.saturating_sub(entered.saturating_mul(1_000)));
-        older_than.is_none_or(|least| age > least) && newer_than.is_none_or(|most| age < most)
+        // A time after the fence, by another clock, gives an age of zero.
+        let age =
+            Duration::from_millis(fence.time.saturating_sub(failure::time(message)?.saturating_mul(1_000)));
+        Some(older_than.is_none_or(|least| age > least) && newer_than.is_none_or(|most| age < most))
     }
 }
 
-fn any_of(wanted: &BTreeSet<String>, found: Option<&String>) -> bool {
-    wanted.is_empty() || found.is_some_and(|found| wanted.contains(found))
+/// `None` if values are wanted and the message has none.
+fn any_of(wanted: &BTreeSet<String>, found: Option<&String>) -> Option<bool> {
+    if wanted.is_empty() { Some(true) } else { found.map(|found| wanted.contains(found)) }
 }
 
 #[cfg(test)]
@@ -226,7 +238,7 @@ mod tests {
         assert!(!fits(|criteria| criteria.message_ids = texts(&["m-2"])));
         assert_eq!(
             answer(|criteria| criteria.reasons = texts(&["rejected"]), &Message::default()),
-            SelectionAnswer::No
+            SelectionAnswer::Unjudged(UnjudgedBy::Death)
         );
     }
 
@@ -258,8 +270,14 @@ mod tests {
             );
         }
         let ageless = Message::default();
-        assert_eq!(answer(|criteria| criteria.older_than = minute, &ageless), SelectionAnswer::No);
-        assert_eq!(answer(|criteria| criteria.newer_than = minute, &ageless), SelectionAnswer::No);
+        assert_eq!(
+            answer(|criteria| criteria.older_than = minute, &ageless),
+            SelectionAnswer::Unjudged(UnjudgedBy::Age)
+        );
+        assert_eq!(
+            answer(|criteria| criteria.newer_than = minute, &ageless),
+            SelectionAnswer::Unjudged(UnjudgedBy::Age)
+        );
     }
 
     #[test]
@@ -276,7 +294,10 @@ mod tests {
         };
         assert_eq!(with("headers.number == 42", "m-1"), SelectionAnswer::Yes);
         assert_eq!(with("headers.number == 43", "m-1"), SelectionAnswer::No);
-        assert_eq!(with("headers.missing == 42", "m-1"), SelectionAnswer::Failed);
+        assert!(matches!(
+            with("headers.missing == 42", "m-1"),
+            SelectionAnswer::Unjudged(UnjudgedBy::Expression(_))
+        ));
         assert_eq!(with("headers.number == 42", "m-2"), SelectionAnswer::No);
     }
 }

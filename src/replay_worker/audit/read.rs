@@ -1,10 +1,13 @@
 //! Reads the records of a replay back.
 
+use tokio_util::sync::CancellationToken;
+
 use super::record::AuditRecord;
 use super::trail::{STREAM, Stream};
 use crate::broker::{AddressGuard, ReadingConnection, amqp, stream};
+use crate::replay::message::Message;
 
-/// Passes each record of a replay to `see`, the oldest first, and returns their number.
+/// Passes each record of a replay to `see`, the oldest first.
 ///
 /// # Errors
 /// A sentence, where the stream does not exist or can't be read.
@@ -13,7 +16,7 @@ pub(crate) async fn read(
     guard: &AddressGuard,
     (namespace, name): (&str, &str),
     mut see: impl FnMut(&AuditRecord),
-) -> Result<usize, String> {
+) -> Result<(), String> {
     let connection =
         ReadingConnection::open(&trail.endpoint, guard, &trail.vhost, "redrive audit reader").await;
     let connection = connection.map_err(|error| error.to_string())?;
@@ -21,16 +24,13 @@ pub(crate) async fn read(
         .await
         .map_err(|error| error.to_string())?
         .ok_or_else(|| format!("there is no stream {STREAM:?} in the vhost {:?}", trail.vhost))?;
-    let mut found = 0;
-    let filter = Some(format!("{namespace}/{name}"));
-    stream::read(&connection, STREAM, filter, u64::MAX, |delivery| {
-        if let Ok(record) = serde_json::from_slice::<AuditRecord>(&delivery.data)
+    let mut take = |message: Message| {
+        if let Ok(record) = serde_json::from_slice::<AuditRecord>(&message.body)
             && record.is_about(namespace, name)
         {
-            found += 1;
             see(&record);
         }
-    })
-    .await?;
-    Ok(found)
+    };
+    let filter = Some(format!("{namespace}/{name}"));
+    stream::read(&connection, STREAM, filter, u64::MAX, &CancellationToken::new(), &mut take).await
 }

@@ -125,11 +125,12 @@ impl AuditRecord {
     /// The record of one message.
     pub(crate) fn new(about: &AuditSubject, entry: &MovedMessage) -> Self {
         let place = |(exchange, routing_key): (String, String)| AuditedRoute { exchange, routing_key };
-        let to_limit =
-            |went: &(String, String)| went.0.is_empty() && Some(&went.1) == about.replay_limit_queue.as_ref();
-        let outcome = match &entry.went {
+        let to_limit = |target: &(String, String)| {
+            target.0.is_empty() && Some(&target.1) == about.replay_limit_queue.as_ref()
+        };
+        let outcome = match &entry.target {
             None => AuditedResult::Discarded,
-            Some(went) if to_limit(went) => AuditedResult::Quarantined,
+            Some(target) if to_limit(target) => AuditedResult::Quarantined,
             Some(_) => AuditedResult::Replayed,
         };
         let message = &entry.message;
@@ -143,7 +144,7 @@ impl AuditRecord {
                 || place((message.exchange.clone(), message.routing_key.clone())),
                 |origin| place((origin.exchange, origin.routing_key)),
             ),
-            target: entry.went.clone().map(place),
+            target: entry.target.clone().map(place),
             outcome,
             time: time(entry.time),
             headers: about.headers.iter().filter_map(kept).collect(),
@@ -203,7 +204,7 @@ mod tests {
         }
     }
 
-    fn entry(went: Option<(&str, &str)>) -> MovedMessage {
+    fn entry(target: Option<(&str, &str)>) -> MovedMessage {
         let headers: HeaderTable = [
             ("x-tenant-id".to_owned(), HeaderValue::from("42")),
             ("x-card".to_owned(), HeaderValue::from("4111")),
@@ -216,8 +217,8 @@ mod tests {
         };
         let message = Message { routing_key: "orders.created".to_owned(), properties, ..Message::default() };
         let message = Arc::new(message);
-        let went = went.map(|(exchange, key)| (exchange.to_owned(), key.to_owned()));
-        MovedMessage { message, went, replay_id: Some("id".to_owned()), time: 1_800_000_000_123 }
+        let target = target.map(|(exchange, key)| (exchange.to_owned(), key.to_owned()));
+        MovedMessage { message, target, replay_id: Some("id".to_owned()), time: 1_800_000_000_123 }
     }
 
     #[test]
@@ -242,7 +243,7 @@ mod tests {
 
     #[test]
     fn the_outcome_tells_a_discard_and_a_quarantine_from_a_replay() {
-        let outcome = |went| AuditRecord::new(&about(), &entry(went)).outcome;
+        let outcome = |target| AuditRecord::new(&about(), &entry(target)).outcome;
         assert_eq!(outcome(None), AuditedResult::Discarded);
         assert_eq!(outcome(Some(("", "dlq.quarantine.replay-limit"))), AuditedResult::Quarantined);
         assert_eq!(outcome(Some(("e", "dlq.quarantine.replay-limit"))), AuditedResult::Replayed);

@@ -21,7 +21,7 @@ pub(super) const STREAM: &str = "redrive.audit";
 pub(super) const FILTER: &str = "x-stream-filter-value";
 
 /// How long a batch of records may take to be confirmed.
-const CONFIRMED_WITHIN: Duration = Duration::from_secs(30);
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Where the stream of all records is.
 #[derive(Clone)]
@@ -70,7 +70,7 @@ pub(crate) enum Recorded {
     InStream,
     /// There is no audit stream.
     WithoutStream,
-    /// The audit stream accepted none, for this reason. The records are on standard output only.
+    /// The audit stream accepted none, for this reason.
     Refused(String),
 }
 
@@ -87,27 +87,30 @@ impl AuditTrail {
 
     /// Whether records can be kept as they must be.
     pub(crate) async fn check(&self) -> Result<(), String> {
-        self.kept(&[]).await.map(drop)
+        self.write_to_stream(&[]).await.map(drop)
     }
 
     /// Records messages; an error means that they must not leave their queue.
-    pub(crate) async fn record(&self, entries: &[MovedMessage]) -> Result<Recorded, String> {
+    pub(crate) async fn record(
+        &self,
+        entries: &[MovedMessage],
+    ) -> Result<(Vec<AuditRecord>, Recorded), String> {
         let records: Vec<AuditRecord> =
             entries.iter().map(|entry| AuditRecord::new(&self.about, entry)).collect();
         // The durable copy first: if that fails, a printed line would report a move that never happened.
-        let recorded = self.kept(&records).await?;
+        let recorded = self.write_to_stream(&records).await?;
         if self.print {
             print(&records)?;
         }
-        Ok(recorded)
+        Ok((records, recorded))
     }
 
-    async fn kept(&self, records: &[AuditRecord]) -> Result<Recorded, String> {
+    async fn write_to_stream(&self, records: &[AuditRecord]) -> Result<Recorded, String> {
         let Some(stream) = &self.stream else {
             let missing = "the pipeline requires an audit stream, and the operator has none";
             return if self.required { Err(missing.to_owned()) } else { Ok(Recorded::WithoutStream) };
         };
-        match tokio::time::timeout(CONFIRMED_WITHIN, self.publish(stream, records)).await {
+        match tokio::time::timeout(CONFIRM_TIMEOUT, self.publish(stream, records)).await {
             Ok(Ok(())) => Ok(Recorded::InStream),
             Ok(Err(why)) => self.failed(why).await,
             Err(_) => self.failed("the broker did not confirm them in time".to_owned()).await,
@@ -119,7 +122,7 @@ impl AuditTrail {
         if self.required {
             return Err(format!("the audit stream takes no records: {why}"));
         }
-        tracing::warn!(why, "the audit stream takes no records; they are written to standard output only");
+        tracing::warn!(why, "the audit stream takes no records; they are kept in the status of the replay");
         Ok(Recorded::Refused(why))
     }
 

@@ -52,7 +52,7 @@ pub(super) fn key_of(directory: &str, file: &str) -> String {
     format!("{directory}.{file}")
 }
 
-pub(super) fn manifest(shape: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>) -> Value {
+pub(super) fn manifest(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>) -> Value {
     let name = name(replay);
     let deadline = replay.spec.time_limit().as_secs();
     let labels = json!({
@@ -65,7 +65,7 @@ pub(super) fn manifest(shape: &JobTemplate, replay: &DlqReplay, stream: Option<&
     json!({
         "apiVersion": "batch/v1",
         "kind": "Job",
-        "metadata": {"name": name, "namespace": shape.namespace, "labels": labels},
+        "metadata": {"name": name, "namespace": template.namespace, "labels": labels},
         "spec": {
             "completions": 1,
             "parallelism": 1,
@@ -79,13 +79,13 @@ pub(super) fn manifest(shape: &JobTemplate, replay: &DlqReplay, stream: Option<&
             ]},
             "template": {
                 "metadata": {"labels": labels},
-                "spec": pod(shape, replay, stream, &name),
+                "spec": pod(template, replay, stream, &name),
             },
         },
     })
 }
 
-fn pod(shape: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secret: &str) -> Value {
+fn pod(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secret: &str) -> Value {
     let mut arguments = vec![
         "replay-worker".to_owned(),
         format!("--namespace={}", replay.namespace().unwrap_or_default()),
@@ -93,7 +93,7 @@ fn pod(shape: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secret:
         format!("--uid={}", replay.uid().unwrap_or_default()),
         format!("--connection={MOUNT}/connection"),
     ];
-    if shape.allow_local_brokers {
+    if template.allow_local_brokers {
         arguments.push("--allow-local-brokers".to_owned());
     }
     if let Some(stream) = stream {
@@ -105,15 +105,15 @@ fn pod(shape: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secret:
     let mounts = directories.iter().map(
         |directory| json!({"name": directory, "mountPath": format!("{MOUNT}/{directory}"), "readOnly": true}),
     );
-    let environment = shape.environment.iter().map(|(name, value)| json!({"name": name, "value": value}));
+    let environment = template.environment.iter().map(|(name, value)| json!({"name": name, "value": value}));
     // A variable and no flag, which the image of an earlier version would refuse.
-    let memory = format!("{}Mi", shape.memory);
+    let memory = format!("{}Mi", template.memory);
     let environment = environment.chain([json!({"name": MEMORY, "value": memory})]);
     json!({
         "restartPolicy": "Never",
-        "serviceAccountName": shape.service_account,
+        "serviceAccountName": template.service_account,
         "terminationGracePeriodSeconds": GRACE,
-        "hostNetwork": shape.host_network,
+        "hostNetwork": template.host_network,
         "enableServiceLinks": false,
         "securityContext": {
             "runAsNonRoot": true, "runAsUser": USER, "runAsGroup": USER, "fsGroup": USER,
@@ -121,7 +121,7 @@ fn pod(shape: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secret:
         },
         "containers": [{
             "name": "worker",
-            "image": shape.image,
+            "image": template.image,
             "imagePullPolicy": "IfNotPresent",
             "args": arguments,
             "env": environment.collect::<Vec<_>>(),
@@ -180,7 +180,7 @@ mod tests {
         .unwrap()
     }
 
-    fn shape() -> JobTemplate {
+    fn template() -> JobTemplate {
         JobTemplate {
             namespace: "redrive-system".to_owned(),
             image: "redrive:1".to_owned(),
@@ -201,7 +201,7 @@ mod tests {
 
     #[test]
     fn a_job_is_what_kubernetes_reads_and_runs_a_little_longer_than_the_replay_may() {
-        let job: Job = serde_json::from_value(manifest(&shape(), &replay(), None)).unwrap();
+        let job: Job = serde_json::from_value(manifest(&template(), &replay(), None)).unwrap();
         assert_eq!(job.metadata.name.as_deref(), Some("redrive-replay-dcb4e07b-1e86-4c1f-8d55-9ab2a4a6d3e1"));
         assert_eq!(job.spec.unwrap().active_deadline_seconds, Some(7_200 + 600));
     }
@@ -209,7 +209,7 @@ mod tests {
     #[test]
     fn no_credential_is_in_the_job() {
         let stream = stream(endpoint(), "audit".to_owned());
-        let text = manifest(&shape(), &replay(), Some(&stream)).to_string();
+        let text = manifest(&template(), &replay(), Some(&stream)).to_string();
         assert!(text.contains("--audit-vhost=audit"), "{text}");
         assert!(!text.contains("geheim"), "{text}");
         assert!(text.contains(r#""env":[{"name":"REDRIVE_LOG_FORMAT","value":"json"},"#), "{text}");

@@ -23,7 +23,7 @@ use super::{WorkerState, files};
 use crate::api::{DlqReplay, ProgressState};
 use crate::broker::Endpoint;
 
-/// Which labels every Job of ours has.
+/// The label selector of all workers' Jobs.
 pub(crate) const SELECTOR: &str = "app.kubernetes.io/name=redrive,app.kubernetes.io/component=replay-worker";
 
 /// The field manager of the operator.
@@ -32,10 +32,10 @@ const MANAGER: &str = "redrive-operator";
 /// Runs workers as Jobs.
 pub(crate) struct Jobs {
     client: Client,
-    shape: JobTemplate,
+    template: JobTemplate,
 }
 
-/// What a Job could not be made, read or ended for.
+/// Why a Job can't be created, read or deleted.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum JobError {
     /// The API server refused or failed.
@@ -52,52 +52,50 @@ pub(crate) enum JobError {
 }
 
 impl Jobs {
-    pub(crate) fn new(client: Client, shape: JobTemplate) -> Self {
-        Self { client, shape }
+    pub(crate) fn new(client: Client, template: JobTemplate) -> Self {
+        Self { client, template }
     }
 
-    /// Creates the Job if it does not exist, and returns its state.
+    /// The state of a replay's Job and its pods.
+    pub(crate) async fn state(&self, replay: &DlqReplay) -> Result<WorkerState, JobError> {
+        let name = name(replay);
+        let Some(job) = call("Job", "read", self.jobs().get_opt(&name)).await? else {
+            return Ok(WorkerState::Absent);
+        };
+        Ok(match state(&job) {
+            WorkerState::Working => match self.start_problem(&job).await {
+                Some(why) => WorkerState::NotStarted(why),
+                None => self.state_after_kills(&name).await,
+            },
+            WorkerState::Failed(why) => match self.last_end(&job).await {
+                Some(end) => WorkerState::Failed(format!("{why}: {end}")),
+                None => WorkerState::Failed(why),
+            },
+            state => state,
+        })
+    }
+
+    /// Creates the Job if it does not exist, and keeps its Secret current.
     pub(crate) async fn ensure(
         &self,
         replay: &DlqReplay,
         endpoint: &Endpoint,
         stream: Option<&Stream>,
-    ) -> Result<WorkerState, JobError> {
+    ) -> Result<(), JobError> {
         let name = name(replay);
-        let found = call("Job", "read", self.jobs().get_opt(&name)).await?;
-        let (job, is_new) = match found {
+        let (job, is_new) = match call("Job", "read", self.jobs().get_opt(&name)).await? {
             Some(job) => (job, false),
             None => (self.create(replay, stream).await?, true),
         };
-        let state = state(&job);
         let failed = job.status.as_ref().and_then(|status| status.failed).unwrap_or(0);
-        // Once more after a failure or a pause: the password may have been replaced.
         let is_paused = replay.status.as_ref().and_then(|status| status.progress.as_ref()?.state)
             == Some(ProgressState::Paused);
-        let is_doubtful = is_new || failed > 0 || is_paused;
-        if state == WorkerState::Working && (is_doubtful || !self.has_secret(&name).await?) {
+        // After a failure or a pause the password may have been replaced.
+        let may_be_outdated = is_new || failed > 0 || is_paused;
+        if state(&job) == WorkerState::Working && (may_be_outdated || !self.has_secret(&name).await?) {
             self.write_secret(&job, endpoint, stream).await?;
         }
-        if state == WorkerState::Working
-            && let Some(why) = self.start_problem(&job).await
-        {
-            return Ok(WorkerState::NotStarted(why));
-        }
-        if let WorkerState::Failed(why) = &state
-            && let Some(end) = self.last_end(&job).await
-        {
-            return Ok(WorkerState::Failed(format!("{why}: {end}")));
-        }
-        // `failed` leaves out pods that the kubelet has evicted.
-        Ok(if state == WorkerState::Working && !is_new { self.state_after_kills(&name).await } else { state })
-    }
-
-    /// Whether there is a Job that has not ended.
-    pub(crate) async fn is_at_work(&self, replay: &DlqReplay) -> Result<bool, JobError> {
-        let job = call("Job", "read", self.jobs().get_opt(&name(replay))).await?;
-        let ends =
-            |job: &Job| job.metadata.deletion_timestamp.is_some() || state(job) != WorkerState::Working;
-        Ok(job.is_some_and(|job| !ends(&job)))
+        Ok(())
     }
 
     /// Ends a Job and says whether it and its pods are gone.
@@ -117,15 +115,15 @@ impl Jobs {
     }
 
     fn jobs(&self) -> Api<Job> {
-        Api::namespaced(self.client.clone(), &self.shape.namespace)
+        Api::namespaced(self.client.clone(), &self.template.namespace)
     }
 
     fn secrets(&self) -> Api<Secret> {
-        Api::namespaced(self.client.clone(), &self.shape.namespace)
+        Api::namespaced(self.client.clone(), &self.template.namespace)
     }
 
     async fn create(&self, replay: &DlqReplay, stream: Option<&Stream>) -> Result<Job, JobError> {
-        let job = serde_json::from_value(manifest(&self.shape, replay, stream));
+        let job = serde_json::from_value(manifest(&self.template, replay, stream));
         let job: Job = job.map_err(|error| JobError::Refused {
             what: "Job",
             verb: "described",
@@ -174,8 +172,11 @@ impl Jobs {
     }
 }
 
-/// How a Job is.
+/// The state that a Job itself shows, without its pods.
 fn state(job: &Job) -> WorkerState {
+    if job.metadata.deletion_timestamp.is_some() {
+        return WorkerState::Stopping;
+    }
     let conditions = job.status.iter().flat_map(|status| status.conditions.iter().flatten());
     let failed = conditions.into_iter().find(|one| one.type_ == "Failed" && one.status == "True");
     match failed {

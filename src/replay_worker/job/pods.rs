@@ -64,7 +64,7 @@ impl Jobs {
 
     /// The pods of a Job, oldest first.
     async fn pods(&self, job: &str) -> Result<Vec<Pod>, JobError> {
-        let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.shape.namespace);
+        let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.template.namespace);
         let of_job = ListParams::default().labels(&format!("batch.kubernetes.io/job-name={job}"));
         let mut pods = call("pods", "listed", pods.list(&of_job)).await?.items;
         pods.sort_by_key(ResourceExt::creation_timestamp);
@@ -75,7 +75,7 @@ impl Jobs {
         if let Some(newest) = self.newest_pod(job).await? {
             return Ok(pod_problem(&newest));
         }
-        let events: Api<Event> = Api::namespaced(self.client.clone(), &self.shape.namespace);
+        let events: Api<Event> = Api::namespaced(self.client.clone(), &self.template.namespace);
         let refused = ListParams::default().fields(&format!("involvedObject.name={job},reason=FailedCreate"));
         let events = call("events", "listed", events.list(&refused)).await?;
         Ok(events.items.into_iter().rev().find_map(|event| event.message))

@@ -8,7 +8,6 @@ use crate::replay::outcome::Checkpoint;
 use crate::replay_worker::audit::{AuditTrail, Recorded};
 use crate::replay_worker::progress::Progress;
 
-/// What outlives the worker.
 pub(super) struct RunJournal {
     pub(super) trail: AuditTrail,
     pub(super) progress: Arc<Progress>,
@@ -18,7 +17,11 @@ impl Journal for RunJournal {
     async fn record(&self, entries: Vec<MovedMessage>) -> Result<(), String> {
         let count = i64::try_from(entries.len()).unwrap_or(i64::MAX);
         let more = |before: Option<i64>| Some(before.unwrap_or_default().saturating_add(count));
-        match self.trail.record(&entries).await? {
+        let (records, recorded) = self.trail.record(&entries).await?;
+        if !matches!(recorded, Recorded::InStream) {
+            self.progress.keep_records(&records);
+        }
+        match recorded {
             Recorded::InStream => self.progress.update(|progress| progress.audited = more(progress.audited)),
             Recorded::Refused(why) => self.progress.update(|progress| {
                 progress.unaudited = more(progress.unaudited);

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use super::WorkerInput;
 use crate::api::{DlqReplay, RetryPipeline};
 use crate::broker::replay::count_remaining;
-use crate::replay_worker::driver;
+use crate::replay_worker::input::WorkerInput;
 use crate::replay_worker::progress::Progress;
+use crate::replay_worker::task;
 
 /// How long a run that is over waits for the count.
-const COUNTED_WITHIN: Duration = Duration::from_secs(15);
+const COUNT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Changes nothing if the run has not begun, or the broker does not answer.
 pub(super) async fn count(
@@ -21,8 +21,8 @@ pub(super) async fn count(
     progress: &Progress,
 ) {
     let Some(mut checkpoint) = progress.checkpoint_so_far() else { return };
-    let Ok(task) = driver::task(replay, pipeline, work, None) else { return };
-    match timeout(COUNTED_WITHIN, count_remaining(&task.site, checkpoint.expected_in_queue())).await {
+    let Ok(task) = task::new_task(replay, pipeline, work, None) else { return };
+    match timeout(COUNT_TIMEOUT, count_remaining(&task.from, checkpoint.expected_in_queue())).await {
         Ok(Ok(ready)) => {
             checkpoint.count_missing(ready);
             progress.set_counts(&checkpoint.counts);

@@ -1,12 +1,13 @@
 //! How a run ended, as the status reports it.
 
 use crate::api::conditions::{ReplayReason, now, shortened};
-use crate::api::{DlqReplay, ProgressOutcome, ReplayProgress, RetryPipeline};
+use crate::api::{DlqReplay, ProgressOutcome, ReplayProgress, RetryPipeline, Time};
 use crate::replay::outcome::{Counts, ReplayOutcome};
-use crate::replay_worker::orders::OrderedEnd;
+use crate::replay::plan::preflight::OTHER_QUEUES_CHECK;
+use crate::replay_worker::controls::RequestedEnd;
 
-/// The outcome of a run that was ended by an order.
-pub(super) fn ordered_outcome(requested_end: &OrderedEnd) -> ProgressOutcome {
+/// The outcome of a run that was ended by an edit or a deletion.
+pub(super) fn requested_outcome(requested_end: &RequestedEnd) -> ProgressOutcome {
     outcome(requested_end.reason, &requested_end.why)
 }
 
@@ -17,7 +18,7 @@ pub(super) fn outcome(reason: ReplayReason, message: &str) -> ProgressOutcome {
 /// The outcome of a run that has ended by itself.
 pub(super) fn outcome_of(
     ended: ReplayOutcome,
-    requested_end: Option<OrderedEnd>,
+    requested_end: Option<RequestedEnd>,
     replay: &DlqReplay,
 ) -> ProgressOutcome {
     match ended {
@@ -36,7 +37,7 @@ pub(super) fn outcome_of(
         ),
         ReplayOutcome::Cancelled => requested_end.map_or_else(
             || outcome(ReplayReason::Cancelled, "the replay was cancelled"),
-            |one| ordered_outcome(&one),
+            |one| requested_outcome(&one),
         ),
         ReplayOutcome::Stopped(why) => outcome(ReplayReason::Stopped, &why),
         ReplayOutcome::Unroutable => outcome(
@@ -57,9 +58,54 @@ pub(super) fn outcome_of(
     }
 }
 
+/// The outcome of a run that has reached its fence or its limit, with the messages that it has not moved itself.
+pub(super) fn at_end(
+    ended: ReplayOutcome,
+    replay: &DlqReplay,
+    pipeline: &RetryPipeline,
+    counts: &Counts,
+    progress: &mut ReplayProgress,
+) -> ProgressOutcome {
+    let is_complete = ended == ReplayOutcome::Completed;
+    let mut reached = after_crash(&ended, counts, replay.message_limit())
+        .or_else(|| {
+            if is_complete {
+                after_shrinking(replay, pipeline, progress)
+            } else {
+                after_pause(pipeline, progress)
+            }
+        })
+        .unwrap_or_else(|| outcome_of(ended, None, replay));
+    if let Some(others) = replay.finding(OTHER_QUEUES_CHECK) {
+        reached.message = shortened(format!("{}; {others}", reached.message));
+    }
+    reached
+}
+
+/// Messages that other replays of the pipeline have moved since a time.
+fn moved_by_others(pipeline: &RetryPipeline, since: &Time) -> i64 {
+    let records = pipeline.status.iter().flat_map(|status| &status.replays);
+    records.filter(|record| record.finished > *since).map(|record| record.moved).sum()
+}
+
+fn completed_by_others(progress: &ReplayProgress) -> ProgressOutcome {
+    let text =
+        format!("{} messages were moved; other replays have moved the rest of the plan", progress.replayed);
+    outcome(ReplayReason::Completed, &text)
+}
+
+/// Messages that other replays have moved during a pause have not disappeared.
+fn after_pause(pipeline: &RetryPipeline, progress: &mut ReplayProgress) -> Option<ProgressOutcome> {
+    let disappeared = progress.disappeared? - moved_by_others(pipeline, &progress.fence.as_ref()?.time);
+    progress.disappeared = (disappeared > 0).then_some(disappeared);
+    // A message whose confirm has timed out is still in the queue, and counts only as a possible duplicate.
+    let may_have_stayed = progress.failed + progress.skipped + progress.duplicates_possible > 0;
+    (disappeared <= 0 && !may_have_stayed).then(|| completed_by_others(progress))
+}
+
 /// Corrects a completed run that has moved less than its plan selects, because the queue had shrunk before its start.
 /// Unless other replays have moved the difference, it has disappeared.
-pub(super) fn after_shrinking(
+fn after_shrinking(
     replay: &DlqReplay,
     pipeline: &RetryPipeline,
     progress: &mut ReplayProgress,
@@ -70,16 +116,11 @@ pub(super) fn after_shrinking(
     if missing <= 0 {
         return None;
     }
-    let records = pipeline.status.iter().flat_map(|status| &status.replays);
-    let by_others: i64 =
-        records.filter(|record| record.finished > plan.made).map(|record| record.moved).sum();
-    let moved = format!("{} messages were moved", progress.replayed);
+    let by_others = moved_by_others(pipeline, &plan.made);
     if by_others >= missing {
-        return Some(outcome(
-            ReplayReason::Completed,
-            &format!("{moved}; other replays have moved the rest of the plan"),
-        ));
+        return Some(completed_by_others(progress));
     }
+    let moved = format!("{} messages were moved", progress.replayed);
     let disappeared = missing - by_others;
     progress.disappeared = Some(disappeared);
     let text =
@@ -88,11 +129,7 @@ pub(super) fn after_shrinking(
 }
 
 /// The outcome of a run that has reached its end, if an interrupted worker has left it unable to say that all have moved.
-pub(super) fn after_crash(
-    ended: &ReplayOutcome,
-    counts: &Counts,
-    limit: Option<i64>,
-) -> Option<ProgressOutcome> {
+fn after_crash(ended: &ReplayOutcome, counts: &Counts, limit: Option<i64>) -> Option<ProgressOutcome> {
     let (reason, failures) = match ended {
         ReplayOutcome::Completed => (ReplayReason::Completed, ""),
         ReplayOutcome::CompletedWithFailures if counts.uncounted > 0 => (

@@ -1,84 +1,172 @@
-//! Waits after the last message, and counts the moved messages that are dead letters again.
+//! After the last message: waits for the consumers, and counts the moved messages that are dead letters again.
 
 use std::time::Duration;
 
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::outcome::outcome;
-use super::{AGAIN, WorkResult, Worker};
+use super::{RETRY_DELAY, WorkResult, Worker};
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{self, ProgressOutcome, ProgressState};
-use crate::broker::BrokerError;
-use crate::broker::replay::RunReport;
-use crate::broker::replay::examine::ExamineError;
-use crate::broker::replay::returns::ReturnSearch;
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::scanner::{LockPolicy, Scanner};
+use crate::broker::replay::{RunReport, may_have_consumers};
+use crate::broker::{BrokerError, Management};
+use crate::replay::drain::{DrainState, TargetDrain};
 use crate::replay::run::RunFence;
+use crate::replay_worker::task::ReplayTask;
 
-/// How often the messages are counted if the broker doesn't answer.
-const ATTEMPTS: usize = 5;
+/// The interval between reads of the target's depth. The broker updates it every five seconds.
+const DEPTH_INTERVAL: Duration = Duration::from_secs(6);
+
+/// The moved messages that were found among the dead letters.
+#[derive(Default)]
+struct ReturnedMessages {
+    returned: u64,
+    /// Why a queue was skipped because of a limit or permission that a user has set.
+    skipped: Option<String>,
+    /// Why more messages may have returned, or may still return.
+    unknown: Option<String>,
+}
 
 impl Worker<'_> {
     /// Adds to the outcome of a run that has reached its end how many messages came back.
     pub(super) async fn with_returns(
         &self,
         reached: ProgressOutcome,
-        searches: &[ReturnSearch],
+        task: &ReplayTask,
+        management: &Management,
         report: &RunReport,
-        halt: &CancellationToken,
+        stop: &CancellationToken,
     ) -> WorkResult {
-        let guard = self.supervision.orders.borrow().guard.clone();
-        let (wait, moved) = (guard.wait_for_returns, report.counts.replayed);
+        let guard = self.supervision.controls.borrow().guard.clone();
         // A killed worker may have moved messages without counting them.
-        let may_have_moved = moved + report.counts.duplicates_possible > 0;
-        let Some((fence, search)) =
-            report.fence.zip(searches.first()).filter(|_| may_have_moved && !wait.is_zero())
-        else {
-            return WorkResult::Ended(reached);
-        };
-        if !guard.require_consumers && !search.may_have_consumers().await.unwrap_or(true) {
+        let may_have_moved = report.counts.replayed + report.counts.duplicates_possible > 0;
+        let can_return =
+            may_have_moved && !guard.wait_for_returns.is_zero() && task.failure_queues().next().is_some();
+        let Some(fence) = report.fence.filter(|_| can_return) else { return WorkResult::Ended(reached) };
+        if let Some(target) = task.target_queue().filter(|_| !guard.require_consumers)
+            && !may_have_consumers(&task.from, &target).await.unwrap_or(true)
+        {
             return WorkResult::Ended(reached);
         }
-        if self.is_stopped_while_waiting(wait, halt).await {
-            return self.stopped(reached);
-        }
-        let mut attempts = 1;
-        let found = loop {
-            let found = count(searches, fence).await;
-            if !found.has_failed || attempts == ATTEMPTS {
-                break found;
-            }
-            if self.is_over_within(AGAIN, halt).await {
-                return self.stopped(reached);
-            }
-            attempts += 1;
+        let find = async {
+            let (waited, unfinished) =
+                self.wait_for_consumers(guard.wait_for_returns, task, management, stop).await?;
+            let found = self.count_returns(task, fence, stop).await?;
+            Some((waited, ReturnedMessages { unknown: found.unknown.or(unfinished), ..found }))
         };
-        WorkResult::Ended(match (found.returned, found.unknown) {
-            (0, None) => with(reached, &format!("none came back within {}", span(wait))),
-            (0, Some(why)) => unknown(reached, &why, found.has_failed),
-            (returned, _) => self.returned(reached, returned, moved),
+        let found = tokio::select! {
+            found = find => found,
+            never = self.write_progress() => never,
+        };
+        let Some((waited, found)) = found else { return self.stopped(reached) };
+        WorkResult::Ended(match found {
+            ReturnedMessages { returned: returned @ 1.., .. } => {
+                self.returned(reached, returned, report.counts.replayed)
+            }
+            ReturnedMessages { unknown: Some(why), .. } => unknown(reached, &why),
+            ReturnedMessages { skipped: Some(why), .. } => {
+                with(reached, &format!("whether some came back is unknown: {why}"))
+            }
+            ReturnedMessages { .. } => with(reached, &format!("none came back within {}", span(waited))),
         })
     }
 
-    /// Another worker repeats the wait, unless the run was ordered to end.
-    fn stopped(&self, reached: ProgressOutcome) -> WorkResult {
-        match self.supervision.requested_end() {
-            Some(_) => {
-                WorkResult::Ended(unknown(reached, "the replay was ended before they were counted", true))
+    /// Waits for `at_least`, and then while consumers may still work on moved messages. Returns the time, and why they
+    /// have not finished. `None` if the worker is stopped.
+    async fn wait_for_consumers(
+        &self,
+        at_least: Duration,
+        task: &ReplayTask,
+        management: &Management,
+        stop: &CancellationToken,
+    ) -> Option<(Duration, Option<String>)> {
+        self.report_waiting(format!("waiting {} for messages that come back", span(at_least)));
+        let before = self.progress.update(|progress| progress.target_depth_before);
+        let mut drain = before.map(|before| TargetDrain::new(before.unsigned_abs()));
+        let (began, mut delay, mut waited) = (Instant::now(), at_least, Duration::ZERO);
+        loop {
+            if self.is_over_within(delay, stop).await {
+                return None;
             }
-            None => WorkResult::Interrupted,
+            waited += delay;
+            let Some((drain, depth)) = drain.as_mut().zip(task.target_depth(management).await) else {
+                return Some((waited, None));
+            };
+            match drain.update(depth, began.elapsed()) {
+                DrainState::Drained => return Some((waited, None)),
+                DrainState::Draining if !self.is_past_deadline() => {}
+                DrainState::Draining | DrainState::Stalled => {
+                    let why = format!(
+                        "{depth} messages are still in the target or its retry queues after {}",
+                        span(waited)
+                    );
+                    return Some((waited, Some(why)));
+                }
+            }
+            self.report_waiting("waiting until the consumers have finished them".to_owned());
+            delay = DEPTH_INTERVAL;
         }
     }
 
-    async fn is_stopped_while_waiting(&self, wait: Duration, halt: &CancellationToken) -> bool {
+    fn report_waiting(&self, text: String) {
         self.progress.update(|progress| {
             progress.state = Some(ProgressState::Running);
-            progress.message =
-                Some(format!("all messages have moved; waiting {} for messages that come back", span(wait)));
+            progress.message = Some(shortened(format!("all messages have moved; {text}")));
             (progress.rate, progress.eta) = (None, None);
         });
-        tokio::select! {
-            is_stopped = self.is_over_within(wait, halt) => is_stopped,
-            never = self.write_progress() => never,
+    }
+
+    /// Scans all queues for dead letters. Waits for another reader or an outage until the deadline. `None` if the worker
+    /// is stopped.
+    async fn count_returns(
+        &self,
+        task: &ReplayTask,
+        fence: RunFence,
+        stop: &CancellationToken,
+    ) -> Option<ReturnedMessages> {
+        let (search, mut found) = (task.return_search(), ReturnedMessages::default());
+        for from in task.failure_queues() {
+            let count = async || {
+                let scanner = Scanner::open(&from, "redrive end of a replay", LockPolicy::Required).await?;
+                let returned = search.count(&scanner, fence, stop).await;
+                scanner.close().await;
+                returned
+            };
+            loop {
+                match count().await {
+                    Ok(Some(returned)) => found.returned += returned,
+                    Ok(None) => {
+                        let (queue, limit) = (&from.queue, search.scan_limit);
+                        found.skipped =
+                            Some(format!("{queue} holds more than {limit} messages (select.scanLimit)"));
+                    }
+                    Err(ScanError::Cancelled) => return None,
+                    Err(ScanError::Broker(error @ BrokerError::Forbidden { .. })) => {
+                        found.skipped = Some(error.to_string())
+                    }
+                    Err(error) if error.can_pass() && !self.is_past_deadline() => {
+                        self.report_waiting(format!("waiting to count those that came back: {error}"));
+                        if self.is_over_within(RETRY_DELAY, stop).await {
+                            return None;
+                        }
+                        continue;
+                    }
+                    Err(error) => found.unknown = Some(error.to_string()),
+                }
+                break;
+            }
+        }
+        Some(found)
+    }
+
+    /// Another worker repeats the wait, unless the replay was cancelled.
+    fn stopped(&self, reached: ProgressOutcome) -> WorkResult {
+        match self.supervision.requested_end() {
+            Some(_) => WorkResult::Ended(unknown(reached, "the replay was ended before they were counted")),
+            None => WorkResult::Interrupted,
         }
     }
 
@@ -96,41 +184,9 @@ impl Worker<'_> {
     }
 }
 
-/// The moved messages that were found among the dead letters.
-#[derive(Default)]
-struct ReturnedMessages {
-    returned: u64,
-    /// Why a queue was not read.
-    unknown: Option<String>,
-    /// Whether that was a failure, and no limit or permission that a user has set.
-    has_failed: bool,
-}
-
-async fn count(searches: &[ReturnSearch], fence: RunFence) -> ReturnedMessages {
-    let mut found = ReturnedMessages::default();
-    for search in searches {
-        match search.count(fence).await {
-            Ok(Some(returned)) => found.returned += returned,
-            Ok(None) => {
-                let (queue, limit) = (&search.site.queue, search.scan_limit);
-                found.unknown = Some(format!("{queue} holds more than {limit} messages (select.scanLimit)"));
-            }
-            Err(ExamineError::Broker(error @ BrokerError::Forbidden { .. })) => {
-                found.unknown = Some(error.to_string())
-            }
-            Err(error) => {
-                return ReturnedMessages { unknown: Some(error.to_string()), has_failed: true, ..found };
-            }
-        }
-    }
-    found
-}
-
-fn unknown(mut reached: ProgressOutcome, why: &str, has_failed: bool) -> ProgressOutcome {
-    if has_failed && reached.result == ReplayReason::Completed {
-        reached.result = ReplayReason::CompletedWithFailures;
-    }
-    with(reached, &format!("whether some came back is unknown: {why}"))
+fn unknown(reached: ProgressOutcome, why: &str) -> ProgressOutcome {
+    let result = ReplayReason::CompletedWithFailures;
+    with(ProgressOutcome { result, ..reached }, &format!("whether some came back is unknown: {why}"))
 }
 
 fn with(reached: ProgressOutcome, text: &str) -> ProgressOutcome {

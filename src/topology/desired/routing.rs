@@ -43,9 +43,8 @@ impl Builder<'_> {
         let entry = named(names.dead());
         self.exchange(Stage::Dead, entry.clone(), "headers", Some(&next), generation);
         // A replay asked for it, or an AMQP 1.0 consumer that gave up.
-        for (header, value) in [("x-redrive-on-failure", "dead-letter"), ("x-opt-redrive", "dead")] {
-            self.bind(Stage::Dead, &entry, self.dlq(), match_all([(header, Arg::from(value))]));
-        }
+        self.bind(Stage::Dead, &entry, self.dlq(), replayed_match(Some(&self.pipeline.spec.source.queue)));
+        self.bind(Stage::Dead, &entry, self.dlq(), match_all([("x-opt-redrive", Arg::from("dead"))]));
         self.exchange(Stage::Slot, alternate.clone(), "fanout", Some(&fallback), 1);
         self.exchange(Stage::Slot, head.clone(), "fanout", Some(&alternate), 1);
         self.desired.slots = Some(Slots { head, alternate, entry });
@@ -92,6 +91,13 @@ impl Builder<'_> {
 fn match_all<'a>(headers: impl IntoIterator<Item = (&'a str, Arg)>) -> Args {
     let mode = ("x-match", Arg::from("all-with-x"));
     headers.into_iter().chain([mode]).map(|(key, value)| (key.to_owned(), value)).collect()
+}
+
+/// Matches messages that a replay of this work queue has moved, and that must not be retried. Released versions matched
+/// those of any work queue, including follow-up messages to which a consumer had copied the headers.
+pub(in crate::topology) fn replayed_match(work_queue: Option<&str>) -> Args {
+    let scope = work_queue.map(|queue| ("x-redrive-work-queue", Arg::from(queue)));
+    match_all([("x-redrive-on-failure", Arg::from("dead-letter"))].into_iter().chain(scope))
 }
 
 /// Matches a rejection of a message that was routed through a return exchange.

@@ -1,6 +1,6 @@
 //! The source queue, its dead-letter way and numbers, and what leads to it.
 
-use super::super::diff::PRIORITIES;
+use super::super::model::PRIORITIES;
 use super::super::model::{Arg, Args, Exchange, Queue, QueueType};
 use super::super::observed::BrokerFacts;
 use super::super::plan::Stage;

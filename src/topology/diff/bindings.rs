@@ -118,7 +118,7 @@ impl DiffBuilder<'_> {
         let plan = &mut self.plan;
         unbind(plan, Stage::Slot, strangers);
         if observed.has_binding(&at_head) {
-            // The head decides; what the alternate slot holds is out of use.
+            // The first slot is in use, so the chain in the alternate slot is not.
             unbind(plan, Stage::Deactivate, head_others);
             unbind(plan, Stage::Deactivate, alternate_all);
         } else if !head_others.is_empty() {
@@ -130,7 +130,7 @@ impl DiffBuilder<'_> {
             }
             unbind(plan, Stage::Deactivate, head_others);
         } else if !alternate_is_bound || !alternate_others.is_empty() {
-            // The head is free: what it holds is in use at once.
+            // The first slot is empty: a chain that is bound to it is in use at once.
             plan.push(Stage::Activate, Step::Bind(at_head));
             unbind(plan, Stage::Deactivate, alternate_all);
         }
@@ -172,7 +172,7 @@ impl DiffBuilder<'_> {
         let wanted = desired.exchanges.iter().filter(|exchange| exchange.closed);
         let wanted = wanted.map(|exchange| Destination::Exchange(exchange.exchange.name.clone()));
         let wanted = wanted.filter(|object| self.is_usable(object));
-        // Those of before as well, whatever their names: what leads there keeps them from going.
+        // Earlier generations count too: a binding to them prevents their deletion.
         let is_routing = |name: &String| {
             let is_internal = observed.exchanges.get(name).is_some_and(|found| found.internal);
             is_internal && inventory.contains_key(&ObjectKey::Exchange(name.clone()))

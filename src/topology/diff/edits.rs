@@ -6,17 +6,14 @@
 //! routed as before.
 
 use super::super::desired::{Desired, QueuePurpose};
+use super::super::mismatch::SettingMismatch;
 use super::super::model::{Arg, Destination, ObjectKey};
 use super::super::names;
 use super::super::ownership::{marker_ownership, policy_name};
 use super::super::spec::{Mode, SettingsSpec, SourceOwnership};
 use super::super::validate::{MAX_NUMBER_FROM, MAX_TIERS};
 use super::DiffBuilder;
-use super::mismatch::SettingMismatch;
-use super::refusals::RefusedEdit;
-
-pub(super) const OWNERSHIP: &str = "source.ownership";
-pub(super) const EXCHANGE_TYPE: &str = "source.exchange.type";
+use super::refusals::{EXCHANGE_TYPE, OWNERSHIP, RefusedEdit};
 
 const ANOTHER_PIPELINE: &str = "create another RetryPipeline with another source queue";
 const ANOTHER_DLQ: &str = "give deadLetter.name another value in the same edit, so that the new queues have other names than the old ones";
@@ -34,7 +31,7 @@ impl EditedField {
         Self { field, from: from.into(), to: to.into() }
     }
 
-    /// The found becomes the wanted, in the words of the broker.
+    /// The change from the existing to the desired value, as the broker writes both.
     fn of(field: &'static str, mismatch: &SettingMismatch) -> Self {
         Self::new(field, mismatch.found.as_str(), mismatch.wanted.as_str())
     }
@@ -154,7 +151,7 @@ impl<'a> DiffBuilder<'a> {
         }
     }
 
-    /// Another way for the dead letters of the source or of a retry queue.
+    /// The field that changes the dead-letter route of the work queue or of a retry queue.
     fn way(&self, role: &QueuePurpose, way: &[&SettingMismatch]) -> Option<EditedField> {
         let pipeline = self.context.pipeline;
         let mode = mode_name(pipeline.spec.mode);
@@ -215,7 +212,7 @@ impl<'a> DiffBuilder<'a> {
         })
     }
 
-    /// Refuses what would take queues away that clients publish to, or hand them over.
+    /// Refuses edits that remove queues to which clients publish, or that change who publishes to them.
     pub(super) fn refuse_lost_tiers(&mut self, desired: &Desired) {
         if !self.context.edited {
             return;
@@ -281,7 +278,7 @@ impl<'a> DiffBuilder<'a> {
         })
     }
 
-    /// Whether the source is not to be evaluated by what the other owner would want.
+    /// Whether a change of `source.ownership` was refused, so that the work queue is not compared with the new value.
     pub(super) fn is_ownership_refused(&self) -> bool {
         self.refusals.contains_key(OWNERSHIP)
     }
@@ -339,7 +336,7 @@ fn kind_field(role: &QueuePurpose) -> &'static str {
     }
 }
 
-/// The field behind an argument, but for type and way.
+/// The field of the specification that sets an argument, except for the queue type and the dead-letter route.
 fn argument_field(role: &QueuePurpose, key: &str) -> Option<&'static str> {
     Some(match (role, key) {
         (QueuePurpose::Source, "x-quorum-initial-group-size") => "source.queue.groupSize",

@@ -1,6 +1,11 @@
 //! Queues and exchanges: whether they exist, match the spec, and are owned by the pipeline.
 
 use super::super::desired::{Desired, DesiredExchange, DesiredQueue, QueuePurpose};
+use super::super::mismatch::{
+    SettingMismatch, describe_mismatches, exchange_mismatches, mismatches_in_role, redeclared,
+    shared_mismatches,
+};
+use super::super::model::PRIORITIES;
 use super::super::model::{Arg, Args, Destination, ObjectKey, Queue, QueueType};
 use super::super::names::{OWNER_EXCHANGE, replaced_queue};
 use super::super::observed::ObservedQueue;
@@ -9,10 +14,6 @@ use super::super::plan::{BlockedBy, Stage, Step};
 use super::super::removal::is_replaced;
 use super::DiffBuilder;
 use super::leaderless::NO_RESPONSE;
-use super::mismatch::{
-    PRIORITIES, SettingMismatch, describe_mismatches, exchange_mismatches, mismatches_in_role, redeclared,
-    shared_mismatches,
-};
 
 /// An object that exists, and what is known about it.
 struct ExistingObject<'a> {
@@ -26,13 +27,13 @@ struct ExistingObject<'a> {
     /// False for a quorum queue without a majority.
     responds: bool,
     generation: u32,
-    /// For a queue: what it is for.
+    /// The purpose of a queue.
     role: Option<&'a QueuePurpose>,
-    /// What helps where it is not as wanted.
+    /// The advice if it differs from the specification.
     advice: String,
 }
 
-/// Whose an existing object is.
+/// The owner of an existing object.
 pub(super) enum ObjectOwner {
     ThisPipeline(RecordState),
     /// Redrive was declaring it, and it does not respond.
@@ -207,7 +208,7 @@ impl DiffBuilder<'_> {
             ObjectOwner::ThisPipeline(if adopted { RecordState::Adopted } else { RecordState::Created })
         };
         match marker_ownership(self.context.observed, &existing.object, &self.context.pipeline.identity) {
-            // Two operators were equally fast: who has recorded it keeps it.
+            // Two operators have marked it at the same time: the one whose inventory lists it keeps it.
             MarkerOwnership::Owned { others, .. } | MarkerOwnership::Inherited { others, .. }
                 if !others.is_empty() && !existing.shared && !recorded =>
             {
@@ -251,7 +252,7 @@ impl DiffBuilder<'_> {
     }
 }
 
-/// What helps with a work queue that its application has declared otherwise.
+/// The advice for a work queue that its application has declared with other settings.
 fn advice(wanted: &DesiredQueue, found: &ObservedQueue) -> String {
     let queue = &wanted.queue;
     if queue.kind == QueueType::Quorum && found.kind == QueueType::Classic {

@@ -27,7 +27,7 @@ pub(super) fn raise_priority(context: &ComparisonInput<'_>, desired: &mut Desire
 impl DiffBuilder<'_> {
     pub(super) fn check_policies(&mut self, desired: &Desired) {
         let owner = &self.context.pipeline.identity;
-        // A wildcard is one cause, however many queues it meets.
+        // A policy is reported once, however many queues it matches.
         let mut queues: BTreeMap<UnsafePolicyKey, Vec<&str>> = BTreeMap::new();
         for queue in &desired.queues {
             let ours = desired.policy_of(&queue.queue.name);
@@ -72,7 +72,7 @@ impl DiffBuilder<'_> {
         }
     }
 
-    /// Our policy with what it must merge, or nothing where it would not hold.
+    /// The pipeline's policy with the keys that it must take over, or `None` if it would not apply.
     fn policy_to_write(&mut self, wanted: &DesiredPolicy, queue: &DesiredQueue) -> Option<Policy> {
         let policy = wanted.policy.clone();
         let external = !queue.declared;

@@ -5,19 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::super::plan::{Blocked, BlockedBy, PendingEdit};
 use super::super::recreation;
 use super::super::spec::Identity;
-use super::edits::{EXCHANGE_TYPE, OWNERSHIP};
 
-/// A field that asks for what can't be done, and for whose sake it can't.
+pub(super) const OWNERSHIP: &str = "source.ownership";
+pub(super) const EXCHANGE_TYPE: &str = "source.exchange.type";
+
+/// An edited field that can't be changed in place, with the objects that prevent it.
 #[derive(Debug)]
 pub(super) struct RefusedEdit {
     pub(super) from: String,
     pub(super) to: String,
-    /// The way round it.
+    /// What the user can do instead.
     pub(super) instead: &'static str,
     pub(super) objects: Vec<String>,
 }
 
-/// What is refused, by field.
+/// The refused edits, by field.
 pub(super) type RefusedEdits = BTreeMap<&'static str, RefusedEdit>;
 
 impl RefusedEdit {

@@ -1,11 +1,11 @@
 //! What a status and a plan report of the wanted topology.
 
 use super::super::desired::{Desired, DesiredQueue, QueuePurpose};
+use super::super::mismatch::{mismatches_in_role, redeclared};
 use super::super::model::{Queue, QueueType};
 use super::super::observed::{Observed, ObservedQueue};
 use super::super::spec::{Mode, SettingsSpec};
 use super::super::validate::Pipeline;
-use super::mismatch::{mismatches_in_role, redeclared};
 
 /// The queues that keep the pipeline from at-least-once: classic by the specification, or on the broker.
 #[must_use]

@@ -90,6 +90,7 @@ impl<'a> QueueGraph<'a> {
             remarks.extend(reasons::drops(input, name, queue));
             remarks.extend(error_queue.map(reasons::moved_by_client));
         }
+        remarks.extend(dlq.and_then(|dlq| self.shared_dlq(name, dlq)));
         remarks.extend(reasons::ambiguous_policy(input, name, queue));
         remarks.extend(self.read_source_side(input, name, &mut spec.source));
         Ok(PipelineGuess { spec, remarks })
@@ -108,6 +109,18 @@ impl<'a> QueueGraph<'a> {
             return Err(UnfitReason::Loop { through: key.to_owned(), after: numbers::ttl(queue) });
         }
         Ok(key)
+    }
+
+    /// A remark that names the other queues which dead-letter to the same queue.
+    fn shared_dlq(&self, queue: &str, dlq: &str) -> Option<String> {
+        let others = self.dlq_senders.get(dlq)?.iter().copied().filter(|other| *other != queue);
+        let others: Vec<&str> = others.collect();
+        (!others.is_empty()).then(|| {
+            format!(
+                "{dlq} also takes the dead letters of {}: replays of this pipeline leave those in the queue.",
+                retries::shown(&others)
+            )
+        })
     }
 
     /// Exchange and bindings of a work queue.

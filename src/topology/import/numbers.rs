@@ -1,7 +1,7 @@
 //! Limits and times, from a queue's arguments or from a policy of Redrive.
 
 use super::super::desired::DEFAULT_DELIVERY_LIMIT;
-use super::super::diff::PRIORITIES;
+use super::super::model::PRIORITIES;
 use super::super::model::{Arg, Args, Policy, QueueType};
 use super::super::observed::{BrokerFacts, ObservedQueue};
 use super::super::spec::{Mode, SettingsSpec, SourceSpec};

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::super::comparison::ComparisonInput;
 use super::super::desired::Desired;
-use super::super::diff::{self, ComparisonInput, Diff};
+use super::super::diff::{self, Diff};
 use super::super::generations;
 use super::super::names::OWNER_EXCHANGE;
 use super::super::ownership::Inventory;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use super::super::comparison::ComparisonInput;
 use super::super::desired::Desired;
-use super::super::diff::{ComparisonInput, mismatches_in_role};
 use super::super::generations;
+use super::super::mismatch::mismatches_in_role;
 use super::super::model::{Arg, Binding, BindingSpec, Destination, ObjectKey, Policy};
 use super::super::names::{OWNER_EXCHANGE, exact_pattern, replay_lock};
 use super::super::observed::Observed;

@@ -162,7 +162,7 @@ async fn a_rejected_message_goes_where_its_headers_ask(#[values("43", "40")] ver
     let wishes: [(&[(&str, &str)], &str); 4] = [
         (&[("x-opt-category", "schema")], "orders.dlq.quarantine.schema"),
         (&[("x-opt-redrive", "dead")], "orders.dlq"),
-        (&[("x-redrive-on-failure", "dead-letter")], "orders.dlq"),
+        (&[("x-redrive-on-failure", "dead-letter"), ("x-redrive-work-queue", "orders")], "orders.dlq"),
         // What asks for the DLQ comes first.
         (&[("x-opt-category", "schema"), ("x-opt-redrive", "dead")], "orders.dlq"),
     ];

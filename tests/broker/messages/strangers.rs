@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use redrive::topology::desired;
-use redrive::topology::generations::Generations;
+use redrive::topology::desired::Generations;
 use redrive::topology::model::{Args, Binding, Destination};
 use redrive::topology::plan::Step;
 use rstest::rstest;

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use lapin::options::BasicPublishOptions;
 use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation};
-use redrive::broker::replay::convert;
+use redrive::broker::convert;
 use redrive::replay::classifier::ReplayClassifier;
 use redrive::replay::message::Message;
 use redrive::replay::rewrite::Wire;
@@ -28,6 +28,7 @@ impl Asked {
         Self {
             criteria: Criteria::default(),
             rewriting: Rewriting {
+                work_queue: "orders".to_owned(),
                 request: REQUEST.to_owned(),
                 run: "uid".to_owned(),
                 on_failure: FailureHandling::DeadLetter,
@@ -56,7 +57,7 @@ impl Asked {
     /// Runs it with guards that never trip, however many messages find no queue.
     pub(crate) fn go(self, vhost: &Vhost) -> Worker {
         let mut start = Start::all(50);
-        start.orders.guard.max_unroutable = 100_000;
+        start.controls.guard.max_unroutable = 100_000;
         self.go_as(start, vhost)
     }
 

@@ -48,7 +48,7 @@ async fn returns_pause_it_and_a_failed_test_stops_it(#[values(V43, V40)] version
         fill(&vhost, DLQ, 1_000).await;
         let consumer = failing_consumer(&vhost).await;
         let mut start = Start::all(50).paced(5, 10);
-        let guard = &mut start.orders.guard;
+        let guard = &mut start.controls.guard;
         (guard.stop_on_return_percent, guard.sample, guard.min_returns) = (20, 50, 10);
         guard.canary = RunCanary { messages: 5, after: Duration::from_secs(5), tries: 1 };
         let mut worker = start.go(&vhost);
@@ -78,7 +78,7 @@ async fn a_test_that_goes_well_lets_it_go_on(#[values(V43, V40)] version: Versio
         fill(&vhost, DLQ, 300).await;
         let consumer = failing_consumer(&vhost).await;
         let mut start = Start::all(50).paced(5, 5);
-        let guard = &mut start.orders.guard;
+        let guard = &mut start.controls.guard;
         (guard.stop_on_return_percent, guard.sample, guard.min_returns) = (20, 50, 10);
         guard.canary = RunCanary { messages: 5, after: Duration::from_secs(5), tries: 3 };
         let mut worker = start.go(&vhost);
@@ -91,7 +91,7 @@ async fn a_test_that_goes_well_lets_it_go_on(#[values(V43, V40)] version: Versio
         // The fix is rolled out: nothing fails any more.
         consumer.close(200, "OK".into()).await.unwrap();
         worker.shows("a test", |report| report.activity == Activity::Canary).await;
-        worker.orders.send_modify(|orders| orders.pace.per_second = 1_000);
+        worker.controls.send_modify(|controls| controls.pace.per_second = 1_000);
         let (outcome, counts) = worker.finishes().await;
         assert_eq!((outcome, counts.replayed), (ReplayOutcome::Completed, 300));
     })
@@ -105,7 +105,7 @@ async fn it_waits_for_a_consumer_and_for_room_in_the_target(#[values(V43, V40)] 
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 100).await;
         let mut start = Start::all(10).paced(200, 10);
-        start.orders.guard.require_consumers = true;
+        start.controls.guard.require_consumers = true;
         let mut worker = start.go(&vhost);
         let paused = |what: &'static str| {
             move |report: &redrive::broker::replay::RunReport| {
@@ -114,15 +114,15 @@ async fn it_waits_for_a_consumer_and_for_room_in_the_target(#[values(V43, V40)] 
         };
         worker.shows("a pause", paused("no consumer")).await;
         assert_eq!(vhost.ready(WORK).await, 0);
-        worker.orders.send_modify(|orders| {
-            orders.guard.require_consumers = false;
-            orders.guard.pause_above_target_depth = Some(30);
+        worker.controls.send_modify(|controls| {
+            controls.guard.require_consumers = false;
+            controls.guard.pause_above_target_depth = Some(30);
         });
         worker.shows("a pause", paused("more than 30")).await;
         let there = vhost.ready(WORK).await;
         assert!((31..100).contains(&there), "{there}");
         empty(&vhost, WORK).await;
-        worker.orders.send_modify(|orders| orders.guard.pause_above_target_depth = None);
+        worker.controls.send_modify(|controls| controls.guard.pause_above_target_depth = None);
         let (outcome, counts) = worker.finishes().await;
         assert_eq!((outcome, counts.replayed), (ReplayOutcome::Completed, 100));
     })
@@ -180,7 +180,7 @@ mod alone {
             // Without a pause thirty would; a batch may have been on its way.
             throughout(3.0, "nothing moves", async || vhost.ready(WORK).await <= before + 10).await;
             drop(alarm);
-            worker.orders.send_modify(|orders| orders.pace.per_second = 100_000);
+            worker.controls.send_modify(|controls| controls.pace.per_second = 100_000);
             let (outcome, counts) = worker.finishes().await;
             assert_eq!(outcome, ReplayOutcome::Completed);
             assert_eq!((counts.replayed, counts.duplicates_possible, counts.nacked), (1_000, 0, 0));

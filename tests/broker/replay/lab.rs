@@ -10,7 +10,7 @@ use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions};
 use lapin::types::FieldTable;
 use redrive::broker::replay::{
-    Assignment, Journal, MessageClassifier, MovedMessage, ReplayControls, ReplaySource, RunReport, run,
+    Assignment, Journal, MessageClassifier, MovedMessage, ReplayControls, ReplayedQueue, RunReport, run,
 };
 use redrive::broker::{BrokerError, amqp};
 use redrive::replay::message::{HeaderValue, Message, Outgoing};
@@ -153,7 +153,7 @@ impl Memory {
 pub(crate) struct Start {
     pub(crate) pick: Pick,
     pub(crate) to: (String, String),
-    pub(crate) orders: ReplayControls,
+    pub(crate) controls: ReplayControls,
     pub(crate) limits: Limits,
     pub(crate) memory: Memory,
     pub(crate) watched: Option<String>,
@@ -166,7 +166,7 @@ impl Start {
         Self {
             pick: Pick::All,
             to: (String::new(), WORK.to_owned()),
-            orders: ReplayControls {
+            controls: ReplayControls {
                 pace: RunPace {
                     per_second: 100_000,
                     batch: 100_000,
@@ -184,14 +184,14 @@ impl Start {
                     max_unroutable: 1,
                     wait_for_returns: Duration::ZERO,
                 },
-                hold: None,
+                pause: None,
                 cancel: false,
             },
             limits: Limits {
                 messages: None,
                 scan: 1_000_000,
                 deadline: Duration::from_secs(3_600),
-                hold: None,
+                consumer_timeout: None,
                 unselected: 0,
                 resources: Default::default(),
             },
@@ -207,8 +207,8 @@ impl Start {
     }
 
     pub(crate) fn paced(mut self, per_second: u32, batch: u32) -> Self {
-        self.orders.pace.per_second = per_second;
-        self.orders.pace.batch = batch;
+        self.controls.pace.per_second = per_second;
+        self.controls.pace.batch = batch;
         self
     }
 
@@ -230,17 +230,12 @@ impl Start {
         classifier: impl MessageClassifier,
         target: ReplayTarget,
     ) -> Worker {
-        let (orders, ordered) = watch::channel(self.orders.clone());
-        let (reports, reported) = watch::channel(RunReport {
-            activity: redrive::replay::outcome::Activity::Running,
-            fence: None,
-            counts: Counts::default(),
-            rate: 0.0,
-        });
+        let (controls, ordered) = watch::channel(self.controls.clone());
+        let (reports, reported) = watch::channel(RunReport::default());
         let stop = CancellationToken::new();
         let assignment = Assignment {
-            return_exchange: None,
-            site: ReplaySource {
+            replay_exchange: None,
+            from: ReplayedQueue {
                 endpoint: Arc::new(vhost.version.endpoint()),
                 guard: guard(),
                 vhost: vhost.name.clone(),
@@ -256,13 +251,13 @@ impl Start {
             request: REQUEST.to_owned(),
         };
         let task = tokio::spawn(run(assignment, ordered, reports, self.memory.clone(), stop.clone()));
-        Worker { orders, reports: reported, stop, task, memory: self.memory }
+        Worker { controls, reports: reported, stop, task, memory: self.memory }
     }
 }
 
 /// A worker at work.
 pub(crate) struct Worker {
-    pub(crate) orders: watch::Sender<ReplayControls>,
+    pub(crate) controls: watch::Sender<ReplayControls>,
     pub(crate) reports: watch::Receiver<RunReport>,
     pub(crate) stop: CancellationToken,
     pub(crate) task: JoinHandle<Result<RunEnd, BrokerError>>,

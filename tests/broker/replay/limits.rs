@@ -77,7 +77,7 @@ async fn loses_its_target(vhost: Vhost, internal: bool, refusal: &str) {
     let mut worker = start.go(&vhost);
     worker.shows("messages moved", |report| report.counts.replayed >= 20).await;
     // Only a pause keeps it from meeting what is between the two.
-    worker.orders.send_modify(|orders| orders.hold = Some("suspended".to_owned()));
+    worker.controls.send_modify(|controls| controls.pause = Some("suspended".to_owned()));
     worker.shows("a pause", |report| matches!(report.activity, Activity::Paused(_))).await;
     crate::support::eventually("nothing is under way", async || {
         vhost.ready(DLQ).await == 300 - u32::try_from(worker.counts().replayed).unwrap()
@@ -89,11 +89,26 @@ async fn loses_its_target(vhost: Vhost, internal: bool, refusal: &str) {
         vhost.internal_exchange("shop", "fanout", []).await;
         vhost.bind("shop", WORK, "", []).await;
     }
-    worker.orders.send_modify(|orders| orders.hold = None);
-    let (outcome, counts) = worker.finishes().await;
-    let ReplayOutcome::Failed(why) = outcome else { panic!("{outcome:?}") };
-    assert!(why.contains(refusal) && why.contains("with a new replay"), "{why}");
-    assert!(counts.duplicates_possible <= 50, "one window: {counts:?}");
+    worker.controls.send_modify(|controls| controls.pause = None);
+    if internal {
+        let names_it =
+            |activity: &Activity| matches!(activity, Activity::Paused(why) if why.contains(refusal));
+        worker.shows("the refusal", |report| names_it(&report.activity)).await;
+        worker.controls.send_modify(|controls| controls.pause = Some("suspended".to_owned()));
+        worker.shows("a pause", |report| report.activity == Activity::Paused("suspended".to_owned())).await;
+        assert_eq!(vhost.raw("DELETE", &path, None).await.0, 204);
+        vhost.exchange("shop", "fanout", []).await;
+        vhost.bind("shop", WORK, "", []).await;
+        worker.controls.send_modify(|controls| controls.pause = None);
+    }
+    match worker.finishes().await {
+        (ReplayOutcome::Completed, counts) if internal => assert_eq!(counts.replayed, 300),
+        (ReplayOutcome::Failed(why), counts) if !internal => {
+            assert!(why.contains(refusal) && why.contains("with a new replay"), "{why}");
+            assert!(counts.duplicates_possible <= 50, "one window: {counts:?}");
+        }
+        other => panic!("{other:?}"),
+    }
     let moved = lab::empty(&vhost, WORK).await;
     nothing_held(&vhost, DLQ, 300 - u32::try_from(moved.len()).unwrap()).await;
     // What was held comes back with its connection, and stands where the broker puts it.
@@ -110,9 +125,7 @@ async fn an_exchange_that_goes_ends_the_run_and_the_rest_stays(#[values(V43, V40
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn an_exchange_that_takes_no_more_publishes_ends_the_run_and_the_rest_stays(
-    #[values(V43, V40)] version: Version,
-) {
+async fn an_exchange_that_refuses_publishes_is_named_and_waited_for(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-internal", |vhost| loses_its_target(vhost, true, "internal exchange 'shop'"))
         .await;
 }

@@ -67,7 +67,7 @@ async fn survives_the_loss_of(version: Version, connection: &str) {
             close_connections(&vhost, connection).await > 0
         })
         .await;
-        worker.orders.send_modify(|orders| orders.pace.per_second = 100_000);
+        worker.controls.send_modify(|controls| controls.pace.per_second = 100_000);
         let (outcome, counts) = worker.finishes().await;
         assert_eq!(outcome, ReplayOutcome::Completed);
         nothing_held(&vhost, DLQ, 0).await;
@@ -121,7 +121,7 @@ async fn a_consumer_that_times_out_is_reopened_and_nothing_counts_twice(#[case] 
         let moved = worker.counts().replayed;
         assert!(moved < 30, "in the midst of it");
         worker.shows("more moved", |report| report.counts.replayed > moved).await;
-        worker.orders.send_modify(|orders| orders.pace.per_second = 1_000);
+        worker.controls.send_modify(|controls| controls.pace.per_second = 1_000);
         let (outcome, counts) = worker.finishes().await;
         drop(sooner);
         assert_eq!(outcome, ReplayOutcome::Completed);
@@ -164,7 +164,7 @@ async fn where_the_timeout_can_not_be_set_everything_is_returned_in_time(#[case]
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 60).await;
         let mut start = Start::all(100).picking(Pick::Odd).paced(5, 10);
-        start.limits.hold = Some(Duration::from_secs(4));
+        start.limits.consumer_timeout = Some(Duration::from_secs(4));
         let memory = start.memory.clone();
         let (outcome, counts) = start.go(&vhost).finishes().await;
         assert_eq!(outcome, ReplayOutcome::Completed);
@@ -191,7 +191,7 @@ async fn a_second_replay_of_the_same_queue_is_refused(#[values(V43, V40)] versio
         first.shows("a fence", |report| report.fence.is_some()).await;
         let refused = Start::all(10).go(&vhost).task.await.unwrap();
         assert!(matches!(refused, Err(BrokerError::InUse { .. })), "{refused:?}");
-        first.orders.send_modify(|orders| orders.cancel = true);
+        first.controls.send_modify(|controls| controls.cancel = true);
         assert_eq!(first.finishes().await.0, ReplayOutcome::Cancelled);
         let (outcome, _) = Start::all(10).go(&vhost).finishes().await;
         assert_eq!(outcome, ReplayOutcome::Completed, "the lock is free again");

@@ -62,7 +62,7 @@ async fn every_unroutable_message_is_counted_where_that_is_allowed(#[values(V43,
         fill(&vhost, DLQ, 1_000).await;
         let mut start = Start::all(100);
         start.to = ("nowhere".to_owned(), "key".to_owned());
-        start.orders.guard.max_unroutable = 100_000;
+        start.controls.guard.max_unroutable = 100_000;
         let (outcome, counts) = start.go(&vhost).finishes().await;
         assert_eq!(outcome, ReplayOutcome::CompletedWithFailures);
         assert_eq!((counts.unroutable, counts.replayed), (1_000, 0));
@@ -134,7 +134,7 @@ async fn a_cancel_at_full_speed_loses_and_doubles_nothing(#[values(V43, V40)] ve
             }
         };
         tokio::time::timeout(PATIENCE, moves).await.expect("messages move");
-        worker.orders.send_modify(|orders| orders.cancel = true);
+        worker.controls.send_modify(|controls| controls.cancel = true);
         let (outcome, counts) = worker.finishes().await;
         assert_eq!(outcome, ReplayOutcome::Cancelled);
         let moved = usize::try_from(counts.replayed).unwrap();

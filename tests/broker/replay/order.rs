@@ -71,7 +71,7 @@ async fn holding_again_and_again_changes_no_order(#[values(V43, V40)] version: V
         let mut worker = Start::all(20).picking(Pick::Odd).paced(5, 5).go(&vhost);
         for moved in [5, 10, 15] {
             worker.shows("messages moved", |report| report.counts.replayed >= moved).await;
-            worker.orders.send_modify(|orders| orders.hold = Some("suspended".to_owned()));
+            worker.controls.send_modify(|controls| controls.pause = Some("suspended".to_owned()));
             worker.shows("a pause", |report| matches!(&report.activity, Activity::Paused(_))).await;
             let mut left = 0;
             crate::support::eventually("nothing is held", async || {
@@ -79,9 +79,9 @@ async fn holding_again_and_again_changes_no_order(#[values(V43, V40)] version: V
                 vhost.ready(DLQ).await == left
             })
             .await;
-            worker.orders.send_modify(|orders| orders.hold = None);
+            worker.controls.send_modify(|controls| controls.pause = None);
         }
-        worker.orders.send_modify(|orders| orders.pace.per_second = 1_000);
+        worker.controls.send_modify(|controls| controls.pace.per_second = 1_000);
         let (outcome, counts) = worker.finishes().await;
         assert_eq!(outcome, ReplayOutcome::Completed);
         assert_eq!((counts.examined, counts.replayed, counts.duplicates_possible), (400, 200, 0));

@@ -1,12 +1,13 @@
 //! What a message looks like where it arrives, after a whole run.
 
+use redrive::broker::convert;
 use std::collections::BTreeSet;
 
 use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, BasicRejectOptions, ConfirmSelectOptions};
 use lapin::types::FieldTable;
 use redrive::broker::amqp;
-use redrive::broker::replay::{MessageClassifier, convert};
+use redrive::broker::replay::MessageClassifier;
 use redrive::replay::classifier::ReplayClassifier;
 use redrive::replay::death::deaths;
 use redrive::replay::message::{HeaderValue, Message, Properties};
@@ -24,7 +25,8 @@ use crate::support::Version::{self, V40, V43};
 use crate::support::{Vhost, encode, guard, in_vhost, throughout};
 
 /// What a replay adds, whatever the message is.
-const ADDED: [&str; 5] = [header::ID, header::COUNT, header::AT, header::REQUEST, header::ON_FAILURE];
+const ADDED: [&str; 6] =
+    [header::WORK_QUEUE, header::ID, header::COUNT, header::AT, header::REQUEST, header::ON_FAILURE];
 
 fn ids(messages: &[Message]) -> Vec<&str> {
     messages.iter().filter_map(|message| message.properties.message_id.as_deref()).collect()

@@ -4,7 +4,7 @@ use std::process::{Command, Stdio};
 
 use redrive::broker::BrokerError;
 use redrive::broker::moving::move_all;
-use redrive::broker::replay::examine::ExamineError;
+use redrive::broker::replay::queue_read::ScanError;
 use redrive::replay::outcome::ReplayOutcome;
 use redrive::topology::model::QueueType;
 use redrive::topology::plan::Move;
@@ -91,7 +91,7 @@ async fn one_that_the_broker_can_not_convert_is_explained(#[values(V43, V40)] ve
                 && error.to_string().contains(&format!("after its first {read} messages")),
             "{error}"
         );
-        assert!(matches!(error, ExamineError::Broker(BrokerError::Unreadable { .. })), "{error:?}");
+        assert!(matches!(error, ScanError::Broker(BrokerError::Unreadable { .. })), "{error:?}");
         assert!(error.to_string().contains("docs/guides/replay.md"), "{error}");
         v.wait_ready("dlq", 15).await;
         assert!(client(&v, "amqp10_repair.py", "dlq", &[]).status().unwrap().success());

@@ -5,7 +5,7 @@ use std::time::Duration;
 use lapin::options::BasicConsumeOptions;
 use lapin::types::FieldTable;
 use redrive::broker::replay::preflight::{PreflightReader, TouchedObjects};
-use redrive::replay::death;
+use redrive::replay::failure::Failure;
 use redrive::replay::plan::facts::{PreflightFacts, QueueKind};
 use redrive::replay::plan::preflight::{PreflightFinding, PreflightSeverity, RequestedRun, findings};
 use redrive::replay::run::{ReplayTarget, RunCanary, RunGuard};
@@ -29,16 +29,19 @@ pub(crate) fn guard_settings() -> RunGuard {
     }
 }
 
-pub(crate) async fn observe(v: &Vhost, origin: &str, target: &ReplayTarget) -> PreflightFacts {
+pub(crate) async fn observe(v: &Vhost, from: &str, target: &ReplayTarget) -> PreflightFacts {
     let endpoint = v.version.endpoint();
     let broker = v.management.overview().await.unwrap().facts;
+    let guard = redrive::broker::AddressGuard::new(true, []);
+    let connection =
+        redrive::broker::ReadingConnection::open(&endpoint, &guard, &v.name, "test").await.unwrap();
     let look = PreflightReader {
         management: &v.management,
-        connection: &v.connection,
+        connection: &connection,
         endpoint: &endpoint,
         vhost: &v.name,
     };
-    look.facts(&broker, TouchedObjects { origin, target, limit_queue: None }).await.unwrap()
+    look.facts(&broker, TouchedObjects { from, target, limit_queue: None }).await.unwrap()
 }
 
 /// The errors and warnings, as names of checks.
@@ -59,8 +62,12 @@ async fn says(v: &Vhost, target: &ReplayTarget, check: &str, parts: &[&str]) {
 /// The errors and warnings.
 async fn all_findings(v: &Vhost, target: &ReplayTarget) -> Vec<PreflightFinding> {
     let facts = observe(v, "dlq", target).await;
-    let asked =
-        RequestedRun { allow_fanout: false, keep_expiration: false, deadline: Duration::from_secs(60) };
+    let asked = RequestedRun {
+        allow_fanout: false,
+        scan_limit: 1_000_000,
+        keep_expiration: false,
+        deadline: Duration::from_secs(60),
+    };
     let mut findings = findings(&facts, &asked, &guard_settings(), None);
     findings.retain(|found| found.severity > PreflightSeverity::Info);
     findings
@@ -82,8 +89,8 @@ async fn nothing_speaks_against_what_a_pipeline_declares(#[case] version: Versio
         fill(&v, "dlq", 2).await;
         assert_eq!(found(&v, &work()).await, Vec::<&str>::new());
         let facts = observe(&v, "dlq", &work()).await;
-        let origin = facts.origin_queue.unwrap();
-        assert_eq!((origin.ready, origin.consumers, origin.kind), (Some(2), Some(0), QueueKind::Quorum));
+        let from = facts.from_queue.unwrap();
+        assert_eq!((from.ready, from.consumers, from.kind), (Some(2), Some(0), QueueKind::Quorum));
         assert_eq!((facts.own_timeout, facts.frame_max), (version == V43, 131_072));
     })
     .await;
@@ -135,7 +142,9 @@ async fn what_died_of_its_deliveries_survives_a_dry_run(#[values(V43, V40)] vers
         assert_eq!(found(&v, &work()).await, Vec::<&str>::new());
         for _ in 0..25 {
             let mut reasons = Vec::new();
-            let read = examine(&v, "dlq", u64::MAX, |message| reasons.push(death::class(&message).reason));
+            let read = examine(&v, "dlq", u64::MAX, |message| {
+                reasons.push(Failure::of(&message, &Default::default()).reason)
+            });
             assert_eq!(read.await.unwrap(), 1);
             assert_eq!(reasons, [Some("delivery_limit".to_owned())]);
             v.wait_ready("dlq", 1).await;

@@ -4,4 +4,5 @@ mod amqp10;
 mod facts;
 pub(crate) mod reading;
 mod rewriting;
+mod scanner;
 mod whole;

@@ -6,8 +6,8 @@ use lapin::BasicProperties;
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, DecimalValue, FieldArray, FieldTable};
 use redrive::broker::amqp;
-use redrive::broker::replay::convert;
-use redrive::broker::replay::examine::{Examination, ExamineError};
+use redrive::broker::convert;
+use redrive::broker::replay::queue_read::{QueueRead, ScanError};
 use redrive::replay::id::replay_id;
 use redrive::replay::message::Message;
 use redrive::replay::run::ReplayTarget;
@@ -68,16 +68,25 @@ pub(crate) async fn examine(
     v: &Vhost,
     queue: &str,
     most: u64,
-    each: impl FnMut(Message),
-) -> Result<u64, ExamineError> {
+    mut each: impl FnMut(Message),
+) -> Result<u64, ScanError> {
     let endpoint = v.version.endpoint();
     let facts = observe(v, queue, &ReplayTarget::Discard).await;
     let hold = facts.takes_timeout().then_some(Duration::from_secs(3_600));
     let connection =
         redrive::broker::ReadingConnection::open(&endpoint, &guard(), &v.name, "plan").await.unwrap();
-    let examination =
-        Examination { connection: &connection, endpoint: &endpoint, vhost: &v.name, queue, most, hold };
-    let result = examination.run(each).await;
+    let (connection, vhost, stop) = (&connection, &v.name, &Default::default());
+    let read = QueueRead {
+        connection,
+        endpoint: &endpoint,
+        vhost,
+        queue,
+        limit: most,
+        consumer_timeout: hold,
+        appends_requeued: true,
+        stop,
+    };
+    let result = read.run(&mut each).await;
     // The broker may have closed it with an error.
     let _ = connection.close(200, "OK".into()).await;
     result
@@ -198,7 +207,7 @@ async fn an_empty_queue_and_one_that_is_gone_end_at_once(#[values(V43, V40)] ver
         readable(&v, "q", QueueType::Quorum).await;
         assert_eq!(examine(&v, "q", u64::MAX, |_| panic!("nothing is there")).await.unwrap(), 0);
         let gone = examine(&v, "gone", u64::MAX, |_| {}).await;
-        assert!(matches!(gone, Err(ExamineError::Ended { .. })), "{gone:?}");
+        assert!(matches!(gone, Err(ScanError::Ended { .. })), "{gone:?}");
     })
     .await;
 }
@@ -216,7 +225,7 @@ async fn somebody_elses_exclusive_consumer_is_named(#[values(V43, V40)] version:
             v.channel.basic_consume("q".into(), "mine".into(), options, FieldTable::default()).await.unwrap();
         v.wait_ready("q", 1).await;
         let refused = examine(&v, "q", u64::MAX, |_| {}).await;
-        assert!(matches!(refused, Err(ExamineError::Exclusive { .. })), "{refused:?}");
+        assert!(matches!(refused, Err(ScanError::Exclusive { .. })), "{refused:?}");
     })
     .await;
 }

@@ -2,7 +2,7 @@
 
 use lapin::options::BasicPublishOptions;
 use lapin::{BasicProperties, Confirmation};
-use redrive::broker::replay::convert;
+use redrive::broker::convert;
 use redrive::replay::message::{Message, Outgoing, Properties};
 use redrive::replay::rewrite::{PublishAddress, Purpose, STRIPPED, Wire, header, rewrite};
 use redrive::replay::run::{FailureHandling, Rewriting};
@@ -15,6 +15,7 @@ use crate::support::*;
 
 fn rewriting() -> Rewriting {
     Rewriting {
+        work_queue: "orders".to_owned(),
         request: "shop/run".into(),
         run: "uid".into(),
         on_failure: FailureHandling::DeadLetter,

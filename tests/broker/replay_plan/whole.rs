@@ -4,13 +4,13 @@ use lapin::options::{BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOpti
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Confirmation};
 use redrive::replay::classifier::ReplayClassifier;
+use redrive::replay::plan::counts::SelectionCounter;
 use redrive::replay::plan::preflight::{PreflightSeverity, RequestedRun};
-use redrive::replay::plan::sketch::ValueCount;
-use redrive::replay::plan::survey::Survey;
 use redrive::replay::plan::{PlanInput, PlannedReplay};
 use redrive::replay::rewrite::Wire;
 use redrive::replay::run::{FailureHandling, KeptReason, ReplayTarget, Rewriting, RunFence, RunPace};
 use redrive::replay::selection::{CompiledSelection, Criteria};
+use redrive::replay::sketch::ValueCount;
 use redrive::topology::model::QueueType;
 use rstest::rstest;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -31,6 +31,7 @@ fn from_shop() -> ReplayTarget {
 
 fn classifier(criteria: Criteria, target: &ReplayTarget, keep_expiration: bool) -> ReplayClassifier {
     let rewriting = Rewriting {
+        work_queue: "orders".to_owned(),
         request: "shop/run".into(),
         run: "uid".into(),
         on_failure: FailureHandling::DeadLetter,
@@ -60,15 +61,24 @@ async fn plan_to(
     keep_expiration: bool,
 ) -> PlannedReplay {
     let fence = RunFence { count: u64::from(v.ready("dlq").await), time: now() + 1_000 };
-    let mut survey =
-        Survey::new(classifier(criteria, target, keep_expiration), "uid", fence, &["x-tenant-id".into()]);
-    examine(v, "dlq", 1_000, |message| survey.observe(message)).await.unwrap();
+    let mut counter = SelectionCounter::new(
+        classifier(criteria, target, keep_expiration),
+        "uid",
+        fence,
+        &["x-tenant-id".into()],
+    );
+    examine(v, "dlq", 1_000, |message| counter.add(message)).await.unwrap();
     let facts = observe(v, "dlq", target).await;
     let pace = RunPace { per_second: 10, batch: 5, pause: Duration::from_secs(1), ramp: None, window: 500 };
-    let asked = RequestedRun { allow_fanout: false, keep_expiration, deadline: Duration::from_secs(60) };
+    let asked = RequestedRun {
+        allow_fanout: false,
+        scan_limit: 1_000_000,
+        keep_expiration,
+        deadline: Duration::from_secs(60),
+    };
     let guard = guard_settings();
-    let request = PlanInput { spec: "{}", pace: &pace, guard: &guard, asked, limit: None, scan: 1_000 };
-    PlannedReplay::new(&request, &facts, Some(survey.summary()))
+    let request = PlanInput { spec: "{}", pace: &pace, guard: &guard, asked, limit: None };
+    PlannedReplay::new(&request, &facts, Some(counter.counts()))
 }
 
 fn tenant(name: &str) -> lapin::types::FieldTable {

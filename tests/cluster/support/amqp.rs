@@ -137,9 +137,18 @@ impl Wire {
 
     /// Consumes over a connection of its own, and handles whatever it gets, until that is closed.
     pub(crate) async fn succeed(&self, queue: &str) -> Connection {
+        self.consume(queue, true).await
+    }
+
+    /// The same, but leaves all messages unacknowledged.
+    pub(crate) async fn keep(&self, queue: &str) -> Connection {
+        self.consume(queue, false).await
+    }
+
+    async fn consume(&self, queue: &str, no_ack: bool) -> Connection {
         let connection = connect(&self.endpoint, &self.vhost).await;
         let channel = connection.create_channel().await.unwrap();
-        let options = BasicConsumeOptions { no_ack: true, ..BasicConsumeOptions::default() };
+        let options = BasicConsumeOptions { no_ack, ..BasicConsumeOptions::default() };
         let consumer = channel.basic_consume(queue.into(), "".into(), options, FieldTable::default());
         let mut deliveries = consumer.await.unwrap();
         tokio::spawn(async move {

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use redrive::replay::engine::{Engine, EngineCommand, EngineEvent, PublishOutcome, Setup, Tag};
+use redrive::replay::engine::{Engine, EngineCommand, EngineEvent, MessageAction, Setup, Tag};
 use redrive::replay::run::{KeptReason, Limits, ReadResources};
 
-use crate::replay_engine::properties::{orders, unlimited};
+use crate::replay_engine::properties::{controls, unlimited};
 
 const WINDOW: u32 = 10;
 /// What may be on its way at once, as the engine has it.
@@ -19,7 +19,7 @@ fn credits(messages: u64, bytes: u64) -> Vec<u64> {
 fn credits_within(resources: ReadResources, messages: u64, bytes: u64) -> Vec<u64> {
     let setup = Setup {
         limits: Limits { resources, ..unlimited(None) },
-        orders: orders(1_000, 10, WINDOW),
+        controls: controls(1_000, 10, WINDOW),
         checkpoint: None,
         planned: None,
     };
@@ -38,7 +38,7 @@ fn credits_within(resources: ReadResources, messages: u64, bytes: u64) -> Vec<u6
         let (pass, channel, number) = reading.as_mut().expect("a consumer reads");
         *number += 1;
         let tag = Tag { pass: *pass, channel: *channel, number: *number };
-        let decision = PublishOutcome::Leave { why: KeptReason::NotSelected, name: None };
+        let decision = MessageAction::Leave { why: KeptReason::NotSelected, name: None };
         commands = engine.step([EngineEvent::Read { tag, bytes, decision }], Duration::ZERO);
     }
     credits

@@ -1,6 +1,6 @@
 //! What the messages of the model are like.
 
-use redrive::replay::engine::PublishOutcome;
+use redrive::replay::engine::MessageAction;
 use redrive::replay::run::KeptReason;
 
 use super::model::LATER;
@@ -23,16 +23,16 @@ fn one_in(id: u32, many: u32, rest: u32) -> bool {
 }
 
 impl Kinds {
-    pub(crate) fn decision(&self, id: u32) -> PublishOutcome {
+    pub(crate) fn decision(&self, id: u32) -> MessageAction {
         if id >= LATER && id.is_multiple_of(2) {
             // The other later ones were published to the queue, and have no time.
-            PublishOutcome::Leave { why: KeptReason::BehindFence, name: None }
+            MessageAction::Leave { why: KeptReason::BehindFence, name: None }
         } else if self.is_unselected(id) {
-            PublishOutcome::Leave { why: KeptReason::NotSelected, name: None }
+            MessageAction::Leave { why: KeptReason::NotSelected, name: None }
         } else if one_in(id, self.discarded, 2) {
-            PublishOutcome::Discard
+            MessageAction::Discard
         } else {
-            PublishOutcome::Publish { over_limit: one_in(id, self.over_limit, 3) }
+            MessageAction::Publish { over_limit: one_in(id, self.over_limit, 3) }
         }
     }
 

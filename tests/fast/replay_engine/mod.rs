@@ -2,9 +2,9 @@
 
 mod credit;
 mod kinds;
-mod looks;
 mod model;
 mod properties;
+mod queue_checks;
 mod renewal;
 mod returns;
 mod the_end;

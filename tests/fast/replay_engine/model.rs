@@ -1,9 +1,9 @@
-//! A broker small enough to be believed: an origin queue, a target, and whatever is between.
+//! A broker small enough to be believed: a replayed queue, a target, and whatever is between.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use redrive::replay::engine::{
-    CommandNumber, Counted, EngineCommand, EngineEvent, PublishOutcome, Tag, TargetQueueState,
+    CommandNumber, EngineCommand, EngineEvent, MessageAction, ReturnCount, Tag, TargetQueueState,
 };
 use redrive::replay::outcome::{Checkpoint, RunEnd};
 
@@ -57,7 +57,7 @@ pub(crate) struct Broker {
     returning: bool,
     /// Messages of the opening that are not delivered yet.
     unread: usize,
-    /// Whether a look showed nothing ready although there was something.
+    /// Whether a check showed nothing ready although there was something.
     misled: bool,
 }
 
@@ -94,7 +94,7 @@ impl Broker {
         }
     }
 
-    /// Everything in the origin queue, in the order in which it would be served.
+    /// Everything in the replayed queue, in the order in which it would be served.
     pub(crate) fn origin(&self) -> Vec<u32> {
         let held = self.unacked.values().copied();
         self.returned.iter().copied().chain(held).chain(self.ready.iter().copied()).collect()
@@ -105,10 +105,10 @@ impl Broker {
         self.unacked.keys().copied().collect()
     }
 
-    /// Whether a message is where it may be: in the origin queue, in the target, or recorded
+    /// Whether a message is where it may be: in the replayed queue, in the target, or recorded
     /// as deleted.
     pub(crate) fn has(&self, id: u32, origin: &BTreeSet<u32>) -> bool {
-        let deleted = self.kinds.decision(id) == PublishOutcome::Discard && self.recorded.contains(&id);
+        let deleted = self.kinds.decision(id) == MessageAction::Discard && self.recorded.contains(&id);
         origin.contains(&id) || self.target.contains_key(&id) || deleted
     }
 
@@ -117,12 +117,12 @@ impl Broker {
         self.target.values().map(|copies| copies - 1).sum()
     }
 
-    /// Messages that are in the target and still in the origin queue.
+    /// Messages that are in the target and still in the replayed queue.
     pub(crate) fn doubled(&self) -> usize {
         self.origin().iter().filter(|id| self.target.contains_key(id)).count()
     }
 
-    /// Messages beyond the fence that left the origin queue.
+    /// Messages beyond the fence that left the replayed queue.
     pub(crate) fn moved_later(&self) -> u32 {
         let origin: BTreeSet<_> = self.origin().into_iter().collect();
         u32::try_from((0..self.later).filter(|later| !origin.contains(&(LATER + later))).count()).unwrap()
@@ -159,29 +159,34 @@ impl Broker {
                     self.answers.push_back(EngineEvent::Cancelled);
                 }
                 EngineCommand::Publish(tag) => self.publish(tag),
-                EngineCommand::Record(order, tags) => self.records.push_back((order, tags)),
+                EngineCommand::Record(command, tags) => self.records.push_back((command, tags)),
                 EngineCommand::Forget(tag) => {
                     self.given_up.insert(tag);
                 }
                 EngineCommand::Ack { channel, number, multiple } => self.ack(channel, number, multiple),
-                EngineCommand::Return { channel, messages } => self.take_back(channel, messages),
-                EngineCommand::Flush(order) => {
+                EngineCommand::Requeue { channel, messages } => self.take_back(channel, messages),
+                EngineCommand::Flush(command) => {
                     while let Some(ack) = self.acks.pop_front() {
                         self.unacked.remove(&ack);
                     }
-                    self.answers.push_back(EngineEvent::Flushed(order));
+                    self.answers.push_back(EngineEvent::Flushed(command));
                 }
-                EngineCommand::Checkpoint(order, checkpoint) => {
-                    self.checkpoints.push_back((order, checkpoint))
+                EngineCommand::Checkpoint(command, checkpoint) => {
+                    self.checkpoints.push_back((command, checkpoint))
                 }
-                EngineCommand::CheckQueues(order) => {
+                EngineCommand::CheckQueues(number) => {
                     let ready = (self.returned.len() + self.ready.len()) as u64;
                     let target = Some(TargetQueueState { ready: 0, consumers: 1 });
-                    self.answers.push_back(EngineEvent::QueuesChecked { order, ready, target });
+                    self.answers.push_back(EngineEvent::QueuesChecked { number, ready, target });
                 }
-                EngineCommand::CountReturns(order) => {
-                    self.answers
-                        .push_back(EngineEvent::ReturnsCounted(order, Counted::Returned(self.failed_again)));
+                EngineCommand::CountReturns(command) => {
+                    self.answers.push_back(EngineEvent::ReturnsCounted(
+                        command,
+                        ReturnCount::Returned(self.failed_again),
+                    ));
+                }
+                EngineCommand::Unlock => {
+                    assert!(self.unacked.is_empty(), "unlocked with messages unacknowledged")
                 }
                 EngineCommand::Close => self.lose(usize::MAX),
                 EngineCommand::End(ended) => {
@@ -198,7 +203,7 @@ impl Broker {
 
     fn publish(&mut self, tag: Tag) {
         let id = self.tags[&tag];
-        let stays = matches!(self.kinds.decision(id), PublishOutcome::Discard | PublishOutcome::Leave { .. });
+        let stays = matches!(self.kinds.decision(id), MessageAction::Discard | MessageAction::Leave { .. });
         assert!(!stays, "it is not to be published");
         let kept = self.durable.as_ref().and_then(|checkpoint| checkpoint.started);
         assert!(kept.is_some(), "after a crash nobody would know when it began");
@@ -230,7 +235,7 @@ impl Broker {
     }
 
     fn check_returns(&mut self, command: &EngineCommand) {
-        let returns = matches!(command, EngineCommand::Return { .. });
+        let returns = matches!(command, EngineCommand::Requeue { .. });
         if returns && !self.returning && !self.returned.is_empty() {
             assert!(self.lost, "returned behind what was returned before");
             self.disordered = true;
@@ -246,10 +251,10 @@ impl Broker {
         assert!(fresh.iter().any(|(key, _)| *key == (channel, number)), "acknowledged twice, or never read");
         for (key, id) in fresh {
             let decision = self.kinds.decision(id);
-            assert!(!matches!(decision, PublishOutcome::Leave { .. }), "{id} was not selected");
+            assert!(!matches!(decision, MessageAction::Leave { .. }), "{id} was not selected");
             assert!(self.recorded.contains(&id), "{id} was acknowledged before its record");
             assert!(
-                decision == PublishOutcome::Discard || self.confirmed.contains(&id),
+                decision == MessageAction::Discard || self.confirmed.contains(&id),
                 "{id} was acknowledged before its confirm"
             );
             self.acks.push_back(key);
@@ -316,7 +321,7 @@ impl Broker {
         Some(EngineEvent::Read { tag, bytes: BYTES, decision: self.kinds.decision(id) })
     }
 
-    /// The looks under way find nothing ready: the rest is on its way to the consumer.
+    /// The checks under way find nothing ready: the rest is on its way to the consumer.
     pub(crate) fn shows_nothing_ready(&mut self) {
         for answer in &mut self.answers {
             if let EngineEvent::QueuesChecked { ready, .. } = answer {
@@ -343,7 +348,7 @@ impl Broker {
             return Some(EngineEvent::Refused(tag));
         }
         if self.kinds.is_unroutable(id) {
-            return Some(EngineEvent::Returned(tag));
+            return Some(EngineEvent::Unroutable(tag));
         }
         *self.target.entry(id).or_default() += 1;
         self.confirmed.insert(id);
@@ -364,8 +369,8 @@ impl Broker {
         !self.answers.is_empty()
     }
 
-    /// Whether the next answer is one to a look.
-    pub(crate) fn next_is_look(&self) -> bool {
+    /// Whether the next answer is one to a check.
+    pub(crate) fn next_is_check(&self) -> bool {
         matches!(self.answers.front(), Some(EngineEvent::QueuesChecked { .. }))
     }
 
@@ -384,20 +389,20 @@ impl Broker {
     }
 
     pub(crate) fn record(&mut self, succeed: bool) -> Option<EngineEvent> {
-        let (order, tags) = self.records.pop_front()?;
+        let (command, tags) = self.records.pop_front()?;
         if !succeed {
-            return Some(EngineEvent::RecordFailed(order, "no room".into()));
+            return Some(EngineEvent::RecordFailed(command, "no room".into()));
         }
         self.recorded.extend(tags.iter().filter_map(|tag| self.tags.get(tag)));
-        Some(EngineEvent::Recorded(order))
+        Some(EngineEvent::Recorded(command))
     }
 
     pub(crate) fn keep(&mut self, succeed: bool) -> Option<EngineEvent> {
-        let (order, checkpoint) = self.checkpoints.pop_front()?;
+        let (command, checkpoint) = self.checkpoints.pop_front()?;
         if !succeed {
-            return Some(EngineEvent::CheckpointFailed(order, "no answer".into()));
+            return Some(EngineEvent::CheckpointFailed(command, "no answer".into()));
         }
         self.durable = Some(checkpoint);
-        Some(EngineEvent::Checkpointed(order))
+        Some(EngineEvent::Checkpointed(command))
     }
 }

@@ -69,7 +69,7 @@ fn kinds() -> impl Strategy<Value = Kinds> {
     })
 }
 
-pub(crate) fn orders(per_second: u32, batch: u32, window: u32) -> ReplayControls {
+pub(crate) fn controls(per_second: u32, batch: u32, window: u32) -> ReplayControls {
     ReplayControls {
         pace: RunPace { per_second, batch, pause: Duration::ZERO, ramp: None, window },
         guard: RunGuard {
@@ -82,7 +82,7 @@ pub(crate) fn orders(per_second: u32, batch: u32, window: u32) -> ReplayControls
             max_unroutable: 100_000,
             wait_for_returns: Duration::ZERO,
         },
-        hold: None,
+        pause: None,
         cancel: false,
     }
 }
@@ -92,7 +92,7 @@ pub(crate) struct Run {
     pub(crate) broker: Broker,
     pub(crate) engine: Engine,
     pub(crate) now: Duration,
-    pub(crate) orders: ReplayControls,
+    pub(crate) controls: ReplayControls,
     count: u32,
     /// The widest window, and the most that one crash may leave uncounted.
     widest: u32,
@@ -110,26 +110,26 @@ pub(crate) fn unlimited(hold: Option<Duration>) -> Limits {
         messages: None,
         scan: u64::MAX,
         deadline: Duration::from_secs(1_000_000),
-        hold,
+        consumer_timeout: hold,
         unselected: 0,
         resources: Default::default(),
     }
 }
 
-fn setup(orders: &ReplayControls, limits: &Limits) -> Setup {
-    Setup { limits: limits.clone(), orders: orders.clone(), checkpoint: None, planned: None }
+fn setup(controls: &ReplayControls, limits: &Limits) -> Setup {
+    Setup { limits: limits.clone(), controls: controls.clone(), checkpoint: None, planned: None }
 }
 
 impl Run {
-    pub(crate) fn new(count: u32, kinds: Kinds, orders: ReplayControls, limits: Limits) -> Self {
+    pub(crate) fn new(count: u32, kinds: Kinds, controls: ReplayControls, limits: Limits) -> Self {
         let now = Duration::from_secs(1_800_000_000);
         let mut run = Self {
             broker: Broker::new(count, kinds),
-            engine: Engine::new(setup(&orders, &limits), now),
+            engine: Engine::new(setup(&controls, &limits), now),
             now,
-            widest: orders.pace.window,
-            batch: orders.pace.batch.max(2 * orders.pace.per_second),
-            orders,
+            widest: controls.pace.window,
+            batch: controls.pace.batch.max(2 * controls.pace.per_second),
+            controls,
             count,
             losses: 0,
             limits,
@@ -171,10 +171,10 @@ impl Run {
     }
 
     fn change(&mut self, change: impl FnOnce(&mut ReplayControls)) {
-        change(&mut self.orders);
-        self.widest = self.widest.max(self.orders.pace.window);
-        self.batch = self.batch.max(self.orders.pace.batch.max(2 * self.orders.pace.per_second));
-        self.tell(EngineEvent::Ordered(self.orders.clone()));
+        change(&mut self.controls);
+        self.widest = self.widest.max(self.controls.pace.window);
+        self.batch = self.batch.max(self.controls.pace.batch.max(2 * self.controls.pace.per_second));
+        self.tell(EngineEvent::ControlsChanged(self.controls.clone()));
     }
 
     pub(crate) fn wait(&mut self, time: Duration) {
@@ -212,10 +212,10 @@ impl Run {
             Step::Wait(millis) => self.wait(Duration::from_millis(millis.into())),
             Step::Disconnect(unarrived) => self.disconnect(unarrived),
             Step::Crash(unarrived) => self.crash(unarrived),
-            Step::Hold => self.change(|orders| orders.hold = Some("suspended".into())),
-            Step::GoOn => self.change(|orders| orders.hold = None),
-            Step::Edit(per_second, batch, window) => self.change(|orders| {
-                orders.pace = RunPace { per_second, batch, window, ..orders.pace.clone() };
+            Step::Hold => self.change(|controls| controls.pause = Some("suspended".into())),
+            Step::GoOn => self.change(|controls| controls.pause = None),
+            Step::Edit(per_second, batch, window) => self.change(|controls| {
+                controls.pace = RunPace { per_second, batch, window, ..controls.pace.clone() };
             }),
             Step::Block => self.tell(EngineEvent::Blocked),
             Step::Unblock => self.tell(EngineEvent::Unblocked),
@@ -239,7 +239,7 @@ impl Run {
         self.check_doubled(before);
         self.losses += 1;
         let checkpoint = self.broker.durable.clone();
-        self.engine = Engine::new(Setup { checkpoint, ..setup(&self.orders, &self.limits) }, self.now);
+        self.engine = Engine::new(Setup { checkpoint, ..setup(&self.controls, &self.limits) }, self.now);
         self.tell(EngineEvent::Tick);
     }
 
@@ -254,7 +254,7 @@ impl Run {
     /// Everything goes well from here on, until the run is over.
     pub(crate) fn finish(&mut self) -> ReplayOutcome {
         self.tell(EngineEvent::Unblocked);
-        self.change(|orders| orders.hold = None);
+        self.change(|controls| controls.pause = None);
         for _ in 0..20_000 {
             if let Some(ended) = &self.broker.ended {
                 let RunEnd::Finished(outcome) = ended else { panic!("{ended:?}") };
@@ -290,7 +290,7 @@ fn cases() -> u32 {
 #[test]
 fn a_refused_message_is_tried_again_in_a_smaller_window() {
     let kinds = Kinds { unselected: 0, discarded: 2, over_limit: 0, unroutable: 0 };
-    let mut run = Run::new(6, kinds, orders(50, 6, 5), unlimited(None));
+    let mut run = Run::new(6, kinds, controls(50, 6, 5), unlimited(None));
     let opened = [Step::Answer, Step::Deliver(6), Step::Answer, Step::Keep, Step::Wait(100), Step::Answer];
     let published = [Step::Wait(100), Step::Answer, Step::Record, Step::Answer];
     for step in opened.into_iter().chain(published) {
@@ -317,7 +317,7 @@ proptest! {
     ) {
         let mut limits = Limits { messages, scan, ..unlimited(hold) };
         limits.resources.bytes = in_memory * crate::replay_engine::model::BYTES;
-        let mut run = Run::new(count, kinds, orders(per_second, batch, window), limits);
+        let mut run = Run::new(count, kinds, controls(per_second, batch, window), limits);
         for step in steps {
             run.take(step);
             if run.broker.ended.is_some() {

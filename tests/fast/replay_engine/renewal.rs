@@ -6,7 +6,7 @@ use redrive::replay::outcome::ReplayOutcome;
 use redrive::replay::run::RunRamp;
 
 use crate::replay_engine::kinds::Kinds;
-use crate::replay_engine::properties::{Run, orders, unlimited};
+use crate::replay_engine::properties::{Run, controls, unlimited};
 
 const HOLD: Duration = Duration::from_secs(60);
 
@@ -16,7 +16,7 @@ const HALF: Kinds = Kinds { unselected: 2, discarded: 0, over_limit: 0, unroutab
 #[test]
 fn everything_is_returned_and_read_again_in_half_the_time() {
     for (hold, most) in [(Some(HOLD), HOLD / 2 + Duration::from_secs(1)), (None, Duration::MAX)] {
-        let mut run = Run::new(400, HALF, orders(1, 10, 5), unlimited(hold));
+        let mut run = Run::new(400, HALF, controls(1, 10, 5), unlimited(hold));
         assert_eq!(run.finish(), ReplayOutcome::Completed);
         assert!(run.longest <= most, "one was held for {:?}", run.longest);
         // Without a limit the first is held until the end, more than three minutes later.
@@ -31,7 +31,7 @@ fn everything_is_returned_and_read_again_in_half_the_time() {
 #[test]
 fn a_run_ends_where_messages_without_a_queue_take_all_the_time_of_a_pass() {
     let every_second = Kinds { unselected: 0, discarded: 0, over_limit: 0, unroutable: 2 };
-    let mut run = Run::new(200, every_second, orders(1, 1, 1), unlimited(Some(HOLD)));
+    let mut run = Run::new(200, every_second, controls(1, 1, 1), unlimited(Some(HOLD)));
     assert_eq!(run.finish(), ReplayOutcome::Unroutable);
     // Those that find no queue stay in front, until they fill half of the broker's time.
     let counts = run.engine.counts();
@@ -41,7 +41,7 @@ fn a_run_ends_where_messages_without_a_queue_take_all_the_time_of_a_pass() {
 
 #[test]
 fn the_ramp_does_not_begin_again_with_it() {
-    let mut slow = orders(4, 10, 5);
+    let mut slow = controls(4, 10, 5);
     slow.pace.ramp = Some(RunRamp { from: 1, every: Duration::from_secs(10), factor: 2 });
     let mut run = Run::new(400, HALF, slow, unlimited(Some(HOLD)));
     let began = run.now;

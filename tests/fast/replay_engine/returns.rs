@@ -5,7 +5,7 @@ use std::time::Duration;
 use redrive::replay::outcome::{Activity, ReplayOutcome, RunEnd};
 
 use crate::replay_engine::kinds::Kinds;
-use crate::replay_engine::properties::{Run, Step, orders, unlimited};
+use crate::replay_engine::properties::{Run, Step, controls, unlimited};
 
 const ALL: Kinds = Kinds { unselected: 0, discarded: 0, over_limit: 0, unroutable: 0 };
 const MESSAGES: u32 = 400;
@@ -21,9 +21,10 @@ fn pause(run: &Run) -> Option<String> {
 
 /// For each moved message `own` messages of the run come back and `others` die, until the run ends or pauses.
 fn run_while_messages_die(own: u32, others: u32) -> Run {
-    let mut orders = orders(100, BATCH, 20);
-    (orders.guard.stop_on_return_percent, orders.guard.sample, orders.guard.min_returns) = (20, SAMPLE, 10);
-    let mut run = Run::new(MESSAGES, ALL, orders, unlimited(None));
+    let mut controls = controls(100, BATCH, 20);
+    (controls.guard.stop_on_return_percent, controls.guard.sample, controls.guard.min_returns) =
+        (20, SAMPLE, 10);
+    let mut run = Run::new(MESSAGES, ALL, controls, unlimited(None));
     while run.broker.ended.is_none() && pause(&run).is_none() {
         run.wait(Duration::from_millis(5));
         for step in [Step::Answer, Step::Keep, Step::Record, Step::Deliver(5), Step::Confirm(0)] {

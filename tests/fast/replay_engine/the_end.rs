@@ -5,13 +5,13 @@ use std::time::Duration;
 use redrive::replay::outcome::ReplayOutcome;
 
 use crate::replay_engine::kinds::Kinds;
-use crate::replay_engine::properties::{Run, Step, orders, unlimited};
+use crate::replay_engine::properties::{Run, Step, controls, unlimited};
 
 const ALL: Kinds = Kinds { unselected: 0, discarded: 0, over_limit: 0, unroutable: 0 };
 
 /// A run that has read three of six messages.
 fn half_read() -> Run {
-    let mut run = Run::new(6, ALL, orders(100, 10, 10), unlimited(None));
+    let mut run = Run::new(6, ALL, controls(100, 10, 10), unlimited(None));
     run.take(Step::Answer);
     run.take(Step::Deliver(3));
     run

@@ -923,6 +923,27 @@ spec:
                 format: byte
                 maxLength: 10668
                 type: string
+              earlierUnapproved:
+                description: Messages that those earlier replays have moved without approval, for each hour, the newest last.
+                items:
+                  description: The messages that the replays of one hour have moved.
+                  properties:
+                    finished:
+                      description: When the last of these replays ended.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    moved:
+                      description: The number of messages.
+                      format: int64
+                      type: integer
+                  required:
+                  - finished
+                  - moved
+                  type: object
+                maxItems: 25
+                type: array
+                x-kubernetes-list-type: atomic
               effective:
                 description: The settings that apply, with defaults.
                 properties:

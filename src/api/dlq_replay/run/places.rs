@@ -8,9 +8,21 @@ use crate::topology::names;
 use crate::topology::pipeline::Pipeline;
 use crate::topology::validate::Problem;
 
+impl ReplayFrom {
+    /// The name of the queue. `listed` are the queues of dead letters in the pipeline's status.
+    ///
+    /// # Errors
+    /// Why the pipeline has no such queue.
+    pub fn queue(&self, pipeline: &Pipeline, listed: &[&str]) -> Result<String, String> {
+        let mut problems = Vec::new();
+        let queue = replayed_queue(self, pipeline, listed, &mut problems);
+        queue.ok_or_else(|| problems.into_iter().map(|problem| problem.message).collect())
+    }
+}
+
 /// The queue that is read, or nothing and a problem. A queue that was removed from the spec can be read as long as
 /// the status lists it.
-pub(super) fn origin(
+pub(super) fn replayed_queue(
     from: &ReplayFrom,
     pipeline: &Pipeline,
     listed: &[&str],
@@ -38,7 +50,7 @@ pub(super) fn origin(
 /// Where messages go, or nothing and a problem.
 pub(super) fn target(
     to: &ReplayTo,
-    origin: Option<&str>,
+    from: Option<&str>,
     pipeline: &Pipeline,
     policy: &ReplayPolicy,
     problems: &mut Vec<Problem>,
@@ -58,7 +70,7 @@ pub(super) fn target(
         ReplayTo::Discard {} => return Some(ReplayTarget::Discard),
     };
     let queue = queue?;
-    if origin == Some(&queue) {
+    if from == Some(&queue) {
         let message =
             format!("{queue:?} is the queue that is read: choose another target, or another spec.from");
         add(problems, field, message);

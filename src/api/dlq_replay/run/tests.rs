@@ -54,7 +54,7 @@ fn a_queue_that_was_removed_from_the_spec_is_read_while_the_status_lists_it() {
     let origin = |from: &str| {
         let run =
             replay(&format!("from: {from}")).to_run(NAME, &pipeline("{}"), &listed, &ReplayPolicy::default());
-        run.map(|run| run.origin).map_err(|problems| problems[0].field.clone())
+        run.map(|run| run.from).map_err(|problems| problems[0].field.clone())
     };
     assert_eq!(origin("{quarantine: {category: old}}").unwrap(), listed[1]);
     assert_eq!(origin("{parkingLot: {}}").unwrap(), listed[2]);
@@ -66,9 +66,9 @@ fn a_queue_that_was_removed_from_the_spec_is_read_while_the_status_lists_it() {
 fn a_replay_that_names_nothing_has_the_documented_defaults() {
     let run = run("", "{}", "{}").unwrap();
     let seconds = std::time::Duration::from_secs;
-    assert_eq!(run.origin, "orders.dlq");
+    assert_eq!(run.from, "orders.dlq");
     assert_eq!(run.target, replay::ReplayTarget::Queue("orders".to_owned()));
-    assert_eq!(run.criteria, Criteria::default());
+    assert_eq!(run.criteria, Criteria { queues: run.criteria.queues.clone(), ..Criteria::default() });
     let pace = replay::RunPace { per_second: 10, batch: 50, pause: seconds(0), ramp: None, window: 500 };
     assert_eq!(run.pace, pace);
     let guard = replay::RunGuard {
@@ -88,12 +88,13 @@ fn a_replay_that_names_nothing_has_the_documented_defaults() {
             messages: None,
             scan: 1_000_000,
             deadline: seconds(3_600),
-            hold: None,
+            consumer_timeout: None,
             unselected: 0,
             resources: replay::ReadResources::default()
         }
     );
     let rewriting = replay::Rewriting {
+        work_queue: "orders".to_owned(),
         request: "shop/orders-1".to_owned(),
         run: "uid-1".to_owned(),
         on_failure: replay::FailureHandling::DeadLetter,
@@ -132,7 +133,7 @@ deadline: 2h
 approval: {approvedBy: b, maxMessages: 300, planHash: h}
 "##;
     let run = run(lines, EVERYTHING, "{allowBody: true, auditHeaders: [x-tenant-id]}").unwrap();
-    assert_eq!(run.origin, "orders.dlq.quarantine.poison");
+    assert_eq!(run.from, "orders.dlq.quarantine.poison");
     assert_eq!(run.target, replay::ReplayTarget::Queue("orders.dlq.parking".to_owned()));
     assert_eq!(run.criteria.reasons.iter().collect::<Vec<_>>(), ["delivery_limit", "rejected"]);
     assert_eq!(run.criteria.older_than, Some(std::time::Duration::from_secs(600)));
@@ -151,7 +152,7 @@ approval: {approvedBy: b, maxMessages: 300, planHash: h}
 #[test]
 fn what_was_replayed_too_often_is_not_sent_where_it_is() {
     let run = run("from: {quarantine: {category: replay-limit}}", EVERYTHING, "{}").unwrap();
-    assert_eq!(run.origin, "orders.dlq.quarantine.replay-limit");
+    assert_eq!(run.from, "orders.dlq.quarantine.replay-limit");
     assert_eq!(run.rewriting.replay_limit_queue, None);
 }
 

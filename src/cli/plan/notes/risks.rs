@@ -1,6 +1,5 @@
 //! Limits and risks of a pipeline.
 
-use super::super::compare::foreign_exchanges;
 use super::{Level, Note, NoteContext, Notes};
 use crate::api::DriftPolicy;
 use crate::cli::units::span;
@@ -164,7 +163,7 @@ impl Notes<'_> {
                 ),
             );
         }
-        let foreign: Vec<&str> = foreign_exchanges(pipeline).into_iter().collect();
+        let foreign: Vec<&str> = pipeline.foreign_exchanges().into_iter().collect();
         if self.circumstances.observed.is_none() && !foreign.is_empty() {
             self.info("assumed", format!("Assumed here: the exchange {} exists.", foreign.join(", ")));
         }

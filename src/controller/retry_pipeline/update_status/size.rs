@@ -16,9 +16,9 @@ use crate::api::{
     RetryPipeline, RetryPipelineStatus,
 };
 use crate::controller::broker_events::Detection;
+use crate::topology::desired::Generations;
 use crate::topology::desired::{self, Desired};
 use crate::topology::diff::client_contract;
-use crate::topology::generations::Generations;
 use crate::topology::model::ObjectKey;
 use crate::topology::observed::{BrokerFacts, Observed};
 use crate::topology::ownership::{Inventory, ObjectRecord, RecordState};

@@ -1,8 +1,8 @@
 //! Findings about the messages.
 
+use super::super::counts::SelectionCounts;
 use super::super::facts::{PreflightFacts, TargetFacts};
-use super::super::survey::Summary;
-use super::{PreflightFindings, RequestedRun};
+use super::{OTHER_QUEUES_CHECK, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK};
 use crate::replay::run::KeptReason;
 
 /// Bytes that a replay may add to the headers, names included: ids and counts, and the origin
@@ -12,15 +12,11 @@ const ADDED: usize = 1_536;
 pub(super) fn check(
     facts: &PreflightFacts,
     asked: &RequestedRun,
-    summary: &Summary,
+    counts: &SelectionCounts,
     found: &mut PreflightFindings,
 ) {
-    let left = |left: KeptReason| summary.left.get(&left).copied().unwrap_or_default();
-    let mut count = |check, count: u64, message: &str| {
-        if count > 0 {
-            found.warning(check, format!("some messages {message} ({count} in all)"));
-        }
-    };
+    let left = |left: KeptReason| counts.left.get(&left).copied().unwrap_or_default();
+    let mut count = |check, count, message: &str| warn(found, check, count, message);
     count(
         "Unmovable",
         left(KeptReason::Unmovable),
@@ -38,46 +34,82 @@ pub(super) fn check(
     );
     count(
         "ReplayLimit",
-        summary.over_limit,
+        counts.over_limit,
         "have reached maxReplaysPerMessage: they move to the quarantine replay-limit",
     );
     count(
         "CollidingIds",
-        summary.colliding,
+        counts.colliding,
         "have the same replay id as another message, as they are identical: consumers that drop known ids drop them",
     );
-    count(
-        "ExpressionFailed",
-        summary.failures,
-        "make select.expression fail and don't match: check has(headers.name) before you compare",
-    );
-    let kept = if asked.keep_expiration { summary.expiring } else { 0 };
+    let kept = if asked.keep_expiration { counts.expiring } else { 0 };
     count(
         "ExpirationKept",
         kept,
         "keep their own time to live, and expire if no consumer takes them in that time: use expiration Drop, or start the consumers first",
     );
-    check_room(facts, summary, found);
-    if facts.target != TargetFacts::Discard && summary.stale_replies > 0 {
+    check_unselected(counts, found);
+    check_room(facts, counts, found);
+    let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
+    if counts.examined >= asked.scan_limit && ready > counts.examined {
+        let message = format!(
+            "only the first {} of {ready} messages were read, and all numbers of the plan refer to these: raise select.scanLimit to read more",
+            counts.examined
+        );
+        found.warning(SCAN_LIMIT_CHECK, message);
+    }
+    if facts.target != TargetFacts::Discard && counts.stale_replies > 0 {
         let message = "some messages expect a reply on a closed channel: they are moved, but the reply reaches no client";
         found.info("StaleReplyTo", message);
     }
-    let types = &summary.histogram.error_types;
-    if summary.matching > 0 && types.values.is_empty() {
+    let types = &counts.histogram.error_types;
+    if counts.matching > 0 && types.values.is_empty() {
         let message = "no message has an error type, so messages can't be selected by it: docs/guides/frameworks.md shows how a consumer reports one";
         found.info("NoErrorTypes", message);
     }
 }
 
+/// Messages that the selection leaves although its author may expect them to move.
+fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
+    let mut count = |check, count, message: &str| warn(found, check, count, message);
+    count(
+        OTHER_QUEUES_CHECK,
+        counts.left.get(&KeptReason::OtherQueue).copied().unwrap_or_default(),
+        "have failed in another queue than the pipeline's work queue, and stay: replay them with their own pipeline, or name their queue in select.firstDeathQueues",
+    );
+    count(
+        "UnknownAge",
+        counts.unjudged.without_time,
+        "have no time of failure and no timestamp, so that their age is unknown and they are not selected: select them without olderThan and newerThan",
+    );
+    count(
+        "UnknownReason",
+        counts.unjudged.without_death,
+        "were published to this queue, and have no reason or queue of a dead-lettering, so that they are not selected: select them by their error type",
+    );
+    let error = counts.unjudged.first_error.as_deref().unwrap_or_default();
+    count(
+        "ExpressionFailed",
+        counts.unjudged.failed,
+        &format!("make select.expression fail and are not selected; the first error: {error}"),
+    );
+}
+
+fn warn(found: &mut PreflightFindings, check: &'static str, count: u64, message: &str) {
+    if count > 0 {
+        found.warning(check, format!("some messages {message} ({count} in all)"));
+    }
+}
+
 /// Whether all that a replay adds fits into the frame of the headers.
-fn check_room(facts: &PreflightFacts, summary: &Summary, found: &mut PreflightFindings) {
+fn check_room(facts: &PreflightFacts, counts: &SelectionCounts, found: &mut PreflightFindings) {
     let most = facts.frame_max as usize;
-    if most == 0 || facts.target == TargetFacts::Discard || summary.largest_headers + ADDED <= most {
+    if most == 0 || facts.target == TargetFacts::Discard || counts.largest_headers + ADDED <= most {
         return;
     }
     let message = format!(
         "the largest headers take {} of the {most} bytes of a frame: messages without room for the origin headers move without them",
-        summary.largest_headers
+        counts.largest_headers
     );
     found.warning("HeadersRoom", message);
 }

@@ -4,19 +4,25 @@
 //! never changes, and its message names the next step. Left out: what shows only when the run
 //! begins, such as another client's exclusive consumer.
 
+mod from;
 mod messages;
-mod origin;
 mod target;
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use super::counts::SelectionCounts;
 use super::facts::{PreflightFacts, QueueFacts};
-use super::survey::Summary;
 use crate::replay::run::RunGuard;
 use crate::topology::names;
 
-/// How grave a finding is.
+/// The finding of a plan that has read only a part of the queue.
+pub const SCAN_LIMIT_CHECK: &str = "ScanLimit";
+
+/// The finding of a plan that leaves the dead letters of other queues.
+pub const OTHER_QUEUES_CHECK: &str = "OtherQueues";
+
+/// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PreflightSeverity {
     /// Good to know.
@@ -47,6 +53,8 @@ pub struct RequestedRun {
     pub keep_expiration: bool,
     /// The longest time from the first message on.
     pub deadline: Duration,
+    /// The maximum number of messages to read.
+    pub scan_limit: u64,
 }
 
 /// All findings against a run, the most severe first. Without `summary` only what the
@@ -56,10 +64,10 @@ pub fn findings(
     facts: &PreflightFacts,
     asked: &RequestedRun,
     guard: &RunGuard,
-    summary: Option<&Summary>,
+    summary: Option<&SelectionCounts>,
 ) -> Vec<PreflightFinding> {
     let mut found = PreflightFindings::default();
-    origin::check(facts, asked, &mut found);
+    from::check(facts, asked, &mut found);
     target::check(facts, asked, guard, summary, &mut found);
     if let Some(summary) = summary {
         messages::check(facts, asked, summary, &mut found);
@@ -74,13 +82,10 @@ pub fn findings(
 #[must_use]
 pub fn danger_of_reading(queue: &QueueFacts) -> Option<String> {
     let mut found = PreflightFindings::default();
-    origin::check_reading(queue, &mut found);
-    origin::check_holding(queue, &mut found);
-    found
-        .0
-        .into_iter()
-        .find(|finding| finding.severity == PreflightSeverity::Error)
-        .map(|finding| finding.message)
+    from::check_reading(queue, &mut found);
+    from::check_holding(queue, &mut found);
+    let errors = found.0.into_iter().filter(|finding| finding.severity == PreflightSeverity::Error);
+    errors.map(|finding| finding.message).reduce(|all, next| format!("{all}; {next}"))
 }
 
 /// The findings so far.

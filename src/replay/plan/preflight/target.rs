@@ -1,7 +1,7 @@
 //! Findings about the target.
 
+use super::super::counts::SelectionCounts;
 use super::super::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
-use super::super::survey::Summary;
 use super::{PreflightFindings, RequestedRun};
 use crate::replay::run::RunGuard;
 use crate::topology::names;
@@ -13,7 +13,7 @@ pub(super) fn check(
     facts: &PreflightFacts,
     asked: &RequestedRun,
     guard: &RunGuard,
-    summary: Option<&Summary>,
+    summary: Option<&SelectionCounts>,
     found: &mut PreflightFindings,
 ) {
     match &facts.target {
@@ -100,10 +100,10 @@ fn check_alternate(exchange: &ExchangeFacts, found: &mut PreflightFindings) {
 
 fn check_fanout(facts: &PreflightFacts, asked: &RequestedRun, found: &mut PreflightFindings) {
     let routes = facts.target.routes();
-    if routes.contains(&facts.origin) {
+    if routes.contains(&facts.from) {
         let message = format!(
             "the target leads back into {:?}, from which the replay reads, so the replay would never end: correct spec.to",
-            facts.origin
+            facts.from
         );
         found.error("TargetIsOrigin", message);
     }
@@ -129,7 +129,7 @@ fn check_fanout(facts: &PreflightFacts, asked: &RequestedRun, found: &mut Prefli
 fn check_queue(
     queue: &QueueFacts,
     guard: &RunGuard,
-    summary: Option<&Summary>,
+    summary: Option<&SelectionCounts>,
     found: &mut PreflightFindings,
 ) {
     let name = &queue.name;
@@ -163,7 +163,7 @@ fn check_queue(
     }
 }
 
-fn check_length(queue: &QueueFacts, summary: Option<&Summary>, found: &mut PreflightFindings) {
+fn check_length(queue: &QueueFacts, summary: Option<&SelectionCounts>, found: &mut PreflightFindings) {
     let name = &queue.name;
     if queue.max_length.is_none() && queue.max_length_bytes.is_none() {
         return;

@@ -25,8 +25,8 @@ fn queue(name: &str) -> QueueFacts {
 fn facts() -> PreflightFacts {
     let target = QueueFacts { consumers: Some(2), ..queue("orders") };
     PreflightFacts {
-        origin: "orders.dlq".to_owned(),
-        origin_queue: Some(queue("orders.dlq")),
+        from: "orders.dlq".to_owned(),
+        from_queue: Some(queue("orders.dlq")),
         target: TargetFacts::Queue("orders".to_owned(), Some(target)),
         limit_queue: None,
         alarms: Vec::new(),
@@ -37,7 +37,12 @@ fn facts() -> PreflightFacts {
 }
 
 fn asked() -> RequestedRun {
-    RequestedRun { allow_fanout: false, keep_expiration: false, deadline: Duration::from_secs(3_600) }
+    RequestedRun {
+        allow_fanout: false,
+        scan_limit: 1_000_000,
+        keep_expiration: false,
+        deadline: Duration::from_secs(3_600),
+    }
 }
 
 fn guard() -> RunGuard {
@@ -64,7 +69,7 @@ fn found(facts: &PreflightFacts) -> Vec<(PreflightSeverity, &'static str)> {
 
 fn with_origin(change: impl FnOnce(&mut QueueFacts)) -> PreflightFacts {
     let mut facts = facts();
-    if let Some(queue) = &mut facts.origin_queue {
+    if let Some(queue) = &mut facts.from_queue {
         change(queue);
     }
     facts
@@ -96,7 +101,7 @@ fn nothing_speaks_against_a_queue_that_is_right() {
 #[test]
 fn each_trap_of_the_origin_queue_is_found() {
     use PreflightSeverity::{Error, Info, Warning};
-    let missing = PreflightFacts { origin_queue: None, ..facts() };
+    let missing = PreflightFacts { from_queue: None, ..facts() };
     let cases: [(PreflightFacts, PreflightSeverity, &str); 13] = [
         (missing, Error, "OriginMissing"),
         (with_origin(|queue| queue.available = false), Error, "OriginUnavailable"),
@@ -201,7 +206,7 @@ fn an_alternate_exchange_hides_that_nothing_arrives() {
 
 #[test]
 fn fanout_that_is_asked_for_is_told_only() {
-    let asked = RequestedRun { allow_fanout: true, ..asked() };
+    let asked = RequestedRun { allow_fanout: true, scan_limit: 1_000_000, ..asked() };
     let wide = PreflightFacts { target: exchange(None, &["a", "b"]), ..facts() };
     let findings = findings(&wide, &asked, &guard(), None);
     assert_eq!(findings.len(), 1);
@@ -225,7 +230,7 @@ fn a_run_without_need_of_consumers_does_not_ask_for_them() {
 
 #[test]
 fn what_messages_have_against_it_is_counted() {
-    let summary = Summary {
+    let summary = SelectionCounts {
         examined: 50,
         matching: 40,
         over_limit: 1,
@@ -233,13 +238,19 @@ fn what_messages_have_against_it_is_counted() {
             (KeptReason::Unmovable, 2),
             (KeptReason::UnknownOrigin, 3),
             (KeptReason::TooManyReplays, 4),
+            (KeptReason::OtherQueue, 9),
             (KeptReason::NotSelected, 10),
         ]),
-        failures: 5,
+        unjudged: crate::replay::classifier::UnjudgedMessages {
+            without_time: 11,
+            without_death: 12,
+            failed: 5,
+            first_error: Some("no key".to_owned()),
+        },
         colliding: 6,
         expiring: 7,
         stale_replies: 8,
-        ..Summary::default()
+        ..SelectionCounts::default()
     };
     let keep = RequestedRun { keep_expiration: true, ..asked() };
     let findings = findings(&facts(), &keep, &guard(), Some(&summary));
@@ -249,8 +260,11 @@ fn what_messages_have_against_it_is_counted() {
         ("TooManyReplays", " (4 in all)"),
         ("ReplayLimit", " (1 in all)"),
         ("CollidingIds", " (6 in all)"),
-        ("ExpressionFailed", " (5 in all)"),
         ("ExpirationKept", " (7 in all)"),
+        ("OtherQueues", " (9 in all)"),
+        ("UnknownAge", " (11 in all)"),
+        ("UnknownReason", " (12 in all)"),
+        ("ExpressionFailed", "the first error: no key (5 in all)"),
         ("StaleReplyTo", ""),
         ("NoErrorTypes", ""),
     ];
@@ -267,7 +281,7 @@ fn what_messages_have_against_it_is_counted() {
 fn a_target_that_will_fill_up_is_told_beforehand() {
     let nearly = with_target(|queue| (queue.max_length, queue.rejects) = (Some(120), true));
     let asks = |matching| {
-        let summary = Summary { matching, ..Summary::default() };
+        let summary = SelectionCounts { matching, ..SelectionCounts::default() };
         findings(&nearly, &asked(), &guard(), Some(&summary))
             .iter()
             .any(|finding| finding.check == "TargetFills")
@@ -279,7 +293,7 @@ fn a_target_that_will_fill_up_is_told_beforehand() {
 #[test]
 fn headers_that_nearly_fill_a_frame_are_told() {
     let asks = |largest_headers, frame_max| {
-        let summary = Summary { largest_headers, ..Summary::default() };
+        let summary = SelectionCounts { largest_headers, ..SelectionCounts::default() };
         let facts = PreflightFacts { frame_max, ..facts() };
         !findings(&facts, &asked(), &guard(), Some(&summary)).is_empty()
     };

@@ -65,6 +65,17 @@ pub(super) struct ExpressionProblem {
     pub(super) message: String,
 }
 
+/// The type of the variable `body`, which follows from how the expression uses it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum BodyForm {
+    #[default]
+    Bytes,
+    /// The expression searches the body for a string.
+    Text,
+    /// The expression selects a field or an element of the body.
+    Json,
+}
+
 /// What an expression reads.
 #[derive(Clone, Debug, Default)]
 pub(super) struct UsedFields {
@@ -72,7 +83,7 @@ pub(super) struct UsedFields {
     pub(super) patterns: Arc<Vec<regex::Regex>>,
     pub(super) headers: bool,
     pub(super) properties: bool,
-    pub(super) body: bool,
+    pub(super) body_form: BodyForm,
     pub(super) loops: bool,
     /// Its parts: what is evaluated once, or once for each turn of a loop.
     pub(super) parts: u64,
@@ -150,7 +161,6 @@ impl<'a> ExpressionCheck<'a> {
     }
 
     fn body(&mut self, node: &IdedExpr, in_loop: bool) -> Result<(), ExpressionProblem> {
-        self.uses.body = true;
         self.uses.bodies += 1;
         let message = if !self.allow_body {
             "the pipeline does not let expressions read bodies: set replayPolicy.allowBody in the RetryPipeline, or compare headers and properties"
@@ -177,6 +187,9 @@ impl<'a> ExpressionCheck<'a> {
                 format!("there is no property {:?}: there are {}", select.field, PROPERTIES.join(", "));
             return Err(self.found(node, message));
         }
+        if is_body(&select.operand) {
+            self.uses.body_form = BodyForm::Json;
+        }
         self.walk(&select.operand, in_loop)
     }
 
@@ -196,6 +209,7 @@ impl<'a> ExpressionCheck<'a> {
             );
             return Err(self.found(node, message));
         }
+        self.uses.body_form = self.uses.body_form.max(body_form(call));
         if name == "matches" {
             self.regex(node, call, in_loop)?;
         }
@@ -271,6 +285,23 @@ impl<'a> ExpressionCheck<'a> {
         let line = before.matches('\n').count() + 1;
         let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
         ExpressionPosition { line, column }
+    }
+}
+
+fn is_body(node: &IdedExpr) -> bool {
+    matches!(&node.expr, Expr::Ident(name) if name == "body")
+}
+
+fn body_form(call: &CallExpr) -> BodyForm {
+    let is_string = |node: &IdedExpr| matches!(node.expr, Expr::Literal(LiteralValue::String(_)));
+    match (call.func_name.as_str(), call.target.as_deref(), call.args.as_slice()) {
+        ("_[_]", _, [operand, _]) | ("@in", _, [_, operand]) if is_body(operand) => BodyForm::Json,
+        ("contains" | "startsWith" | "endsWith", Some(target), [part])
+            if is_body(target) && is_string(part) =>
+        {
+            BodyForm::Text
+        }
+        _ => BodyForm::Bytes,
     }
 }
 

@@ -1,11 +1,15 @@
 //! A message in CEL's terms.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use cel::Value as Cel;
 use cel::objects::{Key, Map};
+use serde_json::Value as Json;
 
+use super::check::BodyForm;
+use crate::replay::body::MAX_DECODED_BYTES;
 use crate::replay::message::{HeaderTable, HeaderValue, Message};
 
 /// Lists and tables inside each other beyond this are left out.
@@ -41,6 +45,40 @@ pub(super) fn properties(message: &Message) -> Cel {
     add("userId", text(&properties.user_id));
     add("appId", text(&properties.app_id));
     Cel::Map(Map { map: Arc::new(map) })
+}
+
+/// A decoded body. The error has no content of the message.
+pub(super) fn body(bytes: Cow<'_, [u8]>, form: BodyForm) -> Result<Cel, String> {
+    match form {
+        BodyForm::Bytes => Ok(Cel::Bytes(Arc::new(bytes.into_owned()))),
+        BodyForm::Text => Ok(Cel::from(String::from_utf8_lossy(&bytes).into_owned())),
+        BodyForm::Json if bytes.len() > MAX_DECODED_BYTES => {
+            Err("the body has more than 1 MiB, and is not parsed as JSON: use body.contains()".to_owned())
+        }
+        BodyForm::Json => {
+            let without_mark = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
+            let parsed = serde_json::from_slice(without_mark);
+            parsed
+                .map(json)
+                .map_err(|_| "the body is not JSON, and has no fields: use body.contains()".to_owned())
+        }
+    }
+}
+
+fn json(value: Json) -> Cel {
+    match value {
+        Json::Null => Cel::Null,
+        Json::Bool(value) => Cel::Bool(value),
+        Json::Number(number) => (number.as_i64().map(Cel::Int))
+            .or_else(|| number.as_u64().map(Cel::UInt))
+            .unwrap_or_else(|| Cel::Float(number.as_f64().unwrap_or(f64::NAN))),
+        Json::String(text) => Cel::from(text),
+        Json::Array(values) => Cel::List(Arc::new(values.into_iter().map(json).collect())),
+        Json::Object(fields) => {
+            let entries = fields.into_iter().map(|(name, value)| (Key::from(name), json(value)));
+            Cel::Map(Map { map: Arc::new(entries.collect()) })
+        }
+    }
 }
 
 fn seconds(seconds: u64) -> Cel {

@@ -9,16 +9,16 @@ use super::check::UsedFields;
 use crate::replay::message::{HeaderTable, HeaderValue, Message};
 
 /// The most steps on one message; where there could be more, the expression fails on it.
-pub(super) const MOST: u64 = 1 << 30;
+pub(super) const MAX_STEPS: u64 = 1 << 30;
 
 /// The cost of a value in addition to its text.
-const EACH: u64 = 8;
+const VALUE_STEPS: u64 = 8;
 
 /// Properties that a loop could iterate over.
 const PROPERTIES: u64 = 16;
 
 /// The most steps that an expression of this length takes on this message.
-pub(super) fn steps(uses: &UsedFields, length: u64, message: &Message) -> u64 {
+pub(super) fn steps(uses: &UsedFields, length: u64, message: &Message, body_bytes: usize) -> u64 {
     let (mut values, mut bytes) = (0, properties(message));
     if uses.headers {
         message.properties.headers.iter().for_each(|headers| add_table(headers, &mut values, &mut bytes));
@@ -27,7 +27,7 @@ pub(super) fn steps(uses: &UsedFields, length: u64, message: &Message) -> u64 {
     let turns = if uses.loops { values + PROPERTIES + length } else { 0 };
     let repeated = bytes.saturating_mul(uses.inside).saturating_add(length).saturating_mul(turns);
     let once = bytes.saturating_mul(uses.outside).saturating_add(length);
-    let bodies = (message.body.len() as u64).saturating_mul(uses.bodies);
+    let bodies = (body_bytes as u64).saturating_mul(uses.bodies);
     repeated.saturating_add(once).saturating_add(bodies).saturating_mul(uses.parts)
 }
 
@@ -45,7 +45,7 @@ fn properties(message: &Message) -> u64 {
         &found.app_id,
     ];
     let texts: usize = texts.into_iter().flatten().map(String::len).sum();
-    PROPERTIES * EACH + (texts + message.exchange.len() + message.routing_key.len()) as u64
+    PROPERTIES * VALUE_STEPS + (texts + message.exchange.len() + message.routing_key.len()) as u64
 }
 
 fn add_table(table: &HeaderTable, values: &mut u64, bytes: &mut u64) {
@@ -57,7 +57,7 @@ fn add_table(table: &HeaderTable, values: &mut u64, bytes: &mut u64) {
 
 fn add(value: &HeaderValue, values: &mut u64, bytes: &mut u64) {
     *values += 1;
-    *bytes += EACH;
+    *bytes += VALUE_STEPS;
     match value {
         HeaderValue::Array(list) => list.iter().for_each(|value| add(value, values, bytes)),
         HeaderValue::Table(table) => add_table(table, values, bytes),

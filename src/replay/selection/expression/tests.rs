@@ -30,7 +30,7 @@ fn message() -> Message {
 }
 
 fn holds(source: &str) -> Option<bool> {
-    Expression::new(source, true).unwrap_or_else(|error| panic!("{error}")).holds(&message())
+    Expression::new(source, true).unwrap_or_else(|error| panic!("{error}")).evaluate(&message()).ok()
 }
 
 fn refused(source: &str) -> String {
@@ -77,13 +77,67 @@ fn what_fails_on_a_message_neither_holds_nor_panics() {
     }
 }
 
-#[test]
-fn bodies_that_are_no_text_match_nothing() {
-    let expression = Expression::new("string(body).contains(\"a\")", true).unwrap();
-    for body in [vec![0x1F, 0x8B, 0x08, 0xFF], vec![0xC3, 0x28]] {
-        assert_eq!(expression.holds(&Message { body, ..Message::default() }), None);
+fn on_body(source: &str, body: &[u8], encoding: Option<&str>) -> Result<bool, String> {
+    let properties = Properties { content_encoding: encoding.map(str::to_owned), ..Properties::default() };
+    Expression::new(source, true).unwrap().evaluate(&Message {
+        body: body.to_vec(),
+        properties,
+        ..Message::default()
+    })
+}
+
+fn compressed(encoding: &str, body: &[u8]) -> Vec<u8> {
+    use std::io::Read;
+
+    use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
+    let (level, mut bytes) = (flate2::Compression::fast(), Vec::new());
+    match encoding {
+        "gzip" => GzEncoder::new(body, level).read_to_end(&mut bytes),
+        "zlib" => ZlibEncoder::new(body, level).read_to_end(&mut bytes),
+        _ => DeflateEncoder::new(body, level).read_to_end(&mut bytes),
     }
-    assert_eq!(expression.holds(&Message::default()), Some(false));
+    .unwrap();
+    bytes
+}
+
+#[test]
+fn bodies_are_selected_by_text_and_by_json_field_also_when_compressed() {
+    let json = br#"{"tenant": "acme", "order": {"lines": [{"amount": 12}]}}"#;
+    let bodies = [
+        (json.to_vec(), None),
+        (json.to_vec(), Some("utf-8")),
+        (compressed("gzip", json), Some("gzip")),
+        (compressed("gzip", json), Some("GZIP")),
+        (compressed("zlib", json), Some("deflate")),
+        (compressed("raw", json), Some("deflate")),
+    ];
+    for (body, encoding) in bodies {
+        for (source, expected) in [
+            (r#"body.tenant == "acme""#, true),
+            (r#"body["tenant"] == "other""#, false),
+            ("body.order.lines[0].amount > 10", true),
+            ("has(body.missing)", false),
+            (r#"body.contains("acme")"#, true),
+            (r#"string(body).contains("acme")"#, true),
+        ] {
+            assert_eq!(on_body(source, &body, encoding), Ok(expected), "{source} {encoding:?}");
+        }
+    }
+}
+
+#[test]
+fn a_body_that_can_not_be_read_is_an_error_that_says_why() {
+    let bomb = compressed("gzip", &vec![b' '; 8 << 20]);
+    for (source, body, encoding, expected) in [
+        ("body.a == 1", b"<a/>".as_slice(), None, "JSON"),
+        ("body.a == 1", b"{}", None, r#"no such key: "a""#),
+        (r#"body.contains("a")"#, b"", Some("zstd"), "only gzip and deflate"),
+        (r#"body.contains("a")"#, &[0x1F, 0x8B, 0x08, 0xFF], Some("gzip"), "gzip"),
+        (r#"body.contains("a")"#, &bomb, Some("gzip"), "1 MiB"),
+    ] {
+        let error = on_body(source, body, encoding).unwrap_err();
+        assert!(error.contains(expected), "{source}: {error}");
+    }
 }
 
 #[test]
@@ -118,8 +172,7 @@ fn bodies_are_read_only_where_the_pipeline_allows_it() {
     let refused = Expression::new("size(body) < 10", false).unwrap_err();
     assert!(refused.message.contains("replayPolicy.allowBody"), "{refused}");
     assert_eq!((refused.line, refused.column), (1, 6));
-    assert!(Expression::new("size(body) < 10", true).unwrap().reads_body());
-    assert!(!Expression::new("has(headers.body)", false).unwrap().reads_body());
+    assert!(Expression::new("has(headers.body)", false).is_ok());
 }
 
 #[test]
@@ -161,7 +214,7 @@ fn the_deepest_expressions_that_fit_can_be_evaluated() {
     for source in deep {
         assert!(source.len() <= MAX_BYTES);
         if let Ok(expression) = Expression::new(&source, false) {
-            let _ = expression.holds(&message());
+            let _ = expression.evaluate(&message()).ok();
         }
     }
 }
@@ -179,7 +232,7 @@ fn full_of_headers() -> Message {
 
 #[test]
 fn a_loop_that_looks_at_each_value_once_is_no_great_work() {
-    let asks = |source: &str| Expression::new(source, false).unwrap().holds(&full_of_headers());
+    let asks = |source: &str| Expression::new(source, false).unwrap().evaluate(&full_of_headers()).ok();
     assert_eq!(asks("headers.tags.exists(tag, tag == 2)"), Some(false));
     assert_eq!(asks("headers.tags.all(tag, tag == 1) && headers.text.endsWith(\"a\")"), Some(true));
     assert_eq!(asks("size(headers.tags) == 10000 && headers.text.contains(\"b\")"), Some(false));
@@ -198,14 +251,14 @@ fn what_could_be_too_much_work_fails_instead_of_taking_long() {
         "size(headers.tags.map(tag, headers.text + \"b\")) == 1".to_owned(),
     ] {
         let expression = Expression::new(&source, false).unwrap();
-        assert_eq!(expression.holds(&full_of_headers()), None, "{source}");
+        assert_eq!(expression.evaluate(&full_of_headers()).ok(), None, "{source}");
     }
 }
 
 #[test]
 fn bodies_of_the_largest_messages_can_be_asked_about_but_not_copied_without_end() {
     let message = Message { body: vec![b'a'; 16 << 20], ..Message::default() };
-    let asks = |source: &str| Expression::new(source, true).unwrap().holds(&message);
+    let asks = |source: &str| Expression::new(source, true).unwrap().evaluate(&message).ok();
     assert_eq!(asks("size(body) > 65536"), Some(true));
     assert_eq!(asks("string(body).contains(\"b\")"), Some(false));
     let copied = format!("size({}body{}) == 1", "bytes(string(".repeat(40), "))".repeat(40));
@@ -259,7 +312,7 @@ mod any {
             let source = pieces.concat();
             match Expression::new(&source, true) {
                 Ok(expression) => {
-                    let _ = expression.holds(&message());
+                    let _ = expression.evaluate(&message()).ok();
                 }
                 Err(error) => prop_assert!(error.line >= 1 && error.column >= 1, "{}", error),
             }
@@ -274,7 +327,7 @@ fn a_regular_expression_is_not_compiled_for_each_message() {
     let compile = || Expression::new(r#"headers["x-tenant-id"].matches("^\\w{1,100}$")"#, false).unwrap();
     let expressions = [compile(), compile(), compile()];
     let compiled = ticks();
-    assert!((0..300).all(|_| expressions[0].holds(&message()) == Some(true)));
+    assert!((0..300).all(|_| expressions[0].evaluate(&message()).ok() == Some(true)));
     // In processor time. 300 compilations would take a hundred times as much as three.
     assert!(ticks() - compiled < 10 * (compiled - start).max(1));
 }

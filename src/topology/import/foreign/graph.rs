@@ -8,6 +8,7 @@ use super::super::super::names;
 use super::super::super::observed::{Observed, ObservedQueue};
 use super::super::{ImportInput, UnfitQueue, numbers};
 use super::libraries::{self, DelayQueues};
+use super::roles::queue_of;
 use super::roles::{Evidence, QueueRelation, is_consumed};
 
 /// Most queues that are followed behind an exchange.
@@ -34,6 +35,8 @@ pub(in super::super) struct QueueGraph<'a> {
     pub(super) returns_via_exchange: BTreeMap<&'a str, Vec<&'a str>>,
     /// Queues that dead-letter to another one, where either may be the work queue.
     pub(super) unclear: BTreeMap<&'a str, &'a str>,
+    /// By the queue that they dead-letter to.
+    pub(super) dlq_senders: HashMap<&'a str, Vec<&'a str>>,
     /// The message TTL of each queue, from its argument or a policy.
     lifetimes: HashMap<&'a str, i64>,
     /// Queues in which client libraries delay messages.
@@ -60,6 +63,7 @@ impl<'a> QueueGraph<'a> {
             tiers: BTreeMap::new(),
             returns_via_exchange: BTreeMap::new(),
             unclear: BTreeMap::new(),
+            dlq_senders: HashMap::new(),
             lifetimes: HashMap::new(),
             delays: Vec::new(),
             keys,
@@ -102,6 +106,7 @@ impl<'a> QueueGraph<'a> {
         for (name, route) in &self.dead_letter_routes {
             let is_straight = route.exchange.is_empty();
             for target in self.targets(route).into_iter().filter(|target| target != name) {
+                self.dlq_senders.entry(target).or_default().push(name);
                 // Any work queue dead-letters to an exchange; a retry queue has a message TTL, or its target
                 // dead-letters back to it through another exchange: work queues may share one.
                 let returns =
@@ -291,13 +296,6 @@ impl<'a> QueueGraph<'a> {
     pub(in super::super) fn queues_of_libraries(&self) -> impl Iterator<Item = UnfitQueue> {
         let shared = self.unmarked().filter_map(|(name, _)| libraries::shared_error_queue(name));
         self.delays.iter().filter_map(DelayQueues::entry).chain(shared)
-    }
-}
-
-pub(super) fn queue_of(destination: &Destination) -> Option<&str> {
-    match destination {
-        Destination::Queue(name) => Some(name),
-        Destination::Exchange(_) => None,
     }
 }
 

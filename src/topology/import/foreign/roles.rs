@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::super::super::names::OWNER_EXCHANGE;
 use super::super::{ImportInput, QueueClients, naming};
-use super::graph::queue_of;
+use crate::topology::model::Destination;
 
 /// Words in the names of queues that hold messages for a time.
 const WAITING: [&str; 11] = [
@@ -137,6 +137,13 @@ fn words(name: &str) -> Vec<String> {
         was_lower = character.is_lowercase();
     }
     words
+}
+
+pub(super) fn queue_of(destination: &Destination) -> Option<&str> {
+    match destination {
+        Destination::Queue(name) => Some(name),
+        Destination::Exchange(_) => None,
+    }
 }
 
 #[cfg(test)]

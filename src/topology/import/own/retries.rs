@@ -8,7 +8,7 @@ use super::super::super::spec::{JitterSpec, Mode};
 use super::super::ImportInput;
 use super::super::naming::{self, RetryQueueName, RetryQueueNaming};
 use super::super::numbers;
-use super::routing::without_generation;
+use crate::topology::names::without_generation;
 
 /// The retry settings of existing retry queues.
 #[derive(Clone, Debug)]

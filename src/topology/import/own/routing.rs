@@ -1,7 +1,6 @@
 //! The chain of exchanges that is in use, followed as a dead letter would.
 
 use super::super::super::model::{Arg, Args, Binding, Destination};
-use super::super::super::names;
 use super::super::super::pipeline::PipelineNames;
 use super::super::super::spec::{Mode, QuarantineSpec};
 use super::super::super::validate::MAX_TIERS;
@@ -147,13 +146,4 @@ fn category(input: &ImportInput<'_>, exchange: &str, name: &str) -> QuarantineSp
     }
     reasons.sort_unstable();
     QuarantineSpec { name: name.to_owned(), reasons, headers }
-}
-
-/// A queue's name without the suffix of its generation, and the generation.
-pub(super) fn without_generation(name: &str) -> (&str, u32) {
-    let split = name.rsplit_once(".g").and_then(|(base, digits)| Some((base, digits.parse::<u32>().ok()?)));
-    match split {
-        Some((base, number)) if names::generation_of(base, name) == Some(number) => (base, number),
-        _ => (name, 1),
-    }
 }

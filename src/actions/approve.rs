@@ -1,0 +1,99 @@
+//! Approves another user's replay: [`review`] returns what the approval covers, and [`approve`] gives it.
+
+use kube::ResourceExt;
+use kube::api::{Patch, PatchParams};
+use serde_json::json;
+
+use super::cluster::Connected;
+use super::error::ActionError;
+use crate::api::{DlqReplay, ReplayPlan, Severity};
+
+/// A replay that the user can approve.
+pub(crate) struct PendingApproval {
+    pub(crate) replay: DlqReplay,
+    pub(crate) plan: ReplayPlan,
+    pub(crate) approver: String,
+}
+
+/// Reads a replay for its approval. With `plan_hash` it must have that plan.
+pub(crate) async fn review(
+    cluster: &Connected,
+    name: &str,
+    plan_hash: Option<&str>,
+) -> Result<PendingApproval, ActionError> {
+    let replay = cluster.api::<DlqReplay>().get(name).await?;
+    let approver = cluster.own_name().await?;
+    let plan = approvable(&replay, &approver)?.clone();
+    if let Some(wanted) = plan_hash.filter(|wanted| *wanted != plan.hash) {
+        let why = format!(
+            "the plan's hash is {} and not {wanted}: review the plan before you approve it",
+            plan.hash
+        );
+        return Err(ActionError::Conflict(why));
+    }
+    Ok(PendingApproval { replay, plan, approver })
+}
+
+/// Approves exactly the reviewed plan.
+pub(crate) async fn approve(
+    cluster: &Connected,
+    pending: &PendingApproval,
+    max_messages: i64,
+    comment: Option<&str>,
+) -> Result<DlqReplay, ActionError> {
+    let PendingApproval { replay, plan, approver } = pending;
+    let mut approval = json!({"approvedBy": approver, "maxMessages": max_messages, "planHash": plan.hash});
+    if let Some(comment) = comment {
+        approval["comment"] = comment.into();
+    }
+    // The UID excludes a replay that was created again under the same name.
+    let patch = json!({"metadata": {"uid": replay.metadata.uid}, "spec": {"approval": approval}});
+    Ok(cluster
+        .api::<DlqReplay>()
+        .patch(&replay.name_any(), &PatchParams::default(), &Patch::Merge(patch))
+        .await?)
+}
+
+fn approvable<'a>(replay: &'a DlqReplay, approver: &str) -> Result<&'a ReplayPlan, ActionError> {
+    let conflict = |why: &str| Err(ActionError::Conflict(why.to_owned()));
+    let status = replay.status.as_ref();
+    if let Some(summary) = status.and_then(|status| status.summary.as_ref()) {
+        return conflict(&format!(
+            "the replay has ended ({}: {}): create a new one",
+            summary.result, summary.message
+        ));
+    }
+    if replay.spec.cancel || replay.metadata.deletion_timestamp.is_some() {
+        return conflict("the replay was cancelled or deleted: create a new one");
+    }
+    if replay.spec.dry_run {
+        return conflict("the replay is a dry run, which moves nothing: there is nothing to approve");
+    }
+    if let Some(approval) = &replay.spec.approval {
+        let (by, limit) = (&approval.approved_by, approval.max_messages);
+        return conflict(&format!("{by} has already approved the replay, for at most {limit} messages"));
+    }
+    if replay.spec.requested_by.as_deref() == Some(approver) {
+        let why =
+            format!("{approver} requested this replay and can't approve it: ask another user to approve it");
+        return Err(ActionError::Forbidden(why));
+    }
+    let Some(plan) = status.and_then(|status| status.plan.as_ref()) else {
+        return conflict(&format!(
+            "there is no plan to approve yet ({}): try again in a moment",
+            replay.describe_phase()
+        ));
+    };
+    let errors = plan.findings.iter().filter(|finding| finding.severity == Severity::Error);
+    let errors: Vec<&str> = errors.map(|finding| finding.message.as_str()).collect();
+    if !errors.is_empty() {
+        return conflict(&format!("the replay can't start: {}", errors.join("; ")));
+    }
+    if plan.matching == 0 {
+        return conflict("the plan selects no messages: there is nothing to approve");
+    }
+    Ok(plan)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,50 @@
+//! Reads the audit records of a replay, from the audit stream and from its status.
+
+use crate::api::{DlqReplay, ReplayProgress};
+use crate::broker::AddressGuard;
+use crate::replay_worker::audit::{self, AuditRecord, Stream, stored_records};
+
+use super::error::ActionError;
+
+/// How complete the records of a replay are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct AuditCoverage {
+    /// The records that were found.
+    pub(crate) records: usize,
+    /// Messages that have left the queue and have no record. 0 if the replay no longer exists.
+    pub(crate) missing: usize,
+}
+
+/// Whether the audit stream has taken records of a replay.
+pub(crate) fn needs_stream(replay: &DlqReplay) -> bool {
+    progress(Some(replay)).is_some_and(|progress| progress.audited > Some(0))
+}
+
+fn progress(replay: Option<&DlqReplay>) -> Option<&ReplayProgress> {
+    replay?.status.as_ref()?.progress.as_ref()
+}
+
+/// Passes each record to `visit`: first those in the stream, which include earlier replays of the same name, then those
+/// in the status.
+pub(crate) async fn read_records(
+    (namespace, name): (&str, &str),
+    replay: Option<&DlqReplay>,
+    stream: Option<(&Stream, &AddressGuard)>,
+    mut visit: impl FnMut(&AuditRecord),
+) -> Result<AuditCoverage, ActionError> {
+    let uid = replay.and_then(|replay| replay.metadata.uid.as_ref());
+    let (mut records, mut own) = (0, 0);
+    let mut count = |record: &AuditRecord| {
+        records += 1;
+        own += usize::from(uid == Some(&record.about.run.uid));
+        visit(record);
+    };
+    if let Some((stream, guard)) = stream {
+        audit::read(stream, guard, (namespace, name), &mut count).await.map_err(ActionError::Unavailable)?;
+    }
+    let progress = progress(replay);
+    let stored = progress.and_then(|progress| progress.audit_records.as_ref());
+    stored.into_iter().flat_map(|stored| stored_records(&stored.0)).for_each(|record| count(&record));
+    let gone = progress.map_or(0, |progress| progress.moved() + progress.uncounted.unwrap_or_default());
+    Ok(AuditCoverage { records, missing: usize::try_from(gone).unwrap_or_default().saturating_sub(own) })
+}

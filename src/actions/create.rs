@@ -1,0 +1,65 @@
+//! Creates a replay in the name of the user.
+
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt;
+use kube::api::PostParams;
+
+use super::cluster::Connected;
+use super::error::ActionError;
+use crate::api::{DlqReplay, RetryPipeline};
+
+/// The longest name of a DlqReplay.
+const MAX_NAME: usize = 63;
+
+/// The maximum number of replays of one pipeline that get a generated name within the same second.
+const MAX_NAME_ATTEMPTS: u32 = 9;
+
+/// Creates the replay. If its name `is_generated` and taken, it gets a number.
+pub(crate) async fn create(
+    cluster: &Connected,
+    mut replay: DlqReplay,
+    is_generated: bool,
+) -> Result<DlqReplay, ActionError> {
+    // A replay of a missing pipeline would wait a minute before it fails. The user may have no right to read pipelines.
+    let pipeline = cluster.api::<RetryPipeline>().get_metadata(&replay.spec.pipeline_ref.name).await;
+    if let Err(missing @ ActionError::NotFound(_)) = pipeline.map_err(ActionError::from) {
+        return Err(missing);
+    }
+    // Required if no admission policy sets it. A policy sets the same name.
+    replay.spec.requested_by = Some(cluster.own_name().await?);
+    let (api, name) = (cluster.api::<DlqReplay>(), replay.name_any());
+    let mut attempt = 1;
+    loop {
+        match api.create(&PostParams::default(), &replay).await {
+            Err(kube::Error::Api(status))
+                if is_generated && status.is_already_exists() && attempt < MAX_NAME_ATTEMPTS =>
+            {
+                attempt += 1;
+                replay.metadata.name = Some(format!("{name}-{attempt}"));
+            }
+            result => return Ok(result?),
+        }
+    }
+}
+
+/// The pipeline's name and the time in seconds: `orders-20261129-220000`.
+pub(crate) fn generated_name(pipeline: &str, now: Timestamp) -> String {
+    let when = now.strftime("%Y%m%d-%H%M%S").to_string();
+    let room = MAX_NAME - when.len() - 1 - "-9".len();
+    let short: String = pipeline.chars().take(room).collect();
+    format!("{}-{when}", short.trim_end_matches(['-', '.']))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_says_which_pipeline_and_when() {
+        let now: Timestamp = "2026-11-29T22:00:05Z".parse().unwrap();
+        assert_eq!(generated_name("orders", now), "orders-20261129-220005");
+        let long = generated_name(&format!("{}.b", "a".repeat(44)), now);
+        assert_eq!(long, format!("{}-20261129-220005", "a".repeat(44)));
+        assert!(generated_name(&"a".repeat(63), now).len() <= MAX_NAME);
+    }
+}

@@ -1,0 +1,95 @@
+//! The result of an inspection. Its JSON form is the output of `redrive inspect -o json`.
+
+use serde::Serialize;
+
+use super::sample::MessageSample;
+use crate::api::Bucket;
+use crate::replay::sketch::TopValues;
+use crate::replay::statistics::MessageHistogram;
+
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct InspectReport {
+    pub(crate) queue: String,
+    /// Missing for a stream, which has no such count.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) messages: Option<u64>,
+    pub(crate) read: u64,
+    /// Messages that were read and not counted: dead-lettered since the start, or by a broker whose clock is ahead.
+    pub(crate) later: u64,
+    pub(crate) counts: Vec<CountsBy>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) oldest: Vec<MessageSample>,
+    /// Whether the queue was read without its lock, because the user may not take it.
+    #[serde(skip)]
+    pub(crate) is_unlocked: bool,
+}
+
+/// How many messages have which value.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct CountsBy {
+    pub(crate) by: String,
+    /// Whether there were too many values to count each exactly.
+    pub(crate) at_least: bool,
+    pub(crate) values: Vec<Bucket>,
+}
+
+impl InspectReport {
+    pub(super) fn with_counts(self, histogram: &MessageHistogram) -> Self {
+        let fixed = histogram.parts().into_iter().map(|(by, top)| (by.to_owned(), top));
+        let headers = histogram.headers.iter().map(|(name, top)| (format!("header {name}"), top));
+        let with_values = fixed.chain(headers).filter(|(_, top)| !top.values.is_empty());
+        let counts = |(by, top): (String, &TopValues)| CountsBy {
+            by,
+            at_least: top.lower_bounds,
+            values: values(top, self.read - self.later),
+        };
+        Self { counts: with_values.map(counts).collect(), ..self }
+    }
+
+    /// All strings that come from messages or resources, for a caller that escapes them.
+    pub(crate) fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        let counts = self.counts.iter_mut().flat_map(|CountsBy { by, values, .. }| {
+            values.iter_mut().map(|bucket| &mut bucket.value).chain([by])
+        });
+        counts.chain(self.oldest.iter_mut().flat_map(MessageSample::strings_mut)).chain([&mut self.queue])
+    }
+}
+
+/// The values of `all` messages, with those that have another one or none.
+fn values(top: &TopValues, all: u64) -> Vec<Bucket> {
+    let bucket = |value: &str, count: u64| Bucket {
+        value: value.to_owned(),
+        count: i64::try_from(count).unwrap_or(i64::MAX),
+    };
+    let shown: u64 = top.values.iter().map(|one| one.count).sum();
+    let without = all.saturating_sub(shown + top.other);
+    let rest = [(Bucket::ALL_OTHERS, top.other), (Bucket::NONE, without)];
+    let rest = rest.into_iter().filter(|(_, count)| *count > 0);
+    top.values
+        .iter()
+        .map(|one| (one.value.as_str(), one.count))
+        .chain(rest)
+        .map(|(value, count)| bucket(value, count))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replay::sketch::ValueCount;
+
+    #[test]
+    fn messages_without_a_value_are_counted_too() {
+        let top = TopValues {
+            values: vec![ValueCount { value: "SchemaError".to_owned(), count: 3 }],
+            other: 2,
+            lower_bounds: false,
+        };
+        let found: Vec<(String, i64)> =
+            values(&top, 9).into_iter().map(|one| (one.value, one.count)).collect();
+        let wanted = [("SchemaError", 3), ("all others", 2), ("(none)", 4)];
+        assert_eq!(found, wanted.map(|(value, count)| (value.to_owned(), count)));
+    }
+}

@@ -1,0 +1,139 @@
+//! One message, limited to the parts that the pipeline permits. Pure.
+
+use k8s_openapi::jiff::Timestamp;
+use serde::Serialize;
+
+use crate::replay::body::decoded;
+use crate::replay::error_type::error_type;
+use crate::replay::failure::{self, Failure};
+use crate::replay::message::{HeaderValue, Message};
+use crate::replay::origin;
+use crate::replay::pipeline_queues::PipelineQueues;
+
+/// The longest body that is shown whole, in bytes.
+const MAX_BODY: usize = 1_024;
+
+/// The longest value of a header that is shown whole, in characters.
+const MAX_VALUE: usize = 255;
+
+/// The permitted parts of a message.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct MessageSample {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) id: Option<String>,
+    /// The exchange and the routing key of the first publish.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) origin: Option<MessageOrigin>,
+    /// Why it was last dead-lettered; missing if it was published to this queue.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) reason: Option<String>,
+    /// The queue in which it was first dead-lettered.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) first_queue: Option<String>,
+    /// It has failed at this time or later.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) since: Option<Timestamp>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) error_type: Option<String>,
+    pub(crate) headers: Vec<(String, String)>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) body: Option<String>,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct MessageOrigin {
+    pub(crate) exchange: String,
+    pub(crate) routing_key: String,
+}
+
+impl MessageSample {
+    /// A message with the permitted headers, and with its body if `with_body` is set.
+    pub(super) fn new(
+        message: &Message,
+        queues: &PipelineQueues,
+        headers: &[String],
+        with_body: bool,
+    ) -> Self {
+        let failure = Failure::of(message, queues);
+        let value = |name: &String| {
+            let value = message.properties.header(name).and_then(HeaderValue::printed)?;
+            Some((name.clone(), short(&value)))
+        };
+        Self {
+            id: message.properties.message_id.as_deref().map(short),
+            origin: origin::origin(message).map(|origin| MessageOrigin {
+                exchange: short(&origin.exchange),
+                routing_key: short(&origin.routing_key),
+            }),
+            reason: failure.reason.as_deref().map(short),
+            first_queue: failure.first_queue.as_deref().map(short),
+            since: failure::time(message)
+                .and_then(|seconds| Timestamp::from_second(i64::try_from(seconds).ok()?).ok()),
+            error_type: error_type(message).map(|error| short(&error)),
+            headers: headers.iter().filter_map(value).collect(),
+            body: with_body
+                .then(|| body(&decoded(message).unwrap_or_else(|_| message.body.as_slice().into()))),
+        }
+    }
+
+    pub(super) fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        let Self { id, origin, reason, first_queue, since: _, error_type, headers, body } = self;
+        let origin = origin.iter_mut().flat_map(|origin| [&mut origin.exchange, &mut origin.routing_key]);
+        let headers = headers.iter_mut().flat_map(|(name, value)| [name, value]);
+        [id, reason, first_queue, error_type, body].into_iter().flatten().chain(origin).chain(headers)
+    }
+}
+
+fn short(text: &str) -> String {
+    match text.char_indices().nth(MAX_VALUE) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+fn body(bytes: &[u8]) -> String {
+    let more = bytes.len().saturating_sub(MAX_BODY);
+    let shown = &bytes[..bytes.len() - more];
+    let text = match std::str::from_utf8(shown) {
+        Ok(text) => text,
+        // The limit cuts a character in two.
+        Err(error) if more > 0 && error.error_len().is_none() => {
+            std::str::from_utf8(&shown[..error.valid_up_to()]).unwrap_or_default()
+        }
+        Err(_) => return format!("{} bytes that are no text", bytes.len()),
+    };
+    if more > 0 { format!("{text}… ({} bytes in all)", bytes.len()) } else { text.to_owned() }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::replay::message::HeaderTable;
+
+    #[test]
+    fn only_permitted_headers_and_bodies_are_kept() {
+        let mut message = Message { body: b"card".to_vec(), ..Message::default() };
+        let headers = [("x-tenant-id", "42"), ("authorization", "secret")];
+        message.properties.headers =
+            Some(HeaderTable::from(headers.map(|(name, value)| (name.to_owned(), value.into()))));
+        let sample = |headers: &[String], with_body| {
+            json!(MessageSample::new(&message, &PipelineQueues::default(), headers, with_body))
+        };
+        assert_eq!(
+            sample(&["x-tenant-id".to_owned(), "x-absent".to_owned()], false),
+            json!({"headers": [["x-tenant-id", "42"]]})
+        );
+        assert_eq!(sample(&[], true), json!({"headers": [], "body": "card"}));
+    }
+
+    #[test]
+    fn long_and_binary_bodies_are_described() {
+        assert_eq!(body(&[0xff, 0]), "2 bytes that are no text");
+        let long = body("ä".repeat(2_000).as_bytes());
+        assert!(long.ends_with("ä… (4000 bytes in all)"), "{long}");
+    }
+}

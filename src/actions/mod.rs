@@ -1,0 +1,13 @@
+//! What users do with dead letters and replays, as functions with typed errors.
+//!
+//! An action parses no arguments and prints nothing. Strings in its results are raw: they may come from any publisher,
+//! and the caller escapes them for its medium.
+
+pub(crate) mod approve;
+pub(crate) mod audit;
+pub(crate) mod cluster;
+pub(crate) mod control;
+pub(crate) mod create;
+pub(crate) mod credentials;
+pub(crate) mod error;
+pub(crate) mod inspect;

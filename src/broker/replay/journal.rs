@@ -1,0 +1,48 @@
+//! What a run reports to its worker: audit records, checkpoints and progress.
+
+use std::sync::Arc;
+
+use crate::replay::message::Message;
+use crate::replay::outcome::{Activity, Checkpoint, Counts};
+use crate::replay::run::RunFence;
+
+/// One moved message as the audit trail keeps it: never the body.
+#[derive(Clone, Debug, PartialEq)]
+pub struct MovedMessage {
+    /// What was read, without its body.
+    pub message: Arc<Message>,
+    /// The exchange and routing key that it was published to; `None` for a discard.
+    pub target: Option<(String, String)>,
+    /// Its replay id.
+    pub replay_id: Option<String>,
+    /// Milliseconds since 1970.
+    pub time: u64,
+}
+
+/// Stores audit records and checkpoints.
+pub trait Journal: Send + Sync + 'static {
+    /// Whether records are kept at all; without them [`Journal::record`] is never called.
+    fn keeps_records(&self) -> bool {
+        true
+    }
+    /// Records moved messages, before they are acknowledged on the replayed queue. An error
+    /// leaves them unacknowledged.
+    fn record(&self, entries: Vec<MovedMessage>) -> impl Future<Output = Result<(), String>> + Send;
+    /// Saves a checkpoint. The next batch waits for it.
+    fn checkpoint(&self, checkpoint: Checkpoint) -> impl Future<Output = Result<(), String>> + Send;
+}
+
+/// The current state of a run.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct RunReport {
+    /// Whether messages move, or why they don't.
+    pub activity: Activity,
+    /// Whether the run is paused without the lock on its queue.
+    pub has_released_queue: bool,
+    /// The end marker, once it is set.
+    pub fence: Option<RunFence>,
+    /// The numbers.
+    pub counts: Counts,
+    /// The current rate, in messages per second.
+    pub rate: f64,
+}

@@ -1,0 +1,315 @@
+//! Reads a queue and requeues everything: order, bodies and depth are the same afterwards. `scanner` adds the lock and
+//! the safety checks.
+//!
+//! It consumes without acknowledging, a portion at a time, each with its own consumer and channel. The consumer is
+//! cancelled when its portion has arrived. At the end the channels are closed in order, each after the broker has
+//! requeued the messages of the previous one.
+//!
+//! `basic.nack` would not keep the order: 4.0.5 puts messages before or behind all others, depending on how many nacks
+//! are pending, and 4.3.6 mixes the messages of several consumers once more than a few thousand are pending.
+//!
+//! Nothing is ever acknowledged. If an error ends the read, closing the connection requeues the held messages.
+
+use std::time::Duration;
+
+use futures::StreamExt;
+use lapin::Channel;
+use lapin::message::Delivery;
+use lapin::options::{BasicCancelOptions, BasicQosOptions};
+use lapin::types::{AMQPValue, FieldTable, ShortString};
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
+
+use super::super::http::REQUEST_TIMEOUT;
+use super::super::reading::Deliveries;
+use super::super::{BrokerError, Endpoint, MessageSink, ReadingConnection, amqp};
+use crate::broker::convert;
+
+/// The first portion; the next ones follow from the size of the bodies.
+const FIRST_PORTION: u64 = 10;
+
+/// The largest portion, unless the channels would not suffice.
+const MAX_PORTION: u64 = 10_000;
+
+/// Channels that a read takes at most.
+const MAX_CHANNELS: u16 = 1_000;
+
+/// Bytes of bodies that the broker loads for a portion, by the average so far.
+const PORTION_BYTES: u64 = 16 << 20;
+
+/// The time without a delivery after which it checks whether messages are left.
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The longest time without a delivery while messages are ready.
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How long requeued messages may take until they are counted as ready.
+const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// What to read.
+#[derive(Clone, Copy)]
+pub struct QueueRead<'a> {
+    /// A connection into the vhost that nothing else uses for publishing.
+    pub connection: &'a ReadingConnection,
+    /// Where it leads.
+    pub endpoint: &'a Endpoint,
+    /// The vhost.
+    pub vhost: &'a str,
+    /// The queue.
+    pub queue: &'a str,
+    /// The maximum number of messages to read.
+    pub limit: u64,
+    /// The consumer timeout to request, if the broker supports that.
+    pub consumer_timeout: Option<Duration>,
+    /// Whether requeued messages line up behind earlier requeued ones, as in a quorum queue. A classic queue restores
+    /// their positions.
+    pub appends_requeued: bool,
+    /// Ends the read as soon as the queue keeps its order.
+    pub stop: &'a CancellationToken,
+}
+
+/// Why a queue can't be scanned.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum ScanError {
+    /// The queue was deleted, or its node went down.
+    #[error("the queue {queue:?} ended the read: it was deleted, or its node stopped")]
+    Ended {
+        /// The queue.
+        queue: String,
+    },
+    /// Another client has an exclusive consumer.
+    #[error("another client consumes from {queue:?} exclusively: stop that consumer first")]
+    Exclusive {
+        /// The queue.
+        queue: String,
+    },
+    /// Messages are ready, but none is delivered.
+    #[error(
+        "the queue {queue:?} has messages but delivers none: check for a single active consumer, or an overloaded broker"
+    )]
+    Stalled {
+        /// The queue.
+        queue: String,
+    },
+    /// The queue does not exist.
+    #[error("there is no queue {queue:?}")]
+    Missing {
+        /// The queue.
+        queue: String,
+    },
+    /// Too few of its nodes are running.
+    #[error("the queue {queue:?} does not answer: wait until its nodes are back")]
+    Unavailable {
+        /// The queue.
+        queue: String,
+    },
+    /// The caller has cancelled the scan. All messages are in their place.
+    #[error("the scan was cancelled")]
+    Cancelled,
+    /// The code that examines the messages has panicked, or a stream can't be read.
+    #[error("{0}")]
+    Failed(String),
+    /// Its settings forbid reading it.
+    #[error("{0}")]
+    Unsafe(String),
+    /// Any other broker error.
+    #[error(transparent)]
+    Broker(#[from] BrokerError),
+}
+
+impl ScanError {
+    /// Whether a later scan can succeed without a change of the queue's settings or messages.
+    #[must_use]
+    pub fn can_pass(&self) -> bool {
+        match self {
+            Self::Broker(error) => error.can_pass(),
+            Self::Ended { .. } | Self::Exclusive { .. } | Self::Stalled { .. } | Self::Unavailable { .. } => {
+                true
+            }
+            Self::Missing { .. } | Self::Cancelled | Self::Failed(_) | Self::Unsafe(_) => false,
+        }
+    }
+}
+
+/// A channel, with how many messages it holds.
+struct HeldChannel {
+    channel: Channel,
+    messages: u64,
+    bytes: u64,
+    /// Whether its last message had been requeued before.
+    ends_with_requeued: bool,
+}
+
+impl HeldChannel {
+    async fn hold(&mut self, delivery: Delivery, sink: &mut impl MessageSink) {
+        self.messages += 1;
+        self.bytes += delivery.data.len() as u64;
+        self.ends_with_requeued = delivery.redelivered;
+        sink.take(convert::message(delivery)).await;
+    }
+}
+
+impl QueueRead<'_> {
+    /// Passes each message to `sink`, in the queue's order, and requeues them all. Returns their number: as many as
+    /// were ready at the start, at most `limit`, or fewer if another consumer took some.
+    ///
+    /// # Errors
+    /// [`ScanError`]; `sink` may have seen a part of the messages by then.
+    pub async fn run(&self, sink: &mut impl MessageSink) -> Result<u64, ScanError> {
+        let before = self.ready().await?;
+        let wanted = u64::from(before).min(self.limit);
+        let mut held = Vec::new();
+        let read = self.read(wanted, &mut held, sink).await;
+        let count = held.iter().map(|held| held.messages).sum();
+        let requeued = self.requeue(held).await;
+        if let Err(ScanError::Broker(BrokerError::Unreadable { action })) = read {
+            return Err(BrokerError::Unreadable {
+                action: format!("{action} after its first {count} messages"),
+            }
+            .into());
+        }
+        read?;
+        requeued?;
+        self.wait_until_ready(before).await?;
+        if self.stop.is_cancelled() { Err(ScanError::Cancelled) } else { Ok(count) }
+    }
+
+    async fn read(
+        &self,
+        wanted: u64,
+        held: &mut Vec<HeldChannel>,
+        sink: &mut impl MessageSink,
+    ) -> Result<(), ScanError> {
+        let (mut read, mut bytes) = (0, 0);
+        let mut portion = FIRST_PORTION;
+        // Where each portion takes a channel, huge bodies must not use them up.
+        let least = wanted.div_ceil(MAX_CHANNELS.min(self.connection.consumer_channels()).into());
+        while read < wanted {
+            let channel = self.with_timeout(self.connection.create_channel()).await?;
+            let most = portion.max(least).min(wanted - read).min(u16::MAX.into());
+            let last =
+                held.push_mut(HeldChannel { channel, messages: 0, bytes: 0, ends_with_requeued: false });
+            self.portion(last, most, sink).await?;
+            (read, bytes) = (read + last.messages, bytes + last.bytes);
+            // Unread messages that an earlier reader has requeued would end up in front of those that were read.
+            let keeps_order = !(self.appends_requeued && last.ends_with_requeued);
+            // With fewer messages another client took the rest.
+            if last.messages < most || (self.stop.is_cancelled() && keeps_order) {
+                return Ok(());
+            }
+            portion = (PORTION_BYTES / (bytes / read).max(1)).min(MAX_PORTION);
+        }
+        Ok(())
+    }
+
+    /// Reads up to `most` messages under one consumer, whose prefetch keeps it from more.
+    async fn portion(
+        &self,
+        held: &mut HeldChannel,
+        most: u64,
+        sink: &mut impl MessageSink,
+    ) -> Result<(), ScanError> {
+        let channel = &held.channel.clone();
+        let prefetch = u16::try_from(most).unwrap_or(u16::MAX);
+        let mut consumer = self.consume(channel, prefetch).await?;
+        for _ in 0..prefetch {
+            match self.next(&mut consumer).await? {
+                Some(delivery) => held.hold(delivery, sink).await,
+                None => break,
+            }
+        }
+        let tag = consumer.tag().ok_or_else(|| self.ended())?;
+        let cancel = channel.basic_cancel(tag, BasicCancelOptions::default());
+        // Deliveries that arrived between the last count and the cancellation.
+        let rest = async {
+            while let Some(delivery) = consumer.next().await {
+                held.hold(delivery.map_err(|error| self.scan_error(error))?, sink).await;
+            }
+            Ok(())
+        };
+        futures::try_join!(self.with_timeout(cancel), rest).map(|_| ())
+    }
+
+    async fn consume(&self, channel: &Channel, prefetch: u16) -> Result<Deliveries, ScanError> {
+        self.with_timeout(channel.basic_qos(prefetch, BasicQosOptions::default())).await?;
+        let mut arguments = FieldTable::default();
+        if let Some(time) = self.consumer_timeout {
+            let millis = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
+            arguments.insert("x-consumer-timeout".into(), AMQPValue::LongLongInt(millis));
+        }
+        // lapin makes up a tag, a new one for each consumer.
+        let tag = ShortString::default();
+        let queue = ShortString::try_new(self.queue).map_err(|_| self.ended())?;
+        let consume = self.connection.consume(channel, queue, tag, arguments);
+        self.with_timeout(consume).await
+    }
+
+    /// The next message; none where nothing is ready any more.
+    async fn next(&self, consumer: &mut Deliveries) -> Result<Option<Delivery>, ScanError> {
+        tokio::select! {
+            biased;
+            next = consumer.next() => next.ok_or_else(|| self.ended())?.map(Some).map_err(|error| self.scan_error(error)),
+            empty = self.wait_until_empty() => empty.map(|()| None),
+        }
+    }
+
+    async fn wait_until_empty(&self) -> Result<(), ScanError> {
+        let start = Instant::now();
+        while start.elapsed() <= STALL_TIMEOUT {
+            tokio::time::sleep(IDLE_CHECK_INTERVAL).await;
+            if self.ready().await? == 0 {
+                return Ok(());
+            }
+        }
+        Err(ScanError::Stalled { queue: self.queue.to_owned() })
+    }
+
+    /// Each channel's messages are ready again before the next channel is closed.
+    async fn requeue(&self, held: Vec<HeldChannel>) -> Result<(), ScanError> {
+        for HeldChannel { channel, messages, .. } in held {
+            let more = u32::try_from(messages).unwrap_or(u32::MAX);
+            let expected = self.ready().await?.saturating_add(more);
+            self.with_timeout(channel.close(200, "OK".into())).await?;
+            self.wait_until_ready(expected).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits until requeued messages count as ready again, as far as no other client takes them.
+    async fn wait_until_ready(&self, before: u32) -> Result<(), ScanError> {
+        let start = Instant::now();
+        while self.ready().await? < before && start.elapsed() < REQUEUE_TIMEOUT {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        Ok(())
+    }
+
+    async fn ready(&self) -> Result<u32, ScanError> {
+        let ready = amqp::ready_count(self.connection, self.endpoint, self.vhost, self.queue).await?;
+        ready.ok_or_else(|| self.ended())
+    }
+
+    async fn with_timeout<T>(&self, call: impl Future<Output = lapin::Result<T>>) -> Result<T, ScanError> {
+        match timeout(REQUEST_TIMEOUT, call).await {
+            Ok(answer) => answer.map_err(|error| self.scan_error(error)),
+            Err(_) => Err(amqp::late(self.endpoint).into()),
+        }
+    }
+
+    fn ended(&self) -> ScanError {
+        ScanError::Ended { queue: self.queue.to_owned() }
+    }
+
+    fn scan_error(&self, error: lapin::Error) -> ScanError {
+        match amqp::reply(&error) {
+            Some((_, text)) if text.contains("exclusive use") => {
+                ScanError::Exclusive { queue: self.queue.to_owned() }
+            }
+            _ if amqp::is_unreadable(&error) => {
+                let action = format!("read queue {:?} in vhost {:?}", self.queue, self.vhost);
+                BrokerError::Unreadable { action }.into()
+            }
+            _ => amqp::sort(self.endpoint, self.vhost, &format!("read queue {:?}", self.queue), error).into(),
+        }
+    }
+}

@@ -1,0 +1,35 @@
+//! The queue that a replay, a plan or an inspection reads.
+
+use std::sync::Arc;
+
+use tokio::time::timeout;
+
+use crate::broker::http::REQUEST_TIMEOUT;
+use crate::broker::{AddressGuard, BrokerError, Endpoint, amqp};
+
+/// A queue, and the connection to its broker.
+#[derive(Clone)]
+pub struct ReplayedQueue {
+    /// The broker and the user.
+    pub endpoint: Arc<Endpoint>,
+    /// Which addresses may be connected to.
+    pub guard: AddressGuard,
+    /// The vhost of the queue and of the replay's target.
+    pub vhost: String,
+    /// The queue's name.
+    pub queue: String,
+}
+
+impl ReplayedQueue {
+    /// Makes an AMQP call within the time limit of all calls. `action` describes it in errors.
+    pub(super) async fn call<T>(
+        &self,
+        action: &str,
+        call: impl Future<Output = lapin::Result<T>>,
+    ) -> Result<T, BrokerError> {
+        match timeout(REQUEST_TIMEOUT, call).await {
+            Ok(answer) => answer.map_err(|error| amqp::sort(&self.endpoint, &self.vhost, action, error)),
+            Err(_) => Err(amqp::late(&self.endpoint)),
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! The one way to read a queue without changing it, for plans, inspections and counts of returned messages.
+//!
+//! A scanner takes the lock, refuses a queue that reading could damage, and passes the messages to a visitor on a
+//! blocking thread. A scan that is cancelled, or whose visitor panics, leaves the queue in its order.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio_util::sync::CancellationToken;
+
+use super::lock;
+use super::preflight::{OWN_TIMEOUT, PreflightReader};
+use super::queue_read::{QueueRead, ScanError};
+use super::replayed_queue::ReplayedQueue;
+use crate::broker::{BrokerError, Management, MessageSink, ReadingConnection, amqp, stream};
+use crate::replay::message::Message;
+use crate::replay::plan::facts::{QueueFacts, QueueKind};
+use crate::replay::plan::preflight::danger_of_reading;
+use crate::replay::size;
+use crate::topology::observed::BrokerFacts;
+
+/// The consumer timeout that a scan requests, if the broker supports that.
+const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
+
+/// A visitor gets its messages in batches of at most about this size.
+const BATCH_MESSAGES: usize = 256;
+const BATCH_BYTES: usize = 1 << 20;
+
+/// Whether a scanner may read without the lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LockPolicy {
+    /// It fails without the lock.
+    Required,
+    /// It reads without the lock if the user has no permission to take it.
+    IfPermitted,
+}
+
+/// Examines the messages of a scan. It may block its thread.
+pub trait MessageVisitor: Send + 'static {
+    /// Takes the next message, in the order of the queue.
+    fn visit(&mut self, message: Message);
+}
+
+/// A connection that has the lock on a queue.
+pub struct Scanner {
+    from: ReplayedQueue,
+    connection: Arc<ReadingConnection>,
+    management: Management,
+    /// The broker's version and abilities.
+    pub broker: BrokerFacts,
+    /// The queue when the lock was taken; `None` if it does not exist.
+    pub queue: Option<QueueFacts>,
+    /// False only with [`LockPolicy::IfPermitted`].
+    pub has_lock: bool,
+}
+
+impl Scanner {
+    /// Connects, and takes the lock. The broker shows the connection as `name`.
+    ///
+    /// # Errors
+    /// [`BrokerError::InUse`] if another reader has the lock, and every error of a connection.
+    pub async fn open(from: &ReplayedQueue, name: &str, policy: LockPolicy) -> Result<Self, BrokerError> {
+        Self::new(from, ReadingConnection::open(&from.endpoint, &from.guard, &from.vhost, name), policy).await
+    }
+
+    /// Takes the lock over the connection of a run, which may have it already.
+    pub(super) async fn over(
+        from: &ReplayedQueue,
+        connection: Arc<ReadingConnection>,
+    ) -> Result<Self, BrokerError> {
+        Self::new(from, std::future::ready(Ok(connection)), LockPolicy::Required).await
+    }
+
+    async fn new<C: Into<Arc<ReadingConnection>>>(
+        from: &ReplayedQueue,
+        connect: impl Future<Output = Result<C, BrokerError>>,
+        policy: LockPolicy,
+    ) -> Result<Self, BrokerError> {
+        let management = Management::new(&from.endpoint, from.guard.clone())?;
+        let broker = management.overview().await?.facts;
+        let connection: Arc<ReadingConnection> = connect.await?.into();
+        let has_lock = match lock::acquire(&connection, &from.endpoint, &from.vhost, &from.queue).await {
+            Err(BrokerError::Forbidden { .. }) if policy == LockPolicy::IfPermitted => false,
+            locked => locked.map(|()| true)?,
+        };
+        let mut scanner = Self { from: from.clone(), connection, management, broker, queue: None, has_lock };
+        scanner.queue = scanner.preflight().queue(&from.queue).await?;
+        Ok(scanner)
+    }
+
+    /// Reads further facts over the same connection.
+    #[must_use]
+    pub fn preflight(&self) -> PreflightReader<'_> {
+        let ReplayedQueue { endpoint, vhost, .. } = &self.from;
+        PreflightReader { management: &self.management, connection: &self.connection, endpoint, vhost }
+    }
+
+    /// Passes at most `limit` messages to the visitor, and returns it when all messages are requeued. To cancel the
+    /// scan use `stop`: dropping the future can reorder the queue.
+    ///
+    /// # Errors
+    /// [`ScanError`].
+    pub async fn scan<V: MessageVisitor>(
+        &self,
+        limit: u64,
+        stop: &CancellationToken,
+        visitor: V,
+    ) -> Result<V, ScanError> {
+        let ReplayedQueue { endpoint, vhost, queue, .. } = &self.from;
+        let facts = self.queue.as_ref().ok_or_else(|| ScanError::Missing { queue: queue.clone() })?;
+        if !facts.available {
+            return Err(ScanError::Unavailable { queue: queue.clone() });
+        }
+        let stop = &stop.child_token();
+        let mut sink = VisitorThread { visitor: Some(visitor), batch: Vec::new(), bytes: 0, stop };
+        let read = if facts.kind == QueueKind::Stream {
+            stream::read(&self.connection, queue, None, limit, stop, &mut sink)
+                .await
+                .map_err(ScanError::Failed)
+        } else if let Some(danger) = danger_of_reading(facts) {
+            Err(ScanError::Unsafe(danger))
+        } else {
+            let (connection, is_quorum) = (&*self.connection, facts.kind == QueueKind::Quorum);
+            let consumer_timeout =
+                (is_quorum && self.broker.version >= OWN_TIMEOUT).then_some(CONSUMER_TIMEOUT);
+            let read = QueueRead {
+                connection,
+                endpoint,
+                vhost,
+                queue,
+                limit,
+                consumer_timeout,
+                appends_requeued: is_quorum,
+                stop,
+            };
+            read.run(&mut sink).await.map(drop)
+        };
+        sink.flush().await;
+        let panicked = || {
+            ScanError::Failed(
+                "Redrive failed on one of the messages: please report this with its log".to_owned(),
+            )
+        };
+        let visitor = sink.visitor.ok_or_else(panicked)?;
+        read?;
+        if stop.is_cancelled() { Err(ScanError::Cancelled) } else { Ok(visitor) }
+    }
+
+    /// Releases the lock, and closes the connection.
+    pub async fn close(self) {
+        if self.has_lock {
+            lock::unlock(&self.connection, &self.from.queue).await;
+        }
+        amqp::close(&self.connection).await;
+    }
+}
+
+/// Runs a visitor on the blocking threads. The read waits for each batch, which bounds its memory.
+struct VisitorThread<'a, V> {
+    /// `None` after a panic.
+    visitor: Option<V>,
+    batch: Vec<Message>,
+    bytes: usize,
+    stop: &'a CancellationToken,
+}
+
+impl<V: MessageVisitor> VisitorThread<'_, V> {
+    async fn flush(&mut self) {
+        let batch = std::mem::take(&mut self.batch);
+        self.bytes = 0;
+        let Some(mut visitor) = self.visitor.take_if(|_| !self.stop.is_cancelled()) else { return };
+        let visit = move || {
+            batch.into_iter().for_each(|message| visitor.visit(message));
+            visitor
+        };
+        self.visitor = tokio::task::spawn_blocking(visit).await.inspect_err(|_| self.stop.cancel()).ok();
+    }
+}
+
+impl<V: MessageVisitor> MessageSink for VisitorThread<'_, V> {
+    async fn take(&mut self, message: Message) {
+        self.bytes += message.body.len() + size::header_frame(&message.properties);
+        self.batch.push(message);
+        if self.batch.len() >= BATCH_MESSAGES || self.bytes >= BATCH_BYTES {
+            self.flush().await;
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! Converts flags to a manifest. Pure: uses neither the cluster nor a clock.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::jiff::Timestamp;
+
+use super::ReplayArguments;
+use super::flags::{Direction, Header, QueueOrExchange};
+use crate::actions::create::generated_name;
+use crate::api::{
+    Canary, Category, DeathReason, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure, Pace,
+    PipelineRef, Ramp, ReplayFrom, ReplayTo, Selection, TargetExchange, TargetQueue, Time,
+};
+
+/// The shortest justification, in characters.
+const MIN_JUSTIFICATION: usize = 10;
+
+/// The manifest for the flags, or an error that names the wrong flag.
+pub(super) fn manifest(arguments: &ReplayArguments, now: Timestamp) -> Result<DlqReplay, String> {
+    let justification = arguments.justification.trim();
+    if justification.chars().count() < MIN_JUSTIFICATION {
+        return Err(
+            "--justification: give the reason for the replay in 10 characters or more, such as the fix that is \
+             deployed"
+                .to_owned(),
+        );
+    }
+    let spec = DlqReplaySpec {
+        pipeline_ref: PipelineRef { name: arguments.pipeline.clone() },
+        from: arguments.from.clone().map(from).transpose()?,
+        to: arguments.to.clone().map(|place| to(place, arguments.to_key.as_deref())).transpose()?,
+        select: given(selection(arguments)?),
+        pace: given(pace(arguments)),
+        guard: given(guard(arguments)),
+        on_failure: arguments.retry_failures.then_some(OnFailure::Retry),
+        expiration: arguments.keep_expiration.then_some(Expiration::Keep),
+        max_replays_per_message: arguments.max_replays_per_message,
+        idempotency: arguments
+            .idempotency_header
+            .clone()
+            .map(|header| Idempotency { header, generate: arguments.idempotency_generate }),
+        allow_fanout: arguments.allow_fanout,
+        dry_run: arguments.dry_run,
+        justification: justification.to_owned(),
+        requested_by: None,
+        approval: None,
+        not_before: arguments.not_before.map(Time),
+        deadline: arguments.deadline,
+        suspend: arguments.suspend,
+        cancel: false,
+        ttl_after_finished: arguments.ttl,
+    };
+    if arguments.to_key.is_some() && !matches!(spec.to, Some(ReplayTo::Exchange(_))) {
+        return Err("--to-key needs --to exchange:NAME".to_owned());
+    }
+    let name = arguments.name.clone().unwrap_or_else(|| generated_name(&arguments.pipeline, now));
+    let mut manifest = DlqReplay::new(&name, spec);
+    manifest.metadata.namespace.clone_from(&arguments.cluster.namespace);
+    Ok(manifest)
+}
+
+/// The part, if the flags give any of it.
+fn given<T: Default + PartialEq>(part: T) -> Option<T> {
+    (part != T::default()).then_some(part)
+}
+
+fn from(place: QueueOrExchange) -> Result<ReplayFrom, String> {
+    match place {
+        QueueOrExchange::DeadLetter => Ok(ReplayFrom::DeadLetter {}),
+        QueueOrExchange::Quarantine(category) => Ok(ReplayFrom::Quarantine(Category { category })),
+        QueueOrExchange::ParkingLot => Ok(ReplayFrom::ParkingLot {}),
+        QueueOrExchange::Queue(name) => Ok(ReplayFrom::Queue(TargetQueue { name })),
+        other => Err(other.no_place(Direction::From)),
+    }
+}
+
+fn to(place: QueueOrExchange, key: Option<&str>) -> Result<ReplayTo, String> {
+    match place {
+        QueueOrExchange::WorkQueue => Ok(ReplayTo::WorkQueue {}),
+        QueueOrExchange::Origin => Ok(ReplayTo::Origin {}),
+        QueueOrExchange::Quarantine(category) => Ok(ReplayTo::Quarantine(Category { category })),
+        QueueOrExchange::ParkingLot => Ok(ReplayTo::ParkingLot {}),
+        QueueOrExchange::Queue(name) => Ok(ReplayTo::Queue(TargetQueue { name })),
+        QueueOrExchange::Exchange(name) => {
+            Ok(ReplayTo::Exchange(TargetExchange { name, routing_key: key.unwrap_or_default().to_owned() }))
+        }
+        QueueOrExchange::Discard => Ok(ReplayTo::Discard {}),
+        other => Err(other.no_place(Direction::To)),
+    }
+}
+
+fn selection(arguments: &ReplayArguments) -> Result<Selection, String> {
+    let mut headers = BTreeMap::new();
+    for Header { name, value } in &arguments.headers {
+        if headers.insert(name.clone(), value.clone()).is_some() {
+            return Err(format!(
+                "--header {name} is given twice, but a message must match all headers: keep one, or use \
+                 --expression"
+            ));
+        }
+    }
+    let reasons: Vec<DeathReason> = arguments.reasons.iter().map(|reason| reason.0).collect();
+    Ok(Selection {
+        headers,
+        reasons,
+        first_death_queues: arguments.first_death_queues.clone(),
+        routing_keys: arguments.routing_keys.clone(),
+        message_ids: arguments.message_ids.clone(),
+        older_than: arguments.older_than,
+        newer_than: arguments.newer_than,
+        expression: arguments.expression.clone(),
+        limit: arguments.limit,
+        scan_limit: arguments.scan_limit,
+        empty_fields: Vec::new(),
+    })
+}
+
+fn pace(arguments: &ReplayArguments) -> Pace {
+    Pace {
+        messages_per_second: arguments.rate,
+        batch: arguments.batch,
+        pause_between_batches: arguments.pause,
+        ramp: arguments.ramp_from.map(|from| Ramp {
+            from,
+            every: arguments.ramp_every,
+            factor: arguments.ramp_factor,
+        }),
+        window: arguments.window,
+    }
+}
+
+fn guard(arguments: &ReplayArguments) -> Guard {
+    Guard {
+        stop_on_return_percent: arguments.stop_on_return_percent,
+        sample: arguments.sample,
+        min_returns: arguments.min_returns,
+        canary: given(Canary {
+            messages: arguments.canary_messages,
+            after: arguments.canary_after,
+            tries: arguments.canary_tries,
+        }),
+        pause_above_target_depth: arguments.pause_above_target_depth,
+        require_consumers: arguments.without_consumers.then_some(false),
+        max_unroutable: arguments.max_unroutable,
+        wait_for_returns: arguments.wait_for_returns,
+    }
+}

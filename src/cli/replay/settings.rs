@@ -1,0 +1,130 @@
+//! The selection, pace and guard of a replay as text, with their defaults: everything that an approval covers in
+//! addition to the source and the target.
+
+use std::time::Duration;
+
+use crate::api::{DlqReplaySpec, Expiration, OnFailure, ReplayPolicy, Selection};
+use crate::cli::units;
+use crate::replay::run::{RunGuard, RunPace};
+
+/// Each part with its name and its statements. The strings are not escaped.
+pub(super) fn settings(spec: &DlqReplaySpec) -> [(&'static str, Vec<String>); 4] {
+    // The pipeline's maximum rate can only lower the rate.
+    let unlimited = ReplayPolicy { max_rate: Some(i32::MAX), ..ReplayPolicy::default() };
+    let invalid = |problems: Vec<_>| problems.iter().map(ToString::to_string).collect();
+    let mut pace = spec.to_pace(&unlimited).map_or_else(invalid, |resolved| pace(&resolved));
+    pace.extend(spec.not_before.as_ref().map(|time| format!("not before {}", time.0)));
+    pace.push(format!("for at most {}", span(spec.time_limit())));
+    [
+        ("Selection", selection(&spec.select.clone().unwrap_or_default())),
+        ("Pace", pace),
+        ("Guard", spec.to_guard().map_or_else(invalid, |resolved| guard(&resolved))),
+        ("Messages", messages(spec)),
+    ]
+}
+
+fn selection(select: &Selection) -> Vec<String> {
+    // Without `..`, so that a new filter can't be hidden from the approver.
+    let Selection {
+        headers,
+        reasons,
+        first_death_queues,
+        routing_keys,
+        message_ids,
+        older_than,
+        newer_than,
+        expression,
+        limit,
+        scan_limit,
+        empty_fields,
+    } = select;
+    let any_of = |name: &str, values: &[String]| {
+        let quoted: Vec<String> = values.iter().map(|value| format!("{value:?}")).collect();
+        (!values.is_empty()).then(|| format!("{name} {}", quoted.join(" or ")))
+    };
+    let reasons: Vec<String> = reasons.iter().map(|reason| reason.as_str().to_owned()).collect();
+    let mut parts: Vec<String> =
+        headers.iter().map(|(name, value)| format!("header {name} = {value:?}")).collect();
+    parts.extend(any_of("reason", &reasons));
+    parts.extend(any_of("first dead-lettered in", first_death_queues));
+    parts.extend(any_of("routing key", routing_keys));
+    parts.extend(any_of("message id", message_ids));
+    parts.extend(older_than.map(|age| format!("older than {age}")));
+    parts.extend(newer_than.map(|age| format!("newer than {age}")));
+    parts.extend(expression.as_ref().map(|expression| format!("expression {expression}")));
+    parts.extend(empty_fields.iter().map(|field| format!("{field} without a value")));
+    if parts.is_empty() {
+        parts.push("all messages".to_owned());
+    }
+    parts.extend(limit.map(|limit| format!("at most {limit}")));
+    parts.extend(scan_limit.map(|limit| format!("among the first {limit} of the queue")));
+    parts
+}
+
+fn pace(pace: &RunPace) -> Vec<String> {
+    let RunPace { per_second, batch, pause, ramp, window } = pace;
+    let pause = if pause.is_zero() { String::new() } else { format!(" with a pause of {}", span(*pause)) };
+    let mut parts =
+        vec![format!("up to {per_second}/s, in batches of {batch}{pause}, at most {window} in flight")];
+    parts.extend(
+        ramp.as_ref().map(|ramp| {
+            format!("starts at {}/s, times {} every {}", ramp.from, ramp.factor, span(ramp.every))
+        }),
+    );
+    parts
+}
+
+fn guard(guard: &RunGuard) -> Vec<String> {
+    let RunGuard {
+        stop_on_return_percent: percent,
+        sample,
+        min_returns,
+        canary,
+        pause_above_target_depth,
+        require_consumers,
+        max_unroutable,
+        wait_for_returns,
+    } = guard;
+    let consumers =
+        if *require_consumers { "waits for a consumer" } else { "moves messages even without a consumer" };
+    let mut parts = vec![
+        format!("pauses if {percent} % of the last {sample} messages fail again, and at least {min_returns}"),
+        format!(
+            "then tests {} messages every {}, and stops after {} failed tests",
+            canary.messages,
+            span(canary.after),
+            canary.tries
+        ),
+        format!("{consumers}, and stops after {max_unroutable} unroutable"),
+    ];
+    parts.extend(
+        pause_above_target_depth.map(|depth| format!("pauses while the target holds more than {depth}")),
+    );
+    parts.push(match wait_for_returns.is_zero() {
+        true => "does not check for failures at its end".to_owned(),
+        false => format!("waits at least {} for failures at its end", span(*wait_for_returns)),
+    });
+    parts
+}
+
+/// How moved messages are treated, as far as that differs from the defaults.
+fn messages(spec: &DlqReplaySpec) -> Vec<String> {
+    let flags = [
+        (spec.on_failure == Some(OnFailure::Retry), "are retried if they fail again"),
+        (spec.expiration == Some(Expiration::Keep), "keep their time to live"),
+        (spec.allow_fanout, "may be copied to several queues"),
+    ];
+    let mut parts: Vec<String> =
+        flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text.to_owned()).collect();
+    parts.extend(spec.max_replays_per_message.map(|times| format!("are replayed at most {times} times")));
+    parts.extend(
+        spec.idempotency
+            .as_ref()
+            .map(|key| format!("{} the header {}", if key.generate { "get" } else { "keep" }, key.header)),
+    );
+    parts
+}
+
+fn span(time: Duration) -> String {
+    units::span(i64::try_from(time.as_millis()).unwrap_or(i64::MAX))
+}

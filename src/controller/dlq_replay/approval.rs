@@ -1,0 +1,119 @@
+//! Whether a replay may move messages, and how many: with another user's approval, or within the number of
+//! messages that may move without approval in 24 hours.
+
+use kube::ResourceExt;
+
+use super::conditions::ReplayConditionUpdate;
+use super::facts::ReplayFacts;
+use super::finished_replays::MAY_HAVE_RUN;
+use super::history;
+use crate::api::conditions::{ReplayCondition, ReplayReason};
+use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, ReplayTo, RetryPipeline, Time};
+
+/// Whether a replay is approved.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum ApprovalState {
+    Given(Allowance),
+    /// Another user has to approve; the text says why and how.
+    Missing(String),
+    Expired,
+    /// The approval is for another plan.
+    Mismatch,
+}
+
+/// The approval or budget that lets a replay move messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Allowance {
+    pub(super) by: AdmittedBy,
+    /// `None` without a limit.
+    pub(super) max_messages: Option<i64>,
+}
+
+impl ApprovalState {
+    /// Whether the state relies on the API server's check of requester and approver.
+    pub(super) fn needs_verification(&self) -> bool {
+        matches!(self, Self::Given(Allowance { by: AdmittedBy::Approval, .. }) | Self::Missing(_))
+    }
+}
+
+impl Allowance {
+    /// Adds the condition Approved to an update.
+    pub(super) fn shown_in(self, update: ReplayConditionUpdate) -> ReplayConditionUpdate {
+        let (reason, text) = match self.by {
+            AdmittedBy::Approval => (ReplayReason::Approved, "another user has approved the plan"),
+            AdmittedBy::Budget => (
+                ReplayReason::WithinBudget,
+                "the replay is within the number of messages that may move without approval in 24 hours",
+            ),
+            AdmittedBy::NotRequired => {
+                (ReplayReason::ApprovalNotRequired, "the pipeline requires no approval")
+            }
+        };
+        update.with_approval("True", reason, text)
+    }
+}
+
+/// Whether a replay may move the messages of its plan.
+pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &ReplayPlan) -> ApprovalState {
+    let replay = &facts.replay;
+    let given = |by, max_messages| ApprovalState::Given(Allowance { by, max_messages });
+    // An approval binds even if none was needed, as its author expects.
+    if let Some(approval) = &replay.spec.approval {
+        let age = approved_since(replay).map(|since| facts.since(since)).unwrap_or_default();
+        return match approval.plan_hash == plan.hash {
+            false => ApprovalState::Mismatch,
+            true if age > facts.settings.approval_lasts => ApprovalState::Expired,
+            true => given(AdmittedBy::Approval, Some(approval.max_messages)),
+        };
+    }
+    let missing = |why: &str| ApprovalState::Missing(format!("{why}: {}", how_to_approve(replay, plan)));
+    if matches!(replay.spec.to(), ReplayTo::Discard {}) {
+        return missing("deleting messages always requires an approval");
+    }
+    if let Some(finding) = replay.finding(MAY_HAVE_RUN) {
+        return missing(finding);
+    }
+    let policy = pipeline.spec.replay_policy.as_ref();
+    let Some(budget) = policy.and_then(|policy| policy.resolved().messages_without_approval) else {
+        return given(AdmittedBy::NotRequired, None);
+    };
+    let moved =
+        pipeline.status.as_ref().map_or(0, |status| history::moved_without_approval(status, facts.now));
+    let left = budget.saturating_sub(moved).saturating_sub(facts.reserved_budget).max(0);
+    // The budget must cover the whole replay. Messages that arrive after the plan do not count.
+    let limit = replay.spec.select.as_ref().and_then(|select| select.limit);
+    let needed = limit.map_or(plan.matching, |limit| limit.min(plan.matching));
+    match left > 0 && needed <= left {
+        true => given(AdmittedBy::Budget, Some(needed)),
+        false => missing(&over_budget(needed, left, budget)),
+    }
+}
+
+/// When the operator first accepted the approval.
+pub(super) fn approved_since(replay: &DlqReplay) -> Option<&Time> {
+    let mut conditions = replay.status.iter().flat_map(|status| &status.conditions);
+    let approved = conditions.find(|one| {
+        one.type_ == ReplayCondition::Approved.as_str()
+            && one.status == "True"
+            && one.reason == ReplayReason::Approved.as_str()
+    });
+    approved.map(|approved| &approved.last_transition_time)
+}
+
+fn over_budget(needed: i64, left: i64, budget: i64) -> String {
+    let messages = if needed == 1 { "message is" } else { "messages are" };
+    let why = format!("{needed} {messages} more than may move without approval");
+    match left < budget {
+        true => format!("{why}: {left} of {budget}, as others have moved in the last 24 hours"),
+        false => why,
+    }
+}
+
+fn how_to_approve(replay: &DlqReplay, plan: &ReplayPlan) -> String {
+    format!(
+        "another user has to check status.plan and run `redrive approve {} -n {}`, which approves the plan {}",
+        replay.name_any(),
+        replay.namespace().unwrap_or_default(),
+        plan.hash
+    )
+}

@@ -1,0 +1,43 @@
+//! The decisions about a replay that has a summary.
+
+use std::time::Duration;
+
+use super::super::conditions::ReplayConditionUpdate;
+use super::super::facts::ReplayFacts;
+use super::super::step::{Decision, ReplayStep, step_if};
+use super::super::{finalizer, history};
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, ReplaySummary};
+
+/// Records the replay and removes its worker, while the finalizer keeps it.
+pub(super) fn clean_up(replay: &DlqReplay) -> Decision {
+    let record = history::record(replay);
+    let has_run = record.is_some() || has_selected_nothing(replay);
+    step_if(finalizer::has(replay), ReplayStep::CleanUp { record, has_run })?;
+    step_if(replay.metadata.deletion_timestamp.is_some(), ReplayStep::Idle(None))
+}
+
+/// Such a replay must not move later messages if it is applied again. Its pipeline needs no record of it.
+fn has_selected_nothing(replay: &DlqReplay) -> bool {
+    matches!(replay.phase(), Some(ReplayReason::Completed | ReplayReason::ScanLimitReached))
+        && replay.admission().is_none()
+        && !replay.spec.dry_run
+}
+
+/// Marks a replay that has ended without a worker, and writes `observedGeneration` after an edit.
+pub(super) fn update_metadata(replay: &DlqReplay, summary: &ReplaySummary) -> Decision {
+    let has_run = replay.admission().is_some() || has_selected_nothing(replay);
+    step_if(has_run && !history::is_marked(replay), ReplayStep::MarkAsRun)?;
+    let observed = replay.status.as_ref().and_then(|status| status.observed_generation);
+    let update = ReplayConditionUpdate::ended(summary.result, &summary.message);
+    step_if(observed != replay.metadata.generation, ReplayStep::Wait(update, Some(Duration::ZERO)))
+}
+
+/// Deletes the replay once `spec.ttlAfterFinished` has passed.
+pub(super) fn expire(facts: &ReplayFacts, summary: &ReplaySummary) -> ReplayStep {
+    let ttl = facts.replay.spec.ttl_after_finished;
+    match ttl.map(|ttl| ttl.to_std().saturating_sub(facts.since(&summary.finished))) {
+        Some(Duration::ZERO) => ReplayStep::Delete,
+        left => ReplayStep::Idle(left),
+    }
+}

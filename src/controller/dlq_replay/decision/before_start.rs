@@ -1,0 +1,223 @@
+//! The decisions before a replay is admitted: checks, plan, approval, and the wait for its turn.
+
+use std::ops::ControlFlow::{Break, Continue};
+use std::time::Duration;
+
+use kube::ResourceExt;
+
+use super::super::approval::{self, Allowance, ApprovalState};
+use super::super::conditions::ReplayConditionUpdate;
+use super::super::facts::ReplayFacts;
+use super::super::finished_replays::MAY_HAVE_RUN;
+use super::super::line::Turn;
+use super::super::planning::FailedPlan;
+use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
+use super::super::{history, refusal};
+use crate::api::conditions::ReplayReason;
+use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline};
+use crate::replay::plan::preflight::{OTHER_QUEUES_CHECK, SCAN_LIMIT_CHECK};
+use crate::replay_worker::plan;
+
+/// The interval between checks of a replay that waits for another object, and between attempts to plan.
+const RECHECK: Duration = Duration::from_secs(3);
+
+/// The interval for a replay that waits for an approval, or far back in the line.
+const LONGEST_RECHECK: Duration = Duration::from_secs(60);
+
+fn wait<T>(reason: ReplayReason, text: impl Into<String>) -> Decision<T> {
+    Break(ReplayStep::Wait(ReplayConditionUpdate::waiting(reason, text), Some(RECHECK)))
+}
+
+pub(super) fn end_if_cancelled_or_copied(replay: &DlqReplay) -> Decision {
+    end_if(
+        replay
+            .spec
+            .cancel
+            .then_some((ReplayReason::Cancelled, "spec.cancel is true; no messages were moved")),
+    )?;
+    let text =
+        "this is a copy of a replay that has run, such as from a backup: use another name for a new one";
+    end_if(history::is_copy_of_run(replay).then_some((ReplayReason::AlreadyRun, text)))
+}
+
+/// Waits until the pipeline can be replayed: without a limit if it has accepted the replay before.
+pub(super) fn await_pipeline<'a>(facts: &'a ReplayFacts) -> Decision<&'a RetryPipeline> {
+    let replay = &facts.replay;
+    let (reason, text) = match refusal::usable_pipeline(replay, facts.pipeline.as_ref()) {
+        Ok(pipeline) => return Continue(pipeline),
+        Err(refusal) => refusal,
+    };
+    let mut patience = facts.settings.patience;
+    if let Some(pipeline) = &facts.pipeline {
+        if let Some(plan) = current_plan(replay, pipeline) {
+            end_if_plan_decides(replay, plan)?;
+        }
+        if is_accepted(replay) {
+            return wait(ReplayReason::Scheduled, text);
+        }
+        // An outage pauses a replay before its plan as it does later.
+        if refusal::waits_for_broker(pipeline) {
+            patience = patience.max(replay.spec.time_limit());
+        }
+    }
+    // Both may have been created together.
+    let age = replay.metadata.creation_timestamp.as_ref().map(|created| facts.since(created));
+    match age.unwrap_or_default() < patience {
+        true => wait(ReplayReason::Planning, text),
+        false => end((reason, text)),
+    }
+}
+
+fn is_accepted(replay: &DlqReplay) -> bool {
+    replay.phase() == Some(ReplayReason::Scheduled)
+        || replay.status.as_ref().is_some_and(|status| status.accepted.is_some() || status.plan.is_some())
+}
+
+/// Ends a replay that has run before, is invalid, or is forbidden by the pipeline or the broker's grants.
+pub(super) fn end_if_refused(facts: &ReplayFacts, pipeline: &RetryPipeline) -> Decision {
+    let replay = &facts.replay;
+    let (name, hash) = (replay.name_any(), history::spec_hash(&replay.spec));
+    let recorded = pipeline.status.as_ref().and_then(|status| history::has_run(status, &name, &hash));
+    end_if(recorded.map(|text| (ReplayReason::AlreadyRun, text)))?;
+    end_if(refusal::policy(replay, pipeline, facts.settings.audit.is_some()))?;
+    end_if(facts.beyond_grants.as_ref().map(|text| (ReplayReason::PreflightFailed, text)))?;
+    end_if(facts.finished.has_run(replay).then_some((ReplayReason::AlreadyRun, history::HAS_RUN_BEFORE)))
+}
+
+/// The plan in the status, unless pace or guard were changed since. An approval covers them: after it the API server
+/// accepts only stricter values.
+pub(in super::super) fn current_plan<'a>(
+    replay: &'a DlqReplay,
+    pipeline: &RetryPipeline,
+) -> Option<&'a ReplayPlan> {
+    let plan = replay.status.as_ref()?.plan.as_ref()?;
+    let settings_hash = || plan::run(replay, pipeline).ok().map(|run| plan::settings_hash(&run));
+    (approval::approved_since(replay).is_some() || plan.settings_hash == settings_hash()).then_some(plan)
+}
+
+/// Plans the replay, unless its status has a current plan.
+pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -> Decision<&'a ReplayPlan> {
+    let (replay, planning) = (&facts.replay, &facts.planning);
+    if let Some(plan) = current_plan(replay, pipeline) {
+        return Continue(plan);
+    }
+    if replay.spec.approval.is_some() && replay.status.as_ref().is_some_and(|status| status.plan.is_some()) {
+        let text = "spec.pace or spec.guard changed after the plan was made: create a new replay and have it approved";
+        return end((ReplayReason::ApprovalMismatch, text));
+    }
+    if let Some(mut plan) = planning.plan.clone() {
+        plan.findings.extend(facts.finished.takeover_finding(replay, pipeline));
+        return Break(ReplayStep::SavePlan(Box::new(plan)));
+    }
+    if !planning.is_running {
+        if let Some(failed) = &planning.failed {
+            await_next_attempt(facts, failed)?;
+        }
+        await_turn(facts, |update| update)?;
+    }
+    let reading = "the queue is being read for the plan; no messages are moved";
+    let text = planning.failed.as_ref().map_or(reading, |failed| &failed.failure.message);
+    Break(ReplayStep::Plan(ReplayConditionUpdate::waiting(ReplayReason::Planning, text)))
+}
+
+/// A failure that can pass is waited for until `spec.deadline`. Other replays have their turn meanwhile.
+fn await_next_attempt(facts: &ReplayFacts, FailedPlan { failure, first, last }: &FailedPlan) -> Decision {
+    if !failure.can_pass || facts.since(first) >= facts.replay.spec.time_limit() {
+        return end((failure.reason, &failure.message));
+    }
+    if facts.since(last) < RECHECK { wait(ReplayReason::Planning, &failure.message) } else { Continue(()) }
+}
+
+/// Ends a dry run, and a replay whose plan has found an error.
+pub(super) fn end_if_plan_decides(replay: &DlqReplay, plan: &ReplayPlan) -> Decision {
+    end_if(refusal::dangers(plan))?;
+    let text = "status.plan shows what the replay would do; no messages were moved";
+    end_if(
+        replay.spec.dry_run.then(|| (ReplayReason::Completed, with_finding(text, replay, SCAN_LIMIT_CHECK))),
+    )
+}
+
+/// A replay with a start time goes on, as messages may arrive until then.
+pub(super) fn end_if_nothing_is_selected(facts: &ReplayFacts, plan: &ReplayPlan) -> Decision {
+    let replay = &facts.replay;
+    if plan.matching > 0 || time_until_start(facts).is_some() {
+        return Continue(());
+    }
+    if let Some(finding) = replay.finding(SCAN_LIMIT_CHECK) {
+        return end((ReplayReason::ScanLimitReached, format!("no message was selected, but {finding}")));
+    }
+    let text = "no message is selected, so nothing had to move";
+    end((ReplayReason::Completed, with_finding(text, replay, OTHER_QUEUES_CHECK)))
+}
+
+fn with_finding(text: &str, replay: &DlqReplay, check: &str) -> String {
+    replay.finding(check).map_or_else(|| text.to_owned(), |finding| format!("{text}; {finding}"))
+}
+
+/// Waits until an approval or the budget covers the plan.
+pub(super) fn await_approval(
+    facts: &ReplayFacts,
+    pipeline: &RetryPipeline,
+    plan: &ReplayPlan,
+) -> Decision<Allowance> {
+    let state = approval::state(facts, pipeline, plan);
+    if let Some(why) = facts.unverifiable.as_ref().filter(|_| state.needs_verification()) {
+        let cause = facts.replay.finding(MAY_HAVE_RUN).map(|finding| format!("{finding}; "));
+        return end((ReplayReason::ApprovalUnverifiable, cause.unwrap_or_default() + why));
+    }
+    let advice = "create a new replay and have it approved";
+    match state {
+        ApprovalState::Given(allowance) => Continue(allowance),
+        ApprovalState::Missing(text) => {
+            let reason = ReplayReason::AwaitingApproval;
+            let update = ReplayConditionUpdate::waiting(reason, &text).with_approval("False", reason, text);
+            // The budget may have grown by then.
+            Break(ReplayStep::Wait(update, Some(LONGEST_RECHECK)))
+        }
+        ApprovalState::Expired => end((
+            ReplayReason::ApprovalExpired,
+            format!("the approval has expired (by default after 24 hours): {advice}"),
+        )),
+        ApprovalState::Mismatch => end((
+            ReplayReason::ApprovalMismatch,
+            format!("spec.approval.planHash differs from the hash of the plan, {}: {advice}", plan.hash),
+        )),
+    }
+}
+
+/// Waits for `spec.notBefore`, the end of `spec.suspend`, and the turn.
+pub(super) fn await_start(facts: &ReplayFacts, allowance: Allowance) -> Decision {
+    // The budget is not shown yet: another replay may use it first.
+    let shown =
+        |update| if allowance.by == AdmittedBy::Approval { allowance.shown_in(update) } else { update };
+    if let Some(left) = time_until_start(facts) {
+        let update =
+            ReplayConditionUpdate::waiting(ReplayReason::Scheduled, "the replay waits until spec.notBefore");
+        return Break(ReplayStep::Wait(shown(update), Some(left)));
+    }
+    let paused = ReplayConditionUpdate::paused("spec.suspend is true; no messages were moved");
+    step_if(facts.replay.spec.suspend, ReplayStep::Wait(shown(paused), None))?;
+    await_turn(facts, shown)
+}
+
+fn time_until_start(facts: &ReplayFacts) -> Option<Duration> {
+    let left = facts.replay.spec.not_before.as_ref()?.0.duration_since(facts.now);
+    Duration::try_from(left).ok().filter(|left| !left.is_zero())
+}
+
+/// A replay that ends triggers the next. Those further back in the line check less often and name no replay: their
+/// requests and status writes would grow with the square of their number.
+fn await_turn(
+    facts: &ReplayFacts,
+    shown: impl Fn(ReplayConditionUpdate) -> ReplayConditionUpdate,
+) -> Decision {
+    let Turn::Taken { by, ahead } = &facts.turn else {
+        return step_if(facts.turn == Turn::Free, ReplayStep::TakeTurn);
+    };
+    let text = match ahead {
+        0 => format!("waiting until the replay {by} of the same pipeline has ended"),
+        _ => "waiting until the earlier replays of the same pipeline have ended".to_owned(),
+    };
+    let again = RECHECK.saturating_mul(u32::try_from(ahead + 1).unwrap_or(u32::MAX)).min(LONGEST_RECHECK);
+    Break(ReplayStep::Wait(shown(ReplayConditionUpdate::waiting(ReplayReason::Scheduled, text)), Some(again)))
+}

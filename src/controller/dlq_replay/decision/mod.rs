@@ -1,0 +1,48 @@
+//! The life of a replay, as a function of its facts. Pure.
+
+mod after_end;
+mod before_start;
+mod running;
+#[cfg(test)]
+mod tests;
+
+use std::convert::Infallible;
+use std::ops::ControlFlow::Break;
+
+use super::facts::ReplayFacts;
+use super::step::{Decision, ReplayStep, step_if};
+use super::{finalizer, history};
+
+pub(super) use before_start::current_plan;
+
+/// Decides the next step. Each line either goes on, or returns the step that the replay needs first.
+pub(super) fn decide(facts: &ReplayFacts) -> Decision<Infallible> {
+    let replay = &facts.replay;
+    let Some(summary) = replay.summary() else {
+        running::end_if_deleted(facts)?;
+        step_if(!finalizer::has(replay), ReplayStep::AddFinalizer)?;
+
+        if replay.admission().is_none() {
+            before_start::end_if_cancelled_or_copied(replay)?;
+            let pipeline = before_start::await_pipeline(facts)?;
+            before_start::end_if_refused(facts, pipeline)?;
+            let plan = before_start::await_plan(facts, pipeline)?;
+            before_start::end_if_plan_decides(replay, plan)?;
+            before_start::end_if_nothing_is_selected(facts, plan)?;
+            let allowance = before_start::await_approval(facts, pipeline, plan)?;
+            before_start::await_start(facts, allowance)?;
+            return Break(ReplayStep::Admit(allowance));
+        }
+
+        // Earlier versions of Redrive admit a replay without the mark.
+        step_if(!history::is_marked(replay), ReplayStep::MarkAsRun)?;
+        running::end_with_outcome(replay)?;
+        running::end_if_access_is_lost(facts)?;
+        running::await_edit_after_kills(facts)?;
+        return Break(running::follow_worker(facts));
+    };
+
+    after_end::clean_up(replay)?;
+    after_end::update_metadata(replay, summary)?;
+    Break(after_end::expire(facts, summary))
+}

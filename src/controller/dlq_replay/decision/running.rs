@@ -1,0 +1,125 @@
+//! The decisions about a replay that may have a worker.
+
+use std::ops::ControlFlow::{Break, Continue};
+use std::time::Duration;
+
+use super::super::conditions::{ReplayConditionUpdate, ReplayPhase};
+use super::super::facts::ReplayFacts;
+use super::super::finalizer;
+use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, ProgressState};
+use crate::replay_worker::WorkerState;
+
+/// The interval between checks of a worker that ends by itself.
+const ENDING_RECHECK: Duration = Duration::from_secs(1);
+
+/// The interval between checks of a replay that is paused without a worker.
+const PAUSED_RECHECK: Duration = Duration::from_secs(30);
+
+/// How long the worker of a deleted replay may take to report its outcome. Then the operator stops it, and the numbers
+/// of the last checkpoint count.
+const GRACE_PERIOD: Duration = Duration::from_secs(20);
+
+/// A worker notices the deletion of its replay, and settles its messages.
+pub(super) fn end_if_deleted(facts: &ReplayFacts) -> Decision {
+    let replay = &facts.replay;
+    let Some(deleted) = &replay.metadata.deletion_timestamp else { return Continue(()) };
+    step_if(!finalizer::has(replay), ReplayStep::Idle(None))?;
+    end_with_outcome(replay)?;
+    let may_report = facts.worker.is_running() && facts.since(deleted) < GRACE_PERIOD;
+    step_if(may_report, ReplayStep::Idle(Some(ENDING_RECHECK)))?;
+    stop_and_end(facts, ReplayReason::Cancelled, "the replay was deleted")
+}
+
+/// The outcome that the worker has reported takes precedence over every other end.
+pub(super) fn end_with_outcome(replay: &DlqReplay) -> Decision {
+    let outcome = replay.status.as_ref().and_then(|status| status.progress.as_ref()?.outcome.as_ref());
+    end_if(outcome.map(|outcome| (outcome.result, &outcome.message)))
+}
+
+/// Ends a replay whose target is no longer granted, or whose pipeline is gone with its connection to the broker.
+pub(super) fn end_if_access_is_lost(facts: &ReplayFacts) -> Decision {
+    if let Some(why) = &facts.beyond_grants {
+        return stop_and_end(facts, ReplayReason::Stopped, why);
+    }
+    if facts.pipeline.is_some() {
+        return Continue(());
+    }
+    // A running worker notices that too.
+    step_if(facts.worker.is_running(), ReplayStep::Wait(progress(&facts.replay), Some(ENDING_RECHECK)))?;
+    stop_and_end(facts, ReplayReason::Failed, "the pipeline was deleted")
+}
+
+/// The worker stops first, so that the summary includes its last messages.
+fn stop_and_end(facts: &ReplayFacts, reason: ReplayReason, text: &str) -> Decision {
+    step_if(facts.worker.exists(), ReplayStep::StopWorker)?;
+    end((reason, text))
+}
+
+/// Keeps a replay whose workers were killed twice without a worker, until its spec changes or its deadline passes.
+pub(super) fn await_edit_after_kills(facts: &ReplayFacts) -> Decision {
+    let replay = &facts.replay;
+    let Some(killed) = replay.status.as_ref().and_then(|status| status.killed_generation) else {
+        return Continue(());
+    };
+    step_if(facts.worker.exists(), ReplayStep::StopWorker)?;
+    // Also if it is cancelled: only a worker can count what the killed one has moved.
+    step_if(Some(killed) != replay.metadata.generation, ReplayStep::Resume)?;
+    let is_overdue =
+        replay.admission().is_some_and(|start| facts.since(&start.time) >= replay.spec.time_limit());
+    let text = "spec.deadline has passed: create a new replay for the remaining messages";
+    end_if(is_overdue.then_some((ReplayReason::DeadlineExceeded, text)))?;
+    Break(ReplayStep::Idle(Some(PAUSED_RECHECK)))
+}
+
+/// Keeps a worker running, and shows its state in the conditions.
+pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
+    let replay = &facts.replay;
+    let ended = |reason, text: &str| ReplayStep::End(ReplayConditionUpdate::ended(reason, text));
+    match &facts.worker {
+        WorkerState::Absent | WorkerState::Stopping | WorkerState::Working => {
+            ReplayStep::RunWorker(progress(replay))
+        }
+        WorkerState::Orphaned => {
+            let kills = replay.status.as_ref().and_then(|status| status.operator_kills);
+            ReplayStep::AdoptRun(kills.unwrap_or(0) + 1)
+        }
+        WorkerState::Restarted(why) => {
+            let ReplayConditionUpdate { phase, reason, message, .. } = progress(replay);
+            let text = format!("a replay worker was killed ({why}), and another one continues: {message}");
+            ReplayStep::RunWorker(ReplayConditionUpdate::new(phase, reason, text))
+        }
+        // No worker could carry it out.
+        WorkerState::NotStarted(_) | WorkerState::KilledTwice(_) if replay.spec.cancel => {
+            ended(ReplayReason::Cancelled, "spec.cancel is true")
+        }
+        WorkerState::NotStarted(why) => {
+            ReplayStep::RunWorker(ReplayConditionUpdate::paused(format!("the worker can't start: {why}")))
+        }
+        WorkerState::KilledTwice(why) => ReplayStep::PauseUntilEdit(ReplayConditionUpdate::paused(format!(
+            "the replay worker was killed twice ({why}), and each restart can duplicate messages: remove the cause, \
+             then suspend and resume the replay"
+        ))),
+        WorkerState::Overdue => ended(
+            ReplayReason::DeadlineExceeded,
+            "the replay worker ran ten minutes longer than spec.deadline: create a new replay for the remaining messages",
+        ),
+        WorkerState::Failed(why) => ended(ReplayReason::Failed, why),
+    }
+}
+
+/// The conditions that follow from the worker's last report.
+fn progress(replay: &DlqReplay) -> ReplayConditionUpdate {
+    let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
+    let message = progress.and_then(|progress| progress.message.as_deref());
+    let moving = |reason, text| ReplayConditionUpdate::new(ReplayPhase::Moving, reason, text);
+    match progress.and_then(|progress| progress.state) {
+        None => ReplayConditionUpdate::starting(),
+        Some(ProgressState::Running) => moving(ReplayReason::Running, message.unwrap_or("messages move")),
+        Some(ProgressState::Canary) => {
+            moving(ReplayReason::Canary, "a few test messages (canary) show whether messages still fail")
+        }
+        Some(ProgressState::Paused) => ReplayConditionUpdate::paused(message.unwrap_or_default()),
+    }
+}

@@ -1,0 +1,385 @@
+//! Tables of facts and the step that follows from them.
+
+use std::sync::LazyLock;
+
+use k8s_openapi::jiff::Timestamp;
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use super::super::line::Turn;
+use super::super::planning::FailedPlan;
+use super::*;
+use crate::api::annotations::{HAS_RUN, REPLAY_FINALIZER};
+use crate::api::conditions::ReplayReason;
+use crate::api::{ReplayProgress, Time};
+use crate::controller::ReplaySettings;
+use crate::replay_worker::WorkerState::{self, *};
+use crate::replay_worker::plan::{self, PlanFailure};
+
+type Facts = ReplayFacts<'static>;
+
+const HOUR: i64 = 3_600;
+
+fn ago(seconds: i64) -> Time {
+    Time(Timestamp::from_second(1_800_000_000 - seconds).unwrap())
+}
+
+fn patched<T: serde::de::DeserializeOwned>(mut object: Value, patches: &[&Value]) -> T {
+    for patch in patches {
+        json_patch::merge(&mut object, patch);
+    }
+    serde_json::from_value(object).unwrap()
+}
+
+fn condition(kind: &str, status: &str, reason: &str, age: i64) -> Value {
+    json!({"conditions": [{
+        "type": kind, "status": status, "reason": reason, "message": "why", "observedGeneration": 1,
+        "lastTransitionTime": ago(age),
+    }]})
+}
+
+fn not_ready(reason: &str) -> Value {
+    json!({"status": condition("Ready", "False", reason, 0)})
+}
+
+/// A replay of two minutes that has its finalizer and its turn, and a Ready pipeline, each with a merge patch.
+fn facts(replay: &[&Value], pipeline: &Value) -> Facts {
+    static SETTINGS: LazyLock<ReplaySettings> = LazyLock::new(ReplaySettings::default);
+    let new = json!({
+        "apiVersion": "redrive.dev/v1alpha1", "kind": "DlqReplay",
+        "metadata": {
+            "name": "r", "namespace": "shop", "uid": "u", "generation": 1, "creationTimestamp": ago(120),
+            "finalizers": [REPLAY_FINALIZER],
+        },
+        "spec": {"pipelineRef": {"name": "orders"}, "justification": "the fix is deployed"},
+    });
+    let ready = json!({
+        "apiVersion": "redrive.dev/v1alpha1", "kind": "RetryPipeline",
+        "metadata": {"name": "orders", "namespace": "shop", "generation": 1},
+        "spec": {"broker": {"secretRef": {"name": "s"}}, "source": {"queue": {"name": "q"}}},
+        "status": condition("Ready", "True", "Reconciled", 0),
+    });
+    let pipeline = (!pipeline.is_null()).then(|| patched(ready, &[pipeline]));
+    Facts { pipeline, turn: Turn::Ours, ..Facts::new(patched(new, replay), &SETTINGS, ago(0).0) }
+}
+
+/// The same with a current plan of 60 messages.
+fn planned(replay: &Value, pipeline: &Value) -> Facts {
+    let unplanned = facts(&[&json!({"spec": replay.get("spec").unwrap_or(&json!({}))})], pipeline);
+    let run = plan::run(&unplanned.replay, unplanned.pipeline.as_ref().unwrap()).unwrap();
+    let plan = json!({"status": {"plan": {
+        "hash": "p1", "made": ago(60), "inSource": 60, "matching": 60, "routeCount": 1, "collidingIds": 0,
+        "settingsHash": plan::settings_hash(&run),
+    }}});
+    facts(&[&plan, replay], pipeline)
+}
+
+fn admitted(replay: &Value, worker: WorkerState) -> Facts {
+    let admission = json!({
+        "metadata": {"annotations": {HAS_RUN: "u/0"}},
+        "status": {"admission": {"by": "NotRequired", "time": ago(60)}},
+    });
+    Facts { worker, ..facts(&[&admission, replay], &json!({})) }
+}
+
+fn progress(fields: Value) -> Value {
+    json!({"status": {"progress": patched::<Value>(json!(ReplayProgress::default()), &[&fields])}})
+}
+
+fn with_finding(severity: &str, check: &str, matching: i64) -> Value {
+    let findings = json!([{"severity": severity, "check": check, "message": "the finding"}]);
+    json!({"status": {"plan": {"matching": matching, "findings": findings}}})
+}
+
+fn policy(policy: Value) -> Value {
+    json!({"spec": {"replayPolicy": policy}})
+}
+
+fn approval(hash: &str) -> Value {
+    json!({"approval": {"approvedBy": "bob", "maxMessages": 10, "planHash": hash}})
+}
+
+/// Compares the step with `step reason: part of the message`, or a beginning of that.
+#[track_caller]
+fn assert_step(facts: &Facts, expected: &str) {
+    let Break(step) = decide(facts);
+    let (head, message) = match &step {
+        ReplayStep::Plan(update)
+        | ReplayStep::Wait(update, _)
+        | ReplayStep::RunWorker(update)
+        | ReplayStep::PauseUntilEdit(update)
+        | ReplayStep::End(update) => {
+            let name = format!("{step:?}");
+            (format!("{} {}", name.split('(').next().unwrap(), update.reason), update.message.as_str())
+        }
+        ReplayStep::Admit(allowance) => {
+            (format!("Admit {:?} {:?}", allowance.by, allowance.max_messages), "")
+        }
+        ReplayStep::CleanUp { record, has_run } => {
+            (format!("CleanUp record={} has_run={has_run}", record.is_some()), "")
+        }
+        other => (format!("{other:?}"), ""),
+    };
+    let (expected_head, part) = expected.split_once(": ").unwrap_or((expected, ""));
+    assert!(
+        head.starts_with(expected_head) && message.contains(part),
+        "expected {expected}, got {head}: {message}"
+    );
+}
+
+#[rstest]
+#[case(json!({"metadata": {"finalizers": null}}), json!({}), "AddFinalizer")]
+#[case(json!({}), json!({}), "Plan Planning: the queue is being read")]
+#[case(json!({"spec": {"cancel": true}}), Value::Null, "End Cancelled: no messages were moved")]
+#[case(json!({"metadata": {"deletionTimestamp": ago(0)}}), json!({}), "End Cancelled: was deleted")]
+#[case(json!({"metadata": {"creationTimestamp": ago(59)}}), Value::Null, "Wait Planning: there is no RetryPipeline")]
+#[case(json!({}), Value::Null, "End PipelineNotFound: in the same namespace as its pipeline")]
+#[case(json!({}), json!({"spec": {"suspend": true}}), "End PreflightFailed: is suspended")]
+#[case(json!({}), json!({"metadata": {"generation": 2}}), "End PreflightFailed: not Ready yet")]
+#[case(json!({}), json!({"metadata": {"deletionTimestamp": ago(0)}}), "End PreflightFailed: is being deleted")]
+#[case(json!({}), not_ready("Conflict"), "End PreflightFailed: not Ready (Conflict): why")]
+#[case(json!({}), not_ready("BrokerUnreachable"), "Wait Planning: BrokerUnreachable")]
+#[case(json!({"spec": {"deadline": "90s"}}), not_ready("BrokerUnreachable"), "End PreflightFailed")]
+#[case::the_replay_is_the_cure(json!({}), not_ready("DeadLettersStuck"), "Plan")]
+#[case::the_replay_is_the_cure(json!({}), not_ready("QueueNotEmpty"), "Plan")]
+#[case(json!({"spec": {"to": {"discard": {}}}}), json!({}), "End InvalidSpec: ParkingLot and not Discard")]
+#[case(json!({"spec": {"to": {"discard": {}}, "pace": {"messagesPerSecond": 101}}}), json!({}), "End InvalidSpec: at most 100")]
+#[case(json!({"spec": {"pace": {"messagesPerSecond": 10}}}), policy(json!({"maxRate": 9})), "End InvalidSpec: at most 9")]
+#[case::the_default_rate_gives_way(json!({}), policy(json!({"maxRate": 9})), "Plan")]
+#[case(json!({"spec": {"from": {"quarantine": {"category": "other"}}}}), json!({}), "End InvalidSpec: other")]
+#[case(json!({"spec": {"select": {"routingKeys": []}}}), json!({}), "End InvalidSpec: select.routingKeys")]
+#[case(json!({"spec": {"select": {"headers": {}}}}), json!({}), "End InvalidSpec: select.headers")]
+#[case(json!({}), policy(json!({"audit": "Required"})), "End PreflightFailed: --audit-vhost")]
+fn a_new_replay(#[case] replay: Value, #[case] pipeline: Value, #[case] expected: &str) {
+    assert_step(&facts(&[&replay], &pipeline), expected);
+}
+
+#[rstest]
+fn an_accepted_replay_outlasts_any_state_of_its_pipeline(
+    #[values(json!({"accepted": ago(HOUR)}), condition("Succeeded", "Unknown", "Scheduled", 0))]
+    status: Value,
+    #[values(json!({"spec": {"suspend": true}}), json!({"metadata": {"generation": 2}}), not_ready("Blocked"))]
+    pipeline: Value,
+) {
+    let old = json!({"metadata": {"creationTimestamp": ago(48 * HOUR)}, "status": status});
+    assert_step(&facts(&[&old], &pipeline), "Wait Scheduled: the pipeline");
+    assert_step(&facts(&[&old], &Value::Null), "End PipelineNotFound");
+}
+
+#[test]
+fn a_replay_never_runs_twice() {
+    let new = facts(&[], &json!({}));
+    let mut in_config_map = new.clone();
+    in_config_map.finished.add(&new.replay, None);
+    assert_step(&in_config_map, "End AlreadyRun: has run before");
+
+    let hash = history::spec_hash(&new.replay.spec);
+    let record =
+        json!({"name": "r", "specHash": hash, "result": "Completed", "finished": ago(HOUR), "moved": 7});
+    assert_step(&facts(&[], &json!({"status": {"replays": [record]}})), "End AlreadyRun: moved 7 messages");
+
+    let copy =
+        json!({"metadata": {"uid": "restored", "annotations": {HAS_RUN: history::run_mark(&new.replay)}}});
+    assert_step(&facts(&[&copy], &json!({})), "End AlreadyRun: from a backup");
+}
+
+#[rstest]
+#[case(Turn::Free, "TakeTurn")]
+#[case(Turn::Taken { by: "first".to_owned(), ahead: 0 }, "Wait Scheduled: the replay first")]
+#[case(Turn::Taken { by: "first".to_owned(), ahead: 3 }, "Wait Scheduled: the earlier replays")]
+fn a_plan_and_a_start_need_the_turn(#[case] turn: Turn, #[case] expected: &str) {
+    for facts in [facts(&[], &json!({})), planned(&json!({}), &json!({}))] {
+        assert_step(&Facts { turn: turn.clone(), ..facts }, expected);
+    }
+}
+
+#[rstest]
+#[case(false, 0, 0, false, "End PreflightFailed: refused")]
+#[case(true, 0, 0, false, "Wait Planning: refused")]
+#[case(true, 60, 3, false, "Plan Planning: refused")]
+#[case(true, 60, 0, true, "Plan Planning: refused")]
+#[case(true, 48 * HOUR, 0, false, "End PreflightFailed: refused")]
+fn a_plan_that_has_failed(
+    #[case] can_pass: bool,
+    #[case] first: i64,
+    #[case] last: i64,
+    #[case] is_running: bool,
+    #[case] expected: &str,
+) {
+    let mut facts = facts(&[], &json!({}));
+    let failure =
+        PlanFailure { reason: ReplayReason::PreflightFailed, message: "refused".to_owned(), can_pass };
+    facts.planning.failed = Some(FailedPlan { failure, first: ago(first), last: ago(last) });
+    facts.planning.is_running = is_running;
+    assert_step(&facts, expected);
+}
+
+#[rstest]
+#[case(HOUR, 0)]
+#[case(200, 1)]
+fn a_finished_plan_is_saved_with_a_finding_after_a_takeover(
+    #[case] taken_over: i64,
+    #[case] findings: usize,
+) {
+    let mut facts = facts(&[], &json!({"status": {"takenOver": ago(taken_over)}}));
+    facts.planning.plan = planned(&json!({}), &json!({})).replay.status.unwrap().plan;
+    let Break(ReplayStep::SavePlan(plan)) = decide(&facts) else { panic!("{:?}", decide(&facts)) };
+    assert_eq!((plan.matching, plan.findings.len()), (60, findings));
+}
+
+#[rstest]
+#[case(json!({}), "Admit NotRequired None")]
+#[case(json!({"spec": {"dryRun": true}}), "End Completed: status.plan shows")]
+#[case(with_finding("Warning", "Other", 60), "Admit")]
+#[case(with_finding("Error", "Other", 60), "End PreflightFailed: the finding")]
+#[case(with_finding("Warning", "Other", 0), "End Completed: nothing had to move")]
+#[case(with_finding("Warning", "OtherQueues", 0), "End Completed: the finding")]
+#[case(with_finding("Warning", "ScanLimit", 0), "End ScanLimitReached: the finding")]
+#[case(with_finding("Warning", "MayHaveRun", 1), "Wait AwaitingApproval: the finding")]
+#[case(json!({"spec": {"notBefore": ago(-HOUR)}, "status": {"plan": {"matching": 0}}}), "Wait Scheduled: spec.notBefore")]
+#[case(json!({"spec": {"notBefore": ago(0)}}), "Admit")]
+#[case(json!({"spec": {"suspend": true}}), "Wait Paused")]
+#[case(json!({"spec": {"cancel": true}}), "End Cancelled")]
+#[case::another_pace(json!({"status": {"plan": {"settingsHash": "other"}}}), "Plan")]
+fn a_planned_replay(#[case] replay: Value, #[case] expected: &str) {
+    assert_step(&planned(&replay, &json!({})), expected);
+}
+
+#[test]
+fn a_plan_outlasts_a_pipeline_that_is_not_ready_and_a_dry_run_needs_no_more() {
+    assert_step(&planned(&json!({}), &not_ready("Blocked")), "Wait Scheduled");
+    assert_step(&planned(&json!({"spec": {"dryRun": true}}), &not_ready("Blocked")), "End Completed");
+}
+
+#[rstest]
+#[case(json!({"select": {"limit": 50}}), 0, "Admit Budget Some(50)")]
+#[case(json!({}), 0, "Wait AwaitingApproval: 60 messages are more than may move without approval: another user")]
+#[case(json!({}), 0, "Wait AwaitingApproval: `redrive approve r -n shop`, which approves the plan p1")]
+#[case(json!({"select": {"limit": 20}}), 30, "Admit Budget Some(20)")]
+#[case(json!({"select": {"limit": 21}}), 30, "Wait AwaitingApproval: 20 of 50, as others have moved")]
+#[case(json!({"select": {"limit": 1}}), i64::MAX, "Wait AwaitingApproval: 1 message is")]
+#[case(json!({"select": {"limit": 1}, "to": {"discard": {}}}), 0, "Wait AwaitingApproval: deleting messages always")]
+#[case(approval("p1"), i64::MAX, "Admit Approval Some(10)")]
+#[case(approval("p2"), 0, "End ApprovalMismatch: the hash of the plan, p1")]
+fn a_pipeline_that_requires_approval(
+    #[case] spec: Value,
+    #[case] reserved_budget: i64,
+    #[case] expected: &str,
+) {
+    let pipeline = policy(json!({"requireApproval": true, "allowedTargets": ["WorkQueue", "Discard"]}));
+    assert_step(&Facts { reserved_budget, ..planned(&json!({"spec": spec}), &pipeline) }, expected);
+}
+
+#[rstest]
+#[case(json!({"approved": false, "moved": 41}), "Wait AwaitingApproval: 59 of 100")]
+#[case(json!({"approved": false, "moved": 40}), "Admit Budget Some(60)")]
+#[case(json!({"approved": true, "moved": 41}), "Admit Budget Some(60)")]
+fn the_budget_counts_earlier_replays(#[case] record: Value, #[case] expected: &str) {
+    let earlier = json!({"name": "earlier", "specHash": "h", "result": "Completed", "finished": ago(HOUR)});
+    let mut pipeline = policy(json!({"messagesWithoutApproval": 100}));
+    pipeline["status"] = json!({"replays": [patched::<Value>(earlier, &[&record])]});
+    assert_step(&planned(&json!({}), &pipeline), expected);
+}
+
+#[rstest]
+#[case(condition("Approved", "True", "Approved", 24 * HOUR), "Admit Approval Some(10)")]
+#[case(condition("Approved", "True", "Approved", 24 * HOUR + 1), "End ApprovalExpired")]
+#[case(json!({"plan": {"settingsHash": "other"}}), "End ApprovalMismatch: spec.pace or spec.guard changed")]
+fn an_approval_binds_even_if_none_is_required(#[case] status: Value, #[case] expected: &str) {
+    assert_step(&planned(&json!({"spec": approval("p1"), "status": status}), &json!({})), expected);
+}
+
+#[rstest]
+#[case(approval("p1"), "End ApprovalUnverifiable: no policies")]
+#[case(json!({}), "End ApprovalUnverifiable: no policies")]
+#[case(json!({"select": {"limit": 1}}), "Admit Budget")]
+fn without_admission_policies_only_the_budget_counts(#[case] spec: Value, #[case] expected: &str) {
+    let facts = planned(&json!({"spec": spec}), &policy(json!({"requireApproval": true})));
+    assert_step(&Facts { unverifiable: Some("no policies".to_owned()), ..facts }, expected);
+}
+
+#[rstest]
+#[case(json!({}), Absent, "RunWorker Running: the worker starts")]
+#[case(json!({"metadata": {"annotations": null}}), Working, "MarkAsRun")]
+#[case(progress(json!({"state": "Canary"})), Working, "RunWorker Canary")]
+#[case(progress(json!({"state": "Paused", "message": "an alarm"})), Working, "RunWorker Paused: an alarm")]
+#[case(progress(json!({"state": "Running"})), Restarted("no memory"), "RunWorker Running: killed (no memory)")]
+#[case(json!({}), NotStarted("no image".to_owned()), "RunWorker Paused: no image")]
+#[case(json!({"spec": {"cancel": true}}), NotStarted(String::new()), "End Cancelled")]
+#[case::only_a_worker_can_count(json!({"spec": {"cancel": true}}), Absent, "RunWorker")]
+#[case(json!({}), Overdue, "End DeadlineExceeded")]
+#[case(json!({}), Failed("its Job failed".to_owned()), "End Failed: its Job failed")]
+#[case(json!({"status": {"operatorKills": 1}}), Orphaned, "AdoptRun(2)")]
+#[case(json!({}), KilledTwice("no memory"), "PauseUntilEdit Paused: killed twice (no memory)")]
+#[case(json!({"status": {"killedGeneration": 1}}), KilledTwice(""), "StopWorker")]
+#[case(json!({"status": {"killedGeneration": 1}}), Orphaned, "Idle(Some")]
+#[case(json!({"status": {"killedGeneration": 0}}), Absent, "Resume")]
+#[case(json!({"spec": {"deadline": "1m"}, "status": {"killedGeneration": 1}}), Absent, "End DeadlineExceeded")]
+#[case(json!({"metadata": {"deletionTimestamp": ago(19)}}), Working, "Idle(Some")]
+#[case(json!({"metadata": {"deletionTimestamp": ago(20)}}), Working, "StopWorker")]
+#[case(json!({"metadata": {"deletionTimestamp": ago(0)}}), Absent, "End Cancelled: was deleted")]
+fn an_admitted_replay(#[case] replay: Value, #[case] worker: WorkerState, #[case] expected: &str) {
+    assert_step(&admitted(&replay, worker), expected);
+}
+
+#[rstest]
+fn the_workers_outcome_precedes_every_other_end(
+    #[values(Absent, Orphaned, Working, Overdue, Failed(String::new()))] worker: WorkerState,
+    #[values(None, Some(ago(HOUR)))] deleted: Option<Time>,
+) {
+    let outcome = json!({"outcome": {"result": "Completed", "message": "all moved", "finished": ago(0)}});
+    let mut facts = Facts { pipeline: None, ..admitted(&progress(outcome), worker) };
+    facts.replay.metadata.deletion_timestamp = deleted;
+    assert_step(&facts, "End Completed: all moved");
+}
+
+#[rstest]
+#[case(Working, "StopWorker", "Wait Running")]
+#[case(NotStarted(String::new()), "StopWorker", "StopWorker")]
+#[case(Absent, "End Stopped: not granted", "End Failed: the pipeline was deleted")]
+fn a_replay_that_loses_its_access_ends_after_its_worker(
+    #[case] worker: WorkerState,
+    #[case] without_grant: &str,
+    #[case] without_pipeline: &str,
+) {
+    let facts = admitted(&json!({}), worker);
+    assert_step(&Facts { beyond_grants: Some("not granted".to_owned()), ..facts.clone() }, without_grant);
+    assert_step(&Facts { pipeline: None, ..facts }, without_pipeline);
+}
+
+fn ended(result: &str, replay: &Value) -> Facts {
+    let mut status = condition("Succeeded", "False", result, 0);
+    status["observedGeneration"] = json!(1);
+    status["summary"] = json!({
+        "result": result, "message": "over", "finished": ago(60), "matched": 0, "replayed": 0, "failed": 0,
+        "skipped": 0, "duplicatesPossible": 0,
+    });
+    facts(&[&json!({"status": status}), replay], &json!({}))
+}
+
+#[rstest]
+#[case("Stopped", json!({"status": {"admission": {"by": "Budget", "time": ago(90)}}}), "record=true has_run=true")]
+#[case("Cancelled", json!({"spec": {"cancel": true}}), "record=true has_run=true")]
+#[case("Completed", json!({}), "record=false has_run=true")]
+#[case("ScanLimitReached", json!({}), "record=false has_run=true")]
+#[case("Completed", json!({"spec": {"dryRun": true}}), "record=false has_run=false")]
+#[case("PreflightFailed", json!({}), "record=false has_run=false")]
+fn an_ended_replay_is_remembered_unless_it_may_be_created_again(
+    #[case] result: &str,
+    #[case] replay: Value,
+    #[case] expected: &str,
+) {
+    assert_step(&ended(result, &replay), &format!("CleanUp {expected}"));
+}
+
+#[rstest]
+#[case("InvalidSpec", json!({}), "Idle(None)")]
+#[case("Completed", json!({}), "MarkAsRun")]
+#[case("InvalidSpec", json!({"metadata": {"generation": 2}}), "Wait InvalidSpec: over")]
+#[case("InvalidSpec", json!({"spec": {"ttlAfterFinished": "90s"}}), "Idle(Some(30s))")]
+#[case("InvalidSpec", json!({"spec": {"ttlAfterFinished": "1m"}}), "Delete")]
+fn a_replay_after_its_clean_up(#[case] result: &str, #[case] replay: Value, #[case] expected: &str) {
+    let mut facts = ended(result, &replay);
+    facts.replay.metadata.finalizers = None;
+    assert_step(&facts, expected);
+}

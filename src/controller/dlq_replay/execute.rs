@@ -1,0 +1,159 @@
+//! Carries out the step that the decision has chosen.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::ResourceExt;
+
+use super::conditions::ReplayConditionUpdate;
+use super::facts::ReplayFacts;
+use super::step::ReplayStep;
+use super::update_status::{conclude, save};
+use super::{ReplayError, decoded, finalizer, finished_replays, history, resolve, uid};
+use crate::api::conditions::{ReplayReason, now};
+use crate::api::{Admission, ReplayRecord};
+use crate::controller::Context;
+use crate::controller::api_server::WriteError;
+use crate::replay_worker::WorkerInput;
+use crate::replay_worker::plan::{self, PlanFailure, PlanRequest};
+
+/// When to decide again; `None` waits for a change.
+pub(super) type Recheck = Option<Duration>;
+
+const AT_ONCE: Recheck = Some(Duration::ZERO);
+const WHILE_STOPPING: Recheck = Some(Duration::from_secs(1));
+const WHILE_WORKING: Recheck = Some(Duration::from_secs(5));
+/// The end of a plan triggers a reconciliation earlier.
+const WHILE_PLANNING: Recheck = Some(Duration::from_secs(30));
+
+pub(super) async fn execute(
+    step: ReplayStep,
+    facts: &ReplayFacts<'_>,
+    context: &Arc<Context>,
+) -> Result<Recheck, ReplayError> {
+    let (replay, replays, client) = (&facts.replay, &context.replays, &context.client);
+    match step {
+        ReplayStep::AddFinalizer => drop(finalizer::add(client, replay).await?),
+        ReplayStep::TakeTurn => replays.claims.claim(replay, &decoded(&replays.all())),
+        ReplayStep::Plan(update) => {
+            save(replay, &update, context, |status| status.accepted = status.accepted.take().or(Some(now())))
+                .await?;
+            start_plan(facts, context);
+            return Ok(WHILE_PLANNING);
+        }
+        ReplayStep::SavePlan(plan) => {
+            let update = ReplayConditionUpdate::waiting(ReplayReason::Planning, "the plan is complete");
+            save(replay, &update, context, |status| status.plan = Some(*plan)).await?;
+            replays.plans.forget(&uid(replay));
+        }
+        ReplayStep::Wait(update, recheck) => {
+            replays.claims.release(replay);
+            save(replay, &update, context, |_| ()).await?;
+            return Ok(recheck);
+        }
+        ReplayStep::Admit(allowance) => {
+            let marked = finalizer::mark_as_run(client, replay).await?;
+            let admission = Admission { by: allowance.by, max_messages: allowance.max_messages, time: now() };
+            let update = allowance.shown_in(ReplayConditionUpdate::starting());
+            save(&marked, &update, context, |status| status.admission = Some(admission)).await?;
+        }
+        ReplayStep::MarkAsRun => drop(finalizer::mark_as_run(client, replay).await?),
+        ReplayStep::RunWorker(update) => return run_worker(&update, facts, context).await,
+        ReplayStep::AdoptRun(kills) => adopt_run(Some(kills), facts, context).await?,
+        ReplayStep::Resume => adopt_run(None, facts, context).await?,
+        ReplayStep::PauseUntilEdit(update) => {
+            save(replay, &update, context, |status| status.killed_generation = replay.metadata.generation)
+                .await?;
+        }
+        ReplayStep::StopWorker if replays.workers.stop(replay).await? => {}
+        ReplayStep::StopWorker => return Ok(WHILE_STOPPING),
+        ReplayStep::End(update) => conclude(replay, &update, context).await?,
+        ReplayStep::CleanUp { record, has_run } => return clean_up(record, has_run, facts, context).await,
+        ReplayStep::Delete => finalizer::delete(client, replay).await?,
+        ReplayStep::Idle(recheck) => return Ok(recheck),
+    }
+    Ok(AT_ONCE)
+}
+
+fn start_plan(facts: &ReplayFacts<'_>, shared: &Arc<Context>) {
+    let Some(pipeline) = facts.pipeline.clone().map(Arc::new) else { return };
+    let (replay, context) = (Arc::new(facts.replay.clone()), shared.clone());
+    let failed_before = facts.planning.failed.is_some();
+    let make = async move |stop| {
+        let endpoint = resolve::endpoint(&pipeline, &context, failed_before).await.map_err(|error| {
+            PlanFailure { reason: ReplayReason::PreflightFailed, message: error.to_string(), can_pass: true }
+        })?;
+        let audit = resolve::stream(&context).await.map_err(|error| error.to_string()).transpose();
+        let guard = context.replays.guard.clone();
+        plan::make_plan(PlanRequest { replay, pipeline, endpoint, guard, audit }, stop).await
+    };
+    // An attempt that was running when the facts were read may have ended since. The next decision gets its result.
+    if !facts.planning.is_running {
+        shared.replays.plans.start(uid(&facts.replay), make, shared.replays.wake(&facts.replay));
+    }
+}
+
+/// Without a running worker, a failure to start one is shown in the conditions.
+async fn run_worker(
+    update: &ReplayConditionUpdate,
+    facts: &ReplayFacts<'_>,
+    context: &Context,
+) -> Result<Recheck, ReplayError> {
+    let started = ensure_worker(facts, context).await;
+    let failure = started.as_ref().err().filter(|_| !facts.worker.is_running());
+    let paused =
+        failure.map(|error| ReplayConditionUpdate::paused(format!("no worker can be started: {error}")));
+    save(&facts.replay, paused.as_ref().unwrap_or(update), context, |_| ()).await?;
+    started.map(|()| WHILE_WORKING)
+}
+
+async fn ensure_worker(facts: &ReplayFacts<'_>, context: &Context) -> Result<(), ReplayError> {
+    let (replay, replays) = (&facts.replay, &context.replays);
+    let Some(pipeline) = &facts.pipeline else { return Ok(()) };
+    let input = WorkerInput {
+        client: context.client.clone(),
+        namespace: replay.namespace().unwrap_or_default(),
+        name: replay.name_any(),
+        uid: uid(replay),
+        endpoint: resolve::endpoint(pipeline, context, false).await?,
+        guard: replays.guard.clone(),
+        stream: resolve::stream(context).await?,
+        print_records: replays.settings.print_records,
+        memory: replays.settings.memory,
+    };
+    Ok(replays.workers.ensure(replay, input, replays.wake(replay)).await?)
+}
+
+/// Makes this process responsible for a run whose worker was killed, so that the kill is counted once.
+async fn adopt_run(kills: Option<i64>, facts: &ReplayFacts<'_>, context: &Context) -> Result<(), WriteError> {
+    save(&facts.replay, &ReplayConditionUpdate::starting(), context, |status| {
+        (status.operator_kills, status.killed_generation) = (kills, None);
+    })
+    .await?;
+    if let Some(tasks) = context.replays.workers.in_process() {
+        tasks.adopt(uid(&facts.replay));
+    }
+    Ok(())
+}
+
+async fn clean_up(
+    record: Option<ReplayRecord>,
+    has_run: bool,
+    facts: &ReplayFacts<'_>,
+    context: &Context,
+) -> Result<Recheck, ReplayError> {
+    let (replay, replays) = (&facts.replay, &context.replays);
+    replays.plans.forget(&uid(replay));
+    if let Some(record) = record {
+        history::remember(&context.client, replay, &record).await?;
+    }
+    if has_run {
+        finished_replays::remember(replay, facts.pipeline.as_ref(), context).await?;
+    }
+    if replay.admission().is_some() && !replays.workers.stop(replay).await? {
+        return Ok(WHILE_STOPPING);
+    }
+    replays.claims.release(replay);
+    finalizer::remove(&context.client, replay).await?;
+    Ok(AT_ONCE)
+}

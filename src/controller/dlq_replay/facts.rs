@@ -1,0 +1,57 @@
+//! All that the decision about a replay depends on.
+
+use std::time::Duration;
+
+use k8s_openapi::jiff::Timestamp;
+
+use super::finished_replays::FinishedReplays;
+use super::line::Turn;
+use super::planning::Planning;
+use crate::api::{DlqReplay, RetryPipeline, Time};
+use crate::controller::ReplaySettings;
+use crate::replay_worker::WorkerState;
+
+/// The facts of one reconciliation. Those that cost a request are read only in the stage that uses them.
+#[derive(Clone, Debug)]
+pub(super) struct ReplayFacts<'a> {
+    pub(super) replay: DlqReplay,
+    pub(super) now: Timestamp,
+    pub(super) settings: &'a ReplaySettings,
+    /// `None` if it does not exist.
+    pub(super) pipeline: Option<RetryPipeline>,
+    /// Why the grants of the RabbitmqCluster forbid the replay's target.
+    pub(super) beyond_grants: Option<String>,
+    /// The replays that have run, beyond those in the pipeline's status.
+    pub(super) finished: FinishedReplays,
+    pub(super) turn: Turn,
+    /// Messages that other replays may still move without approval.
+    pub(super) reserved_budget: i64,
+    pub(super) planning: Planning,
+    /// Why requester and approver can't be verified.
+    pub(super) unverifiable: Option<String>,
+    pub(super) worker: WorkerState,
+}
+
+impl<'a> ReplayFacts<'a> {
+    /// The facts of a replay without a pipeline, a plan or a worker.
+    pub(super) fn new(replay: DlqReplay, settings: &'a ReplaySettings, now: Timestamp) -> Self {
+        Self {
+            replay,
+            now,
+            settings,
+            pipeline: None,
+            beyond_grants: None,
+            finished: FinishedReplays::default(),
+            turn: Turn::Free,
+            reserved_budget: 0,
+            planning: Planning::default(),
+            unverifiable: None,
+            worker: WorkerState::Absent,
+        }
+    }
+
+    /// The time that has passed since a moment; zero for one in the future.
+    pub(super) fn since(&self, time: &Time) -> Duration {
+        Duration::try_from(self.now.duration_since(time.0)).unwrap_or_default()
+    }
+}

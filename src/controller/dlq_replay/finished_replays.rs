@@ -1,0 +1,169 @@
+//! Finished replays, remembered in a ConfigMap of the operator's namespace: they outlive their pipelines, which
+//! remember them as well.
+
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::jiff::SignedDuration;
+use kube::api::PostParams;
+use kube::{Api, ResourceExt};
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+
+use super::history::spec_hash;
+use crate::api::{DlqReplay, Finding, RetryPipeline, Severity};
+use crate::controller::Context;
+use crate::controller::api_server::{WriteError, written};
+
+/// The ConfigMap, and its key with one hash after the other, oldest first.
+const NAME: &str = "redrive-finished-replays";
+const KEY: &str = "hashes";
+
+/// The length of a hash in bytes.
+const LENGTH: usize = 8;
+
+/// Hashes that are kept, one for each replay and one for each pipeline: 160 KB.
+const MAX_HASHES: usize = 20_000;
+
+/// Immediate attempts to write a record, before the usual backoff.
+const ATTEMPTS: usize = 10;
+
+/// The finding of a replay that may have run where this cluster has no record.
+pub(super) const MAY_HAVE_RUN: &str = "MayHaveRun";
+
+/// A GitOps tool applies old replays within this time after their pipeline.
+const APPLIED_TOGETHER: SignedDuration = SignedDuration::from_mins(5);
+
+fn hash(replay: &DlqReplay) -> [u8; LENGTH] {
+    let pipeline = &replay.spec.pipeline_ref.name;
+    digest(&json!([replay.namespace(), pipeline, replay.name_any(), spec_hash(&replay.spec)]))
+}
+
+/// The entry which shows that the replays of the resource with this UID are recorded under this pipeline's name.
+fn pipeline_hash(pipeline: &RetryPipeline, uid: &str) -> [u8; LENGTH] {
+    digest(&json!([pipeline.namespace(), pipeline.name_any(), uid]))
+}
+
+/// JSON delimits its strings, so no two lists give the same bytes.
+fn digest(values: &Value) -> [u8; LENGTH] {
+    let mut hash = [0; LENGTH];
+    hash.copy_from_slice(&Sha256::digest(values.to_string())[..LENGTH]);
+    hash
+}
+
+/// The hashes in the ConfigMap.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FinishedReplays(Vec<u8>);
+
+impl FinishedReplays {
+    pub(super) async fn read(context: &Context) -> Result<Self, WriteError> {
+        let found = allowed(written(api(context).get_opt(NAME)).await)?.flatten();
+        Ok(found.as_ref().map(Self::of).unwrap_or_default())
+    }
+
+    fn of(config_map: &ConfigMap) -> Self {
+        let data = config_map.binary_data.as_ref().and_then(|data| data.get(KEY));
+        Self(data.map(|bytes| bytes.0.clone()).unwrap_or_default())
+    }
+
+    fn contains(&self, hash: [u8; LENGTH]) -> bool {
+        self.0.chunks_exact(LENGTH).any(|known| known == hash)
+    }
+
+    /// Whether a replay of this name and spec has run for a pipeline of this name.
+    pub(super) fn has_run(&self, replay: &DlqReplay) -> bool {
+        self.contains(hash(replay))
+    }
+
+    /// Adds a replay and its pipeline, and drops the oldest hashes.
+    pub(super) fn add(&mut self, replay: &DlqReplay, pipeline: Option<&RetryPipeline>) {
+        let of_pipeline =
+            pipeline.map(|pipeline| pipeline_hash(pipeline, &pipeline.uid().unwrap_or_default()));
+        let of_pipeline = of_pipeline.filter(|hash| !self.contains(*hash));
+        self.0.extend(of_pipeline.into_iter().chain([hash(replay)]).flatten());
+        self.0.drain(..self.0.len().saturating_sub(MAX_HASHES * LENGTH));
+    }
+
+    /// A finding for a replay that came together with a pipeline whose earlier replays this cluster can't know.
+    pub(super) fn takeover_finding(&self, replay: &DlqReplay, pipeline: &RetryPipeline) -> Option<Finding> {
+        let status = pipeline.status.as_ref()?;
+        let since_takeover = replay.creation_timestamp()?.0.duration_since(status.taken_over.as_ref()?.0);
+        let previous = pipeline_hash(pipeline, status.taken_over_from.as_deref().unwrap_or_default());
+        let message = "this replay may have run for the previous owner of the queues, which the pipeline has just \
+                       taken over. Replays that are created within five minutes of that need an approval";
+        (since_takeover <= APPLIED_TOGETHER && !self.contains(previous)).then(|| Finding {
+            severity: Severity::Warning,
+            check: MAY_HAVE_RUN.to_owned(),
+            message: message.to_owned(),
+        })
+    }
+}
+
+/// Remembers a replay that has run, once.
+pub(super) async fn remember(
+    replay: &DlqReplay,
+    pipeline: Option<&RetryPipeline>,
+    context: &Context,
+) -> Result<(), WriteError> {
+    let api = api(context);
+    for _ in 0..ATTEMPTS {
+        let Some(found) = allowed(written(api.get_opt(NAME)).await)? else { return Ok(()) };
+        let exists = found.is_some();
+        let mut next = found.unwrap_or_default();
+        let mut finished = FinishedReplays::of(&next);
+        if finished.has_run(replay) {
+            return Ok(());
+        }
+        finished.add(replay, pipeline);
+        next.metadata.name = Some(NAME.to_owned());
+        next.binary_data.get_or_insert_default().insert(KEY.to_owned(), ByteString(finished.0));
+        // A concurrent write causes a conflict, and another attempt.
+        let result = match exists {
+            true => written(api.replace(NAME, &PostParams::default(), &next)).await,
+            false => written(api.create(&PostParams::default(), &next)).await,
+        };
+        match allowed(result) {
+            Err(WriteError::Conflict | WriteError::Gone) => {}
+            other => return other.map(|_| ()),
+        }
+    }
+    Err(WriteError::Conflict)
+}
+
+fn api(context: &Context) -> Api<ConfigMap> {
+    Api::namespaced(context.client.clone(), &context.replays.namespace)
+}
+
+/// `None` if the operator has no permission, as with the roles of earlier versions. Pipelines keep records as well.
+fn allowed<T>(result: Result<T, WriteError>) -> Result<Option<T>, WriteError> {
+    match result {
+        Err(WriteError::Refused(error)) if matches!(&*error, kube::Error::Api(status) if status.code == 403) =>
+        {
+            tracing::warn!(%error, "the operator can't record finished replays in the ConfigMap redrive-finished-replays: apply the roles of this version");
+            Ok(None)
+        }
+        result => result.map(Some),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde::Deserialize;
+
+    use super::*;
+
+    #[test]
+    fn replays_that_a_released_version_has_recorded_are_known() {
+        let config_map = include_str!("../../../tests/released/edcfc26/finished-replays.yaml");
+        let finished = FinishedReplays::of(&serde_yaml::from_str(config_map).unwrap());
+        let replays = include_str!("../../../tests/released/edcfc26/replays.yaml");
+        let documents =
+            serde_yaml::Deserializer::from_str(replays).map(|one| Value::deserialize(one).unwrap());
+        let items = documents.flat_map(|one| one["items"].as_array().cloned().unwrap_or_else(|| vec![one]));
+        let replays: Vec<DlqReplay> = items.map(|one| serde_json::from_value(one).unwrap()).collect();
+        let was_admitted = |replay: &DlqReplay| replay.status.as_ref().unwrap().admission.is_some();
+        assert!(replays.iter().any(was_admitted));
+        for replay in replays.iter().filter(|replay| was_admitted(replay) || replay.spec.dry_run) {
+            assert_eq!(finished.has_run(replay), was_admitted(replay), "{}", replay.name_any());
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Reads the facts of a replay.
+
+use k8s_openapi::jiff::Timestamp;
+use kube::{Api, ResourceExt};
+
+use super::decision::current_plan;
+use super::facts::ReplayFacts;
+use super::finished_replays::FinishedReplays;
+use super::{ReplayError, approval, decoded, finalizer, line, refusal, resolve, uid};
+use crate::api::DlqReplay;
+use crate::controller::Context;
+use crate::controller::api_server::{WriteError, written};
+
+/// Reads the replay again, and the facts that its stage depends on.
+pub(super) async fn gather<'a>(
+    seen: &DlqReplay,
+    context: &'a Context,
+) -> Result<ReplayFacts<'a>, ReplayError> {
+    let mut facts =
+        ReplayFacts::new(latest(seen, context).await?, &context.replays.settings, Timestamp::now());
+    let replay = &facts.replay;
+    if !finalizer::has(replay) {
+        return Ok(facts);
+    }
+    if replay.summary().is_some() {
+        facts.pipeline = resolve::pipeline(replay, context).await?;
+    } else if replay.admission().is_some() {
+        while_running(&mut facts, context).await?;
+    } else if replay.metadata.deletion_timestamp.is_none() && !replay.spec.cancel {
+        // A replay whose facts can't be read must not keep the others waiting.
+        before_start(&mut facts, context).await.inspect_err(|_| context.replays.claims.release(seen))?;
+    }
+    Ok(facts)
+}
+
+async fn before_start(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<(), ReplayError> {
+    let (replays, replay) = (&context.replays, &facts.replay);
+    let stored = replays.all();
+    let all = decoded(&stored);
+    facts.planning = replays.plans.state(&uid(replay));
+    // The turn is read first. If it is ours, the pipeline has the record of the previous replay, and the budget is exact.
+    facts.turn = replays.claims.turn(replay, &all);
+    facts.pipeline = resolve::pipeline(replay, context).await?;
+    let Ok(pipeline) = refusal::usable_pipeline(replay, facts.pipeline.as_ref()) else { return Ok(()) };
+    facts.reserved_budget =
+        pipeline.status.as_ref().map_or(0, |status| line::reserved_budget(replay, &all, status));
+    facts.beyond_grants = resolve::beyond_grants(replay, pipeline, context).await?;
+    match current_plan(replay, pipeline) {
+        None => facts.finished = FinishedReplays::read(context).await?,
+        Some(plan) if !replay.spec.dry_run && approval::state(facts, pipeline, plan).needs_verification() => {
+            facts.unverifiable = resolve::unverifiable(replay, context).await?;
+        }
+        Some(_) => {}
+    }
+    Ok(())
+}
+
+async fn while_running(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<(), ReplayError> {
+    facts.pipeline = resolve::pipeline(&facts.replay, context).await?;
+    if let Some(pipeline) = &facts.pipeline {
+        // Grants that can't be read count as unchanged.
+        facts.beyond_grants =
+            resolve::beyond_grants(&facts.replay, pipeline, context).await.unwrap_or_default();
+    }
+    facts.worker = context.replays.workers.state(&facts.replay).await?;
+    if !facts.worker.is_running() {
+        // The worker may have reported its outcome since the first read.
+        facts.replay = latest(&facts.replay, context).await?;
+    }
+    Ok(())
+}
+
+/// The resource as the API server has it now. The watch's store may lack the operator's last write.
+async fn latest(seen: &DlqReplay, context: &Context) -> Result<DlqReplay, WriteError> {
+    let api: Api<DlqReplay> = Api::namespaced(context.client.clone(), &seen.namespace().unwrap_or_default());
+    let found = written(api.get(&seen.name_any())).await?;
+    if found.metadata.uid == seen.metadata.uid { Ok(found) } else { Err(WriteError::Gone) }
+}

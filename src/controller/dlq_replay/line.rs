@@ -1,0 +1,231 @@
+//! The line of a pipeline's replays: one at a time is planned or moves messages.
+//!
+//! A replay that is admitted has the turn by its status, also after a restart of the operator. Before the watch shows
+//! that status, and while it is planned, it has the turn by a claim in this process.
+
+use std::collections::HashMap;
+use std::sync::{Mutex, PoisonError};
+
+use kube::ResourceExt;
+
+use super::{finalizer, history};
+use crate::api::conditions::ReplayReason;
+use crate::api::{AdmittedBy, DlqReplay, DlqReplayStatus, RetryPipelineStatus};
+
+/// Namespace and name of a pipeline.
+type ReplayedPipeline = (String, String);
+
+/// Whether a replay may use its pipeline now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Turn {
+    /// The replay has claimed the turn.
+    Ours,
+    /// No replay has it.
+    Free,
+    /// Another replay has it, and `ahead` more wait in front of this one.
+    Taken { by: String, ahead: usize },
+}
+
+/// The UID of the replay that has claimed the turn, for each pipeline.
+#[derive(Debug, Default)]
+pub(super) struct TurnClaims(Mutex<HashMap<ReplayedPipeline, Option<String>>>);
+
+impl TurnClaims {
+    /// The turn of a replay among `all` replays.
+    pub(super) fn turn(&self, replay: &DlqReplay, all: &[&DlqReplay]) -> Turn {
+        let claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        turn(replay, claims.get(&pipeline(replay)), all)
+    }
+
+    /// Claims the turn if it is still free.
+    pub(super) fn claim(&self, replay: &DlqReplay, all: &[&DlqReplay]) {
+        let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if turn(replay, claims.get(&pipeline(replay)), all) == Turn::Free {
+            claims.insert(pipeline(replay), replay.uid());
+        }
+    }
+
+    /// Releases the pipeline for the next replay.
+    pub(super) fn release(&self, replay: &DlqReplay) {
+        let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if claims.get(&pipeline(replay)) == Some(&replay.metadata.uid) {
+            claims.remove(&pipeline(replay));
+        }
+    }
+}
+
+fn pipeline(replay: &DlqReplay) -> ReplayedPipeline {
+    (replay.namespace().unwrap_or_default(), replay.spec.pipeline_ref.name.clone())
+}
+
+fn turn(replay: &DlqReplay, claim: Option<&Option<String>>, all: &[&DlqReplay]) -> Turn {
+    let has_turn = |other: &&DlqReplay| match other.admission() {
+        Some(_) => is_unrecorded(other) && !has_released_queue(other),
+        None => claim == Some(&other.metadata.uid),
+    };
+    match others(replay, all).find(has_turn) {
+        Some(other) => {
+            let ahead = waiting(replay, all).filter(|other| place(other) < place(replay)).count();
+            Turn::Taken { by: other.name_any(), ahead }
+        }
+        None if claim == Some(&replay.metadata.uid) => Turn::Ours,
+        None => Turn::Free,
+    }
+}
+
+/// The first other replay of the same pipeline that waits for its turn.
+pub(super) fn next<'a>(replay: &'a DlqReplay, all: &'a [&DlqReplay]) -> Option<&'a DlqReplay> {
+    waiting(replay, all).min_by_key(|other| place(other))
+}
+
+/// Messages that the other replays of a pipeline, which its status doesn't record yet, may still move without
+/// approval.
+pub(super) fn reserved_budget(replay: &DlqReplay, all: &[&DlqReplay], status: &RetryPipelineStatus) -> i64 {
+    let has_record = |other: &DlqReplay| {
+        history::has_run(status, &other.name_any(), &history::spec_hash(&other.spec)).is_some()
+    };
+    let unrecorded = others(replay, all).filter(|other| is_unrecorded(other) && !has_record(other));
+    let unapproved = unrecorded.filter_map(DlqReplay::admission).filter(|one| one.by != AdmittedBy::Approval);
+    unapproved.map(|admission| admission.max_messages.unwrap_or(i64::MAX)).fold(0, i64::saturating_add)
+}
+
+/// The other replays of the same pipeline.
+fn others<'a>(replay: &'a DlqReplay, all: &'a [&DlqReplay]) -> impl Iterator<Item = &'a DlqReplay> {
+    let own = pipeline(replay);
+    all.iter()
+        .copied()
+        .filter(move |other| other.metadata.uid != replay.metadata.uid && pipeline(other) == own)
+}
+
+fn waiting<'a>(replay: &'a DlqReplay, all: &'a [&DlqReplay]) -> impl Iterator<Item = &'a DlqReplay> {
+    others(replay, all).filter(|other| other.phase() == Some(ReplayReason::Scheduled))
+}
+
+/// The sort key of waiting replays. One with a start time may wait for that instead.
+fn place(replay: &DlqReplay) -> impl Ord + use<> {
+    (replay.spec.not_before.is_some(), replay.creation_timestamp(), replay.name_any())
+}
+
+/// Whether the pipeline may lack the record of a replay, and so its messages in the budget.
+fn is_unrecorded(replay: &DlqReplay) -> bool {
+    replay.summary().is_none() || finalizer::has(replay)
+}
+
+/// Whether a replay is paused and reads nothing.
+fn has_released_queue(replay: &DlqReplay) -> bool {
+    let is_paused = |status: &DlqReplayStatus| {
+        status.killed_generation.is_some() || status.progress.as_ref().is_some_and(|last| last.queue_released)
+    };
+    replay.summary().is_none() && replay.status.as_ref().is_some_and(is_paused)
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::jiff::Timestamp;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::api::ReplayProgress;
+    use crate::api::annotations::REPLAY_FINALIZER;
+    use crate::api::conditions::Time;
+
+    fn replay(name: &str, pipeline: &str, status: Value) -> DlqReplay {
+        serde_json::from_value(json!({
+            "apiVersion": "redrive.dev/v1alpha1", "kind": "DlqReplay",
+            "metadata": {"name": name, "namespace": "shop", "uid": name},
+            "spec": {"pipelineRef": {"name": pipeline}, "justification": "the fix is deployed"},
+            "status": status,
+        }))
+        .unwrap()
+    }
+
+    fn new(name: &str) -> DlqReplay {
+        replay(name, "orders", json!({}))
+    }
+
+    fn admitted(by: &str, most: i64) -> Value {
+        json!({"admission": {"by": by, "maxMessages": most, "time": "2026-01-01T00:00:00Z"}})
+    }
+
+    fn taken_by(name: &str) -> Turn {
+        Turn::Taken { by: name.to_owned(), ahead: 0 }
+    }
+
+    #[test]
+    fn a_claim_holds_for_its_pipeline_until_it_is_released() {
+        let claims = TurnClaims::default();
+        let (a, b, c) = (new("a"), new("b"), replay("c", "carts", json!({})));
+        let all = [&a, &b, &c];
+        claims.claim(&a, &all);
+        claims.claim(&b, &all);
+        claims.release(&b);
+        assert_eq!(all.map(|one| claims.turn(one, &all)), [Turn::Ours, taken_by("a"), Turn::Free]);
+        assert_eq!(claims.turn(&b, &[&b]), Turn::Free, "a user has removed the finalizer and the replay");
+        claims.release(&a);
+        assert_eq!(claims.turn(&b, &all), Turn::Free);
+    }
+
+    #[test]
+    fn an_admitted_replay_has_the_turn_until_its_pipeline_records_it() {
+        let (claims, b) = (TurnClaims::default(), new("b"));
+        let mut status = admitted("Budget", 10);
+        assert_eq!(claims.turn(&b, &[&replay("a", "orders", status.clone())]), taken_by("a"));
+        status["summary"] = json!({
+            "result": "Completed", "message": "-", "finished": "2026-01-01T00:00:00Z", "matched": 7, "replayed": 7,
+            "failed": 0, "skipped": 0, "duplicatesPossible": 0,
+        });
+        let mut ended = replay("a", "orders", status);
+        assert_eq!(claims.turn(&b, &[&ended]), Turn::Free);
+        ended.metadata.finalizers = Some(vec![REPLAY_FINALIZER.to_owned()]);
+        assert_eq!(claims.turn(&b, &[&ended]), taken_by("a"));
+        assert_eq!(reserved_budget(&b, &[&ended], &RetryPipelineStatus::default()), 10);
+    }
+
+    #[test]
+    fn a_paused_replay_gives_up_its_turn_and_keeps_its_budget() {
+        let (claims, b) = (TurnClaims::default(), new("b"));
+        claims.claim(&new("a"), &[]);
+        let released = ReplayProgress { queue_released: true, ..ReplayProgress::default() };
+        for (field, value) in [("progress", json!(released)), ("killedGeneration", json!(1))] {
+            let mut status = admitted("Budget", 5);
+            status[field] = value;
+            let paused = replay("a", "orders", status);
+            assert_eq!(claims.turn(&b, &[&paused]), Turn::Free, "{field}");
+            assert_eq!(reserved_budget(&b, &[&paused], &RetryPipelineStatus::default()), 5);
+        }
+    }
+
+    #[test]
+    fn the_oldest_waiting_replay_of_the_pipeline_is_next() {
+        let waiting = |name: &str, pipeline: &str, reason: &str, second: i64| {
+            let condition = json!({
+                "type": "Succeeded", "status": "Unknown", "reason": reason, "message": "",
+                "lastTransitionTime": "2026-01-01T00:00:00Z",
+            });
+            let mut replay = replay(name, pipeline, json!({"conditions": [condition]}));
+            replay.metadata.creation_timestamp = Some(Time(Timestamp::from_second(second).unwrap()));
+            replay
+        };
+        let all = [
+            &replay("running", "orders", admitted("Budget", 5)),
+            &waiting("elsewhere", "carts", "Scheduled", 1),
+            &waiting("unapproved", "orders", "AwaitingApproval", 2),
+            &waiting("younger", "orders", "Scheduled", 4),
+            &waiting("older", "orders", "Scheduled", 3),
+        ];
+        assert_eq!(next(all[0], &all).unwrap().name_any(), "older");
+        assert_eq!(turn(all[4], None, &all), taken_by("running"));
+        assert_eq!(turn(all[3], None, &all), Turn::Taken { by: "running".to_owned(), ahead: 1 });
+    }
+
+    #[test]
+    fn only_unapproved_replays_of_the_same_pipeline_reserve_budget() {
+        let all = [
+            &replay("a", "orders", admitted("Budget", 5)),
+            &replay("c", "orders", admitted("Approval", 500)),
+            &replay("d", "carts", admitted("Budget", 7)),
+            &replay("b", "orders", admitted("Budget", 9)),
+        ];
+        assert_eq!(reserved_budget(&new("b"), &all, &RetryPipelineStatus::default()), 5);
+    }
+}

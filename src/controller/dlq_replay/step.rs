@@ -1,0 +1,63 @@
+//! The steps that a decision can ask for.
+
+use std::ops::ControlFlow;
+use std::time::Duration;
+
+use super::approval::Allowance;
+use super::conditions::ReplayConditionUpdate;
+use crate::api::conditions::ReplayReason;
+use crate::api::{ReplayPlan, ReplayRecord};
+
+/// The next step of a replay.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum ReplayStep {
+    AddFinalizer,
+    /// Claims the pipeline's turn.
+    TakeTurn,
+    /// Plans in the background, and sets the conditions.
+    Plan(ReplayConditionUpdate),
+    SavePlan(Box<ReplayPlan>),
+    /// Sets the conditions and gives up a claim to the turn. Decides again after this time, or on the next change.
+    Wait(ReplayConditionUpdate, Option<Duration>),
+    /// Lets the replay move messages.
+    Admit(Allowance),
+    /// Sets the annotation by which a copy from a backup is recognised.
+    MarkAsRun,
+    /// Starts a worker if there is none, and sets the conditions.
+    RunWorker(ReplayConditionUpdate),
+    /// Takes over an orphaned run, with the new value of `status.operatorKills`.
+    AdoptRun(i64),
+    /// Pauses the replay until its spec changes.
+    PauseUntilEdit(ReplayConditionUpdate),
+    /// Ends that pause.
+    Resume,
+    StopWorker,
+    /// Writes the summary.
+    End(ReplayConditionUpdate),
+    /// Writes the pipeline's record and the hash in the ConfigMap, stops the worker and removes the finalizer.
+    CleanUp {
+        record: Option<ReplayRecord>,
+        has_run: bool,
+    },
+    Delete,
+    /// Writes nothing. Decides again after this time, or on the next change.
+    Idle(Option<Duration>),
+}
+
+/// The step to take now, or a value with which the decision goes on.
+pub(super) type Decision<T = ()> = ControlFlow<ReplayStep, T>;
+
+/// Takes the step if the condition holds, and goes on otherwise.
+pub(super) fn step_if(condition: bool, step: ReplayStep) -> Decision {
+    if condition { ControlFlow::Break(step) } else { ControlFlow::Continue(()) }
+}
+
+/// Ends the replay.
+pub(super) fn end<T>((reason, text): (ReplayReason, impl Into<String>)) -> Decision<T> {
+    ControlFlow::Break(ReplayStep::End(ReplayConditionUpdate::ended(reason, text)))
+}
+
+/// Ends the replay if there is a reason, and goes on otherwise.
+pub(super) fn end_if(refusal: Option<(ReplayReason, impl Into<String>)>) -> Decision {
+    refusal.map_or(ControlFlow::Continue(()), end)
+}

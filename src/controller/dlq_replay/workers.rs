@@ -1,0 +1,52 @@
+//! Where the workers of replays run: in Jobs, or inside the operator.
+
+use kube::ResourceExt;
+
+use crate::api::DlqReplay;
+use crate::replay_worker::in_process::InProcessWorkers;
+use crate::replay_worker::job::{JobError, Jobs};
+use crate::replay_worker::{WorkerInput, WorkerState};
+
+/// The workers of all replays.
+pub(super) enum ReplayWorkers {
+    Jobs(Jobs),
+    InProcess(InProcessWorkers),
+}
+
+impl ReplayWorkers {
+    pub(super) async fn state(&self, replay: &DlqReplay) -> Result<WorkerState, JobError> {
+        match self {
+            Self::Jobs(jobs) => jobs.state(replay).await,
+            Self::InProcess(tasks) => Ok(tasks.state(replay)),
+        }
+    }
+
+    /// Starts a worker if there is none. `ended` stands in for the watch of Jobs.
+    pub(super) async fn ensure(
+        &self,
+        replay: &DlqReplay,
+        input: WorkerInput,
+        ended: impl FnOnce() + Send + 'static,
+    ) -> Result<(), JobError> {
+        match self {
+            Self::Jobs(jobs) => jobs.ensure(replay, &input.endpoint, input.stream.as_ref()).await?,
+            Self::InProcess(tasks) => tasks.ensure(input, ended),
+        }
+        Ok(())
+    }
+
+    /// Stops the worker, if there is one. Returns whether none is left.
+    pub(super) async fn stop(&self, replay: &DlqReplay) -> Result<bool, JobError> {
+        match self {
+            Self::Jobs(jobs) => jobs.stop(replay).await,
+            Self::InProcess(tasks) => Ok(tasks.stop(&replay.uid().unwrap_or_default())),
+        }
+    }
+
+    pub(super) fn in_process(&self) -> Option<&InProcessWorkers> {
+        match self {
+            Self::Jobs(_) => None,
+            Self::InProcess(tasks) => Some(tasks),
+        }
+    }
+}

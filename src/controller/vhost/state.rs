@@ -1,0 +1,36 @@
+//! What a vhost worker has read.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use super::queue_activity::QueueActivity;
+use crate::broker::ObjectNames;
+use crate::controller::broker_events::ChangeFeed;
+use crate::topology::effective::PolicyIndex;
+use crate::topology::observed::{BrokerFacts, Observed};
+use crate::topology::ownership::ExistingPipelines;
+
+/// What a vhost holds.
+#[derive(Clone)]
+pub(crate) struct VhostState {
+    pub(crate) broker: KnownBroker,
+    pub(crate) observed: Observed,
+    pub(crate) policies: PolicyIndex,
+    pub(crate) activity: Arc<QueueActivity>,
+    pub(crate) existing_pipelines: Option<ExistingPipelines>,
+    /// Which users have changed something.
+    pub(crate) changes: Arc<ChangeFeed>,
+    /// The only objects that were read; `None` for all of the vhost.
+    pub(crate) only: Option<ObjectNames>,
+    /// When reading began.
+    pub(super) read: Instant,
+}
+
+/// A broker that has identified itself.
+#[derive(Clone, Debug)]
+pub(crate) struct KnownBroker {
+    pub(crate) facts: BrokerFacts,
+    pub(crate) id: Option<String>,
+    pub(crate) has_statistics: bool,
+    pub(super) read: Instant,
+}

@@ -1,0 +1,313 @@
+//! Pauses a run whose messages return, that is, fail again and are dead letters once more.
+//!
+//! The circuit breaker sees only how many messages arrive in the replayed queue. If these are too many, the run pauses
+//! and counts the messages that carry its headers. If those are too many, it waits, and tests with a few messages
+//! (canary).
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use super::event::{CommandNumber, EngineCommand, ReturnCount};
+use super::outbox::Outbox;
+use super::pass::Pass;
+use crate::replay::breaker::{CircuitBreaker, DepthCheck, are_too_many, exceeds, returned};
+use crate::replay::run::{RunFence, RunGuard};
+
+/// The maximum time to wait for test messages to return.
+const MAX_WATCH: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum GuardState {
+    /// Messages move normally.
+    Open,
+    /// Arrivals suggest failures. `request` is the count of returned messages, and its time.
+    Counting {
+        arrivals: SuspectArrivals,
+        request: Option<(CommandNumber, Duration)>,
+    },
+    /// The run waits for the next test.
+    Waiting {
+        until: Duration,
+        why: String,
+    },
+    /// So many more test messages are to be published.
+    Testing {
+        unsent: u32,
+    },
+    Watching(WatchedTest),
+}
+
+/// A test whose messages have moved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct WatchedTest {
+    until: Duration,
+    /// Arrivals that a count has shown to be other dead letters.
+    others: u64,
+    /// Test messages that a count has found.
+    returned: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum SuspectArrivals {
+    DuringSample(u64),
+    DuringTest(u64, WatchedTest),
+}
+
+/// What the guard requires of a run that holds no messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum GuardDemand {
+    /// Begin the next pass.
+    Move,
+    /// Keep the lock for a count.
+    Count,
+    /// Keep the lock, and check the depth of the queue.
+    Watch,
+    Wait,
+}
+
+/// The consequence of a count.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum CountVerdict {
+    /// The arrivals were other dead letters: the run continues at its previous rate.
+    FalseAlarm,
+    /// The last test has failed.
+    Stop(String),
+}
+
+#[derive(Debug)]
+pub(super) struct ReturnGuard {
+    state: GuardState,
+    breaker: CircuitBreaker,
+    /// Tests that failed in a row.
+    failed_tests: u32,
+    /// Returned messages at the last count.
+    returned: u64,
+    /// For the counts within the last sample: the moved messages, and the newly returned ones.
+    recent_counts: VecDeque<(u64, u64)>,
+    /// The moved messages and the time before which no count begins. Otherwise a steady flow of other dead letters
+    /// would leave the run no time to move.
+    next_count: (u64, Duration),
+}
+
+impl ReturnGuard {
+    pub(super) fn new() -> Self {
+        Self {
+            state: GuardState::Open,
+            breaker: CircuitBreaker::new(0.0),
+            failed_tests: 0,
+            returned: 0,
+            recent_counts: VecDeque::new(),
+            next_count: (0, Duration::ZERO),
+        }
+    }
+
+    /// Sets the usual rate of dead letters, from two counts before any message has moved.
+    pub(super) fn set_usual_arrivals(&mut self, planned: RunFence, fence: RunFence) {
+        let (arrived, millis) =
+            (fence.count.saturating_sub(planned.count), fence.time.saturating_sub(planned.time));
+        if millis > 0 {
+            self.breaker = CircuitBreaker::new(arrived as f64 * 1_000.0 / millis as f64);
+        }
+    }
+
+    /// Why the guard pauses the run.
+    pub(super) fn pause(&self) -> Option<&str> {
+        match &self.state {
+            GuardState::Counting { .. } => Some("the replay counts the messages that came back"),
+            GuardState::Waiting { why, .. } => Some(why),
+            _ => None,
+        }
+    }
+
+    pub(super) fn is_testing(&self) -> bool {
+        matches!(self.state, GuardState::Testing { .. } | GuardState::Watching(_))
+    }
+
+    pub(super) fn is_test_sent(&self) -> bool {
+        self.state == GuardState::Testing { unsent: 0 }
+    }
+
+    /// Whether the driver is scanning the queue for the guard.
+    pub(super) fn is_scanning(&self) -> bool {
+        matches!(self.state, GuardState::Counting { request: Some(_), .. })
+    }
+
+    pub(super) fn begin_pass(&mut self, moved: u64, now: Duration) {
+        self.breaker.begin_pass(moved, now);
+    }
+
+    pub(super) fn on_publish(&mut self) {
+        if let GuardState::Testing { unsent } = &mut self.state {
+            *unsent -= 1;
+        }
+    }
+
+    /// Evaluates a check while messages move, and returns whether the run must pause for a count.
+    pub(super) fn trips(&mut self, check: DepthCheck, guard: &RunGuard, now: Duration) -> bool {
+        self.breaker.record_check(check);
+        let (moved, time) = self.next_count;
+        // No more messages can have returned than have moved.
+        let is_due = check.moved >= moved.max(guard.min_returns.into()) && now >= time;
+        if self.state == GuardState::Open
+            && is_due
+            && let Some(arrivals) = self.breaker.trips(guard)
+        {
+            self.state =
+                GuardState::Counting { arrivals: SuspectArrivals::DuringSample(arrivals), request: None };
+            return true;
+        }
+        false
+    }
+
+    /// Begins to watch a test whose messages have all moved.
+    pub(super) fn end_pass(&mut self, guard: &RunGuard, now: Duration) {
+        if self.is_test_sent() {
+            let until = now + guard.canary.after.min(MAX_WATCH);
+            self.state = GuardState::Watching(WatchedTest { until, others: 0, returned: 0 });
+        }
+    }
+
+    /// Repeats a test that can't be evaluated, because the run has lost its connection or released its lock.
+    pub(super) fn interrupt_test(&mut self, now: Duration) {
+        if self.is_testing() {
+            self.repeat_test(now);
+        }
+    }
+
+    fn repeat_test(&mut self, now: Duration) {
+        let why = "the test with a few messages (canary) was interrupted, and is repeated".to_owned();
+        self.state = GuardState::Waiting { until: now, why };
+    }
+
+    /// Takes the next step while the run holds no messages.
+    pub(super) fn advance(&mut self, guard: &RunGuard, outbox: &mut Outbox, now: Duration) -> GuardDemand {
+        match &mut self.state {
+            GuardState::Open | GuardState::Testing { .. } => {}
+            GuardState::Counting { request, .. } => {
+                request.get_or_insert_with(|| (outbox.request(EngineCommand::CountReturns), now));
+                return GuardDemand::Count;
+            }
+            GuardState::Waiting { until, .. } => {
+                if !outbox.is_due(*until, now) {
+                    return GuardDemand::Wait;
+                }
+                self.state = GuardState::Testing { unsent: guard.canary.messages.max(1) };
+            }
+            GuardState::Watching(test) => {
+                if !outbox.is_due(test.until, now) {
+                    return GuardDemand::Watch;
+                }
+                (self.state, self.failed_tests) = (GuardState::Open, 0);
+                self.breaker.forget();
+                self.recent_counts.clear();
+            }
+        }
+        GuardDemand::Move
+    }
+
+    /// Evaluates a check while a test is watched, by the arrivals since its pass began.
+    pub(super) fn watch(&mut self, check: DepthCheck, pass: &Pass, guard: &RunGuard, now: Duration) {
+        let GuardState::Watching(test) = self.state else { return };
+        let arrived = check.ready.saturating_sub(check.expected);
+        let unusual = returned(arrived, self.breaker.usual(), now.saturating_sub(pass.began));
+        let suspect = unusual.saturating_sub(test.others);
+        if fails_test(suspect, pass, guard) {
+            self.state =
+                GuardState::Counting { arrivals: SuspectArrivals::DuringTest(suspect, test), request: None };
+        }
+    }
+
+    pub(super) fn on_counted(
+        &mut self,
+        (number, count): (CommandNumber, ReturnCount),
+        moved: u64,
+        pass: &Pass,
+        guard: &RunGuard,
+        now: Duration,
+    ) -> Option<CountVerdict> {
+        let GuardState::Counting { arrivals, request: Some((requested, since)) } = self.state else {
+            return None;
+        };
+        if requested != number {
+            return None;
+        }
+        let new = match count {
+            ReturnCount::Returned(total) => {
+                let new = total.saturating_sub(self.returned);
+                self.returned += new;
+                new
+            }
+            ReturnCount::TooMany | ReturnCount::Lost => u64::MAX,
+        };
+        match arrivals {
+            // The same arrivals trip the breaker again over the next connection.
+            SuspectArrivals::DuringSample(_) if count == ReturnCount::Lost => self.state = GuardState::Open,
+            SuspectArrivals::DuringTest(..) if count == ReturnCount::Lost => self.repeat_test(now),
+            SuspectArrivals::DuringSample(arrived) => {
+                return self.evaluate_sample(new.min(arrived), moved, guard, now.saturating_sub(since), now);
+            }
+            SuspectArrivals::DuringTest(arrived, test) => {
+                let returned = arrived.min(test.returned.saturating_add(new));
+                if fails_test(returned, pass, guard) {
+                    return self.on_test_failed(returned, pass, guard, now);
+                }
+                let others = test.others + arrived - returned;
+                self.state = GuardState::Watching(WatchedTest { others, returned, ..test });
+            }
+        }
+        None
+    }
+
+    fn evaluate_sample(
+        &mut self,
+        new: u64,
+        moved: u64,
+        guard: &RunGuard,
+        took: Duration,
+        now: Duration,
+    ) -> Option<CountVerdict> {
+        let RunGuard { sample, stop_on_return_percent: percent, .. } = *guard;
+        self.recent_counts.push_back((moved, new));
+        self.recent_counts.retain(|(at, _)| at + u64::from(sample) > moved);
+        let returned = self.recent_counts.iter().map(|(_, new)| new).sum();
+        if are_too_many(returned, guard) {
+            let why = format!("{returned} of the last {sample} messages came back, the limit is {percent} %");
+            (self.state, self.failed_tests) =
+                (GuardState::Waiting { until: now + guard.canary.after, why }, 0);
+            return None;
+        }
+        self.state = GuardState::Open;
+        self.breaker.forget();
+        // The run moves for at least as long as it has counted.
+        let messages = if new == 0 { sample } else { guard.min_returns };
+        self.next_count = (moved + u64::from(messages), now + took);
+        Some(CountVerdict::FalseAlarm)
+    }
+
+    fn on_test_failed(
+        &mut self,
+        returned: u64,
+        pass: &Pass,
+        guard: &RunGuard,
+        now: Duration,
+    ) -> Option<CountVerdict> {
+        self.failed_tests += 1;
+        let why = format!("{returned} of {} test messages came back", pass.counts.acked);
+        if self.failed_tests < guard.canary.tries {
+            self.state = GuardState::Waiting { until: now + guard.canary.after, why };
+            return None;
+        }
+        self.state = GuardState::Open;
+        let tests = match self.failed_tests {
+            1 => "1 test".to_owned(),
+            failed => format!("{failed} tests"),
+        };
+        Some(CountVerdict::Stop(format!(
+            "{why}, after {tests}: repair the consumers, then create a new replay"
+        )))
+    }
+}
+
+fn fails_test(returned: u64, pass: &Pass, guard: &RunGuard) -> bool {
+    returned > 0 && exceeds(returned, guard.stop_on_return_percent, pass.counts.acked)
+}

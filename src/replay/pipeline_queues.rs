@@ -1,0 +1,52 @@
+//! The queues of the pipeline for which a message is read. Dead letters and headers may belong to another one.
+
+use super::message::{HeaderValue, Message};
+use super::origin;
+use super::rewrite::header;
+use crate::topology::names::replaced_queue;
+use crate::topology::pipeline::Pipeline;
+
+/// The prefix of all headers that a replay writes.
+pub const OWN_HEADERS: &str = "x-redrive-";
+
+/// The queues in which a message of the pipeline can be dead-lettered.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PipelineQueues {
+    /// The work queue. Without one, every message counts as the pipeline's.
+    pub work_queue: Option<String>,
+    /// The retry queues, without the suffixes of generations and shards.
+    pub retry_queues: Vec<String>,
+}
+
+impl PipelineQueues {
+    /// The queues of a pipeline.
+    #[must_use]
+    pub fn of(pipeline: &Pipeline) -> Self {
+        let retry_queues = pipeline.tiers.iter().map(|tier| tier.name.clone()).collect();
+        Self { work_queue: Some(pipeline.spec.source.queue.clone()), retry_queues }
+    }
+
+    pub(super) fn is_work_queue(&self, queue: &str) -> bool {
+        self.work_queue.as_deref().is_some_and(|own| own == queue || Some(own) == replaced_queue(queue))
+    }
+
+    pub(super) fn is_retry_queue(&self, queue: &str) -> bool {
+        let mut suffixes = self.retry_queues.iter().filter_map(|name| queue.strip_prefix(name.as_str()));
+        suffixes.any(|suffix| suffix.is_empty() || suffix.starts_with('.'))
+    }
+
+    pub(super) fn contains(&self, queue: &str) -> bool {
+        self.work_queue.is_none() || self.is_work_queue(queue) || self.is_retry_queue(queue)
+    }
+
+    /// Removes the headers that a replay of another pipeline has written. Consumers copy them to follow-up messages.
+    pub fn remove_foreign_headers(&self, message: &mut Message) {
+        let Some(headers) = &mut message.properties.headers else { return };
+        // Released versions did not write the work queue.
+        let writer =
+            [header::WORK_QUEUE, origin::header::QUEUE].into_iter().find_map(|name| headers.get(name));
+        if writer.and_then(HeaderValue::as_text).is_some_and(|queue| !self.contains(queue)) {
+            headers.retain(|name, _| !name.starts_with(OWN_HEADERS));
+        }
+    }
+}

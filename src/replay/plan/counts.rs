@@ -1,0 +1,109 @@
+//! Counts what a replay would do with each message of the queue, in bounded memory.
+
+use std::collections::{BTreeMap, HashSet};
+
+use crate::replay::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
+use crate::replay::id::short_id;
+use crate::replay::message::Message;
+use crate::replay::run::{KeptReason, MessageDecision, RunFence};
+use crate::replay::size;
+use crate::replay::statistics::{MessageHistogram, MessageStatistics};
+
+/// The replay ids that are remembered to count equal ones; 8 bytes each.
+const MAX_IDS: usize = 1_000_000;
+
+/// The result of a plan's scan.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SelectionCounts {
+    /// Messages read.
+    pub examined: u64,
+    /// Selected messages.
+    pub matching: u64,
+    /// Their size, with headers.
+    pub matching_bytes: u64,
+    /// Selected messages that would go to the queue for messages replayed too often.
+    pub over_limit: u64,
+    /// Messages that would stay in the queue, by reason.
+    pub left: BTreeMap<KeptReason, u64>,
+    /// Messages that are not selected because a filter can't be applied to them.
+    pub unjudged: UnjudgedMessages,
+    /// Selected messages whose replay id another one has as well; a lower bound beyond a million messages.
+    pub colliding: u64,
+    /// Selected messages with a time to live of their own.
+    pub expiring: u64,
+    /// Selected messages that expect a reply on a closed channel.
+    pub stale_replies: u64,
+    /// The largest frame of headers, in bytes.
+    pub largest_headers: usize,
+    /// Statistics of the selected messages.
+    pub histogram: MessageHistogram,
+}
+
+impl SelectionCounts {
+    /// Selected messages that would stay in the queue.
+    #[must_use]
+    pub fn left_behind(&self) -> u64 {
+        self.left.iter().filter(|(why, _)| why.is_selected()).map(|(_, count)| count).sum()
+    }
+}
+
+/// Classifies messages one by one, and keeps none.
+pub struct SelectionCounter {
+    classifier: ReplayClassifier,
+    run: String,
+    fence: RunFence,
+    counts: SelectionCounts,
+    ids: HashSet<u64>,
+    statistics: MessageStatistics,
+}
+
+impl SelectionCounter {
+    /// `headers` are those whose values may be shown.
+    #[must_use]
+    pub fn new(classifier: ReplayClassifier, run: &str, fence: RunFence, headers: &[String]) -> Self {
+        let statistics = MessageStatistics::new(classifier.queues().clone(), headers, fence.time);
+        let (counts, ids) = Default::default();
+        Self { classifier, run: run.to_owned(), fence, counts, ids, statistics }
+    }
+
+    /// Counts a message.
+    pub fn add(&mut self, mut message: Message) {
+        self.classifier.prepare(&mut message);
+        let (values, id) = (self.statistics.values(&message), short_id(&self.run, &message));
+        let properties = &message.properties;
+        let (headers, body) = (size::header_frame(properties), message.body.len());
+        let expires = properties.expiration.is_some();
+        let is_stale =
+            properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
+        let counts = &mut self.counts;
+        counts.examined += 1;
+        match self.classifier.classify(message, self.fence) {
+            MessageDecision::Publish { over_limit, .. } => counts.over_limit += u64::from(over_limit),
+            MessageDecision::Discard => {}
+            MessageDecision::Leave(why) => {
+                *counts.left.entry(why).or_default() += 1;
+                if !why.is_selected() {
+                    return;
+                }
+            }
+        }
+        counts.matching += 1;
+        counts.matching_bytes += (headers + body) as u64;
+        counts.expiring += u64::from(expires);
+        counts.stale_replies += u64::from(is_stale);
+        counts.largest_headers = counts.largest_headers.max(headers);
+        if self.ids.contains(&id) {
+            counts.colliding += 1;
+        } else if self.ids.len() < MAX_IDS {
+            self.ids.insert(id);
+        }
+        self.statistics.add(values);
+    }
+
+    /// The counts so far.
+    #[must_use]
+    pub fn counts(&self) -> SelectionCounts {
+        let unjudged = self.classifier.unjudged().clone();
+        SelectionCounts { unjudged, histogram: self.statistics.histogram(), ..self.counts.clone() }
+    }
+}

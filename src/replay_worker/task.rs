@@ -1,0 +1,164 @@
+//! Converts a replay and its pipeline to one run of the engine.
+
+use std::collections::BTreeSet;
+
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::controls::in_force;
+use super::input::WorkerInput;
+use super::plan::{build_classifier, check_again, run};
+use crate::api::{DlqReplay, QueueRole, ReplayRun, RetryPipeline};
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::returns::ReturnSearch;
+use crate::broker::replay::{self, Assignment, Journal, ReplayControls, ReplayedQueue, RunReport};
+use crate::broker::{BrokerError, Management, ObjectNames};
+use crate::replay::outcome::{Checkpoint, ReplayOutcome, RunEnd};
+use crate::replay::run::{ReadResources, ReplayTarget, RunFence};
+
+/// One run, ready to be driven.
+#[derive(Clone)]
+pub(super) struct ReplayTask {
+    pub(super) from: ReplayedQueue,
+    run: ReplayRun,
+    checkpoint: Option<Checkpoint>,
+    planned: Option<RunFence>,
+    /// The queues that the target reached when the plan was made.
+    routes: Vec<String>,
+    /// The queues in which moved messages wait for their consumers, including retry queues.
+    draining: BTreeSet<String>,
+    frame_max: u32,
+    sets_consumer_timeout: bool,
+}
+
+impl ReplayTask {
+    /// The queues in which moved messages can be dead letters again.
+    pub(super) fn failure_queues(&self) -> impl Iterator<Item = ReplayedQueue> {
+        let queues = self.run.failure_queues.iter().filter(|queue| !self.draining.contains(*queue));
+        queues.map(|queue| ReplayedQueue { queue: queue.clone(), ..self.from.clone() })
+    }
+
+    pub(super) fn return_search(&self) -> ReturnSearch {
+        ReturnSearch { request: self.run.rewriting.request.clone(), scan_limit: self.run.limits.scan }
+    }
+
+    /// The ready and unacknowledged messages of the target and its retry queues. `None` if the broker does not report
+    /// them.
+    pub(super) async fn target_depth(&self, management: &Management) -> Option<u64> {
+        let names = ObjectNames { queues: self.draining.clone(), ..ObjectNames::default() };
+        let observed = management.read_objects(&self.from.vhost, &names).await.ok()?;
+        observed.queues.values().map(|queue| u64::try_from(queue.totals.messages?).ok()).sum()
+    }
+
+    /// The one queue that messages reach, where it is known.
+    pub(super) fn target_queue(&self) -> Option<String> {
+        match (&self.run.target, self.routes.as_slice()) {
+            (ReplayTarget::Queue(name), _) | (_, [name]) => Some(name.clone()),
+            _ => None,
+        }
+    }
+
+    /// Where messages go that were replayed too often.
+    pub(super) fn replay_limit_queue(&self) -> Option<String> {
+        self.run.rewriting.replay_limit_queue.clone()
+    }
+}
+
+/// The run that a replay and its pipeline describe, or all that is wrong with them.
+pub(super) fn new_task(
+    replay: &DlqReplay,
+    pipeline: &RetryPipeline,
+    work: &WorkerInput,
+    checkpoint: Option<Checkpoint>,
+) -> Result<ReplayTask, String> {
+    let mut replay = replay.clone();
+    let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
+    replay.spec = in_force(&replay.spec, &policy);
+    let mut run = run(&replay, pipeline).map_err(|problems| problems.join("; "))?;
+    let status = replay.status.clone().unwrap_or_default();
+    run.limits.messages = replay.message_limit().map(|most| most.max(0).unsigned_abs());
+    run.limits.unselected = replay.unselected().unsigned_abs();
+    let plan = status.plan.as_ref();
+    let mean_size = plan.and_then(|plan| plan.matching_bytes?.checked_div(plan.matching)).unwrap_or_default();
+    run.limits.resources =
+        ReadResources { mean_size: mean_size.unsigned_abs(), ..ReadResources::with_memory(work.memory) };
+    let planned = plan.map(|plan| RunFence {
+        count: plan.in_source.max(0).unsigned_abs(),
+        time: plan.made.0.as_millisecond().max(0).unsigned_abs(),
+    });
+    let routes = plan.map(|plan| plan.routes.clone()).unwrap_or_default();
+    let (endpoint, guard) = (work.endpoint.clone(), work.guard.clone());
+    let from =
+        ReplayedQueue { endpoint, guard, vhost: pipeline.spec.vhost().to_owned(), queue: run.from.clone() };
+    let draining = draining_queues(&run, &routes, pipeline);
+    Ok(ReplayTask {
+        from,
+        run,
+        checkpoint,
+        planned,
+        routes,
+        draining,
+        frame_max: 0,
+        sets_consumer_timeout: false,
+    })
+}
+
+fn draining_queues(run: &ReplayRun, routes: &[String], pipeline: &RetryPipeline) -> BTreeSet<String> {
+    let work_queue = &pipeline.spec.source.queue.name;
+    let mut queues: BTreeSet<String> = routes.iter().cloned().collect();
+    if queues.contains(work_queue) || matches!(run.target, ReplayTarget::Origin { .. }) {
+        let listed = pipeline.status.iter().flat_map(|status| &status.queues);
+        let retry_queues = listed.filter(|queue| queue.role == QueueRole::Retry).map(|queue| &queue.name);
+        queues.extend(retry_queues.chain([work_queue]).cloned());
+    }
+    queues
+}
+
+impl ReplayTask {
+    /// Repeats the preflight checks, and returns what forbids the start. A run that has started continues.
+    ///
+    /// # Errors
+    /// Every error of a connection.
+    pub(super) async fn check(&mut self, management: &Management) -> Result<Option<String>, ScanError> {
+        let checked = check_again(&self.run, &self.routes, management, &self.from).await?;
+        self.frame_max = checked.frame_max;
+        self.sets_consumer_timeout = checked.sets_consumer_timeout;
+        self.run.limits.resources.channels = checked.channels;
+        self.run.limits.consumer_timeout = checked.consumer_timeout;
+        self.run.replay_exchange = checked.replay_exchange;
+        Ok(checked.danger.filter(|_| self.checkpoint.is_none()))
+    }
+}
+
+/// Drives a run.
+///
+/// # Errors
+/// As [`replay::run`].
+pub(super) async fn drive(
+    task: ReplayTask,
+    controls: watch::Receiver<ReplayControls>,
+    reports: watch::Sender<RunReport>,
+    journal: impl Journal,
+    stop: CancellationToken,
+) -> Result<RunEnd, BrokerError> {
+    let classifier = match build_classifier(&task.run, task.frame_max) {
+        Ok(classifier) => classifier,
+        Err(why) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
+    };
+    let watched = task.target_queue();
+    let ReplayTask { from, run, checkpoint, planned, sets_consumer_timeout, .. } = task;
+    let request = run.rewriting.request;
+    let assignment = Assignment {
+        from,
+        target: run.target,
+        replay_exchange: run.replay_exchange,
+        classifier,
+        limits: run.limits,
+        checkpoint,
+        planned,
+        watched,
+        sets_consumer_timeout,
+        request,
+    };
+    replay::run(assignment, controls, reports, journal, stop).await
+}

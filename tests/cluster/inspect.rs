@@ -76,6 +76,12 @@ async fn dead_letters_are_shown_and_stay_in_their_order() {
     let report: Value = serde_json::from_str(&out).unwrap();
     assert_eq!((&report["queue"], &report["messages"]), (&json!("orders.queue.dlq"), &json!(5)), "{report}");
     assert_eq!(report["oldest"][0]["id"], "m-0", "{report}");
+    let released: Value = serde_json::from_str(include_str!("../released/edcfc26/inspect.json")).unwrap();
+    for part in ["", "/counts/0", "/counts/0/values/0"] {
+        for field in released.pointer(part).unwrap().as_object().unwrap().keys() {
+            assert!(report.pointer(&format!("{part}/{field}")).is_some(), "{part}/{field} in {report}");
+        }
+    }
 
     let (code, _, err) = inspect(&world, &["--show-bodies"], &[]).await;
     assert_eq!(code, 1);

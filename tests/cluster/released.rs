@@ -19,6 +19,22 @@ fn stored(commit: &str, version: &str, file: &str) -> String {
     std::fs::read_to_string(folder.join(format!("rabbitmq-{version}")).join(file)).unwrap()
 }
 
+/// The export of edcfc26 from RabbitMQ 4.3 lacks the internal exchanges that its bindings name. Other exports have them.
+fn with_internal_exchanges(mut definitions: Value) -> Value {
+    for (commit, version) in [("edcfc26", "40"), ("b669898", "43")] {
+        let other: Value = serde_json::from_str(&stored(commit, version, "definitions.json")).unwrap();
+        for exchange in other["exchanges"].as_array().unwrap() {
+            let has = |list: &str, key: &str| {
+                definitions[list].as_array().unwrap().iter().any(|one| one[key] == exchange["name"])
+            };
+            if (has("bindings", "source") || has("bindings", "destination")) && !has("exchanges", "name") {
+                definitions["exchanges"].as_array_mut().unwrap().push(exchange.clone());
+            }
+        }
+    }
+    definitions
+}
+
 #[derive(Deserialize)]
 struct List {
     items: Vec<Value>,
@@ -57,7 +73,7 @@ async fn pipelines_of_a_release_are_taken_over_as_they_are(
         definitions = definitions.replace(before, &pipeline.uid().unwrap());
         created.insert(name, item["status"].take());
     }
-    let definitions: Value = serde_json::from_str(&definitions).unwrap();
+    let definitions = with_internal_exchanges(serde_json::from_str(&definitions).unwrap());
     let marker =
         definitions["bindings"].as_array().unwrap().iter().find(|one| one["source"] == "redrive.owner");
     let cluster = marker.unwrap()["arguments"]["cluster"].as_str().unwrap().to_owned();

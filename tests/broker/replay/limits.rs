@@ -8,6 +8,7 @@ use crate::replay::asked::{Asked, numbered, put, take_all};
 use crate::replay::lab::{self, DLQ, Setting, Start, WORK, nothing_held, queues};
 use crate::support::Version::{self, V40, V43};
 use crate::support::{Vhost, encode, in_vhost};
+use redrive::replay::outcome::RunEnd;
 
 /// Far above every other body in these tests, which share the broker.
 const LOWERED: usize = 1 << 20;
@@ -90,25 +91,18 @@ async fn loses_its_target(vhost: Vhost, internal: bool, refusal: &str) {
         vhost.bind("shop", WORK, "", []).await;
     }
     worker.controls.send_modify(|controls| controls.pause = None);
-    if internal {
-        let names_it =
-            |activity: &Activity| matches!(activity, Activity::Paused(why) if why.contains(refusal));
-        worker.shows("the refusal", |report| names_it(&report.activity)).await;
-        worker.controls.send_modify(|controls| controls.pause = Some("suspended".to_owned()));
-        worker.shows("a pause", |report| report.activity == Activity::Paused("suspended".to_owned())).await;
-        assert_eq!(vhost.raw("DELETE", &path, None).await.0, 204);
-        vhost.exchange("shop", "fanout", []).await;
-        vhost.bind("shop", WORK, "", []).await;
-        worker.controls.send_modify(|controls| controls.pause = None);
-    }
-    match worker.finishes().await {
-        (ReplayOutcome::Completed, counts) if internal => assert_eq!(counts.replayed, 300),
-        (ReplayOutcome::Failed(why), counts) if !internal => {
-            assert!(why.contains(refusal) && why.contains("with a new replay"), "{why}");
-            assert!(counts.duplicates_possible <= 50, "one window: {counts:?}");
+    let why = match tokio::time::timeout(crate::support::PATIENCE, &mut worker.task).await.unwrap().unwrap() {
+        // The replay worker reads its credentials again, and starts another run.
+        Err(error) if internal && error.can_pass() => error.to_string(),
+        Ok(RunEnd::Finished(ReplayOutcome::Failed(why)))
+            if !internal && why.contains("with a new replay") =>
+        {
+            why
         }
         other => panic!("{other:?}"),
-    }
+    };
+    assert!(why.contains(refusal), "{why}");
+    assert!(worker.counts().duplicates_possible <= 50, "one window: {:?}", worker.counts());
     let moved = lab::empty(&vhost, WORK).await;
     nothing_held(&vhost, DLQ, 300 - u32::try_from(moved.len()).unwrap()).await;
     // What was held comes back with its connection, and stands where the broker puts it.
@@ -125,7 +119,7 @@ async fn an_exchange_that_goes_ends_the_run_and_the_rest_stays(#[values(V43, V40
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn an_exchange_that_refuses_publishes_is_named_and_waited_for(#[values(V43, V40)] version: Version) {
+async fn a_refused_publish_is_an_error_that_can_pass(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-internal", |vhost| loses_its_target(vhost, true, "internal exchange 'shop'"))
         .await;
 }

@@ -1287,6 +1287,10 @@ spec:
                       format: date-time
                       maxLength: 64
                       type: string
+                    from:
+                      description: A hash of its spec.from, unless that is the dead-letter queue.
+                      maxLength: 8
+                      type: string
                     moved:
                       description: How many messages it moved, including uncounted ones.
                       format: int64

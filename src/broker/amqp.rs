@@ -117,7 +117,7 @@ pub(super) async fn connect_with(
     );
     match timeout(REQUEST_TIMEOUT, open).await {
         Ok(Ok(connection)) => Ok(connection),
-        Ok(Err(error)) => Err(sort(endpoint, vhost, "connect", error)),
+        Ok(Err(error)) => Err(classify_error(endpoint, vhost, "connect", error)),
         Err(_) => Err(late(endpoint)),
     }
 }
@@ -240,9 +240,12 @@ async fn declared_over(
             Ok(Some(declared))
         }
         Ok(Err(error)) if reply(&error).is_some_and(|(code, _)| code == code::NOT_FOUND) => Ok(None),
-        Ok(Err(error)) => {
-            Err(with_passive_advice(sort(endpoint, vhost, &format!("count queue {queue:?}"), error)))
-        }
+        Ok(Err(error)) => Err(with_passive_advice(classify_error(
+            endpoint,
+            vhost,
+            &format!("count queue {queue:?}"),
+            error,
+        ))),
         Err(_) => Err(late(endpoint)),
     }
 }
@@ -320,7 +323,12 @@ pub(super) fn is_unreadable(error: &lapin::Error) -> bool {
 }
 
 /// Sorts lapin's errors into the same classes as those of HTTP.
-pub(super) fn sort(endpoint: &Endpoint, vhost: &str, verb: &str, error: lapin::Error) -> BrokerError {
+pub(super) fn classify_error(
+    endpoint: &Endpoint,
+    vhost: &str,
+    verb: &str,
+    error: lapin::Error,
+) -> BrokerError {
     let address = endpoint.amqp.to_string();
     let username = endpoint.credentials.username.clone();
     let action = format!("{verb} in vhost {vhost:?}");

@@ -19,7 +19,7 @@ use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{Channel, Connection, Consumer};
 use tokio::time::timeout;
 
-use super::amqp::{self, code, late, reply, sort};
+use super::amqp::{self, classify_error, code, late, reply};
 use super::connection::Endpoint;
 use super::error::BrokerError;
 use super::guard::AddressGuard;
@@ -204,7 +204,9 @@ impl EventConsumer {
     fn delivered(&self, next: Option<lapin::Result<Delivery>>) -> Result<Delivery, EventsError> {
         match next {
             Some(Ok(delivery)) => Ok(delivery),
-            Some(Err(error)) => Err(sort(&self.endpoint, &self.vhost, "consume events", error).into()),
+            Some(Err(error)) => {
+                Err(classify_error(&self.endpoint, &self.vhost, "consume events", error).into())
+            }
             // The queue was deleted, or the node that it was on has stopped.
             None => Err(EventsError::Broker(BrokerError::Unreachable {
                 address: self.endpoint.amqp.to_string(),
@@ -229,7 +231,7 @@ async fn answered<T>(
         Ok(Err(error)) => match reply(&error) {
             Some((code::NOT_FOUND, _)) => Err(EventsError::NoExchange { vhost: vhost.to_owned() }),
             Some((code::ACCESS_REFUSED, _)) => Err(forbidden(endpoint, vhost)),
-            _ => Err(sort(endpoint, vhost, "consume events", error).into()),
+            _ => Err(classify_error(endpoint, vhost, "consume events", error).into()),
         },
         Err(_) => Err(late(endpoint).into()),
     }

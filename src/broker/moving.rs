@@ -110,7 +110,7 @@ pub async fn move_all(
             BrokerError::Unreadable { action: format!("move from queue {from:?} in vhost {vhost:?}") }.into()
         }
         MoveFault::Client(error) => {
-            amqp::sort(endpoint, vhost, &format!("move from queue {from:?}"), error).into()
+            amqp::classify_error(endpoint, vhost, &format!("move from queue {from:?}"), error).into()
         }
         MoveFault::Lost => lost(endpoint).into(),
         MoveFault::Stalled => amqp::late(endpoint).into(),

@@ -68,8 +68,9 @@ impl TopologyClient {
             }
         };
         let answer = timeout(REQUEST_TIMEOUT, deletion).await.map_err(|_| amqp::late(&self.endpoint))?;
-        answer
-            .map_err(|error| amqp::sort(&self.endpoint, &self.vhost, &format!("delete {object}"), error))?;
+        answer.map_err(|error| {
+            amqp::classify_error(&self.endpoint, &self.vhost, &format!("delete {object}"), error)
+        })?;
         self.idle().push(channel);
         Ok(())
     }

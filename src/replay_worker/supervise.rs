@@ -23,7 +23,7 @@ pub(super) struct ReplaySupervision {
 }
 
 impl ReplaySupervision {
-    /// Starts with the objects that were read. Fails if they already order the run to end.
+    /// Starts with the objects that were read. Fails if they already require the run to end.
     pub(super) fn start(
         client: &Client,
         replay: &Arc<DlqReplay>,
@@ -59,7 +59,7 @@ impl ReplaySupervision {
         Ok(Self { controls, ended, requested_end, _tasks: tasks })
     }
 
-    /// Why the run was ordered to end, if it was.
+    /// Why the run has to end, if it has.
     pub(super) fn requested_end(&self) -> Option<RequestedEnd> {
         self.requested_end.get().cloned()
     }

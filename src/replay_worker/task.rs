@@ -83,7 +83,7 @@ pub(super) fn new_task(
     run.limits.resources =
         ReadResources { mean_size: mean_size.unsigned_abs(), ..ReadResources::with_memory(work.memory) };
     let planned = plan.map(|plan| RunFence {
-        count: plan.in_source.max(0).unsigned_abs(),
+        count: plan.in_queue.max(0).unsigned_abs(),
         time: plan.made.0.as_millisecond().max(0).unsigned_abs(),
     });
     let routes = plan.map(|plan| plan.routes.clone()).unwrap_or_default();

@@ -270,6 +270,9 @@ impl Worker<'_> {
             if self.is_over_within(RETRY_DELAY, stop).await {
                 return Ok(self.early_end());
             }
+            if self.is_past_deadline() {
+                return Ok(WorkResult::Ended(outcome_of(ReplayOutcome::DeadlineExceeded, None, self.replay)));
+            }
         }
         if self.progress.checkpoint_so_far().is_none() {
             let depth = task.target_depth(management).await.and_then(|depth| i64::try_from(depth).ok());

@@ -19,7 +19,7 @@ async fn a_dry_run_ends_with_its_plan_and_moves_nothing() {
     let replay = world.until_phase("r", "Completed").await;
     let status = replay.status.clone().unwrap();
     let plan = status.plan.expect("a plan");
-    assert_eq!((plan.in_source, plan.matching, plan.route_count), (5, 5, 1));
+    assert_eq!((plan.in_queue, plan.matching, plan.route_count), (5, 5, 1));
     assert_eq!(plan.routes, [SOURCE]);
     assert!(status.admission.is_none() && status.progress.is_none());
     assert_eq!(verdict_of(&replay, "Succeeded"), "True Completed");

@@ -111,7 +111,7 @@ async fn the_dry_run_tells_what_died_since_yesterday_and_moves_nothing() {
     let replay = world.until_phase(&names[0], "Completed").await;
     let status = replay.status.unwrap();
     let plan = status.plan.unwrap();
-    assert_eq!((plan.in_source, plan.matching, plan.routes), (6, 5, texts(&[SOURCE])));
+    assert_eq!((plan.in_queue, plan.matching, plan.routes), (6, 5, texts(&[SOURCE])));
     assert!(status.progress.is_none(), "nothing has moved");
     world.until_messages(&[(DLQ, 6), (SOURCE, 0)]).await;
     assert_eq!(exported(&world).await, before, "in their order");

@@ -324,6 +324,6 @@ fn counts_ages_and_histogram_are_no_part_of_a_plans_hash() {
     let fuller = QueueFacts { ready: Some(9_999), ..queue("orders.dlq") };
     let first = plan(&facts(), Some(&few));
     let second = plan(&PreflightFacts { from_queue: Some(fuller), ..facts() }, Some(&many));
-    assert_ne!((first.in_source, &first.summary), (second.in_source, &second.summary));
+    assert_ne!((first.in_queue, &first.summary), (second.in_queue, &second.summary));
     assert_eq!(first.hash, second.hash);
 }

@@ -44,7 +44,7 @@ impl DlqReplay {
     #[must_use]
     pub fn unselected(&self) -> i64 {
         let plan = self.status.as_ref().and_then(|status| status.plan.as_ref());
-        plan.map_or(0, |plan| (plan.in_source - plan.matching).max(0))
+        plan.map_or(0, |plan| (plan.in_queue - plan.matching).max(0))
     }
 
     /// Selected messages that are still in the queue if it ends with this result; `None` if it never began to read.

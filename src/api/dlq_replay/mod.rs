@@ -179,6 +179,14 @@ impl DlqReplaySpec {
         self.from.clone().unwrap_or(ReplayFrom::DeadLetter {})
     }
 
+    /// What the pipeline's records show of the queue to read from.
+    pub fn queue_hash(&self) -> Option<String> {
+        use sha2::{Digest, Sha256};
+        let from = self.from.as_ref().filter(|from| !matches!(from, ReplayFrom::DeadLetter {}))?;
+        let digest = Sha256::digest(serde_json::to_vec(from).ok()?);
+        Some(digest[..4].iter().map(|byte| format!("{byte:02x}")).collect())
+    }
+
     /// Where messages move to.
     pub fn to(&self) -> ReplayTo {
         self.to.clone().unwrap_or(ReplayTo::WorkQueue {})

@@ -25,7 +25,7 @@ impl From<PlannedReplay> for ReplayPlan {
             hash: plan.hash,
             settings_hash: None,
             made: now(),
-            in_source: count(plan.in_source),
+            in_queue: count(plan.in_queue),
             matching: count(summary.matching),
             matching_bytes: Some(count(summary.matching_bytes)),
             route_count: i64::try_from(plan.routes.len()).unwrap_or(i64::MAX),

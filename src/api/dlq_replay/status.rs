@@ -110,7 +110,8 @@ pub struct ReplayPlan {
     #[schemars(schema_with = "schema::moment")]
     pub made: Time,
     /// Messages in the queue it reads from.
-    pub in_source: i64,
+    #[serde(rename = "inSource")]
+    pub in_queue: i64,
     /// Messages that match the selection.
     pub matching: i64,
     /// Their size in bytes, with headers.

@@ -353,6 +353,10 @@ pub struct ReplayRecord {
     pub finished: Time,
     /// How many messages it moved, including uncounted ones.
     pub moved: i64,
+    /// A hash of its spec.from, unless that is the dead-letter queue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 8))]
+    pub from: Option<String>,
     /// Whether another user approved it.
     #[serde(default, skip_serializing_if = "is_false")]
     pub approved: bool,

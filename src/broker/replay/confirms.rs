@@ -1,14 +1,12 @@
-//! Which publish was confirmed, returned or refused, without believing the client's pairing.
+//! Determines for each publish whether it was confirmed, unroutable or refused.
 //!
-//! A broker answers an unroutable mandatory publish with a return, and then confirms it. The
-//! client keeps returns in a row and hands the first of them to whatever confirm comes next,
-//! so a confirm may carry another message's return, and the returned message's own confirm
-//! may look clean. Three facts make it sound again:
-//! - a return comes before its own confirm, so it was handed out by then, or still waits;
-//! - a confirm without a return was made while none waited: whatever returns there had been
-//!   before were handed out before, and waking up in the order of confirms we have seen them;
-//! - a confirm that carries another's return proves nothing about its own message, until one
-//!   without a return, or the last one under way, shows that none waits.
+//! The broker answers an unroutable mandatory publish with `basic.return`, and then confirms it. lapin queues these
+//! frames and attaches the first to whichever confirm comes next. So a confirm may carry the `basic.return` of another
+//! message, and the confirm of an unroutable message may carry none. Three facts give the right result:
+//! - a `basic.return` precedes its own confirm: by then it is attached to a confirm, or still queued;
+//! - a confirm without one shows that none is queued;
+//! - a confirm with that of another message proves nothing about its own, until a confirm without one, or the last
+//!   confirm in flight, has arrived.
 
 use std::collections::{HashMap, VecDeque};
 use std::future::Future;
@@ -45,7 +43,7 @@ pub(super) struct ReceivedConfirm {
 #[derive(Debug)]
 struct PendingPublish {
     id: String,
-    returned: bool,
+    is_unroutable: bool,
 }
 
 /// Publishes whose result is open, by number, and the rules above.
@@ -58,13 +56,13 @@ pub(super) struct PendingPublishes {
 
 impl PendingPublishes {
     pub(super) fn add(&mut self, number: u64, id: String) {
-        self.pending.insert(number, PendingPublish { id, returned: false });
+        self.pending.insert(number, PendingPublish { id, is_unroutable: false });
     }
 
     /// Handles all confirms received so far, in order of arrival.
     pub(super) fn handle_confirms(&mut self, came: Vec<ReceivedConfirm>) -> Vec<(u64, PublishResult)> {
         for id in came.iter().filter_map(|came| came.carries.as_deref()) {
-            self.mark_returned(id);
+            self.mark_unroutable(id);
         }
         let none_waits = came.iter().any(|came| came.carries.is_none());
         let mut results = Vec::with_capacity(came.len());
@@ -100,7 +98,7 @@ impl PendingPublishes {
         results: &mut Vec<(u64, PublishResult)>,
     ) -> bool {
         let Some(pending) = self.pending.get(&number) else { return true };
-        let result = if pending.returned { Some(PublishResult::Unroutable) } else { clean };
+        let result = if pending.is_unroutable { Some(PublishResult::Unroutable) } else { clean };
         if let Some(result) = result {
             self.pending.remove(&number);
             results.push((number, result));
@@ -109,10 +107,10 @@ impl PendingPublishes {
     }
 
     /// Two messages of one id are the same in everything that counts: either may be meant.
-    fn mark_returned(&mut self, id: &str) {
-        let mut same = self.pending.values_mut().filter(|pending| !pending.returned && pending.id == id);
+    fn mark_unroutable(&mut self, id: &str) {
+        let mut same = self.pending.values_mut().filter(|pending| !pending.is_unroutable && pending.id == id);
         if let Some(pending) = same.next() {
-            pending.returned = true;
+            pending.is_unroutable = true;
         }
     }
 }
@@ -202,7 +200,7 @@ impl Confirms {
     }
 }
 
-/// The replay id of a returned message.
+/// The replay id in a `basic.return`.
 pub(super) fn id_of(message: &BasicReturnMessage) -> Option<String> {
     let headers = convert::properties(&message.delivery.properties);
     headers.header(REPLAY_ID).and_then(HeaderValue::as_text).map(str::to_owned)
@@ -237,9 +235,9 @@ mod tests {
     }
 
     #[test]
-    fn a_confirm_with_a_foreign_return_may_be_of_a_returned_message() {
+    fn a_confirm_with_the_id_of_another_message_may_be_of_an_unroutable_one() {
         let mut results = results(&[(1, "a"), (2, "b")]);
-        // Both were returned; the confirm of "b" came first and took the return of "a".
+        // Both are unroutable; the confirm of "b" came first, with the id of "a".
         assert_eq!(results.handle_confirms(vec![came(2, Some("a"))]), []);
         let mut settled = results.handle_confirms(vec![came(1, Some("b"))]);
         settled.sort_unstable_by_key(|(number, _)| *number);
@@ -247,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_one_under_way_settles_what_is_unsure() {
+    fn the_last_confirm_in_flight_decides_all_open_results() {
         let mut results = results(&[(1, "a"), (2, "b")]);
         let settled = results.handle_confirms(vec![came(1, Some("b")), came(2, Some("x"))]);
         assert!(

@@ -282,7 +282,7 @@ impl<R: Journal> Driver<R> {
                 }
             }
             EngineCommand::CheckQueues(number) => self.check_queues(number),
-            EngineCommand::CountReturns(number) => self.count_returns(number),
+            EngineCommand::CountReturns { number, since } => self.count_returns(number, since),
             EngineCommand::Unlock => {
                 self.session.iter().for_each(|session| self.parts.opening.unlock(session))
             }
@@ -378,7 +378,7 @@ impl<R: Journal> Driver<R> {
         self.tasks.push(save.boxed());
     }
 
-    fn count_returns(&mut self, number: CommandNumber) {
+    fn count_returns(&mut self, number: CommandNumber, since: std::time::Duration) {
         let stop = self.scan.insert(CancellationToken::new()).clone();
         let (session, connection) =
             self.session.as_ref().map(|session| (session.number, session.reading())).unzip();
@@ -388,7 +388,9 @@ impl<R: Journal> Driver<R> {
         let count = async move {
             released.await;
             let scanner = Scanner::over(&from, connection?).await.ok()?;
-            returns.count(&scanner, fence?, &stop).await.ok()?
+            let mut fence = fence?;
+            fence.time = fence.time.max(u64::try_from(since.as_millis()).ok()?);
+            returns.count(&scanner, fence, &stop).await.ok()?
         };
         // No session has the number 0.
         self.tasks

@@ -52,7 +52,7 @@ pub async fn acquire(
         Ok(Ok(false)) => Err(BrokerError::InUse {
             action: format!("read the queue {queue:?}: another replay, plan or inspection reads it"),
         }),
-        Ok(Err(error)) => Err(amqp::sort(endpoint, vhost, &format!("lock queue {queue:?}"), error)),
+        Ok(Err(error)) => Err(amqp::classify_error(endpoint, vhost, &format!("lock queue {queue:?}"), error)),
         Err(_) => Err(amqp::late(endpoint)),
     }
 }

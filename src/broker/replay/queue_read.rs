@@ -309,7 +309,13 @@ impl QueueRead<'_> {
                 let action = format!("read queue {:?} in vhost {:?}", self.queue, self.vhost);
                 BrokerError::Unreadable { action }.into()
             }
-            _ => amqp::sort(self.endpoint, self.vhost, &format!("read queue {:?}", self.queue), error).into(),
+            _ => amqp::classify_error(
+                self.endpoint,
+                self.vhost,
+                &format!("read queue {:?}", self.queue),
+                error,
+            )
+            .into(),
         }
     }
 }

@@ -28,7 +28,9 @@ impl ReplayedQueue {
         call: impl Future<Output = lapin::Result<T>>,
     ) -> Result<T, BrokerError> {
         match timeout(REQUEST_TIMEOUT, call).await {
-            Ok(answer) => answer.map_err(|error| amqp::sort(&self.endpoint, &self.vhost, action, error)),
+            Ok(answer) => {
+                answer.map_err(|error| amqp::classify_error(&self.endpoint, &self.vhost, action, error))
+            }
             Err(_) => Err(amqp::late(&self.endpoint)),
         }
     }

@@ -158,9 +158,12 @@ fn publisher_lost(error: &lapin::Error, settings: &SessionSettings) -> SessionSi
             exchange.give_up();
             SessionSignal::Lost
         }
-        (Some((ACCESS_REFUSED, _)), _) => {
-            SessionSignal::Refused(amqp::sort(endpoint, vhost, "publish to the target", error.clone()))
-        }
+        (Some((ACCESS_REFUSED, _)), _) => SessionSignal::Refused(amqp::classify_error(
+            endpoint,
+            vhost,
+            "publish to the target",
+            error.clone(),
+        )),
         (Some((NOT_FOUND, reason)), _) => SessionSignal::Failed(format!(
             "the broker refuses publishes to the target ({reason}): correct that, then move the remaining messages with a new replay"
         )),

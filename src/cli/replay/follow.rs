@@ -21,7 +21,7 @@ use crate::cli::output::OutputFormat;
 use crate::cli::print;
 
 /// The shortest time between two lines that only show progress.
-const APART: Duration = Duration::from_secs(10);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cli) enum Until {
@@ -188,7 +188,9 @@ impl ProgressLines {
         }
         let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
         let Some(progress) = progress.map(|progress| text::progress(replay, progress)) else { return lines };
-        if progress != self.progress && self.last.is_none_or(|last| now.saturating_sub(last) >= APART) {
+        if progress != self.progress
+            && self.last.is_none_or(|last| now.saturating_sub(last) >= PROGRESS_INTERVAL)
+        {
             lines.push(progress.clone());
             self.progress = progress;
             self.last = Some(now);

@@ -74,7 +74,7 @@ pub(in crate::cli) fn most(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
 pub fn plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     let mut out = head(replay);
     out.push('\n');
-    row(&mut out, "In the queue", &number(plan.in_source));
+    row(&mut out, "In the queue", &number(plan.in_queue));
     let most = most(replay, plan);
     let limited =
         if most < plan.matching { format!(", of which {} move", number(most)) } else { String::new() };

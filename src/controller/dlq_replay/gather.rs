@@ -45,7 +45,7 @@ async fn before_start(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<
     facts.reserved_budget =
         pipeline.status.as_ref().map_or(0, |status| line::reserved_budget(replay, &all, status));
     facts.beyond_grants = resolve::beyond_grants(replay, pipeline, context).await?;
-    match current_plan(replay, pipeline) {
+    match current_plan(facts, pipeline) {
         None => facts.finished = FinishedReplays::read(context).await?,
         Some(plan) if !replay.spec.dry_run && approval::state(facts, pipeline, plan).needs_verification() => {
             facts.unverifiable = resolve::unverifiable(replay, context).await?;

@@ -104,6 +104,7 @@ pub(super) fn record(object: &DlqReplay) -> Option<ReplayRecord> {
             .replayed
             .saturating_add(quarantined)
             .saturating_add(summary.uncounted.unwrap_or_default()),
+        from: object.spec.queue_hash(),
         approved: is_approved.unwrap_or(false),
     })
 }
@@ -201,6 +202,7 @@ mod tests {
             result: ReplayReason::Completed,
             finished: now(),
             moved: 7,
+            from: None,
             approved: false,
         }
     }

@@ -10,7 +10,7 @@ use kube::ResourceExt;
 
 use super::{finalizer, history};
 use crate::api::conditions::ReplayReason;
-use crate::api::{AdmittedBy, DlqReplay, DlqReplayStatus, RetryPipelineStatus};
+use crate::api::{AdmittedBy, DlqReplay, DlqReplayStatus, ReplayTo, RetryPipelineStatus};
 
 /// Namespace and name of a pipeline.
 type ReplayedPipeline = (String, String);
@@ -111,12 +111,15 @@ fn is_unrecorded(replay: &DlqReplay) -> bool {
     replay.summary().is_none() || finalizer::has(replay)
 }
 
-/// Whether a replay is paused and reads nothing.
+/// Whether a replay is paused and reads nothing. One that deletes messages keeps its turn: newer messages could take the
+/// place of those that another replay moves.
 fn has_released_queue(replay: &DlqReplay) -> bool {
     let is_paused = |status: &DlqReplayStatus| {
         status.killed_generation.is_some() || status.progress.as_ref().is_some_and(|last| last.queue_released)
     };
-    replay.summary().is_none() && replay.status.as_ref().is_some_and(is_paused)
+    replay.summary().is_none()
+        && !matches!(replay.spec.to(), ReplayTo::Discard {})
+        && replay.status.as_ref().is_some_and(is_paused)
 }
 
 #[cfg(test)]
@@ -189,9 +192,11 @@ mod tests {
         for (field, value) in [("progress", json!(released)), ("killedGeneration", json!(1))] {
             let mut status = admitted("Budget", 5);
             status[field] = value;
-            let paused = replay("a", "orders", status);
+            let mut paused = replay("a", "orders", status);
             assert_eq!(claims.turn(&b, &[&paused]), Turn::Free, "{field}");
             assert_eq!(reserved_budget(&b, &[&paused], &RetryPipelineStatus::default()), 5);
+            paused.spec.to = Some(ReplayTo::Discard {});
+            assert_eq!(claims.turn(&b, &[&paused]), taken_by("a"));
         }
     }
 

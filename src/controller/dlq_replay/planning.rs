@@ -5,6 +5,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures::FutureExt;
+use k8s_openapi::jiff::SignedDuration;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
@@ -14,6 +15,9 @@ use crate::replay_worker::plan::PlanFailure;
 
 /// Plans that may be made at the same time.
 const CONCURRENCY: u32 = 2;
+
+/// Failures with a longer interval do not count as one series.
+const FAILURE_MEMORY: SignedDuration = SignedDuration::from_mins(1);
 
 /// The state of a plan that is not in the status yet.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -77,6 +81,8 @@ impl Plans {
         let (planning, stop) =
             by_uid.entry(uid.clone()).or_insert_with(|| (Planning::default(), self.shutdown.child_token()));
         planning.is_running = true;
+        // The replay has waited for something else since its last attempt.
+        planning.failed.take_if(|failed| now().0.duration_since(failed.last.0) > FAILURE_MEMORY);
         let (plans, stop) = (self.clone(), stop.clone());
         let attempt = AssertUnwindSafe(make(stop.clone())).catch_unwind();
         tokio::spawn(async move {

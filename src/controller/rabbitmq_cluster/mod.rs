@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_during_the_first_reading_is_news() {
+    fn a_change_during_the_first_read_invalidates_it() {
         let (mut memory, key) = asked(None);
         memory.clusters.clear();
         let before = memory.begin(&key);

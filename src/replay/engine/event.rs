@@ -185,7 +185,12 @@ pub enum EngineCommand {
     /// Count the ready messages of the replayed queue and of the target.
     CheckQueues(CommandNumber),
     /// Scan the replayed queue for messages of this run that have failed again.
-    CountReturns(CommandNumber),
+    CountReturns {
+        /// The number of the answer.
+        number: CommandNumber,
+        /// Only messages that have moved from this time on count.
+        since: Duration,
+    },
     /// Release the lock, so that others can read the queue. The connections stay open.
     Unlock,
     /// Close both connections immediately.

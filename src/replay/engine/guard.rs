@@ -82,6 +82,9 @@ pub(super) struct ReturnGuard {
     failed_tests: u32,
     /// Returned messages at the last count.
     returned: u64,
+    /// Only messages that moved from this time on are counted. Earlier ones may have been taken by other replays while
+    /// the run waited for a test.
+    count_since: Duration,
     /// For the counts within the last sample: the moved messages, and the newly returned ones.
     recent_counts: VecDeque<(u64, u64)>,
     /// The moved messages and the time before which no count begins. Otherwise a steady flow of other dead letters
@@ -96,6 +99,7 @@ impl ReturnGuard {
             breaker: CircuitBreaker::new(0.0),
             failed_tests: 0,
             returned: 0,
+            count_since: Duration::ZERO,
             recent_counts: VecDeque::new(),
             next_count: (0, Duration::ZERO),
         }
@@ -174,6 +178,11 @@ impl ReturnGuard {
         }
     }
 
+    fn wait_for_test(&mut self, why: String, guard: &RunGuard, now: Duration) {
+        self.state = GuardState::Waiting { until: now + guard.canary.after, why };
+        (self.count_since, self.returned) = (now, 0);
+    }
+
     fn repeat_test(&mut self, now: Duration) {
         let why = "the test with a few messages (canary) was interrupted, and is repeated".to_owned();
         self.state = GuardState::Waiting { until: now, why };
@@ -181,10 +190,13 @@ impl ReturnGuard {
 
     /// Takes the next step while the run holds no messages.
     pub(super) fn advance(&mut self, guard: &RunGuard, outbox: &mut Outbox, now: Duration) -> GuardDemand {
+        let since = self.count_since;
         match &mut self.state {
             GuardState::Open | GuardState::Testing { .. } => {}
             GuardState::Counting { request, .. } => {
-                request.get_or_insert_with(|| (outbox.request(EngineCommand::CountReturns), now));
+                request.get_or_insert_with(|| {
+                    (outbox.request(|number| EngineCommand::CountReturns { number, since }), now)
+                });
                 return GuardDemand::Count;
             }
             GuardState::Waiting { until, .. } => {
@@ -233,9 +245,7 @@ impl ReturnGuard {
         }
         let new = match count {
             ReturnCount::Returned(total) => {
-                let new = total.saturating_sub(self.returned);
-                self.returned += new;
-                new
+                total.saturating_sub(std::mem::replace(&mut self.returned, total))
             }
             ReturnCount::TooMany | ReturnCount::Lost => u64::MAX,
         };
@@ -272,8 +282,8 @@ impl ReturnGuard {
         let returned = self.recent_counts.iter().map(|(_, new)| new).sum();
         if are_too_many(returned, guard) {
             let why = format!("{returned} of the last {sample} messages came back, the limit is {percent} %");
-            (self.state, self.failed_tests) =
-                (GuardState::Waiting { until: now + guard.canary.after, why }, 0);
+            self.failed_tests = 0;
+            self.wait_for_test(why, guard, now);
             return None;
         }
         self.state = GuardState::Open;
@@ -294,7 +304,7 @@ impl ReturnGuard {
         self.failed_tests += 1;
         let why = format!("{returned} of {} test messages came back", pass.counts.acked);
         if self.failed_tests < guard.canary.tries {
-            self.state = GuardState::Waiting { until: now + guard.canary.after, why };
+            self.wait_for_test(why, guard, now);
             return None;
         }
         self.state = GuardState::Open;

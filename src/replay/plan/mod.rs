@@ -21,7 +21,7 @@ use preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlannedReplay {
     /// Messages ready in the replayed queue when it was read.
-    pub in_source: u64,
+    pub in_queue: u64,
     /// What the read showed; `None` where a finding forbids reading.
     pub summary: Option<SelectionCounts>,
     /// The queues that the target reaches.
@@ -55,14 +55,14 @@ impl PlannedReplay {
     pub fn new(request: &PlanInput<'_>, facts: &PreflightFacts, summary: Option<SelectionCounts>) -> Self {
         let findings = preflight::findings(facts, &request.asked, request.guard, summary.as_ref());
         let routes = facts.target.routes();
-        let in_source = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
+        let in_queue = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
         let moving = summary.as_ref().map(|summary| {
             let left: u64 = summary.left_behind();
             let most = request.limit.unwrap_or(u64::MAX);
             (summary.matching - left).min(most)
         });
         Self {
-            in_source,
+            in_queue,
             expected: moving.map(|messages| duration::expected(messages, request.pace)),
             hash: hash::hash(request.spec, request.pace, request.guard, &routes, &findings),
             summary,

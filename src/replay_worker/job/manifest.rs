@@ -149,15 +149,15 @@ fn volume(directory: &str, secret: &str) -> Value {
         "projected": {
             "defaultMode": 0o440,
             "sources": [
-                source(directory, secret, &["uri", "amqpUri", "username", "password"], false),
-                source(directory, secret, &["ca.crt"], true),
-                source(directory, secret, &["tls.crt", "tls.key"], true),
+                secret_projection(directory, secret, &["uri", "amqpUri", "username", "password"], false),
+                secret_projection(directory, secret, &["ca.crt"], true),
+                secret_projection(directory, secret, &["tls.crt", "tls.key"], true),
             ],
         },
     })
 }
 
-fn source(directory: &str, secret: &str, files: &[&str], optional: bool) -> Value {
+fn secret_projection(directory: &str, secret: &str, files: &[&str], optional: bool) -> Value {
     let items: Vec<Value> =
         files.iter().map(|file| json!({"key": key_of(directory, file), "path": file})).collect();
     json!({"secret": {"name": secret, "items": items, "optional": optional}})

@@ -72,7 +72,7 @@ pub(super) fn at_end(
             if is_complete {
                 after_shrinking(replay, pipeline, progress)
             } else {
-                after_pause(pipeline, progress)
+                after_pause(replay, pipeline, progress)
             }
         })
         .unwrap_or_else(|| outcome_of(ended, None, replay));
@@ -82,10 +82,11 @@ pub(super) fn at_end(
     reached
 }
 
-/// Messages that other replays of the pipeline have moved since a time.
-fn moved_by_others(pipeline: &RetryPipeline, since: &Time) -> i64 {
+/// Messages that other replays of the pipeline have moved out of the same queue since a time.
+fn moved_by_others(replay: &DlqReplay, pipeline: &RetryPipeline, since: &Time) -> i64 {
     let records = pipeline.status.iter().flat_map(|status| &status.replays);
-    records.filter(|record| record.finished > *since).map(|record| record.moved).sum()
+    let from = replay.spec.queue_hash();
+    records.filter(|record| record.finished > *since && record.from == from).map(|record| record.moved).sum()
 }
 
 fn completed_by_others(progress: &ReplayProgress) -> ProgressOutcome {
@@ -95,8 +96,13 @@ fn completed_by_others(progress: &ReplayProgress) -> ProgressOutcome {
 }
 
 /// Messages that other replays have moved during a pause have not disappeared.
-fn after_pause(pipeline: &RetryPipeline, progress: &mut ReplayProgress) -> Option<ProgressOutcome> {
-    let disappeared = progress.disappeared? - moved_by_others(pipeline, &progress.fence.as_ref()?.time);
+fn after_pause(
+    replay: &DlqReplay,
+    pipeline: &RetryPipeline,
+    progress: &mut ReplayProgress,
+) -> Option<ProgressOutcome> {
+    let disappeared =
+        progress.disappeared? - moved_by_others(replay, pipeline, &progress.fence.as_ref()?.time);
     progress.disappeared = (disappeared > 0).then_some(disappeared);
     // A message whose confirm has timed out is still in the queue, and counts only as a possible duplicate.
     let may_have_stayed = progress.failed + progress.skipped + progress.duplicates_possible > 0;
@@ -112,11 +118,11 @@ fn after_shrinking(
 ) -> Option<ProgressOutcome> {
     let plan = replay.status.as_ref()?.plan.as_ref()?;
     let expected = plan.matching.min(replay.message_limit().unwrap_or(i64::MAX));
-    let missing = (expected - progress.gone()).min(plan.in_source - progress.fence.as_ref()?.count);
+    let missing = (expected - progress.gone()).min(plan.in_queue - progress.fence.as_ref()?.count);
     if missing <= 0 {
         return None;
     }
-    let by_others = moved_by_others(pipeline, &plan.made);
+    let by_others = moved_by_others(replay, pipeline, &plan.made);
     if by_others >= missing {
         return Some(completed_by_others(progress));
     }
@@ -139,7 +145,7 @@ fn after_crash(ended: &ReplayOutcome, counts: &Counts, limit: Option<i64>) -> Op
         _ => return None,
     };
     let moved = i64::try_from(counts.replayed + counts.quarantined).unwrap_or(i64::MAX);
-    let doubt = if counts.uncounted > 0 {
+    let caveat = if counts.uncounted > 0 {
         format!(
             "{} more left the queue while a worker was interrupted, and only the audit records show whether it \
              moved them",
@@ -149,7 +155,7 @@ fn after_crash(ended: &ReplayOutcome, counts: &Counts, limit: Option<i64>) -> Op
         let limit = limit.filter(|limit| counts.duplicates_possible > 0 && moved < *limit)?;
         format!("messages that an interrupted worker may have moved count against the limit of {limit}")
     };
-    Some(outcome(reason, &format!("{failures}{} messages were moved; {doubt}", counts.replayed)))
+    Some(outcome(reason, &format!("{failures}{} messages were moved; {caveat}", counts.replayed)))
 }
 
 #[cfg(test)]

@@ -85,25 +85,27 @@ impl Worker<'_> {
     ) -> Option<(Duration, Option<String>)> {
         self.report_waiting(format!("waiting {} for messages that come back", span(at_least)));
         let before = self.progress.update(|progress| progress.target_depth_before);
-        let mut drain = before.map(|before| TargetDrain::new(before.unsigned_abs()));
+        let mut drain = TargetDrain::new(before.unwrap_or_default().unsigned_abs());
         let (began, mut delay, mut waited) = (Instant::now(), at_least, Duration::ZERO);
         loop {
             if self.is_over_within(delay, stop).await {
                 return None;
             }
             waited += delay;
-            let Some((drain, depth)) = drain.as_mut().zip(task.target_depth(management).await) else {
+            let depth = task.target_depth(management).await;
+            // The target has no depth, or its broker never reports one.
+            if depth.is_none() && before.is_none() {
                 return Some((waited, None));
-            };
-            match drain.update(depth, began.elapsed()) {
+            }
+            match drain.update(depth.unwrap_or(u64::MAX), began.elapsed()) {
                 DrainState::Drained => return Some((waited, None)),
                 DrainState::Draining if !self.is_past_deadline() => {}
                 DrainState::Draining | DrainState::Stalled => {
-                    let why = format!(
-                        "{depth} messages are still in the target or its retry queues after {}",
-                        span(waited)
+                    let why = depth.map_or_else(
+                        || "the depth of the target can't be read".to_owned(),
+                        |depth| format!("{depth} messages are still in the target or its retry queues"),
                     );
-                    return Some((waited, Some(why)));
+                    return Some((waited, Some(format!("{why} after {}", span(waited)))));
                 }
             }
             self.report_waiting("waiting until the consumers have finished them".to_owned());
@@ -112,7 +114,12 @@ impl Worker<'_> {
     }
 
     fn report_waiting(&self, text: String) {
+        let pause = self.supervision.controls.borrow().pause.clone();
+        if let Some(why) = pause {
+            return self.pause(&why);
+        }
         self.progress.update(|progress| {
+            progress.queue_released = false;
             progress.state = Some(ProgressState::Running);
             progress.message = Some(shortened(format!("all messages have moved; {text}")));
             (progress.rate, progress.eta) = (None, None);

@@ -71,14 +71,14 @@ async fn next_pod(world: &World, component: &str, but: Option<&str>) -> String {
 }
 
 /// How many messages the work queue holds.
-async fn in_source(world: &World) -> usize {
+async fn in_queue(world: &World) -> usize {
     Wire::open(world).await.ready(SOURCE).await
 }
 
 /// Begins a slow replay of new dead letters, and waits until it has moved some; says how many were
 /// moved before it.
 async fn begin_replay(world: &World, name: &str) -> usize {
-    let before = in_source(world).await;
+    let before = in_queue(world).await;
     world.broker.fill(&world.vhost, DLQ, MESSAGES).await;
     let mut spec = slowly();
     if !kubectl::knows_mutating_policies() {
@@ -100,7 +100,7 @@ async fn end_replay(world: &World, name: &str, before: usize) -> i64 {
     let ended = world.until_phase(name, "Completed").await;
     let summary = ended.status.unwrap().summary.unwrap();
     let doubled = usize::try_from(summary.duplicates_possible).unwrap();
-    let moved = in_source(world).await - before;
+    let moved = in_queue(world).await - before;
     assert!((MESSAGES..=MESSAGES + doubled).contains(&moved), "{moved}, of which {doubled} may be doubled");
     world.until_messages(&[(DLQ, 0)]).await;
     summary.duplicates_possible

@@ -110,7 +110,7 @@ async fn real_dead_letters_are_counted_by_reason_origin_and_allowed_header(
         let plan = plan(&v, Criteria::default()).await;
         let summary = plan.summary.as_ref().unwrap();
         let bucket = |value: &str, count| ValueCount { value: value.to_owned(), count };
-        assert_eq!((plan.in_source, summary.examined, summary.matching), (4, 4, 4));
+        assert_eq!((plan.in_queue, summary.examined, summary.matching), (4, 4, 4));
         assert_eq!(summary.histogram.reasons.values, [bucket("rejected", 3)]);
         let origins =
             [bucket("shop: orders.created", 2), bucket("shop: orders.paid", 1), bucket("unknown origin", 1)];

@@ -1,6 +1,7 @@
 //! A broker small enough to be believed: a replayed queue, a target, and whatever is between.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
 
 use redrive::replay::engine::{
     CommandNumber, EngineCommand, EngineEvent, MessageAction, ReturnCount, Tag, TargetQueueState,
@@ -47,8 +48,8 @@ pub(crate) struct Broker {
     pub(crate) ended: Option<RunEnd>,
     pub(crate) most_flying: u64,
     pub(crate) later: u32,
-    /// How many of those that died later had been moved before.
-    pub(crate) failed_again: u64,
+    /// When those of them were moved that have failed again.
+    pub(crate) failed_again: Vec<Duration>,
     opened: bool,
     /// Whether a connection was lost: how much came back then, the next worker can't know.
     lost: bool,
@@ -84,7 +85,7 @@ impl Broker {
             ended: None,
             most_flying: 0,
             later: 0,
-            failed_again: 0,
+            failed_again: Vec::new(),
             opened: false,
             lost: false,
             disordered: false,
@@ -138,6 +139,11 @@ impl Broker {
         self.later += 1;
     }
 
+    fn count_returns(&mut self, number: CommandNumber, since: Duration) {
+        let count = self.failed_again.iter().filter(|moved| **moved >= since).count();
+        self.answers.push_back(EngineEvent::ReturnsCounted(number, ReturnCount::Returned(count as u64)));
+    }
+
     /// Does what the engine says, and checks what must hold at that moment.
     pub(crate) fn obey(&mut self, commands: Vec<EngineCommand>) {
         for command in commands {
@@ -179,12 +185,7 @@ impl Broker {
                     let target = Some(TargetQueueState { ready: 0, consumers: 1 });
                     self.answers.push_back(EngineEvent::QueuesChecked { number, ready, target });
                 }
-                EngineCommand::CountReturns(command) => {
-                    self.answers.push_back(EngineEvent::ReturnsCounted(
-                        command,
-                        ReturnCount::Returned(self.failed_again),
-                    ));
-                }
+                EngineCommand::CountReturns { number, since } => self.count_returns(number, since),
                 EngineCommand::Unlock => {
                     assert!(self.unacked.is_empty(), "unlocked with messages unacknowledged")
                 }

@@ -26,16 +26,40 @@ fn run_while_messages_die(own: u32, others: u32) -> Run {
         (20, SAMPLE, 10);
     let mut run = Run::new(MESSAGES, ALL, controls, unlimited(None));
     while run.broker.ended.is_none() && pause(&run).is_none() {
-        run.wait(Duration::from_millis(5));
-        for step in [Step::Answer, Step::Keep, Step::Record, Step::Deliver(5), Step::Confirm(0)] {
-            run.take(step);
-        }
-        while run.broker.later < run.broker.published() * (own + others) {
-            (0..own + others).for_each(|_| run.broker.another_dies());
-            run.broker.failed_again += u64::from(own);
-        }
+        advance(&mut run, Duration::from_millis(5), own, others);
     }
     run
+}
+
+fn advance(run: &mut Run, time: Duration, own: u32, others: u32) {
+    let moved_at = run.now;
+    run.wait(time);
+    for step in [Step::Answer, Step::Keep, Step::Record, Step::Deliver(5), Step::Confirm(0)] {
+        run.take(step);
+    }
+    while run.broker.later < run.broker.published() * (own + others) {
+        (0..own + others).for_each(|_| run.broker.another_dies());
+        run.broker.failed_again.extend((0..own).map(|_| moved_at));
+    }
+}
+
+#[test]
+fn test_messages_fail_although_another_replay_has_taken_the_earlier_failures() {
+    let mut run = run_while_messages_die(1, 0);
+    let before = run.broker.published();
+    while run.broker.ended.is_none() {
+        if pause(&run).is_some() {
+            run.broker.failed_again.clear();
+        }
+        advance(&mut run, Duration::from_millis(100), 1, 0);
+    }
+    assert!(
+        matches!(run.broker.ended, Some(RunEnd::Finished(ReplayOutcome::Stopped(_)))),
+        "{:?}",
+        run.broker.ended
+    );
+    let canary = controls(1, 1, 1).guard.canary;
+    assert_eq!(run.broker.published() - before, canary.messages * canary.tries);
 }
 
 #[test]

@@ -41,7 +41,7 @@ impl PreflightReader<'_> {
             Err(error) if amqp::reply(&error).is_some_and(|(code, _)| code == code::ACCESS_REFUSED) => {
                 Ok(false)
             }
-            Err(error) => Err(amqp::sort(
+            Err(error) => Err(amqp::classify_error(
                 self.endpoint,
                 self.vhost,
                 &format!("publish to exchange {exchange:?}"),

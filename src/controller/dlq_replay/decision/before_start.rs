@@ -14,7 +14,7 @@ use super::super::planning::FailedPlan;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use super::super::{history, refusal};
 use crate::api::conditions::ReplayReason;
-use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline};
+use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
 use crate::replay::plan::preflight::{OTHER_QUEUES_CHECK, SCAN_LIMIT_CHECK};
 use crate::replay_worker::plan;
 
@@ -49,7 +49,7 @@ pub(super) fn await_pipeline<'a>(facts: &'a ReplayFacts) -> Decision<&'a RetryPi
     };
     let mut patience = facts.settings.patience;
     if let Some(pipeline) = &facts.pipeline {
-        if let Some(plan) = current_plan(replay, pipeline) {
+        if let Some(plan) = current_plan(facts, pipeline) {
             end_if_plan_decides(replay, plan)?;
         }
         if is_accepted(replay) {
@@ -87,10 +87,19 @@ pub(super) fn end_if_refused(facts: &ReplayFacts, pipeline: &RetryPipeline) -> D
 /// The plan in the status, unless pace or guard were changed since. An approval covers them: after it the API server
 /// accepts only stricter values.
 pub(in super::super) fn current_plan<'a>(
-    replay: &'a DlqReplay,
+    facts: &'a ReplayFacts,
     pipeline: &RetryPipeline,
 ) -> Option<&'a ReplayPlan> {
+    let replay = &facts.replay;
     let plan = replay.status.as_ref()?.plan.as_ref()?;
+    let has_started = |start: &Time| plan.made < *start && start.0 <= facts.now;
+    // Messages may have arrived until the start.
+    if plan.matching == 0
+        && replay.spec.approval.is_none()
+        && replay.spec.not_before.as_ref().is_some_and(has_started)
+    {
+        return None;
+    }
     let settings_hash = || plan::run(replay, pipeline).ok().map(|run| plan::settings_hash(&run));
     (approval::approved_since(replay).is_some() || plan.settings_hash == settings_hash()).then_some(plan)
 }
@@ -98,7 +107,7 @@ pub(in super::super) fn current_plan<'a>(
 /// Plans the replay, unless its status has a current plan.
 pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -> Decision<&'a ReplayPlan> {
     let (replay, planning) = (&facts.replay, &facts.planning);
-    if let Some(plan) = current_plan(replay, pipeline) {
+    if let Some(plan) = current_plan(facts, pipeline) {
         return Continue(plan);
     }
     if replay.spec.approval.is_some() && replay.status.as_ref().is_some_and(|status| status.plan.is_some()) {
@@ -122,7 +131,9 @@ pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -
 
 /// A failure that can pass is waited for until `spec.deadline`. Other replays have their turn meanwhile.
 fn await_next_attempt(facts: &ReplayFacts, FailedPlan { failure, first, last }: &FailedPlan) -> Decision {
-    if !failure.can_pass || facts.since(first) >= facts.replay.spec.time_limit() {
+    if !failure.can_pass
+        || facts.since(first).saturating_sub(facts.since(last)) >= facts.replay.spec.time_limit()
+    {
         return end((failure.reason, &failure.message));
     }
     if facts.since(last) < RECHECK { wait(ReplayReason::Planning, &failure.message) } else { Continue(()) }

@@ -198,6 +198,7 @@ fn a_plan_and_a_start_need_the_turn(#[case] turn: Turn, #[case] expected: &str) 
 #[case(true, 0, 0, false, "Wait Planning: refused")]
 #[case(true, 60, 3, false, "Plan Planning: refused")]
 #[case(true, 60, 0, true, "Plan Planning: refused")]
+#[case::after_a_long_wait_in_line(true, 48 * HOUR, 48 * HOUR, false, "Plan")]
 #[case(true, 48 * HOUR, 0, false, "End PreflightFailed: refused")]
 fn a_plan_that_has_failed(
     #[case] can_pass: bool,
@@ -238,6 +239,8 @@ fn a_finished_plan_is_saved_with_a_finding_after_a_takeover(
 #[case(with_finding("Warning", "MayHaveRun", 1), "Wait AwaitingApproval: the finding")]
 #[case(json!({"spec": {"notBefore": ago(-HOUR)}, "status": {"plan": {"matching": 0}}}), "Wait Scheduled: spec.notBefore")]
 #[case(json!({"spec": {"notBefore": ago(0)}}), "Admit")]
+#[case::messages_may_have_arrived(json!({"spec": {"notBefore": ago(0)}, "status": {"plan": {"matching": 0}}}), "Plan")]
+#[case(json!({"spec": {"notBefore": ago(90)}, "status": {"plan": {"matching": 0}}}), "End Completed")]
 #[case(json!({"spec": {"suspend": true}}), "Wait Paused")]
 #[case(json!({"spec": {"cancel": true}}), "End Cancelled")]
 #[case::another_pace(json!({"status": {"plan": {"settingsHash": "other"}}}), "Plan")]

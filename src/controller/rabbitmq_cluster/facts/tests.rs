@@ -112,7 +112,7 @@ fn a_user_in_vault_is_in_no_secret() {
 }
 
 #[test]
-fn tls_is_what_names_a_certificate() {
+fn a_cluster_has_tls_only_with_a_certificate() {
     assert_eq!(facts(json!({"spec": {"tls": {"caSecretName": "ca"}}})).tls, None);
     let both = facts(json!({"spec": {"tls": {"secretName": "cert", "caSecretName": "ca"}}})).tls;
     assert_eq!(both, Some(Tls { secret: Some("cert".to_owned()), ca_secret: Some("ca".to_owned()) }));

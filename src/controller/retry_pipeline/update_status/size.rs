@@ -217,6 +217,7 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
 
 fn with_replays(mut status: RetryPipelineStatus) -> RetryPipelineStatus {
     let replay = ReplayRecord {
+        from: Some("0".repeat(8)),
         name: long("r", 63),
         spec_hash: long("h", 64),
         result: ReplayReason::CompletedWithFailures,

@@ -53,10 +53,8 @@ impl Management {
             // RabbitMQ 4.0 fails if a member has no process. The others may have a leader, which reports statistics.
             Err(BrokerError::ServerError { status: 500, .. }) => {
                 let statistics = self.read_queue(vhost, queue, "?columns=messages,members").await?;
-                let is_alone = statistics["members"].as_array().is_some_and(|members| members.len() == 1);
-                let is_silent = statistics.get("messages").is_none();
-                (is_silent && (is_alone || !self.overview().await?.statistics_disabled))
-                    .then_some(Leaderless::NotStarted)
+                let has_statistics = !self.overview().await?.statistics_disabled;
+                has_no_leader(&statistics, has_statistics).then_some(Leaderless::NotStarted)
             }
             Err(error) => return Err(error),
         };
@@ -72,6 +70,13 @@ impl Management {
         let call = ManagementCall::get(path::api(&["queues", vhost, queue])?, query, about);
         self.send(call, &[]).await?.json().await
     }
+}
+
+/// Whether a queue lacks a leader, if one of its members has no process. The broker keeps the last statistics of a queue
+/// that has lost its processes, so they prove nothing about its only member.
+fn has_no_leader(queue: &Value, has_statistics: bool) -> bool {
+    let is_alone = queue["members"].as_array().is_some_and(|members| members.len() == 1);
+    is_alone || (has_statistics && queue.get("messages").is_none())
 }
 
 fn from_raft_states(members: &[Value]) -> Option<Leaderless> {
@@ -100,6 +105,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn old_statistics_do_not_hide_that_the_only_member_has_no_process() {
+        assert!(has_no_leader(&json!({"members": ["a"], "messages": 0}), true));
+        assert!(has_no_leader(&json!({"members": ["a", "b"]}), true));
+        assert!(!has_no_leader(&json!({"members": ["a", "b"], "messages": 0}), true));
+        assert!(!has_no_leader(&json!({"members": ["a", "b"]}), false));
+    }
 
     #[test]
     fn a_queue_has_never_had_a_leader_only_if_every_member_says_so() {

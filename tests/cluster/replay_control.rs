@@ -266,18 +266,17 @@ async fn a_limit_of_connections_is_named_and_waited_for() {
     let world = slow("ro-limit", json!({}), 20).await;
     let limit = ["vhost-limits", &world.vhost, "max-connections"];
     world.broker.put(&limit, json!({"value": 0})).await;
-    let connections = eventually("the worker's connections are listed", async || {
-        let listed = world.broker.get(&["vhosts", &world.vhost, "connections"]).await;
-        listed.as_array().cloned().filter(|listed| listed.len() >= 2).ok_or_else(|| listed.to_string())
+    // The broker lists connections late, and lists some that have ended.
+    let paused = eventually("the status names the limit", async || {
+        for listed in world.broker.get(&["vhosts", &world.vhost, "connections"]).await.as_array().unwrap() {
+            let path = ["connections", listed["name"].as_str().unwrap()];
+            world.broker.call(reqwest::Method::DELETE, &path, Value::Null).await;
+        }
+        let replay = world.replays().get("r").await.unwrap();
+        let text = text_of(&replay, "Succeeded");
+        if text.contains("connection limit") { Ok(replay) } else { Err(text) }
     });
-    for connection in connections.await {
-        world.broker.delete(&["connections", connection["name"].as_str().unwrap()]).await;
-    }
-    let names_it = |replay: &DlqReplay| text_of(replay, "Succeeded").contains("connection limit");
-    assert_eq!(
-        verdict_of(&world.until_replay("r", "names the limit", names_it).await, "Running"),
-        "False Paused"
-    );
+    assert_eq!(verdict_of(&paused.await, "Running"), "False Paused");
     world.broker.delete(&limit).await;
     let faster = json!({"messagesPerSecond": 50, "batch": 50, "pauseBetweenBatches": null});
     world.edit_replay("r", json!({"pace": faster})).await;

@@ -40,7 +40,7 @@ async fn a_replay_whose_messages_are_worked_off_says_that_none_came_back() {
     let _working = amqp.succeed(SOURCE).await;
     world.replay("r", json!({"guard": {"requireConsumers": true, "waitForReturns": "1s"}})).await;
     let replay = world.until_phase("r", "Completed").await;
-    assert!(text_of(&replay, "Succeeded").ends_with("none came back within 1s"));
+    assert!(text_of(&replay, "Succeeded").contains("none came back within "));
     assert_eq!(returned(&replay), None);
     world.until_messages(&[(DLQ, 0), (SOURCE, 0)]).await;
     world.leave().await;

@@ -83,8 +83,10 @@ impl Worker<'_> {
         management: &Management,
         stop: &CancellationToken,
     ) -> Option<(Duration, Option<String>)> {
-        self.report_waiting(format!("waiting {} for messages that come back", span(at_least)));
         let before = self.progress.update(|progress| progress.target_depth_before);
+        // An earlier depth may lack the moved messages.
+        let at_least = if before.is_some() { at_least.max(DEPTH_INTERVAL) } else { at_least };
+        self.report_waiting(format!("waiting {} for messages that come back", span(at_least)));
         let mut drain = TargetDrain::new(before.unwrap_or_default().unsigned_abs());
         let (began, mut delay, mut waited) = (Instant::now(), at_least, Duration::ZERO);
         loop {

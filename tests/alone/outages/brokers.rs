@@ -77,6 +77,8 @@ async fn pipelines_that_are_deleted_while_their_broker_is_down_are_let_go() {
         world.create_ready(name, json!({"deletionPolicy": policy})).await;
     }
     let before = world.broker.contents(&world.vhost).await;
+    // A killed node can lose its last write, which must not be one of the pipelines'.
+    world.broker.put(&["vhosts", &world.vhost], json!({"description": "about to be killed"})).await;
     let broker = Part::BROKER_40;
     broker.kill();
     for (name, _) in policies {

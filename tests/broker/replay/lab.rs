@@ -108,7 +108,8 @@ impl MessageClassifier for ByNumber {
         headers.retain(|name, _| !name.starts_with("x-death") && !name.starts_with("x-first-death"));
         headers.insert(header::ID.to_owned(), HeaderValue::from(id.as_str()));
         headers.insert(header::REQUEST.to_owned(), HeaderValue::from(REQUEST));
-        headers.insert(header::AT.to_owned(), HeaderValue::I64(i64::try_from(fence.time).unwrap()));
+        let now = i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap();
+        headers.insert(header::AT.to_owned(), HeaderValue::I64(now.max(fence.time.cast_signed())));
         properties.headers = Some(headers);
         let (exchange, routing_key) = self.to.clone();
         let message = Box::new(Outgoing { exchange, routing_key, properties, body: message.body });

@@ -98,7 +98,7 @@ async fn without_a_stream_the_command_prints_the_records_of_the_status() {
     world.leave().await;
 }
 
-/// A world whose Secret for the audit stream leads to a port where nobody listens.
+/// A world whose Secret for the audit stream names a closed port.
 async fn with_broken_stream(purpose: &str, messages: usize) -> World {
     let mut world = audited(purpose, messages).await;
     world.stop().await;

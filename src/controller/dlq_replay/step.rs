@@ -44,10 +44,10 @@ pub(super) enum ReplayStep {
     Idle(Option<Duration>),
 }
 
-/// The step to take now, or a value with which the decision goes on.
+/// The result of a check: `Break` with the step to take, or `Continue` with a value for later checks.
 pub(super) type Decision<T = ()> = ControlFlow<ReplayStep, T>;
 
-/// Takes the step if the condition holds, and goes on otherwise.
+/// Breaks with the step if the condition holds.
 pub(super) fn step_if(condition: bool, step: ReplayStep) -> Decision {
     if condition { ControlFlow::Break(step) } else { ControlFlow::Continue(()) }
 }
@@ -57,7 +57,7 @@ pub(super) fn end<T>((reason, text): (ReplayReason, impl Into<String>)) -> Decis
     ControlFlow::Break(ReplayStep::End(ReplayConditionUpdate::ended(reason, text)))
 }
 
-/// Ends the replay if there is a reason, and goes on otherwise.
+/// Breaks with the step `End` if there is a refusal.
 pub(super) fn end_if(refusal: Option<(ReplayReason, impl Into<String>)>) -> Decision {
     refusal.map_or(ControlFlow::Continue(()), end)
 }

@@ -6,7 +6,7 @@
 //!
 //! [`Engine`] owns the phase and connects the parts. No part knows the engine.
 //!
-//! Guarantees, in whatever order events arrive:
+//! Guarantees for every sequence of events:
 //! - A message is acknowledged only after its confirm and its audit record.
 //! - At most `window` messages are published and not settled. A crash duplicates at most these, and
 //!   `duplicates_possible` counts them.

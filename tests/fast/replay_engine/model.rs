@@ -1,4 +1,4 @@
-//! A broker small enough to be believed: a replayed queue, a target, and whatever is between.
+//! A model of the broker: the replayed queue, the target, and the messages in flight.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;

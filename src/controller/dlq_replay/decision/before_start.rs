@@ -148,7 +148,7 @@ pub(super) fn end_if_plan_decides(replay: &DlqReplay, plan: &ReplayPlan) -> Deci
     )
 }
 
-/// A replay with a start time goes on, as messages may arrive until then.
+/// A replay does not end before `spec.notBefore`, as messages may arrive until then.
 pub(super) fn end_if_nothing_is_selected(facts: &ReplayFacts, plan: &ReplayPlan) -> Decision {
     let replay = &facts.replay;
     if plan.matching > 0 || time_until_start(facts).is_some() {

@@ -15,7 +15,7 @@ use super::{finalizer, history};
 
 pub(super) use before_start::current_plan;
 
-/// Decides the next step. Each line either goes on, or returns the step that the replay needs first.
+/// Decides the next step. The checks run in order, and the first one that requires a step returns it.
 pub(super) fn decide(facts: &ReplayFacts) -> Decision<Infallible> {
     let replay = &facts.replay;
     let Some(summary) = replay.summary() else {

@@ -64,7 +64,7 @@ pub(super) fn await_edit_after_kills(facts: &ReplayFacts) -> Decision {
         return Continue(());
     };
     step_if(facts.worker.exists(), ReplayStep::StopWorker)?;
-    // Also if it is cancelled: only a worker can count what the killed one has moved.
+    // `spec.cancel` starts a worker too: only a worker can count the messages that the killed one has moved.
     step_if(Some(killed) != replay.metadata.generation, ReplayStep::Resume)?;
     let is_overdue =
         replay.admission().is_some_and(|start| facts.since(&start.time) >= replay.spec.time_limit());

@@ -17,7 +17,9 @@ start_time() {
     stat=${stat##*) }
     # shellcheck disable=SC2086
     set -- $stat
-    [ "$1" != Z ] || return 1
+    # A killed process is listed as a zombie once its first thread has ended. Its
+    # ports and files stay open until the last thread has ended (field 20).
+    [ "$1" != Z ] || [ "${18}" -gt 1 ] || return 1
     echo "${20}"
 }
 

@@ -69,21 +69,25 @@ async fn each_number_of_the_documentation_is_there_until_its_resource_goes() {
     let spec = json!({
         "owner": {"team": "checkout"},
         "retry": {"delays": ["5s"]},
-        "deadLetter": {"maxLength": 1_000},
+        "deadLetter": {"maxLength": 1_000, "retention": "24h"},
         "deletionPolicy": "Delete",
     });
     world.create_ready("orders", spec).await;
     world.broker.fill(&world.vhost, DLQ, 50).await;
+    let here = format!("resource_namespace=\"{}\",pipeline=\"orders\",owner=\"checkout\"", world.namespace);
+    // The survey must read the DLQ before the replay holds its messages.
+    world.until_scraped(&format!("redrive_dead_letter_cause_messages{{{here},")).await;
+    world.until_scraped(&format!("redrive_dead_letter_retention_seconds{{{here}}} 86400")).await;
     world
         .replay("slow", json!({"pace": {"messagesPerSecond": 1, "batch": 1, "pauseBetweenBatches": "10s"}}))
         .await;
     world.until_phase("slow", "Running").await;
 
-    let here = format!("resource_namespace=\"{}\",pipeline=\"orders\",owner=\"checkout\"", world.namespace);
     let dlq = format!("{here},vhost=\"{}\",queue=\"orders.queue.dlq\",role=\"dlq\"", world.vhost);
     world.until_scraped(&format!("redrive_queue_max_messages{{{dlq}}} 1000")).await;
     world.until_scraped(&format!("redrive_queue_nonempty_since_timestamp_seconds{{{dlq}}}")).await;
     world.until_scraped(&format!("redrive_queue_consumers{{{dlq}}}")).await;
+    world.until_scraped(&format!("redrive_queue_deliveries_total{{{here},")).await;
     world.until_scraped("redrive_broker_events_connected{").await;
     let replay = format!(
         "resource_namespace=\"{}\",replay=\"slow\",pipeline=\"orders\",owner=\"checkout\"",

@@ -164,6 +164,7 @@ fn variables(world: &World, tools: &Path) -> Vec<(&'static str, String)> {
     vec![
         ("PATH", format!("{}:{}", tools.display(), std::env::var("PATH").unwrap())),
         ("KUBECACHEDIR", tools.join("kubectl").display().to_string()),
+        ("ARCHIVE", tools.join("dead-letters.jsonl").display().to_string()),
         ("NAMESPACE", world.namespace.clone()),
         ("OPERATOR_NAMESPACE", world.namespace.clone()),
         ("PIPELINE", "orders".to_owned()),

@@ -1,4 +1,4 @@
-# Changes one alert, disables two, and adds one.
+# Changes four alerts, disables two, and adds one.
 prometheusRule:
   enabled: true
   namespace: monitoring
@@ -11,6 +11,9 @@ prometheusRule:
       threshold: 1000
       labels: {page: "yes"}
       annotations: {runbook_url: https://runbooks.example.com/dlq}
+    RedriveNewCause: {threshold: 1800}
+    RedriveDeadLettersExpiring: {threshold: 0.5}
+    RedriveBacklogSlow: {threshold: 7200}
     RedriveDlqGrowing:
       enabled: false
   extraGroups:

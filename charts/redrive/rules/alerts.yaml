@@ -2,6 +2,9 @@
 #
 # The expressions drop the labels that Prometheus adds to a scrape, such as the pod. An alert therefore
 # continues when another pod of the operator becomes the leader.
+#
+# Rules on dead-letter queues use redrive_queue_messages: during a survey or a replay, their messages are
+# unacknowledged instead of ready.
 groups:
   - name: redrive-dead-letters
     rules:
@@ -23,10 +26,17 @@ groups:
           description: "The consumer or one of its dependencies is failing, and the messages have no retries left. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find the common cause before you replay any messages."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqGrowing.md
 
+      # The age of the oldest dead letter, with the labels of its queue. Without a survey, the time for
+      # which the queue has not been empty.
       - alert: RedriveDlqNotEmpty
         expr: |
           time() - min by (resource_namespace, pipeline, owner, vhost, queue) (
-            redrive_queue_nonempty_since_timestamp_seconds{role="dlq"}
+            (
+              redrive_queue_nonempty_since_timestamp_seconds{role="dlq"} * 0
+              + on (resource_namespace, pipeline) group_left ()
+              min by (resource_namespace, pipeline) (redrive_dead_letter_oldest_timestamp_seconds)
+            )
+            or redrive_queue_nonempty_since_timestamp_seconds{role="dlq"}
           ) > 1800
         labels: {severity: warning}
         # The expression itself waits for half an hour.
@@ -35,6 +45,36 @@ groups:
           summary: "{{ $labels.queue }} has held dead letters for {{ $value | humanizeDuration }}"
           description: "Messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} have failed for good, and their work is not done. Within the hour, run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find out why, then replay, move or delete them."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqNotEmpty.md
+
+      # The first failure of a cause moves forward when its oldest messages are replayed or expire.
+      # min_over_time keeps such a cause from counting as new.
+      - alert: RedriveNewCause
+        expr: |
+          time() - (
+            min by (resource_namespace, pipeline, owner, cause, summary) (
+              min_over_time(redrive_dead_letter_cause_since_timestamp_seconds[2h])
+            )
+            and on (resource_namespace, pipeline, owner, cause, summary)
+            redrive_dead_letter_cause_since_timestamp_seconds
+          ) < 3600
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "New cause of dead letters in {{ $labels.resource_namespace }}/{{ $labels.pipeline }}: {{ $labels.summary }}"
+          description: "The first message with the cause {{ $labels.cause }} failed {{ $value | humanizeDuration }} ago. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to read the error text, then check what was released or changed at that time."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveNewCause.md
+
+      - alert: RedriveDeadLettersExpiring
+        expr: |
+          (time() - min by (resource_namespace, pipeline, owner) (redrive_dead_letter_oldest_timestamp_seconds))
+            / min by (resource_namespace, pipeline, owner) (redrive_dead_letter_retention_seconds > 0)
+            > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The oldest dead letter of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} has reached {{ $value | humanizePercentage }} of its retention"
+          description: "The broker deletes dead letters at the end of their retention. Run `redrive export {{ $labels.pipeline }} -n {{ $labels.resource_namespace }} > dead-letters.jsonl` to archive them (bodies only with replayPolicy.allowBody), then replay them or move them to the parking lot."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDeadLettersExpiring.md
 
       - alert: RedriveDlqNearlyFull
         expr: |
@@ -150,6 +190,26 @@ groups:
           summary: "{{ $labels.queue }} has {{ $value }} messages and no consumer"
           description: "No message of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} is processed. Run `kubectl -n {{ $labels.resource_namespace }} get pods` to check whether the consumer runs, then check whether it reaches the broker."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveSourceWithoutConsumers.md
+
+      # Seconds until the ready messages are delivered; +Inf without deliveries. After five minutes without
+      # a consumer, RedriveSourceWithoutConsumers fires instead.
+      - alert: RedriveBacklogSlow
+        expr: |
+          (
+            max by (resource_namespace, pipeline, owner, vhost, queue) (redrive_queue_messages_ready{role="source"}) > 0
+            and on (resource_namespace, pipeline, vhost, queue)
+            max_over_time(redrive_queue_consumers{role="source"}[5m]) > 0
+          )
+            / sum by (resource_namespace, pipeline, owner, vhost, queue) (
+              rate(redrive_queue_deliveries_total{role="source"}[10m])
+            )
+            > 900
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.queue }} {{ if gt $value 1e12 }}has a backlog and delivers no messages{{ else }}needs {{ $value | humanizeDuration }} to deliver its backlog{{ end }}"
+          description: "The consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} are too slow or blocked, so messages are processed late. Run `kubectl -n {{ $labels.resource_namespace }} get pods` to find the consumer, and check its log before you add consumers."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBacklogSlow.md
 
       - alert: RedriveConsumerMistake
         expr: |

@@ -66,13 +66,14 @@ groups:
         labels: {slo: half-hour}
         expr: pipeline:redrive_dead_letters:rate5m
 
-      # Objective: each dead letter is handled within an hour. The value is 1 while the dead-letter queue has
-      # held messages for longer than that.
+      # Objective: each dead letter is handled within an hour. The value is 1 while the oldest dead letter is
+      # older than that; without a survey, while the dead-letter queue has not been empty for that long.
       - record: pipeline:redrive_triage_late:bool
         expr: |
-          max by (resource_namespace, pipeline, owner) (
-            (time() - redrive_queue_nonempty_since_timestamp_seconds{role="dlq"}) > bool 3600
-          )
+          time() - (
+            min by (resource_namespace, pipeline, owner) (redrive_dead_letter_oldest_timestamp_seconds)
+            or min by (resource_namespace, pipeline, owner) (redrive_queue_nonempty_since_timestamp_seconds{role="dlq"})
+          ) > bool 3600
 
       # How many times as fast as allowed the error budget is used.
       - record: pipeline:redrive_budget_burn:ratio5m

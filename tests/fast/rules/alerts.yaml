@@ -88,6 +88,170 @@ tests:
           - labels: 'ALERTS{alertname="RedriveDlqNotEmpty",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq"}'
             value: 1
 
+  # The age from a survey takes precedence: an old dead letter after a restart of the operator (orders), and
+  # young dead letters in a queue that is never empty (bills). mails has no survey.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_queue_nonempty_since_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq",role="dlq"}'
+        values: '0x70'
+      - series: 'redrive_dead_letter_oldest_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout"}'
+        values: '-7200x70'
+      - series: 'redrive_queue_nonempty_since_timestamp_seconds{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue.dlq",role="dlq"}'
+        values: '0x70'
+      - series: 'redrive_dead_letter_oldest_timestamp_seconds{resource_namespace="shop",pipeline="bills",owner="checkout"}'
+        values: '0+60x70'
+      - series: 'redrive_queue_nonempty_since_timestamp_seconds{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue.dlq",role="dlq"}'
+        values: '0x70'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveDlqNotEmpty",alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveDlqNotEmpty",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveDlqNotEmpty",alertstate="firing"}
+        eval_time: 65m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveDlqNotEmpty",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq"}'
+            value: 1
+          - labels: 'ALERTS{alertname="RedriveDlqNotEmpty",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue.dlq"}'
+            value: 1
+      - expr: pipeline:redrive_triage_late:bool
+        eval_time: 1m
+        exp_samples:
+          - labels: 'pipeline:redrive_triage_late:bool{resource_namespace="shop",pipeline="orders",owner="checkout"}'
+            value: 1
+          - labels: 'pipeline:redrive_triage_late:bool{resource_namespace="shop",pipeline="bills",owner="checkout"}'
+            value: 0
+          - labels: 'pipeline:redrive_triage_late:bool{resource_namespace="shop",pipeline="mails",owner="checkout"}'
+            value: 0
+      - expr: pipeline:redrive_triage_late:bool
+        eval_time: 65m
+        exp_samples:
+          - labels: 'pipeline:redrive_triage_late:bool{resource_namespace="shop",pipeline="orders",owner="checkout"}'
+            value: 1
+          - labels: 'pipeline:redrive_triage_late:bool{resource_namespace="shop",pipeline="bills",owner="checkout"}'
+            value: 0
+          - labels: 'pipeline:redrive_triage_late:bool{resource_namespace="shop",pipeline="mails",owner="checkout"}'
+            value: 1
+
+  # A survey makes all dead letters unacknowledged for one poll. No alert ends or begins.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq",role="dlq"}'
+        values: '5000x20'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq",role="dlq"}'
+        values: '5000x9 0 5000x9'
+      - series: 'redrive_queue_messages_unacknowledged{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq",role="dlq"}'
+        values: '0x9 5000 0x9'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq",role="dlq"}'
+        values: '0x9 1 0x9'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq",role="dlq"}'
+        values: '0x9 5000x10'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveDlqDeep",alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveDlqDeep",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveDlqDeep",alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveDlqDeep",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq"}'
+            value: 1
+      - expr: pipeline:redrive_dead_letters:rate5m
+        eval_time: 12m
+        exp_samples:
+          - labels: 'pipeline:redrive_dead_letters:rate5m{resource_namespace="shop",pipeline="orders",owner="checkout"}'
+            value: 0
+      - expr: ALERTS{alertname!="RedriveDlqDeep",pipeline="orders"}
+        eval_time: 12m
+        exp_samples: []
+
+  # RedriveNewCause: for an hour after the first failure (orders), or until the messages are replayed (bills).
+  # The second cause of orders is a day old.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_dead_letter_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError"}'
+        values: '_x10 480x70'
+      - series: 'redrive_dead_letter_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",cause="pdnvrcyega",summary="rejected"}'
+        values: '-86400x80'
+      - series: 'redrive_dead_letter_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="bills",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError"}'
+        values: '_x10 480x10 stale'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveNewCause",alertstate="firing"}
+        eval_time: 9m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveNewCause",alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveNewCause",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError"}'
+            value: 1
+          - labels: 'ALERTS{alertname="RedriveNewCause",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="bills",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveNewCause",alertstate="firing"}
+        eval_time: 25m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveNewCause",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveNewCause",alertstate="firing"}
+        eval_time: 67m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveNewCause",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveNewCause",alertstate="firing"}
+        eval_time: 69m
+        exp_samples: []
+
+  # An old cause does not become new when its oldest messages are replayed (orders) or expire (bills), or when
+  # the leader changes (mails).
+  - interval: 1m
+    input_series:
+      - series: 'redrive_dead_letter_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError"}'
+        values: '-86400x10 540x140'
+      - series: 'redrive_dead_letter_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="bills",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError"}'
+        values: '-86400 -600+60x150'
+      - series: 'redrive_dead_letter_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="mails",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError",pod="a"}'
+        values: '-86400x10 stale'
+      - series: 'redrive_dead_letter_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="mails",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError",pod="b"}'
+        values: '_x12 -86400x140'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveNewCause",alertstate="firing"}
+        eval_time: 15m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveNewCause",alertstate="firing"}
+        eval_time: 100m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveNewCause",alertstate="firing"}
+        eval_time: 140m
+        exp_samples: []
+
+  # RedriveDeadLettersExpiring: a retention of an hour, until a replay removes the oldest messages (orders);
+  # a retention of a week (bills); no retention (mails).
+  - interval: 1m
+    input_series:
+      - series: 'redrive_dead_letter_oldest_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout"}'
+        values: '0x56 3000x10'
+      - series: 'redrive_dead_letter_retention_seconds{resource_namespace="shop",pipeline="orders",owner="checkout"}'
+        values: '3600x70'
+      - series: 'redrive_dead_letter_oldest_timestamp_seconds{resource_namespace="shop",pipeline="bills",owner="checkout"}'
+        values: '0x70'
+      - series: 'redrive_dead_letter_retention_seconds{resource_namespace="shop",pipeline="bills",owner="checkout"}'
+        values: '604800x70'
+      - series: 'redrive_dead_letter_oldest_timestamp_seconds{resource_namespace="shop",pipeline="mails",owner="checkout"}'
+        values: '-864000x70'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveDeadLettersExpiring",alertstate="firing"}
+        eval_time: 48m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveDeadLettersExpiring",alertstate="firing"}
+        eval_time: 55m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveDeadLettersExpiring",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveDeadLettersExpiring",alertstate="firing"}
+        eval_time: 58m
+        exp_samples: []
+
   # RedriveDlqNearlyFull: a DLQ over 80 %, one below, one without a limit, and a work queue.
   - interval: 1m
     input_series:
@@ -314,6 +478,139 @@ tests:
         eval_time: 6m
         exp_samples:
           - labels: 'ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
+            value: 1
+
+  # RedriveBacklogSlow: a backlog of 100 minutes (orders), connected consumers that receive nothing (bills),
+  # and consumers that restart again and again (mails).
+  - interval: 1m
+    input_series:
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '6000x30'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '2x30'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '0+60x30'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '5x30'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '2x30'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '700x30'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '6000x30'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '0+1x30'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 9m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveBacklogSlow",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
+            value: 1
+          - labels: 'ALERTS{alertname="RedriveBacklogSlow",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue"}'
+            value: 1
+          - labels: 'ALERTS{alertname="RedriveBacklogSlow",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue"}'
+            value: 1
+
+  # Not for a busy queue with a steady backlog, even if its counter resets (orders), an idle queue (bills), a
+  # burst that is delivered in time (mails), or a broker without statistics (parcels).
+  - interval: 1m
+    input_series:
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '200x30'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '2x30'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '0+600x12 0+600x17'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '0x30'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '2x30'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '700x30'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '0x9 12000-1000x12 0x7'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '2x30'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue",role="source"}'
+        values: '0x10 1000+1000x11 12000x7'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="parcels",owner="checkout",vhost="/",queue="parcels.queue",role="source"}'
+        values: '6000x30'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 12m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 15m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 20m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 25m
+        exp_samples: []
+
+  # Five minutes after the last consumer has gone, RedriveSourceWithoutConsumers replaces it.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '6000x30'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '2x14 0x15'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '700x30'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 18m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveBacklogSlow",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing"}
+        eval_time: 18m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 20m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
+            value: 1
+
+  # It continues when the leader changes.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source",pod="a"}'
+        values: '6000x14 stale'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source",pod="a"}'
+        values: '2x14 stale'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source",pod="a"}'
+        values: '0+60x14 stale'
+      - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source",pod="b"}'
+        values: '_x15 6000x15'
+      - series: 'redrive_queue_consumers{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source",pod="b"}'
+        values: '_x15 2x15'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source",pod="b"}'
+        values: '_x15 900+60x15'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveBacklogSlow",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 16m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveBacklogSlow",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveBacklogSlow",alertstate="firing"}
+        eval_time: 26m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveBacklogSlow",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
             value: 1
 
   # RedriveConsumerMistake

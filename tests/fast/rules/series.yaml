@@ -33,7 +33,25 @@
 - series: 'redrive_pipeline_convergence_seconds_sum{job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
   values: '0+9x60'
 
+# The survey of its dead-letter queue.
+- series: 'redrive_dead_letters{resource_namespace="shop",pipeline="orders",owner="checkout",error_type="TimeoutError",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '210x60'
+- series: 'redrive_dead_letters{resource_namespace="shop",pipeline="orders",owner="checkout",error_type="(none)",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '4x60'
+- series: 'redrive_dead_letter_cause_messages{resource_namespace="shop",pipeline="orders",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '210x60'
+- series: 'redrive_dead_letter_cause_since_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",cause="kqzmwhtbxa",summary="TimeoutError",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '30x60'
+- series: 'redrive_dead_letter_oldest_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '30x60'
+- series: 'redrive_dead_letter_retention_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '604800x60'
+- series: 'redrive_dead_letter_survey_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '0+60x60'
+
 # Its queues.
+- series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '0+600x60'
 - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
   values: '40x60'
 - series: 'redrive_queue_messages_ready{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'

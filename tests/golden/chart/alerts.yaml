@@ -41,9 +41,52 @@ spec:
             }}'
         expr: |
           time() - min by (resource_namespace, pipeline, owner, vhost, queue) (
-            redrive_queue_nonempty_since_timestamp_seconds{role="dlq"}
+            (
+              redrive_queue_nonempty_since_timestamp_seconds{role="dlq"} * 0
+              + on (resource_namespace, pipeline) group_left ()
+              min by (resource_namespace, pipeline) (redrive_dead_letter_oldest_timestamp_seconds)
+            )
+            or redrive_queue_nonempty_since_timestamp_seconds{role="dlq"}
           ) > 1800
         for: 0m
+        labels:
+          severity: warning
+          team: messaging
+      - alert: RedriveNewCause
+        annotations:
+          description: The first message with the cause {{ $labels.cause }} failed {{
+            $value | humanizeDuration }} ago. Run `redrive inspect {{ $labels.pipeline
+            }} -n {{ $labels.resource_namespace }}` to read the error text, then check
+            what was released or changed at that time.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveNewCause.md
+          summary: 'New cause of dead letters in {{ $labels.resource_namespace }}/{{ $labels.pipeline
+            }}: {{ $labels.summary }}'
+        expr: |-
+          time() - (
+            min by (resource_namespace, pipeline, owner, cause, summary) (
+              min_over_time(redrive_dead_letter_cause_since_timestamp_seconds[2h])
+            )
+            and on (resource_namespace, pipeline, owner, cause, summary)
+            redrive_dead_letter_cause_since_timestamp_seconds
+          ) < 1800
+        for: 0m
+        labels:
+          severity: warning
+          team: messaging
+      - alert: RedriveDeadLettersExpiring
+        annotations:
+          description: The broker deletes dead letters at the end of their retention.
+            Run `redrive export {{ $labels.pipeline }} -n {{ $labels.resource_namespace
+            }} > dead-letters.jsonl` to archive them (bodies only with replayPolicy.allowBody),
+            then replay them or move them to the parking lot.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDeadLettersExpiring.md
+          summary: The oldest dead letter of {{ $labels.resource_namespace }}/{{ $labels.pipeline
+            }} has reached {{ $value | humanizePercentage }} of its retention
+        expr: |-
+          (time() - min by (resource_namespace, pipeline, owner) (redrive_dead_letter_oldest_timestamp_seconds))
+            / min by (resource_namespace, pipeline, owner) (redrive_dead_letter_retention_seconds > 0)
+            > 0.5
+        for: 5m
         labels:
           severity: warning
           team: messaging
@@ -193,6 +236,30 @@ spec:
         for: 5m
         labels:
           severity: critical
+          team: messaging
+      - alert: RedriveBacklogSlow
+        annotations:
+          description: The consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline
+            }} are too slow or blocked, so messages are processed late. Run `kubectl -n
+            {{ $labels.resource_namespace }} get pods` to find the consumer, and check
+            its log before you add consumers.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBacklogSlow.md
+          summary: '{{ $labels.queue }} {{ if gt $value 1e12 }}has a backlog and delivers
+            no messages{{ else }}needs {{ $value | humanizeDuration }} to deliver its
+            backlog{{ end }}'
+        expr: |-
+          (
+            max by (resource_namespace, pipeline, owner, vhost, queue) (redrive_queue_messages_ready{role="source"}) > 0
+            and on (resource_namespace, pipeline, vhost, queue)
+            max_over_time(redrive_queue_consumers{role="source"}[5m]) > 0
+          )
+            / sum by (resource_namespace, pipeline, owner, vhost, queue) (
+              rate(redrive_queue_deliveries_total{role="source"}[10m])
+            )
+            > 7200
+        for: 10m
+        labels:
+          severity: warning
           team: messaging
       - alert: RedriveConsumerMistake
         annotations:
@@ -725,9 +792,10 @@ spec:
           slo: half-hour
         record: pipeline:redrive_failures:rate5m
       - expr: |
-          max by (resource_namespace, pipeline, owner) (
-            (time() - redrive_queue_nonempty_since_timestamp_seconds{role="dlq"}) > bool 3600
-          )
+          time() - (
+            min by (resource_namespace, pipeline, owner) (redrive_dead_letter_oldest_timestamp_seconds)
+            or min by (resource_namespace, pipeline, owner) (redrive_queue_nonempty_since_timestamp_seconds{role="dlq"})
+          ) > bool 3600
         record: pipeline:redrive_triage_late:bool
       - expr: |
           (

@@ -419,7 +419,7 @@ data:
         {
           "id": 6,
           "type": "stat",
-          "title": "DLQ not empty for",
+          "title": "Oldest dead letter",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -472,13 +472,13 @@ data:
                 "type": "prometheus",
                 "uid": "${DS_PROMETHEUS}"
               },
-              "expr": "time() - min(redrive_queue_nonempty_since_timestamp_seconds{resource_namespace=~\"$resource_namespace\",owner=~\"$owner\",role=\"dlq\"}) or vector(0)",
+              "expr": "time() - min(min by (resource_namespace, pipeline) (redrive_dead_letter_oldest_timestamp_seconds{resource_namespace=~\"$resource_namespace\",owner=~\"$owner\"}) or min by (resource_namespace, pipeline) (redrive_queue_nonempty_since_timestamp_seconds{resource_namespace=~\"$resource_namespace\",owner=~\"$owner\",role=\"dlq\"})) or vector(0)",
               "legendFormat": "",
               "instant": true,
               "range": false
             }
           ],
-          "description": "The longest time for which a dead-letter queue has held messages without interruption."
+          "description": "The age of the oldest dead letter of all pipelines. Without a survey, the time for which the dead-letter queue has not been empty."
         },
         {
           "id": 7,
@@ -865,7 +865,7 @@ data:
                 "type": "prometheus",
                 "uid": "${DS_PROMETHEUS}"
               },
-              "expr": "sort_desc(time() - min by (resource_namespace, pipeline, owner, queue) (redrive_queue_nonempty_since_timestamp_seconds{resource_namespace=~\"$resource_namespace\",owner=~\"$owner\",role=\"dlq\"}))",
+              "expr": "sort_desc(time() - min by (resource_namespace, pipeline, owner, queue) ((redrive_queue_nonempty_since_timestamp_seconds{resource_namespace=~\"$resource_namespace\",owner=~\"$owner\",role=\"dlq\"} * 0 + on (resource_namespace, pipeline) group_left () min by (resource_namespace, pipeline) (redrive_dead_letter_oldest_timestamp_seconds{resource_namespace=~\"$resource_namespace\",owner=~\"$owner\"})) or redrive_queue_nonempty_since_timestamp_seconds{resource_namespace=~\"$resource_namespace\",owner=~\"$owner\",role=\"dlq\"}))",
               "legendFormat": "",
               "instant": true,
               "range": false,
@@ -888,11 +888,12 @@ data:
                   "service": true
                 },
                 "renameByName": {
-                  "Value": "not empty for"
+                  "Value": "oldest dead letter"
                 }
               }
             }
-          ]
+          ],
+          "description": "The age of the oldest dead letter of each queue. Without a survey, the time for which the dead-letter queue has not been empty."
         },
         {
           "id": 15,
@@ -953,6 +954,66 @@ data:
           ]
         },
         {
+          "id": 36,
+          "type": "table",
+          "title": "Causes, the ten largest",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${DS_PROMETHEUS}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 24,
+            "x": 0,
+            "y": 22
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short"
+            },
+            "overrides": []
+          },
+          "options": {
+            "showHeader": true
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "sort_desc(topk(10, max by (resource_namespace, pipeline, owner, cause, summary) (redrive_dead_letter_cause_messages{resource_namespace=~\"$resource_namespace\",owner=~\"$owner\"})))",
+              "legendFormat": "",
+              "instant": true,
+              "range": false,
+              "format": "table"
+            }
+          ],
+          "transformations": [
+            {
+              "id": "organize",
+              "options": {
+                "excludeByName": {
+                  "Time": true,
+                  "__name__": true,
+                  "instance": true,
+                  "job": true,
+                  "pod": true,
+                  "namespace": true,
+                  "container": true,
+                  "endpoint": true,
+                  "service": true
+                },
+                "renameByName": {
+                  "Value": "messages"
+                }
+              }
+            }
+          ],
+          "description": "Only dead-letter queues with a survey have causes. `redrive inspect PIPELINE` shows the error texts."
+        },
+        {
           "id": 16,
           "type": "row",
           "title": "Work and retries",
@@ -961,7 +1022,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 22
+            "y": 30
           },
           "panels": []
         },
@@ -977,7 +1038,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 23
+            "y": 31
           },
           "fieldConfig": {
             "defaults": {
@@ -1033,7 +1094,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 23
+            "y": 31
           },
           "fieldConfig": {
             "defaults": {
@@ -1089,7 +1150,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 23
+            "y": 31
           },
           "fieldConfig": {
             "defaults": {
@@ -1143,7 +1204,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 31
+            "y": 39
           },
           "panels": []
         },
@@ -1159,7 +1220,7 @@ data:
             "h": 8,
             "w": 12,
             "x": 0,
-            "y": 32
+            "y": 40
           },
           "fieldConfig": {
             "defaults": {
@@ -1216,7 +1277,7 @@ data:
             "h": 8,
             "w": 12,
             "x": 12,
-            "y": 32
+            "y": 40
           },
           "fieldConfig": {
             "defaults": {
@@ -1269,7 +1330,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 40
+            "y": 48
           },
           "panels": []
         },
@@ -1285,7 +1346,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 41
+            "y": 49
           },
           "fieldConfig": {
             "defaults": {
@@ -1369,7 +1430,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 41
+            "y": 49
           },
           "fieldConfig": {
             "defaults": {
@@ -1434,7 +1495,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 41
+            "y": 49
           },
           "fieldConfig": {
             "defaults": {
@@ -1505,7 +1566,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 49
+            "y": 57
           },
           "panels": []
         },
@@ -1521,7 +1582,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 0,
-            "y": 50
+            "y": 58
           },
           "fieldConfig": {
             "defaults": {
@@ -1577,7 +1638,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 6,
-            "y": 50
+            "y": 58
           },
           "fieldConfig": {
             "defaults": {
@@ -1633,7 +1694,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 12,
-            "y": 50
+            "y": 58
           },
           "fieldConfig": {
             "defaults": {
@@ -1690,7 +1751,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 18,
-            "y": 50
+            "y": 58
           },
           "fieldConfig": {
             "defaults": {
@@ -1747,7 +1808,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 0,
-            "y": 58
+            "y": 66
           },
           "fieldConfig": {
             "defaults": {
@@ -1803,7 +1864,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 6,
-            "y": 58
+            "y": 66
           },
           "fieldConfig": {
             "defaults": {
@@ -1859,7 +1920,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 12,
-            "y": 58
+            "y": 66
           },
           "fieldConfig": {
             "defaults": {
@@ -1924,7 +1985,7 @@ data:
             "h": 8,
             "w": 6,
             "x": 18,
-            "y": 58
+            "y": 66
           },
           "fieldConfig": {
             "defaults": {
@@ -2501,7 +2562,7 @@ data:
         {
           "id": 9,
           "type": "stat",
-          "title": "DLQ not empty for",
+          "title": "Oldest dead letter",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -2554,12 +2615,13 @@ data:
                 "type": "prometheus",
                 "uid": "${DS_PROMETHEUS}"
               },
-              "expr": "time() - min(redrive_queue_nonempty_since_timestamp_seconds{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\",role=\"dlq\"}) or vector(0)",
+              "expr": "time() - (min(redrive_dead_letter_oldest_timestamp_seconds{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"}) or min(redrive_queue_nonempty_since_timestamp_seconds{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\",role=\"dlq\"})) or vector(0)",
               "legendFormat": "",
               "instant": true,
               "range": false
             }
-          ]
+          ],
+          "description": "The age of the oldest dead letter. Without a survey, the time for which the dead-letter queue has not been empty."
         },
         {
           "id": 10,
@@ -2931,6 +2993,294 @@ data:
           "description": "Dead letters that the next queue has not accepted yet. A queue that holds 32 dead-letters no further messages."
         },
         {
+          "id": 29,
+          "type": "row",
+          "title": "Causes (with a survey)",
+          "collapsed": false,
+          "gridPos": {
+            "h": 1,
+            "w": 24,
+            "x": 0,
+            "y": 22
+          },
+          "panels": []
+        },
+        {
+          "id": 30,
+          "type": "table",
+          "title": "Causes, the ten largest",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${DS_PROMETHEUS}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 20,
+            "x": 0,
+            "y": 23
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short"
+            },
+            "overrides": [
+              {
+                "matcher": {
+                  "id": "byName",
+                  "options": "first failure"
+                },
+                "properties": [
+                  {
+                    "id": "unit",
+                    "value": "dateTimeAsIso"
+                  }
+                ]
+              }
+            ]
+          },
+          "options": {
+            "showHeader": true,
+            "sortBy": [
+              {
+                "displayName": "messages",
+                "desc": true
+              }
+            ]
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "max by (cause, summary) (redrive_dead_letter_cause_messages{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"})",
+              "legendFormat": "",
+              "instant": true,
+              "range": false,
+              "format": "table"
+            },
+            {
+              "refId": "B",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "1000 * min by (cause, summary) (redrive_dead_letter_cause_since_timestamp_seconds{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"})",
+              "legendFormat": "",
+              "instant": true,
+              "range": false,
+              "format": "table"
+            }
+          ],
+          "transformations": [
+            {
+              "id": "merge",
+              "options": {}
+            },
+            {
+              "id": "organize",
+              "options": {
+                "excludeByName": {
+                  "Time": true,
+                  "__name__": true,
+                  "instance": true,
+                  "job": true,
+                  "pod": true,
+                  "namespace": true,
+                  "container": true,
+                  "endpoint": true,
+                  "service": true
+                },
+                "renameByName": {
+                  "Value #A": "messages",
+                  "Value #B": "first failure"
+                }
+              }
+            }
+          ],
+          "description": "`redrive inspect PIPELINE` shows the error texts. `redrive replay PIPELINE --cause ID -j TEXT` replays one cause."
+        },
+        {
+          "id": 31,
+          "type": "stat",
+          "title": "Since the last survey",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${DS_PROMETHEUS}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 4,
+            "x": 20,
+            "y": 23
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "s",
+              "thresholds": {
+                "mode": "absolute",
+                "steps": [
+                  {
+                    "color": "green",
+                    "value": null
+                  }
+                ]
+              }
+            },
+            "overrides": []
+          },
+          "options": {
+            "colorMode": "none",
+            "graphMode": "none",
+            "reduceOptions": {
+              "calcs": [
+                "lastNotNull"
+              ],
+              "fields": "",
+              "values": false
+            },
+            "textMode": "auto"
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "time() - max(redrive_dead_letter_survey_timestamp_seconds{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"})",
+              "legendFormat": "",
+              "instant": true,
+              "range": false
+            }
+          ],
+          "description": "The operator surveys the dead-letter queue when its depth has changed, at most every five minutes. No data: the queue is empty or not surveyed."
+        },
+        {
+          "id": 32,
+          "type": "timeseries",
+          "title": "Dead letters by error type",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${DS_PROMETHEUS}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 12,
+            "x": 0,
+            "y": 31
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short",
+              "custom": {
+                "fillOpacity": 10,
+                "lineWidth": 1,
+                "showPoints": "never",
+                "stacking": {
+                  "mode": "normal",
+                  "group": "A"
+                }
+              },
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "table",
+              "placement": "bottom",
+              "calcs": [
+                "lastNotNull",
+                "max"
+              ]
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "max by (error_type) (redrive_dead_letters{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"})",
+              "legendFormat": "{{error_type}}"
+            }
+          ],
+          "description": "The ten most frequent types. \"other\" counts the remaining types, \"(none)\" the messages without an error type."
+        },
+        {
+          "id": 33,
+          "type": "timeseries",
+          "title": "Age of the oldest dead letter",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${DS_PROMETHEUS}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 12,
+            "x": 12,
+            "y": 31
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "s",
+              "custom": {
+                "fillOpacity": 10,
+                "lineWidth": 1,
+                "showPoints": "never",
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "table",
+              "placement": "bottom",
+              "calcs": [
+                "lastNotNull",
+                "max"
+              ]
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "time() - (min(redrive_dead_letter_oldest_timestamp_seconds{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"}) or min(redrive_queue_nonempty_since_timestamp_seconds{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\",role=\"dlq\"}))",
+              "legendFormat": "age"
+            },
+            {
+              "refId": "B",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "min(redrive_dead_letter_retention_seconds{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"})",
+              "legendFormat": "retention"
+            }
+          ],
+          "description": "The broker deletes dead letters that reach the retention. Without a survey, the age is the time for which the dead-letter queue has not been empty."
+        },
+        {
           "id": 17,
           "type": "row",
           "title": "Limits and delays",
@@ -2939,7 +3289,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 22
+            "y": 39
           },
           "panels": []
         },
@@ -2955,7 +3305,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 23
+            "y": 40
           },
           "fieldConfig": {
             "defaults": {
@@ -3011,7 +3361,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 23
+            "y": 40
           },
           "fieldConfig": {
             "defaults": {
@@ -3070,7 +3420,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 23
+            "y": 40
           },
           "fieldConfig": {
             "defaults": {
@@ -3125,7 +3475,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 31
+            "y": 48
           },
           "panels": []
         },
@@ -3141,7 +3491,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 32
+            "y": 49
           },
           "fieldConfig": {
             "defaults": {
@@ -3216,7 +3566,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 32
+            "y": 49
           },
           "fieldConfig": {
             "defaults": {
@@ -3272,7 +3622,7 @@ data:
         {
           "id": 24,
           "type": "timeseries",
-          "title": "DLQ not empty for more than an hour",
+          "title": "Dead letters older than an hour",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -3281,7 +3631,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 32
+            "y": 49
           },
           "fieldConfig": {
             "defaults": {
@@ -3335,7 +3685,7 @@ data:
             "h": 1,
             "w": 24,
             "x": 0,
-            "y": 40
+            "y": 57
           },
           "panels": []
         },
@@ -3351,7 +3701,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 0,
-            "y": 41
+            "y": 58
           },
           "fieldConfig": {
             "defaults": {
@@ -3416,7 +3766,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 8,
-            "y": 41
+            "y": 58
           },
           "fieldConfig": {
             "defaults": {
@@ -3472,7 +3822,7 @@ data:
             "h": 8,
             "w": 8,
             "x": 16,
-            "y": 41
+            "y": 58
           },
           "fieldConfig": {
             "defaults": {
@@ -4614,9 +4964,50 @@ spec:
             }}'
         expr: |
           time() - min by (resource_namespace, pipeline, owner, vhost, queue) (
-            redrive_queue_nonempty_since_timestamp_seconds{role="dlq"}
+            (
+              redrive_queue_nonempty_since_timestamp_seconds{role="dlq"} * 0
+              + on (resource_namespace, pipeline) group_left ()
+              min by (resource_namespace, pipeline) (redrive_dead_letter_oldest_timestamp_seconds)
+            )
+            or redrive_queue_nonempty_since_timestamp_seconds{role="dlq"}
           ) > 1800
         for: 0m
+        labels:
+          severity: warning
+      - alert: RedriveNewCause
+        annotations:
+          description: The first message with the cause {{ $labels.cause }} failed {{
+            $value | humanizeDuration }} ago. Run `redrive inspect {{ $labels.pipeline
+            }} -n {{ $labels.resource_namespace }}` to read the error text, then check
+            what was released or changed at that time.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveNewCause.md
+          summary: 'New cause of dead letters in {{ $labels.resource_namespace }}/{{ $labels.pipeline
+            }}: {{ $labels.summary }}'
+        expr: |
+          time() - (
+            min by (resource_namespace, pipeline, owner, cause, summary) (
+              min_over_time(redrive_dead_letter_cause_since_timestamp_seconds[2h])
+            )
+            and on (resource_namespace, pipeline, owner, cause, summary)
+            redrive_dead_letter_cause_since_timestamp_seconds
+          ) < 3600
+        for: 0m
+        labels:
+          severity: warning
+      - alert: RedriveDeadLettersExpiring
+        annotations:
+          description: The broker deletes dead letters at the end of their retention.
+            Run `redrive export {{ $labels.pipeline }} -n {{ $labels.resource_namespace
+            }} > dead-letters.jsonl` to archive them (bodies only with replayPolicy.allowBody),
+            then replay them or move them to the parking lot.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDeadLettersExpiring.md
+          summary: The oldest dead letter of {{ $labels.resource_namespace }}/{{ $labels.pipeline
+            }} has reached {{ $value | humanizePercentage }} of its retention
+        expr: |
+          (time() - min by (resource_namespace, pipeline, owner) (redrive_dead_letter_oldest_timestamp_seconds))
+            / min by (resource_namespace, pipeline, owner) (redrive_dead_letter_retention_seconds > 0)
+            > 0.8
+        for: 5m
         labels:
           severity: warning
       - alert: RedriveDlqNearlyFull
@@ -4758,6 +5149,29 @@ spec:
         for: 5m
         labels:
           severity: critical
+      - alert: RedriveBacklogSlow
+        annotations:
+          description: The consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline
+            }} are too slow or blocked, so messages are processed late. Run `kubectl -n
+            {{ $labels.resource_namespace }} get pods` to find the consumer, and check
+            its log before you add consumers.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBacklogSlow.md
+          summary: '{{ $labels.queue }} {{ if gt $value 1e12 }}has a backlog and delivers
+            no messages{{ else }}needs {{ $value | humanizeDuration }} to deliver its
+            backlog{{ end }}'
+        expr: |
+          (
+            max by (resource_namespace, pipeline, owner, vhost, queue) (redrive_queue_messages_ready{role="source"}) > 0
+            and on (resource_namespace, pipeline, vhost, queue)
+            max_over_time(redrive_queue_consumers{role="source"}[5m]) > 0
+          )
+            / sum by (resource_namespace, pipeline, owner, vhost, queue) (
+              rate(redrive_queue_deliveries_total{role="source"}[10m])
+            )
+            > 900
+        for: 10m
+        labels:
+          severity: warning
       - alert: RedriveConsumerMistake
         annotations:
           description: Messages are lost, are redelivered again and again, or are not
@@ -5278,9 +5692,10 @@ spec:
           slo: half-hour
         record: pipeline:redrive_failures:rate5m
       - expr: |
-          max by (resource_namespace, pipeline, owner) (
-            (time() - redrive_queue_nonempty_since_timestamp_seconds{role="dlq"}) > bool 3600
-          )
+          time() - (
+            min by (resource_namespace, pipeline, owner) (redrive_dead_letter_oldest_timestamp_seconds)
+            or min by (resource_namespace, pipeline, owner) (redrive_queue_nonempty_since_timestamp_seconds{role="dlq"})
+          ) > bool 3600
         record: pipeline:redrive_triage_late:bool
       - expr: |
           (

@@ -1,5 +1,5 @@
-//! A consumer that knows nothing of retries: it handles orders, and rejects what
-//! it can't handle.
+//! A consumer that knows nothing of retries: it handles orders, and reports why
+//! it can't handle one.
 //!
 //! ```sh
 //! AMQP_URI=amqp://… cargo run --example consumer -- --name rust-1 --queue orders.queue --payments DIR
@@ -17,13 +17,14 @@ use std::error::Error;
 use std::fs::File;
 use std::io;
 use std::path::PathBuf;
+use std::time::UNIX_EPOCH;
 
 use clap::Parser;
 use futures::StreamExt;
 use lapin::message::Delivery;
-use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions, BasicRejectOptions};
-use lapin::types::FieldTable;
-use lapin::{Connection, ConnectionProperties};
+use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicPublishOptions, BasicQosOptions, BasicRejectOptions, ConfirmSelectOptions};
+use lapin::types::{AMQPValue, FieldTable};
+use lapin::{Channel, Confirmation, Connection, ConnectionProperties};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -91,17 +92,19 @@ async fn main() -> Result<(), Box<dyn Error>> {
     // A consumer that crashes takes with it what it holds: so hold one message only.
     channel.basic_qos(1, BasicQosOptions::default()).await?;
     let queue = arguments.queue.as_str().into();
+    let reports = connection.create_channel().await?;
+    reports.confirm_select(ConfirmSelectOptions::default()).await?;
     let mut deliveries = channel
         .basic_consume(queue, "".into(), BasicConsumeOptions::default(), FieldTable::default())
         .await?;
     while let Some(delivery) = deliveries.next().await {
-        handle(&delivery?, &arguments).await?;
+        handle(&delivery?, &reports, &arguments).await?;
     }
     Ok(())
 }
 
 /// Handles one delivery: acknowledges it, rejects it, or crashes.
-async fn handle(delivery: &Delivery, arguments: &Arguments) -> Result<(), Box<dyn Error>> {
+async fn handle(delivery: &Delivery, reports: &Channel, arguments: &Arguments) -> Result<(), Box<dyn Error>> {
     let order: Order = serde_json::from_slice(&delivery.data)?;
     let tell = |result: &str| {
         let exchange = delivery.exchange.as_str();
@@ -118,10 +121,30 @@ async fn handle(delivery: &Delivery, arguments: &Arguments) -> Result<(), Box<dy
         delivery.ack(BasicAckOptions::default()).await?;
     } else {
         tell("rejected");
-        // All that a consumer has to do. Where the message goes is not its business.
-        delivery.reject(BasicRejectOptions { requeue: false }).await?;
+        match report(delivery, &order, reports, &arguments.queue).await {
+            Ok(Confirmation::Ack(None)) => delivery.ack(BasicAckOptions::default()).await?,
+            _ => delivery.reject(BasicRejectOptions { requeue: false }).await?,
+        };
     }
     Ok(())
+}
+
+/// Publishes a copy with the error. The broker returns the copy unless this was the last attempt.
+async fn report(delivery: &Delivery, order: &Order, reports: &Channel, queue: &str) -> lapin::Result<Confirmation> {
+    let (error_type, error) = match order.order.ends_with(['0', '1', '2']) {
+        true => ("CardDeclined", format!("the card of order {} was declined", order.order)),
+        false => ("PaymentTimeout", format!("no answer for order {} after 3000 ms", order.order)),
+    };
+    let mut headers = delivery.properties.headers().clone().unwrap_or_default();
+    headers.insert("x-error-type".into(), AMQPValue::LongString(error_type.into()));
+    headers.insert("x-error-message".into(), AMQPValue::LongString(error.into()));
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+    headers.insert("x-error-time".into(), AMQPValue::Timestamp(now));
+    // These orders have no `user_id` and no `expiration`, which a copy must leave out.
+    let properties = delivery.properties.clone().with_headers(headers);
+    let (exchange, key) = (format!("{queue}.dlx.failed").into(), delivery.routing_key.clone());
+    let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
+    reports.basic_publish(exchange, key, options, &delivery.data, properties).await?.await
 }
 
 /// Asks the payment provider, who remembers across all consumers how often an

@@ -14,6 +14,7 @@ mod cluster;
 mod completion;
 mod controller;
 mod crds;
+mod export;
 #[cfg(any(test, fuzzing))]
 pub(crate) mod fuzz;
 mod import;
@@ -24,6 +25,7 @@ mod manifest;
 mod names;
 mod output;
 mod plan;
+mod queue_access;
 mod reconcile;
 mod replay;
 mod replay_worker;
@@ -76,8 +78,10 @@ enum Command {
     Client(client::ClientArguments),
     /// Check the installation, or the consumers of a pipeline.
     Check(Box<check::CheckArguments>),
-    /// Show the messages in a pipeline's dead-letter queue.
+    /// Show why the messages in a dead-letter queue have failed.
     Inspect(Box<inspect::InspectArguments>),
+    /// Write dead letters as JSON Lines, and leave them in their queue.
+    Export(Box<export::ExportArguments>),
     /// Replay a pipeline's dead letters, or only plan the replay.
     Replay(Box<replay::ReplayArguments>),
     /// Approve another user's replay.
@@ -153,6 +157,7 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Client(arguments) => client::run(&arguments),
         Command::Check(arguments) => check::run(&arguments),
         Command::Inspect(arguments) => return inspect::run(&arguments).exit_code(),
+        Command::Export(arguments) => export::run(&arguments),
         Command::Replay(arguments) => return replay::run(&arguments).exit_code(),
         Command::Approve(arguments) => return approve::run(&arguments).exit_code(),
         Command::Cancel(arguments) => return steer::run(&arguments, ReplayAction::Cancel).exit_code(),

@@ -28,6 +28,15 @@ pub(crate) async fn create(
     // Required if no admission policy sets it. A policy sets the same name.
     replay.spec.requested_by = Some(cluster.own_name().await?);
     let (api, name) = (cluster.api::<DlqReplay>(), replay.name_any());
+    // The API server drops fields that its CRD lacks, and the replay would then select all messages.
+    let has_causes =
+        |replay: &DlqReplay| replay.spec.select.as_ref().is_some_and(|select| !select.causes.is_empty());
+    let dry_run = PostParams { dry_run: true, ..PostParams::default() };
+    if has_causes(&replay) && api.create(&dry_run, &replay).await.is_ok_and(|stored| !has_causes(&stored)) {
+        return Err(ActionError::Invalid(
+            "the cluster's CRDs have no select.causes: upgrade Redrive first".to_owned(),
+        ));
+    }
     let mut attempt = 1;
     loop {
         match api.create(&PostParams::default(), &replay).await {

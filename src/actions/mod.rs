@@ -10,4 +10,7 @@ pub(crate) mod control;
 pub(crate) mod create;
 pub(crate) mod credentials;
 pub(crate) mod error;
+pub(crate) mod export;
 pub(crate) mod inspect;
+pub(crate) mod port_forward;
+pub(crate) mod readable_queue;

@@ -17,7 +17,7 @@ mod dlq_replay;
 pub mod duration;
 mod json_object;
 mod retry_pipeline;
-mod rules;
+pub(crate) mod rules;
 mod schema;
 
 pub use conditions::{Condition, Time};

@@ -7,6 +7,7 @@
 use serde_json::{Value, json};
 
 use super::schema;
+use crate::replay::cause::ID_PATTERN;
 
 /// Both kinds: names end up in names on the broker and of worker Jobs.
 pub(super) const OBJECT_NAME: (&str, &str) =
@@ -50,12 +51,37 @@ macro_rules! unset {
 
 /// Rules over the whole spec of a RetryPipeline.
 pub(super) fn retry_pipeline() -> Value {
-    let mut all = schema::rules(&PIPELINE_IMMUTABLE);
-    if let (Value::Array(all), Value::Array(more)) = (&mut all, schema::rules(&PIPELINE)) {
-        all.extend(more);
-    }
-    all
+    let external = EXTERNAL_DLQ.map(|(rule, message)| (format!("{NOT_EXTERNAL} || {rule}"), message));
+    let external = external.iter().map(|(rule, message)| (rule.as_str(), *message));
+    schema::rules(&PIPELINE_IMMUTABLE.into_iter().chain(PIPELINE).chain(external).collect::<Vec<_>>())
 }
+
+const NOT_EXTERNAL: &str =
+    "!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != 'External'";
+
+/// Rules for a pipeline with an External DLQ.
+pub(crate) const EXTERNAL_DLQ: [(&str, &str); 5] = [
+    (
+        "has(self.source.ownership) && self.source.ownership == 'External'",
+        "an External dead-letter queue needs an External work queue: set source.ownership to External",
+    ),
+    (
+        "!has(self.retry) || has(self.retry.mode) && self.retry.mode == 'None'",
+        "a pipeline with an External dead-letter queue has no retries: leave out retry",
+    ),
+    (
+        "!(has(self.deadLetter.retention) || has(self.deadLetter.groupSize) || has(self.deadLetter.maxLength) || has(self.deadLetter.quarantine) && self.deadLetter.quarantine.size() > 0 || has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot)",
+        "Redrive does not change an External dead-letter queue: leave out retention, groupSize, maxLength, quarantine and parkingLot",
+    ),
+    (
+        "!(has(self.source.exchange) || has(self.source.bindings) && self.source.bindings.size() > 0 || has(self.source.exclusiveBindings) && self.source.exclusiveBindings || has(self.source.deliveryLimit) || has(self.source.queue.maxLength) || has(self.source.queue.maxLengthBytes) || has(self.source.queue.maxPriority) || has(self.source.queue.messageTTL) || has(self.source.queue.consumerTimeout))",
+        "with an External dead-letter queue Redrive does not change the work queue: keep only ownership, queue.name and queue.type in source",
+    ),
+    (
+        "!(has(self.settings) || has(self.mergePolicy) && self.mergePolicy || has(self.adopt) && self.adopt)",
+        "with an External dead-letter queue Redrive writes no policy and adopts nothing: leave out settings, mergePolicy and adopt",
+    ),
+];
 
 // The Secret may change: the operator knows the broker by its id, and writes nothing to another one. A cluster it
 // knows by the UID of the resource, which says nothing where the resource is another one.
@@ -240,12 +266,18 @@ pub(super) fn bindings() -> Value {
     ])
 }
 
+/// The message for a string in the place of a cause's id.
+pub(crate) const NO_CAUSE_ID: &str = "the id of a cause has ten letters: copy it from `redrive inspect`";
+
 /// Rules over `spec.select` of a DlqReplay.
 pub(super) fn select() -> Value {
-    schema::rules(&[(
-        "!has(self.olderThan) || !has(self.newerThan) || self.olderThan < self.newerThan",
-        "nothing is both older than olderThan and newer than newerThan: make newerThan the longer one",
-    )])
+    schema::rules(&[
+        (
+            "!has(self.olderThan) || !has(self.newerThan) || self.olderThan < self.newerThan",
+            "nothing is both older than olderThan and newer than newerThan: make newerThan the longer one",
+        ),
+        (&format!("!has(self.causes) || self.causes.all(id, id.matches('{ID_PATTERN}'))"), NO_CAUSE_ID),
+    ])
 }
 
 /// The fields of a DlqReplay that never change and may be left out.

@@ -45,14 +45,29 @@ impl Management {
     /// # Errors
     /// Every error of a connection.
     pub async fn consumers_of(&self, vhost: &str, queue: &str) -> Result<Option<Vec<Consumer>>, BrokerError> {
-        let about = CallDescription::new("read", format!("queue {queue:?}"), vhost);
-        let call = ManagementCall::get(path::api(&["queues", vhost, queue])?, CONSUMERS, about);
-        let answer: Value = match self.send(call, &[]).await {
-            Err(BrokerError::NotFound { .. }) => return Ok(None),
-            answer => answer?.json().await?,
-        };
+        let Some(answer) = self.queue_columns(vhost, queue, CONSUMERS).await? else { return Ok(None) };
         let rows = answer.get("consumer_details").and_then(Value::as_array);
         Ok(Some(rows.into_iter().flatten().map(consumer).collect()))
+    }
+
+    /// The size of all bodies in a queue, if it exists and the broker keeps statistics.
+    pub(super) async fn message_bytes(&self, vhost: &str, queue: &str) -> Result<Option<i64>, BrokerError> {
+        let answer = self.queue_columns(vhost, queue, "?columns=message_bytes").await?;
+        Ok(answer.and_then(|answer| answer.get("message_bytes")?.as_i64()))
+    }
+
+    async fn queue_columns(
+        &self,
+        vhost: &str,
+        queue: &str,
+        columns: &'static str,
+    ) -> Result<Option<Value>, BrokerError> {
+        let about = CallDescription::new("read", format!("queue {queue:?}"), vhost);
+        let call = ManagementCall::get(path::api(&["queues", vhost, queue])?, columns, about);
+        match self.send(call, &[]).await {
+            Err(BrokerError::NotFound { .. }) => Ok(None),
+            answer => answer?.json().await.map(Some),
+        }
     }
 
     /// The counts of a passive declaration, for a user without a permission on the queue; `None` if it does not exist.

@@ -34,6 +34,8 @@ pub struct AddressRefused {
 pub struct AddressGuard {
     allow_local: bool,
     api_servers: Arc<BTreeSet<IpAddr>>,
+    /// Host names that resolve to this machine.
+    forwarded: Vec<String>,
 }
 
 impl AddressGuard {
@@ -43,7 +45,12 @@ impl AddressGuard {
     #[must_use]
     pub fn new(allow_local: bool, api_servers: impl IntoIterator<Item = IpAddr>) -> Self {
         let api_servers = api_servers.into_iter().map(embedded_v4).collect();
-        Self { allow_local, api_servers: Arc::new(api_servers) }
+        Self { allow_local, api_servers: Arc::new(api_servers), forwarded: Vec::new() }
+    }
+
+    /// Resolves a host name to this machine, for a forwarded port. TLS still verifies the name.
+    pub fn forward(&mut self, host: &str) {
+        self.forwarded.push(host.to_owned());
     }
 
     /// Whether this address may be connected to.
@@ -85,6 +92,7 @@ impl AddressGuard {
     /// The resolver's error, or [`AddressRefused`] (inside the I/O error) when
     /// no address is left.
     pub async fn resolve(&self, host: &str, port: u16) -> std::io::Result<Vec<SocketAddr>> {
+        let host = if self.forwarded.iter().any(|name| name == host) { "127.0.0.1" } else { host };
         let mut refused = None;
         let mut allowed = Vec::new();
         for address in tokio::net::lookup_host((host, port)).await? {

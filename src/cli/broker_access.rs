@@ -8,6 +8,7 @@ use reqwest::Url;
 use crate::actions::cluster::Connected;
 use crate::actions::credentials;
 use crate::actions::error::ActionError;
+use crate::actions::port_forward::ReachedBroker;
 use crate::api::{Broker, RetryPipeline};
 use crate::broker::connection::EndpointParts;
 use crate::broker::{Endpoint, EndpointError};
@@ -80,21 +81,30 @@ impl BrokerAccess {
         self.endpoint()?.ok_or_else(|| missing.to_owned())
     }
 
-    /// Address and credentials of a pipeline's broker.
-    pub(super) async fn endpoint_of(
+    /// The broker of a pipeline: the one that the flags name, or else that of its connection.
+    pub(super) async fn reach(
         &self,
         cluster: &Connected,
         pipeline: &RetryPipeline,
-    ) -> Result<Endpoint, String> {
-        match self.endpoint()? {
-            Some(endpoint) => Ok(endpoint),
-            None => credentials::of_broker(cluster, pipeline, &pipeline.spec.broker_for_replays())
-                .await
-                .map_err(with_advice),
-        }
+    ) -> Result<ReachedBroker, String> {
+        self.reach_with(cluster, pipeline, &pipeline.spec.broker_for_replays()).await.map_err(with_advice)
     }
 
-    /// Adds to an error where [`Self::endpoint_of`] has found the connection.
+    /// As [`Self::reach`], with a certain connection of the pipeline.
+    pub(super) async fn reach_with(
+        &self,
+        cluster: &Connected,
+        pipeline: &RetryPipeline,
+        broker: &Broker,
+    ) -> Result<ReachedBroker, ActionError> {
+        let endpoint = match self.endpoint().map_err(ActionError::Invalid)? {
+            Some(endpoint) => endpoint,
+            None => credentials::of_broker(cluster, pipeline, broker).await?,
+        };
+        ReachedBroker::through(cluster, endpoint).await
+    }
+
+    /// Adds to an error where [`Self::reach`] has found the connection.
     pub(super) fn explain(&self, pipeline: &RetryPipeline, error: String) -> String {
         self.explain_for(&pipeline.spec.broker_for_replays(), error)
     }

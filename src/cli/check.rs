@@ -16,7 +16,7 @@ consumers. It lists what it can't see.
 Without a pipeline it checks the installation: CRDs, admission policies, your
 rights, the operator, its audit stream, and the brokers of the pipelines in the
 namespace. It connects to brokers from this machine, with the Secrets that you
-may read.
+may read, and forwards the ports of a broker that only pods can reach.
 
 Exit codes:
   0  no problem was found
@@ -61,8 +61,8 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, String> {
         return Ok(installation::outcome(&parts).max(printed));
     };
     let pipeline = answered(cluster.api::<RetryPipeline>().get(name)).await?;
-    let endpoint = arguments.broker.endpoint_of(&cluster, &pipeline).await?;
-    let report = consumers::check(&endpoint, &pipeline).await;
+    let broker = arguments.broker.reach(&cluster, &pipeline).await?;
+    let report = consumers::check(&broker, &pipeline).await;
     let report = report.map_err(|error| arguments.broker.explain(&pipeline, error))?;
     Ok(report.outcome().max(arguments.output.print(&report, &report.text())))
 }

@@ -91,6 +91,19 @@ impl Cluster {
             .map_or_else(DefaultNamespace::default, |name| DefaultNamespace { name, is_required: false }))
     }
 
+    /// The flags that the user has given, to repeat them in a suggested command.
+    pub(super) fn flags(&self) -> Vec<(&'static str, String)> {
+        let ClusterAccess { context, kubeconfig, impersonated } = &self.access;
+        let kubeconfig = kubeconfig.as_ref().map(|file| file.display().to_string());
+        let flags = [
+            ("-n", &self.namespace),
+            ("--context", context),
+            ("--kubeconfig", &kubeconfig),
+            ("--as", impersonated),
+        ];
+        flags.into_iter().filter_map(|(flag, value)| Some((flag, value.clone()?))).collect()
+    }
+
     /// Reads the kubeconfig. Nothing is sent yet.
     pub(super) async fn connect(&self) -> Result<Connected, String> {
         let config = self.access.config().await?;

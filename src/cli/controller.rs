@@ -58,6 +58,10 @@ pub(super) struct ControllerArguments {
     #[arg(long, value_name = "DURATION", env = "REDRIVE_POLL_INTERVAL", default_value = "60s", value_parser = poll_interval)]
     poll_interval: Duration,
 
+    /// The minimum time between two surveys of a dead-letter queue; 0s switches all surveys off.
+    #[arg(long, value_name = "DURATION", env = "REDRIVE_SURVEY_INTERVAL", default_value = "5m", value_parser = survey_interval)]
+    survey_interval: std::time::Duration,
+
     /// How long a deletion waits for a broker or a Secret that can't be reached. The operator then
     /// removes the finalizer and lists the objects left on the broker in an event.
     #[arg(long, value_name = "DURATION", env = "REDRIVE_RELEASE_AFTER", default_value = "10m", value_parser = Duration::from_str)]
@@ -217,6 +221,13 @@ fn collector(text: &str) -> Result<Collector, String> {
     }
 }
 
+fn survey_interval(text: &str) -> Result<std::time::Duration, String> {
+    match text {
+        "0" | "0s" => Ok(std::time::Duration::ZERO),
+        text => text.parse::<Duration>().map(Duration::to_std).map_err(|error| error.to_string()),
+    }
+}
+
 fn poll_interval(text: &str) -> Result<Duration, String> {
     let interval = text.parse::<Duration>().map_err(|error| error.to_string())?;
     if interval < SHORTEST_POLL {
@@ -235,6 +246,7 @@ impl ControllerArguments {
             allow_local_brokers: self.allow_local_brokers,
             cluster_wide_rights: self.cluster_wide_rights,
             poll_interval: self.poll_interval.to_std(),
+            survey_interval: self.survey_interval,
             proof_interval: PROOF_INTERVAL,
             release_after: self.release_after.to_std(),
             stuck_after: self.stuck_after.to_std(),

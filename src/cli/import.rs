@@ -21,10 +21,12 @@ use crate::topology::observed::{BrokerFacts, Observed};
 use manifest::ImportedManifest;
 
 const AFTER_HELP: &str = "\
-The command recognises two structures:
+The command recognises three structures:
 - pipelines that Redrive has created, by their ownership markers;
 - work queues that dead-letter directly to a queue, with retry queues that
-  return messages directly, as rabbitkit and many applications declare them.
+  return messages directly, as rabbitkit and many applications declare them;
+  - any other work queue with one dead-letter queue. Its pipeline has
+    deadLetter.ownership External, and changes neither queue.
 
 Consumers, traffic, bindings, TTLs and names show which queue is the work queue.
 If they contradict each other, the queue is reported: name it with --work-queue.
@@ -62,6 +64,10 @@ pub(super) struct ImportArguments {
     /// Name a work queue where the command can't tell it from its retry queue. Repeat it for several.
     #[arg(long = "work-queue", value_name = "NAME")]
     work_queues: Vec<String>,
+
+    /// Write deadLetter.ownership External even for queues that Redrive could adopt.
+    #[arg(long)]
+    external: bool,
 
     /// The connection Secret of the pipelines.
     #[arg(long, value_name = "NAME", default_value = "rabbit-connection")]
@@ -104,6 +110,7 @@ struct ImportRequest {
     vhost: String,
     queues: Vec<fancy_regex::Regex>,
     work_queues: BTreeSet<String>,
+    prefers_external: bool,
     namespace: String,
     broker: Broker,
     cluster_id: String,
@@ -130,6 +137,7 @@ impl ImportRequest {
             cluster: &self.cluster_id,
             clients,
             work_queues: &self.work_queues,
+            prefers_external: self.prefers_external,
         };
         call(&input, &|queue| self.matches(queue))
     }
@@ -147,6 +155,7 @@ impl ImportSettings {
             vhost: arguments.vhost,
             queues,
             work_queues: arguments.work_queues.into_iter().collect(),
+            prefers_external: arguments.external,
             namespace: arguments.cluster.default_namespace()?.name,
             broker: reference,
             cluster_id: arguments

@@ -4,6 +4,7 @@ mod ending;
 mod flags;
 pub(super) mod follow;
 mod manifest;
+pub(super) mod selection;
 mod settings;
 pub(super) mod text;
 
@@ -11,8 +12,9 @@ pub(super) use ending::Ending;
 
 use k8s_openapi::jiff::Timestamp;
 
-use self::flags::{Header, QueueOrExchange, Reason, moment};
+use self::flags::{QueueOrExchange, moment};
 use self::follow::{Until, follow};
+use self::selection::SelectionArguments;
 use super::cluster::Cluster;
 use super::output::OutputFormat;
 use super::{CommandOutcome, fail, print};
@@ -96,47 +98,8 @@ pub(super) struct ReplayArguments {
     #[arg(long, help_heading = "Source and target")]
     allow_fanout: bool,
 
-    /// Select messages with this header value. Repeat the flag for several headers: all must match.
-    #[arg(long = "header", value_name = "NAME=VALUE", help_heading = "Selection")]
-    headers: Vec<Header>,
-
-    /// Select messages that were last dead-lettered for this reason: rejected, expired, maxlen or
-    /// delivery_limit. Repeat the flag to select several reasons.
-    #[arg(long = "reason", value_name = "REASON", value_delimiter = ',', help_heading = "Selection")]
-    reasons: Vec<Reason>,
-
-    /// Select messages first dead-lettered in this queue. Repeat the flag to select several queues.
-    #[arg(long = "first-death-queue", value_name = "QUEUE", help_heading = "Selection")]
-    first_death_queues: Vec<String>,
-
-    /// Select messages whose routing key matches this topic pattern. Repeat the flag for several.
-    #[arg(long = "routing-key", value_name = "PATTERN", help_heading = "Selection")]
-    routing_keys: Vec<String>,
-
-    /// Select the message with this id. Repeat the flag for several.
-    #[arg(long = "message-id", value_name = "ID", help_heading = "Selection")]
-    message_ids: Vec<String>,
-
-    /// Select messages that were dead-lettered longer ago than this.
-    #[arg(long, value_name = "DURATION", help_heading = "Selection")]
-    older_than: Option<Duration>,
-
-    /// Select messages that were dead-lettered more recently than this.
-    #[arg(long, value_name = "DURATION", help_heading = "Selection")]
-    newer_than: Option<Duration>,
-
-    /// Select messages for which this CEL expression is true, such as
-    /// 'headers["x-tenant-id"] == "42"'.
-    #[arg(long, value_name = "CEL", help_heading = "Selection")]
-    expression: Option<String>,
-
-    /// Maximum number of messages to move.
-    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Selection")]
-    limit: Option<i64>,
-
-    /// Maximum number of messages to read. Default: 1000000.
-    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Selection")]
-    scan_limit: Option<i64>,
+    #[command(flatten)]
+    select: SelectionArguments,
 
     /// Maximum messages per second. Default: 10.
     #[arg(long, value_name = "PER-SECOND", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Pace")]

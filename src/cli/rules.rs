@@ -1,7 +1,8 @@
 //! Checks fields that exclude each other. The API server's rules refuse them, and
 //! `topology::validate` can't: its input no longer has these fields.
 
-use crate::api::{ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec};
+use crate::api::rules::EXTERNAL_DLQ;
+use crate::api::{ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source};
 
 /// A field below `spec` and what to write instead.
 pub(super) type RuleViolation = (&'static str, &'static str);
@@ -13,10 +14,32 @@ pub(super) fn check(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
         found.extend(self::retry(retry));
     }
     found.extend(dead_letter(spec));
+    found.extend(external_dlq(spec));
     if spec.delete_adopted && !spec.adopt {
         found.push(("deleteAdopted", "means nothing without adopt: set adopt as well, or leave it out"));
     }
     found
+}
+
+/// The violations of [`EXTERNAL_DLQ`], in its order.
+fn external_dlq(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
+    let Some(dlq) = spec.dead_letter.as_ref().filter(|_| spec.has_external_dlq()) else { return Vec::new() };
+    let Source { queue, exchange, bindings, exclusive_bindings, delivery_limit, .. } = &spec.source;
+    let limits_dlq = dlq.retention.is_some() || dlq.group_size.is_some() || dlq.max_length.is_some();
+    let limits_source = queue.max_length.or(queue.max_length_bytes).is_some()
+        || queue.max_priority.or(*delivery_limit).is_some()
+        || queue.message_ttl.or(queue.consumer_timeout).is_some();
+    let violated = [
+        spec.source.ownership() != Ownership::External,
+        spec.retry.as_ref().is_some_and(|retry| retry.mode != Some(RetryMode::None)),
+        limits_dlq || !dlq.quarantine.is_empty() || dlq.parking_lot,
+        limits_source || exchange.is_some() || !bindings.is_empty() || *exclusive_bindings,
+        spec.settings.is_some() || spec.merge_policy || spec.adopt,
+    ];
+    let rules = EXTERNAL_DLQ.into_iter().zip(violated);
+    rules
+        .filter_map(|((_, message), is_violated)| is_violated.then_some(("deadLetter.ownership", message)))
+        .collect()
 }
 
 fn source(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {

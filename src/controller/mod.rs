@@ -11,6 +11,7 @@ mod backoff;
 mod broker_events;
 mod claims;
 mod crds;
+mod dlq_identity;
 pub mod dlq_replay;
 mod events;
 mod kubernetes_cluster;
@@ -24,6 +25,8 @@ pub(crate) mod retry_pipeline;
 mod secrets;
 mod settings;
 mod shared_pipeline;
+mod survey;
+mod survey_times;
 pub(crate) mod vhost;
 mod watching;
 
@@ -101,6 +104,7 @@ pub(crate) struct Context {
     pub(crate) broker_events: Arc<BrokerEvents>,
     pub(crate) event_sources: broker_events::EventSources,
     pub(crate) queue_metrics: queue_metrics::QueueMetrics,
+    pub(crate) survey_times: survey_times::SurveyTimes,
     pub(crate) unlisted_bindings: retry_pipeline::UnlistedBindings,
     pub(crate) backoff: backoff::ReconcileBackoff,
     pub(crate) events: events::EventPublisher,
@@ -192,16 +196,11 @@ pub async fn run(
         let replays = dlq_replay::work(parts, &shutdown, context.clone());
         let clusters =
             rabbitmq_cluster::watch::run(client, &context.settings.namespaces, wake, shutdown.clone());
+        let surveys = survey::run(context.clone(), guard.clone(), &shutdown);
         let listeners = listeners(broker_events, guard, &context);
         let events = broker_events::run(listeners, &context.event_sources, shutdown.clone());
-        futures::join!(
-            pipelines,
-            replays,
-            clusters,
-            connections,
-            events,
-            finish_replays(&shutdown, &context)
-        );
+        let workers = finish_replays(&shutdown, &context);
+        futures::join!(pipelines, replays, surveys, clusters, connections, events, workers);
         context.vhosts.finish().await;
         let _ = (&mut farewell).await;
     };
@@ -287,6 +286,7 @@ fn context(
         broker_events,
         event_sources: broker_events::EventSources::default(),
         queue_metrics: queue_metrics::QueueMetrics::default(),
+        survey_times: survey_times::SurveyTimes::default(),
         unlisted_bindings: retry_pipeline::UnlistedBindings::default(),
         store,
         backoff: backoff::ReconcileBackoff::default(),

@@ -22,6 +22,8 @@ pub(crate) struct QueueNumbers {
     pub(crate) dead_lettering: i64,
     /// `None` if the broker does not report it.
     pub(crate) consumers: Option<u64>,
+    /// Deliveries to consumers; `None` without statistics.
+    pub(crate) deliveries: Option<i64>,
     /// The first of the latest reads in a row that have all found messages.
     pub(crate) filled: Option<SystemTime>,
 }
@@ -60,6 +62,7 @@ impl QueueMetrics {
                 totals,
                 dead_lettering: activity.dead_lettering(name),
                 consumers: activity.consumers(name),
+                deliveries: activity.deliveries(name),
                 filled,
             })
         };
@@ -70,6 +73,11 @@ impl QueueMetrics {
     /// Forgets a pipeline.
     pub(crate) fn forget(&self, uid: &str) {
         self.lock().remove(uid);
+    }
+
+    /// The ready and unacknowledged messages in a pipeline's DLQ.
+    pub(crate) fn dlq_depth(&self, uid: &str) -> Option<i64> {
+        self.lock().get(uid)?.iter().find(|queue| queue.role == QueuePurpose::DeadLetter)?.totals.messages
     }
 
     /// Calls `each` for the queues of a pipeline.

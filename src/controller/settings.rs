@@ -30,6 +30,8 @@ pub struct OperatorSettings {
     /// How long dead letters may be held in a queue, none of them leaving, before that is a
     /// finding.
     pub stuck_after: Duration,
+    /// The minimum time between two surveys of a DLQ; zero switches all surveys off.
+    pub survey_interval: Duration,
     /// How broker events are read.
     pub events: EventSettings,
     /// How replays are run.
@@ -47,6 +49,7 @@ impl Default for OperatorSettings {
             proof_interval: PROOF_INTERVAL,
             release_after: Duration::from_secs(600),
             stuck_after: Duration::from_secs(300),
+            survey_interval: Duration::from_secs(300),
             events: EventSettings::default(),
             replays: ReplaySettings::default(),
         }

@@ -38,6 +38,8 @@ pub struct UnjudgedMessages {
     pub without_time: u64,
     /// Without the reason or the queue of a dead-lettering, for `reasons` and `firstDeathQueues`.
     pub without_death: u64,
+    /// Without the queue in which they have failed, in a shared dead-letter queue.
+    pub without_queue: u64,
     /// Messages on which the expression has failed.
     pub failed: u64,
     /// The expression's first error.
@@ -174,6 +176,7 @@ impl MessageClassifier for ReplayClassifier {
                 match by {
                     UnjudgedBy::Age => self.unjudged.without_time += 1,
                     UnjudgedBy::Death => self.unjudged.without_death += 1,
+                    UnjudgedBy::Queue => self.unjudged.without_queue += 1,
                     UnjudgedBy::Expression(error) => {
                         self.unjudged.failed += 1;
                         self.unjudged.first_error.get_or_insert(error);

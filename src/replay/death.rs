@@ -23,6 +23,8 @@ pub struct Death {
     pub exchange: Option<String>,
     /// The routing keys that it had been published with, CC included.
     pub routing_keys: Vec<String>,
+    /// How often that has happened.
+    pub count: u64,
     /// When that queue first dead-lettered it, in seconds since 1970.
     pub time: Option<u64>,
 }
@@ -114,6 +116,7 @@ fn entry(table: &HeaderTable) -> Death {
         reason: text("reason"),
         exchange: text("exchange"),
         routing_keys: routing_keys(table),
+        count: table.get("count").and_then(HeaderValue::as_count).unwrap_or_default(),
         time: time(table),
     }
 }

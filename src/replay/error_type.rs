@@ -2,17 +2,19 @@
 
 use super::envelope::envelope;
 use super::message::{HeaderValue, Message};
+use super::stack_trace::root_cause;
 
 /// The header in which consumers report it.
 pub const HEADER: &str = "x-error-type";
-
-/// Headers of MassTransit, NServiceBus and Wolverine that hold nothing else.
-const OF_FRAMEWORKS: [&str; 3] =
-    ["MT-Fault-ExceptionType", "NServiceBus.ExceptionInfo.ExceptionType", "exception-type"];
-
-/// Spring's header with the whole stack trace.
-const STACK_TRACE: &str = "x-exception-stacktrace";
-
+/// Headers of MassTransit, NServiceBus, Wolverine and rabbitkit that hold nothing else.
+const OF_FRAMEWORKS: [&str; 4] = [
+    "MT-Fault-ExceptionType",
+    "NServiceBus.ExceptionInfo.ExceptionType",
+    "exception-type",
+    "x-rabbitkit-error-type",
+];
+/// Headers of Spring and Rebus with the whole stack trace.
+pub(super) const STACK_TRACES: [&str; 2] = ["x-exception-stacktrace", "rbs2-error-details"];
 /// The longest type that is believed to be one, in bytes.
 const MAX_BYTES: usize = 255;
 
@@ -21,15 +23,12 @@ const MAX_BYTES: usize = 255;
 #[must_use]
 pub fn error_type(message: &Message) -> Option<String> {
     let header = |name: &str| message.properties.header(name).and_then(HeaderValue::printed);
+    let in_trace = |name| first_word(root_cause(&message.properties.header(name)?.as_lossy_text()?)?.0);
     header(HEADER)
         .or_else(|| OF_FRAMEWORKS.into_iter().find_map(header))
-        .or_else(|| first_word(cause(&header(STACK_TRACE)?)))
+        .or_else(|| STACK_TRACES.into_iter().find_map(in_trace))
+        .or_else(|| message.properties.header("rascal")?.field("error")?.field("code")?.printed())
         .or_else(|| first_word(envelope(message)?.exception()?))
-}
-
-/// The last cause that a stack trace of Java names, else its first line.
-fn cause(trace: &str) -> &str {
-    trace.rsplit_once("Caused by: ").map_or(trace, |(_, cause)| cause)
 }
 
 /// `java.lang.IllegalStateException` of `java.lang.IllegalStateException: no stock`.
@@ -59,16 +58,19 @@ mod tests {
             (HEADER, "Timeout"),
             ("MT-Fault-ExceptionType", "System.TimeoutException"),
             ("NServiceBus.ExceptionInfo.ExceptionType", "System.Exception"),
-            (STACK_TRACE, trace),
+            (STACK_TRACES[0], trace),
         ];
         let expected =
             ["Timeout", "System.TimeoutException", "System.Exception", "java.lang.IllegalStateException"];
         for (skipped, expected) in expected.into_iter().enumerate() {
             assert_eq!(found(&all[skipped..]).as_deref(), Some(expected));
         }
-        assert_eq!(found(&[(STACK_TRACE, "java.lang.Error\r\n\tat a")]).as_deref(), Some("java.lang.Error"));
+        assert_eq!(
+            found(&[(STACK_TRACES[0], "java.lang.Error\r\n\tat a")]).as_deref(),
+            Some("java.lang.Error")
+        );
         for text in ["", ": x", "no class at all: x"] {
-            assert_eq!(found(&[(STACK_TRACE, text)]), None, "{text}");
+            assert_eq!(found(&[(STACK_TRACES[0], text)]), None, "{text}");
         }
     }
 

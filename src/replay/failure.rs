@@ -6,13 +6,20 @@ use super::envelope::envelope;
 use super::error_type::error_type;
 use super::message::{HeaderValue, Message, to_seconds};
 use super::origin;
-use super::pipeline_queues::PipelineQueues;
+use super::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 
 const EXPIRED: &str = "expired";
 
-/// Headers with the time of the failure: MassTransit, NServiceBus, Wolverine.
-const FAILURE_TIMES: [&str; 3] = ["MT-Fault-Timestamp", "NServiceBus.TimeOfFailure", "failed-at"];
-
+/// Headers with the time of the failure: Redrive's, and those of MassTransit, NServiceBus, Wolverine and rabbitkit.
+const FAILURE_TIMES: [&str; 5] = [
+    "x-error-time",
+    "MT-Fault-Timestamp",
+    "NServiceBus.TimeOfFailure",
+    "failed-at",
+    "x-rabbitkit-last-failed-at",
+];
+/// Headers with the retries of a library: MassTransit, rabbitkit.
+const LIBRARY_RETRIES: [&str; 2] = ["MT-Fault-RetryCount", "x-rabbitkit-retry-count"];
 /// Headers with the queue of the failed consumer: NServiceBus, Rebus.
 const FAILURE_QUEUES: [&str; 2] = ["NServiceBus.FailedQ", "rbs2-source-queue"];
 
@@ -48,6 +55,38 @@ impl Failure {
     pub fn is_foreign(&self, queues: &PipelineQueues) -> bool {
         self.queue.as_deref().is_some_and(|queue| !queues.contains(queue))
     }
+
+    /// Whether it could belong to any of the work queues that share the dead-letter queue.
+    #[must_use]
+    pub fn is_ambiguous(&self, queues: &PipelineQueues) -> bool {
+        self.queue.is_none() && queues.dead_letter_queue == DeadLetterQueueUse::ExternalShared
+    }
+}
+
+/// Whether inspections and surveys leave out a message, because it may belong to another user of an External queue.
+#[must_use]
+pub fn is_hidden(message: &Message, queues: &PipelineQueues) -> bool {
+    queues.dead_letter_queue != DeadLetterQueueUse::Managed && {
+        let failure = Failure::of(message, queues);
+        failure.is_foreign(queues) || failure.is_ambiguous(queues)
+    }
+}
+
+/// How often consumers have attempted a message, if the broker or a library has counted that.
+#[must_use]
+pub fn attempts(message: &Message, queues: &PipelineQueues) -> Option<u64> {
+    let count = |name| message.properties.header(name)?.printed()?.parse::<u64>().ok();
+    let by_library = LIBRARY_RETRIES.into_iter().find_map(count).map(|retries| retries.saturating_add(1));
+    let by_wolverine = || message.properties.header("exception-type").and_then(|_| count("attempts"));
+    by_library.or_else(by_wolverine).or_else(|| {
+        let deaths = death::deaths(message);
+        let rejections = deaths.entries.iter().filter(|death| death.reason.as_deref() == Some("rejected"));
+        let rejections = rejections.map(|death| death.count).fold(0, u64::saturating_add);
+        // A consumer that publishes a copy acknowledges its last attempt.
+        let is_copy =
+            deaths.last.as_ref().is_some_and(|last| is_end_of_delay(last, &deaths, message, queues));
+        (rejections > 0).then(|| rejections.saturating_add(is_copy.into()))
+    })
 }
 
 /// When a message has failed, in seconds since 1970; else when it was published.
@@ -72,17 +111,15 @@ fn is_end_of_delay(death: &Death, deaths: &Deaths, message: &Message, queues: &P
         |death: &Death| death.queue.as_deref().is_some_and(|queue| queues.is_work_queue(queue));
     is_expiry(death)
         && !is_work_queue(death)
-        && (death.queue.as_deref().is_some_and(|queue| queues.is_retry_queue(queue))
+        && (queues.dead_letter_queue == DeadLetterQueueUse::External
+            || death.queue.as_deref().is_some_and(|queue| queues.is_retry_queue(queue))
             || deaths.entries.iter().any(is_work_queue)
             || error_type(message).is_some())
 }
 
 fn library_queue(message: &Message) -> Option<String> {
     let header = |name: &str| message.properties.header(name);
-    let rascal = || match header("rascal")? {
-        HeaderValue::Table(table) => table.get("originalQueue"),
-        _ => None,
-    };
+    let rascal = || header("rascal")?.field("originalQueue");
     let named = FAILURE_QUEUES.into_iter().find_map(header).or_else(rascal).and_then(HeaderValue::as_text);
     (named.map(str::to_owned))
         .or_else(|| origin::masstransit_queue(message))

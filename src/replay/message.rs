@@ -1,5 +1,6 @@
 //! A message as AMQP 0.9.1 carries it, in terms of our own.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// A header's value; every type that RabbitMQ knows, so that a replay changes none.
@@ -122,6 +123,20 @@ impl HeaderValue {
         }
     }
 
+    /// A string or a byte array as a string. A publisher that shortens a string may cut its last character in two.
+    pub(super) fn as_lossy_text(&self) -> Option<Cow<'_, str>> {
+        match self {
+            Self::Short(text) => Some(text.into()),
+            Self::Text(bytes) | Self::Bytes(bytes) => Some(String::from_utf8_lossy(bytes)),
+            _ => None,
+        }
+    }
+
+    /// A field of a table.
+    pub(super) fn field(&self, name: &str) -> Option<&Self> {
+        if let Self::Table(table) = self { table.get(name) } else { None }
+    }
+
     /// The value as a number of at least zero, where it is one.
     pub fn as_count(&self) -> Option<u64> {
         match self {
@@ -186,6 +201,12 @@ pub(super) fn to_seconds(mut time: u64) -> Option<u64> {
         time /= 1_000;
     }
     (time > 0).then_some(time)
+}
+
+/// The beginning of a string, up to this number of characters.
+#[must_use]
+pub fn truncate(text: &str, characters: usize) -> &str {
+    text.char_indices().nth(characters).map_or(text, |(end, _)| &text[..end])
 }
 
 /// All digits with the point before the last `scale` of them.

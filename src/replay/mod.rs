@@ -13,12 +13,15 @@
 
 pub mod body;
 pub mod breaker;
+pub mod cause;
 pub mod classifier;
 pub mod death;
 pub mod drain;
 pub mod engine;
 mod envelope;
+pub mod error_text;
 pub mod error_type;
+pub mod export;
 pub mod failure;
 pub mod id;
 pub mod message;
@@ -33,4 +36,5 @@ pub mod run;
 pub mod selection;
 pub mod size;
 pub mod sketch;
+mod stack_trace;
 pub mod statistics;

@@ -9,6 +9,19 @@ use crate::topology::pipeline::Pipeline;
 /// The prefix of all headers that a replay writes.
 pub const OWN_HEADERS: &str = "x-redrive-";
 
+/// Who declares the dead-letter queue, and whose dead letters it has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DeadLetterQueueUse {
+    /// Redrive declares it.
+    #[default]
+    Managed,
+    /// An application declares it, and no other queue dead-letters to it. A message that has expired in another queue
+    /// was therefore delayed there, and published here by its consumer.
+    External,
+    /// An application declares it, and other queues or pipelines use it too.
+    ExternalShared,
+}
+
 /// The queues in which a message of the pipeline can be dead-lettered.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PipelineQueues {
@@ -16,6 +29,8 @@ pub struct PipelineQueues {
     pub work_queue: Option<String>,
     /// The retry queues, without the suffixes of generations and shards.
     pub retry_queues: Vec<String>,
+    /// How the dead-letter queue is used.
+    pub dead_letter_queue: DeadLetterQueueUse,
 }
 
 impl PipelineQueues {
@@ -23,7 +38,12 @@ impl PipelineQueues {
     #[must_use]
     pub fn of(pipeline: &Pipeline) -> Self {
         let retry_queues = pipeline.tiers.iter().map(|tier| tier.name.clone()).collect();
-        Self { work_queue: Some(pipeline.spec.source.queue.clone()), retry_queues }
+        let dead_letter_queue = match (pipeline.spec.dead_letter.is_external, pipeline.shares_dlq) {
+            (false, _) => DeadLetterQueueUse::Managed,
+            (true, false) => DeadLetterQueueUse::External,
+            (true, true) => DeadLetterQueueUse::ExternalShared,
+        };
+        Self { work_queue: Some(pipeline.spec.source.queue.clone()), retry_queues, dead_letter_queue }
     }
 
     pub(super) fn is_work_queue(&self, queue: &str) -> bool {

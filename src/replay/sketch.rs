@@ -7,6 +7,8 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use super::message::truncate;
+
 /// Distinct values that are counted.
 const MAX_VALUES: usize = 1_000;
 
@@ -50,28 +52,38 @@ struct SketchCounter {
 }
 
 impl ValueSketch {
-    /// Counts a value once.
-    pub fn add(&mut self, value: &str) {
+    /// Counts a value once. Returns the value that was evicted for it.
+    pub fn add(&mut self, value: &str) -> Option<Arc<str>> {
         self.total += 1;
-        let value = shortened(value);
+        let value = truncate(value, MAX_CHARACTERS);
         if let Some(counter) = self.counters.get_mut(value) {
-            let Some((_, name)) = self.by_count.take(&(counter.count, Arc::from(value))) else { return };
+            let (_, name) = self.by_count.take(&(counter.count, Arc::from(value)))?;
             counter.count += 1;
             self.by_count.insert((counter.count, name));
-            return;
+            return None;
         }
-        let error = if self.counters.len() < MAX_VALUES { 0 } else { self.make_room() };
-        let name: Arc<str> = Arc::from(value);
+        let (error, evicted) = self.make_room().unzip();
+        let (error, name) = (error.unwrap_or_default(), Arc::<str>::from(value));
         self.counters.insert(Arc::clone(&name), SketchCounter { count: error + 1, error });
         self.by_count.insert((error + 1, name));
+        evicted
     }
 
-    /// Evicts the rarest value; its count is the error of the one that takes its counter.
-    fn make_room(&mut self) -> u64 {
+    /// Evicts the rarest value if all counters are in use. Its count is the error of the one that takes its counter.
+    fn make_room(&mut self) -> Option<(u64, Arc<str>)> {
+        if self.counters.len() < MAX_VALUES {
+            return None;
+        }
         self.replaced = true;
-        let Some((count, name)) = self.by_count.pop_first() else { return 0 };
+        let (count, name) = self.by_count.pop_first()?;
         self.counters.remove(&name);
-        count
+        Some((count, name))
+    }
+
+    /// An upper bound of how often a frequent value occurs; `None` for a value without a counter.
+    #[must_use]
+    pub fn count(&self, value: &str) -> Option<u64> {
+        self.counters.get(truncate(value, MAX_CHARACTERS)).map(|counter| counter.count)
     }
 
     /// The `most` most frequent values, and how many messages have another.
@@ -87,11 +99,6 @@ impl ValueSketch {
         let shown: u64 = values.iter().map(|bucket| bucket.count).sum();
         TopValues { values, other: self.total - shown, lower_bounds: self.replaced }
     }
-}
-
-fn shortened(value: &str) -> &str {
-    let end = value.char_indices().nth(MAX_CHARACTERS);
-    end.map_or(value, |(end, _)| &value[..end])
 }
 
 #[cfg(test)]

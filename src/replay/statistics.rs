@@ -1,7 +1,8 @@
-//! Counts dead letters by reason, error type, origin and age, in bounded memory.
+//! Counts dead letters by cause, reason, error type, origin and age, in bounded memory.
 
+use super::cause::{CauseStatistics, CauseSummary, CauseValues};
 use super::error_type::error_type;
-use super::failure::{self, Failure};
+use super::failure::Failure;
 use super::message::{HeaderValue, Message};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
@@ -24,6 +25,12 @@ const AGES: [(u64, &str); 7] = [
 /// The most frequent values of several properties.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MessageHistogram {
+    /// The largest causes, the largest first.
+    pub causes: Vec<CauseSummary>,
+    /// Whether there were too many causes to count each exactly.
+    pub has_uncounted_causes: bool,
+    /// When the oldest message has failed, in seconds since 1970.
+    pub oldest: Option<u64>,
     /// By the broker's reason for the dead-lettering.
     pub reasons: TopValues,
     /// By the type of the consumer's error.
@@ -55,24 +62,35 @@ impl MessageHistogram {
     }
 }
 
-/// The values of one message, in the order of [`MessageHistogram`].
-pub struct MessageValues([Option<String>; 6], Vec<Option<String>>);
+/// The values of one message.
+pub struct MessageValues {
+    cause: CauseValues,
+    parts: [Option<String>; 5],
+    attributes: Vec<Option<String>>,
+}
 
 /// Builds a histogram. It keeps no message.
 pub struct MessageStatistics {
     queues: PipelineQueues,
+    headers: Vec<String>,
     /// The time from which ages count, in milliseconds since 1970.
     now: u64,
-    parts: [ValueSketch; 6],
-    headers: Vec<(String, ValueSketch)>,
+    causes: CauseStatistics,
+    oldest: Option<u64>,
+    parts: [ValueSketch; 5],
+    /// What can set a cause apart: the origin, and then each header.
+    attributes: Vec<(String, ValueSketch)>,
 }
 
 impl MessageStatistics {
     /// `headers` are those whose values may be shown.
     #[must_use]
     pub fn new(queues: PipelineQueues, headers: &[String], now: u64) -> Self {
-        let headers = headers.iter().map(|name| (name.clone(), ValueSketch::default())).collect();
-        Self { queues, now, parts: Default::default(), headers }
+        let names =
+            ["origin".to_owned()].into_iter().chain(headers.iter().map(|name| format!("header {name}")));
+        let attributes = names.map(|name| (name, ValueSketch::default())).collect();
+        let (causes, oldest, parts) = Default::default();
+        Self { queues, headers: headers.to_vec(), now, causes, oldest, parts, attributes }
     }
 
     /// The values that [`Self::add`] counts. They outlive the message.
@@ -83,21 +101,25 @@ impl MessageStatistics {
             "" => origin.routing_key,
             exchange => format!("{exchange}: {}", origin.routing_key),
         });
+        let origin = Some(origin.unwrap_or_else(|| "unknown origin".to_owned()));
+        let cause = CauseValues::of(message, &self.queues);
         let parts = [
             Failure::of(message, &self.queues).reason,
             error_type(message),
             header("x-opt-category"),
             header("x-error-stack-hash"),
-            Some(origin.unwrap_or_else(|| "unknown origin".to_owned())),
-            Some(self.age(message).to_owned()),
+            Some(self.age(cause.time).to_owned()),
         ];
-        MessageValues(parts, self.headers.iter().map(|(name, _)| header(name)).collect())
+        let attributes = [origin].into_iter().chain(self.headers.iter().map(|name| header(name))).collect();
+        MessageValues { cause, parts, attributes }
     }
 
     /// Counts one message.
-    pub fn add(&mut self, MessageValues(parts, headers): MessageValues) {
-        let sketches = self.parts.iter_mut().chain(self.headers.iter_mut().map(|(_, sketch)| sketch));
-        for (sketch, value) in sketches.zip(parts.into_iter().chain(headers)) {
+    pub fn add(&mut self, MessageValues { cause, parts, attributes }: MessageValues) {
+        self.oldest = self.oldest.into_iter().chain(cause.time).min();
+        self.causes.add(cause, &attributes);
+        let sketches = self.parts.iter_mut().chain(self.attributes.iter_mut().map(|(_, sketch)| sketch));
+        for (sketch, value) in sketches.zip(parts.into_iter().chain(attributes)) {
             if let Some(value) = value {
                 sketch.add(&value);
             }
@@ -107,15 +129,29 @@ impl MessageStatistics {
     /// The counts so far.
     #[must_use]
     pub fn histogram(&self) -> MessageHistogram {
-        let [reasons, error_types, categories, stack_hashes, origins, ages] =
+        let [reasons, error_types, categories, stack_hashes, ages] =
             self.parts.each_ref().map(|sketch| sketch.top(MAX_SHOWN));
-        let headers =
-            self.headers.iter().map(|(name, sketch)| (name.clone(), sketch.top(MAX_SHOWN))).collect();
-        MessageHistogram { reasons, error_types, categories, stack_hashes, origins, ages, headers }
+        let mut attributes = self.attributes.iter().map(|(_, sketch)| sketch.top(MAX_SHOWN));
+        let origins = attributes.next().unwrap_or_default();
+        let headers = self.headers.iter().cloned().zip(attributes).collect();
+        let (causes, has_uncounted_causes) = self.causes.largest(MAX_SHOWN, &self.attributes);
+        let oldest = self.oldest;
+        MessageHistogram {
+            causes,
+            has_uncounted_causes,
+            oldest,
+            reasons,
+            error_types,
+            categories,
+            stack_hashes,
+            origins,
+            ages,
+            headers,
+        }
     }
 
-    fn age(&self, message: &Message) -> &'static str {
-        let Some(failed) = failure::time(message) else { return "unknown" };
+    fn age(&self, failed: Option<u64>) -> &'static str {
+        let Some(failed) = failed else { return "unknown" };
         let age = (self.now / 1_000).saturating_sub(failed);
         AGES.iter().find(|(below, _)| age < *below).map_or("30d and more", |(_, name)| name)
     }

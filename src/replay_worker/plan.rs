@@ -19,9 +19,11 @@ use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, ReadingConnection};
 use crate::replay::classifier::ReplayClassifier;
+use crate::replay::error_text::is_error_text;
 use crate::replay::message::Message;
 use crate::replay::plan::counts::{SelectionCounter, SelectionCounts};
 use crate::replay::plan::facts::PreflightFacts;
+use crate::replay::plan::failure_route::{FailureDestination, FailureRoute};
 use crate::replay::plan::preflight::{self, findings};
 use crate::replay::plan::{self, PlannedReplay};
 use crate::replay::rewrite::Wire;
@@ -90,7 +92,8 @@ pub(crate) async fn make_plan(
         plan
     };
     let mut plan = scan.await.map_err(|error| PlanFailure::from_scan(&error, &pipeline))?;
-    plan.findings.truncate(MAX_PLAN_ITEMS - 1);
+    plan.findings.truncate(MAX_PLAN_ITEMS - 2);
+    plan.findings.extend(check_headers(&pipeline));
     plan.findings.extend(check_audit(audit.as_ref(), &from.guard).await);
     Ok(plan)
 }
@@ -117,9 +120,16 @@ async fn plan_with(
 ) -> Result<ReplayPlan, ScanError> {
     let facts = facts(run, &scanner.broker, scanner.preflight()).await?;
     let routing_keys = check_routing_keys(run, scanner.preflight()).await?;
+    let failure_route = failure_route(run, scanner.preflight()).await?;
     let counts = match dangers(run, &facts) {
         Some(_) => None,
-        None => Some(count_selection(scanner, run, &facts, stop).await?),
+        None => {
+            let run = ReplayRun {
+                replay_exchange: run.replay_exchange.clone().filter(|_| routing_keys.is_none()),
+                ..run.clone()
+            };
+            Some(count_selection(scanner, &run, &facts, failure_route, stop).await?)
+        }
     };
     let ReplayRun { immutable, pace, guard, asked, limits, .. } = run;
     let input = plan::PlanInput { spec: immutable, pace, guard, asked: *asked, limit: limits.messages };
@@ -133,13 +143,37 @@ async fn count_selection(
     scanner: &Scanner,
     run: &ReplayRun,
     facts: &PreflightFacts,
+    failure_route: Option<FailureRoute>,
     stop: &CancellationToken,
 ) -> Result<SelectionCounts, ScanError> {
     let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
     let classifier = build_classifier(run, facts.frame_max).map_err(ScanError::Failed)?;
     let fence = RunFence { count: ready, time: clock() };
     let counter = SelectionCounter::new(classifier, &run.rewriting.run, fence, &run.audit_headers);
-    Ok(scanner.scan(run.limits.scan, stop, counter).await?.counts())
+    Ok(scanner.scan(run.limits.scan, stop, counter.checking(failure_route)).await?.counts())
+}
+
+/// The route of messages that fail again, if an application is responsible for it.
+async fn failure_route(
+    run: &ReplayRun,
+    reader: PreflightReader<'_>,
+) -> Result<Option<FailureRoute>, BrokerError> {
+    match (&run.external_dlq, &run.target) {
+        (Some(dlq), ReplayTarget::Queue(queue)) if *queue == run.rewriting.work_queue => {
+            reader.failure_route(queue, dlq).await.map(Some)
+        }
+        _ => Ok(None),
+    }
+}
+
+/// A finding if the pipeline lists headers that plans and audit records leave out. The plan's hash leaves it out.
+fn check_headers(pipeline: &RetryPipeline) -> Option<Finding> {
+    let listed = &pipeline.spec.replay_policy.as_ref()?.audit_headers;
+    let header = listed.iter().find(|name| is_error_text(name))?;
+    let message = format!(
+        "replayPolicy.auditHeaders lists {header}, but plans and audit records contain no error texts: read them with redrive inspect"
+    );
+    Some(Finding { severity: Severity::Info, check: "ErrorTextOmitted".to_owned(), message })
 }
 
 /// A finding if messages can't keep their routing key. The plan's hash leaves it out, because it can pass.
@@ -216,7 +250,14 @@ pub(super) async fn check_again(
             )
         })
     });
-    let replay_exchange = run.replay_exchange.clone().filter(|_| routing_keys.is_none());
+    // Without the exchange, messages get the name of the work queue as their routing key.
+    let needs_routing_keys = failure_route(run, reader)
+        .await?
+        .is_some_and(|route| route.destination(&run.rewriting.work_queue) == FailureDestination::Dropped);
+    let replay_exchange =
+        run.replay_exchange.clone().filter(|_| routing_keys.is_none() || needs_routing_keys);
+    let danger =
+        danger.or_else(|| routing_keys.filter(|_| needs_routing_keys).map(|finding| finding.message));
     Ok(PreflightResult {
         danger,
         frame_max: facts.frame_max,
@@ -224,6 +265,7 @@ pub(super) async fn check_again(
         sets_consumer_timeout: facts.takes_timeout(),
         channels: connection.consumer_channels(),
         replay_exchange,
+        needs_routing_keys,
     })
 }
 
@@ -240,6 +282,8 @@ pub(super) struct PreflightResult {
     pub(super) channels: u16,
     /// The exchange through which messages keep their routing key, if they can.
     pub(super) replay_exchange: Option<String>,
+    /// Whether a message that bypasses that exchange would be lost if it fails again.
+    pub(super) needs_routing_keys: bool,
 }
 
 /// The classifier of a run.

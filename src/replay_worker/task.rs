@@ -29,6 +29,7 @@ pub(super) struct ReplayTask {
     draining: BTreeSet<String>,
     frame_max: u32,
     sets_consumer_timeout: bool,
+    needs_routing_keys: bool,
 }
 
 impl ReplayTask {
@@ -100,6 +101,7 @@ pub(super) fn new_task(
         draining,
         frame_max: 0,
         sets_consumer_timeout: false,
+        needs_routing_keys: false,
     })
 }
 
@@ -122,6 +124,7 @@ impl ReplayTask {
     pub(super) async fn check(&mut self, management: &Management) -> Result<Option<String>, ScanError> {
         let checked = check_again(&self.run, &self.routes, management, &self.from).await?;
         self.frame_max = checked.frame_max;
+        self.needs_routing_keys = checked.needs_routing_keys;
         self.sets_consumer_timeout = checked.sets_consumer_timeout;
         self.run.limits.resources.channels = checked.channels;
         self.run.limits.consumer_timeout = checked.consumer_timeout;
@@ -146,12 +149,13 @@ pub(super) async fn drive(
         Err(why) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
     };
     let watched = task.target_queue();
-    let ReplayTask { from, run, checkpoint, planned, sets_consumer_timeout, .. } = task;
+    let ReplayTask { from, run, checkpoint, planned, sets_consumer_timeout, needs_routing_keys, .. } = task;
     let request = run.rewriting.request;
     let assignment = Assignment {
         from,
         target: run.target,
-        replay_exchange: run.replay_exchange,
+        // The driver bypasses this exchange if it disappears.
+        replay_exchange: run.replay_exchange.filter(|_| !needs_routing_keys),
         classifier,
         limits: run.limits,
         checkpoint,

@@ -18,6 +18,7 @@
 //! ```
 //!
 //! `Q.return.N` brings back what has waited in tier N, and `Q.return.replay` what a replay moves.
+//! `Q.dlx.failed` takes a consumer's copy of a failed message to the DLQ, but only after the last attempt.
 //!
 //! Two slots, because a change of the chain must reach the messages in one atomic
 //! step: the new generation is built in addition to the old one, bound to the slot that is
@@ -73,7 +74,7 @@ pub struct DesiredQueue {
     pub role: QueuePurpose,
     /// The queue itself.
     pub queue: Queue,
-    /// `false` for an External source: it must exist and is never declared.
+    /// `false` for an External queue: it must exist and is never declared.
     pub declared: bool,
     /// Its generation; only retry queues have later ones.
     pub generation: u32,
@@ -191,10 +192,18 @@ pub(super) fn temporary_queue(name: String, group_size: Option<i64>) -> Queue {
 #[must_use]
 pub fn build(pipeline: &Pipeline, facts: &BrokerFacts, generations: &Generations) -> Desired {
     let mut builder = Builder { pipeline, facts, generations, desired: Desired::default() };
+    if pipeline.spec.dead_letter.is_external {
+        builder.external_queues();
+        builder.replays();
+        return builder.desired;
+    }
     builder.holding_queues();
     builder.tiers();
     if pipeline.has_routing() {
         builder.chain();
+    }
+    if matches!(pipeline.spec.mode, Mode::Broker | Mode::None) {
+        builder.failure_reports();
     }
     builder.source();
     builder.replays();
@@ -264,6 +273,37 @@ impl Builder<'_> {
         }
     }
 
+    /// The work queue and the DLQ of an application.
+    fn external_queues(&mut self) {
+        let Pipeline { spec, dlq, .. } = self.pipeline;
+        let queues = [
+            (Stage::DeadLetter, QueuePurpose::DeadLetter, dlq, spec.dead_letter.kind),
+            (Stage::Source, QueuePurpose::Source, &spec.source.queue, spec.source.kind),
+        ];
+        self.desired.queues.extend(queues.map(|(stage, role, name, kind)| {
+            let queue = Queue { name: name.clone(), kind, arguments: Args::new() };
+            DesiredQueue { stage, role, queue, declared: false, generation: 1 }
+        }));
+    }
+
+    /// An exchange to which clients publish.
+    fn public_exchange(&mut self, name: &str, kind: &str) {
+        let exchange = Exchange {
+            name: name.to_owned(),
+            kind: kind.to_owned(),
+            internal: false,
+            arguments: Args::new(),
+        };
+        let stage = Stage::Tier;
+        self.desired.exchanges.push(DesiredExchange {
+            stage,
+            exchange,
+            shared: false,
+            closed: true,
+            generation: 1,
+        });
+    }
+
     fn tiers(&mut self) {
         let pipeline = self.pipeline;
         let names = pipeline.names();
@@ -299,22 +339,10 @@ impl Builder<'_> {
         }
     }
 
-    /// The way by which replays bring messages back. Clients publish to it, unlike all other exchanges here.
+    /// The way by which replays bring messages back.
     fn replays(&mut self) {
         let Some(name) = self.pipeline.names().replays() else { return };
-        let exchange = Exchange {
-            name: name.clone(),
-            kind: "fanout".to_owned(),
-            internal: false,
-            arguments: Args::new(),
-        };
-        self.desired.exchanges.push(DesiredExchange {
-            stage: Stage::Tier,
-            exchange,
-            shared: false,
-            closed: true,
-            generation: 1,
-        });
+        self.public_exchange(&name, "fanout");
         let source = Destination::Queue(self.pipeline.spec.source.queue.clone());
         self.bind(Stage::Return, &name, source, Args::new());
     }

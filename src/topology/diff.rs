@@ -6,6 +6,7 @@
 
 mod bindings;
 mod edits;
+mod external;
 mod leaderless;
 mod objects;
 mod policies;
@@ -87,6 +88,9 @@ impl Diff {
 /// Compares a pipeline with its vhost. The plan restores lost ownership markers, and treats them as present.
 #[must_use]
 pub fn diff(context: &ComparisonInput<'_>) -> Diff {
+    if context.pipeline.spec.dead_letter.is_external {
+        return compare_external(context);
+    }
     let undeleted = context.inventory.iter().filter_map(|(key, record)| match key {
         ObjectKey::Queue(name) if record.state == RecordState::Deleting => Some(name.clone()),
         _ => None,
@@ -110,9 +114,28 @@ pub fn diff(context: &ComparisonInput<'_>) -> Diff {
     for marker in lost {
         diff.plan.push(Stage::Owner, Step::Mark(marker));
     }
-    declare_owner_exchange(context, &mut diff.plan);
+    if !(diff.keeps_applied && context.applied.is_some_and(|applied| applied.spec.dead_letter.is_external)) {
+        declare_owner_exchange(context, &mut diff.plan);
+    }
     diff.plan.sort();
     diff
+}
+
+/// While the edit to an External DLQ is refused, the topology of the specification before is repaired.
+fn compare_external(context: &ComparisonInput<'_>) -> Diff {
+    let Some(refusal) = external::refuse_edit(context) else { return external::compare(context) };
+    let mut kept = match context.applied {
+        Some(pipeline) => {
+            let context =
+                ComparisonInput { pipeline, edited: false, consent: None, applied: None, ..*context };
+            Diff { keeps_applied: true, ..diff(&context) }
+        }
+        None => {
+            Diff { plan: Plan::default(), inventory: context.inventory.clone(), ..external::compare(context) }
+        }
+    };
+    kept.plan.blocked.insert(0, refusal);
+    kept
 }
 
 /// Every ownership marker needs this exchange, also in a plan that only repairs.
@@ -125,6 +148,9 @@ fn declare_owner_exchange(context: &ComparisonInput<'_>, plan: &mut Plan) {
 }
 
 fn compare(context: &ComparisonInput<'_>) -> Diff {
+    if context.pipeline.spec.dead_letter.is_external {
+        return external::compare(context);
+    }
     let pipeline = &takeover::with_previous_owners(context);
     let context = &ComparisonInput { pipeline, ..*context };
     // A recreation that has begun is completed first.

@@ -158,6 +158,14 @@ pub(super) fn without_generation(name: &str) -> (&str, u32) {
     }
 }
 
+/// A string as one word of a shell command that a user may copy.
+#[must_use]
+pub fn shell_word(text: &str) -> String {
+    let is_plain = !text.is_empty()
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-./:@".contains(&byte));
+    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -65,6 +65,8 @@ pub struct Pipeline {
     pub dlq: String,
     /// The arguments that the work queue had when it was last seen, if they are known.
     pub source_arguments: Args,
+    /// Whether other queues or pipelines are known to use its External DLQ.
+    pub shares_dlq: bool,
 }
 
 impl Pipeline {
@@ -78,7 +80,8 @@ impl Pipeline {
     /// Application without quarantine sends them straight to the DLQ.
     #[must_use]
     pub fn has_routing(&self) -> bool {
-        self.spec.mode != Mode::Application || !self.spec.dead_letter.quarantine.is_empty()
+        !self.spec.dead_letter.is_external
+            && (self.spec.mode != Mode::Application || !self.spec.dead_letter.quarantine.is_empty())
     }
 
     /// The quarantine categories that get a queue: the user's, and one for replays.
@@ -94,8 +97,13 @@ impl Pipeline {
         let tiers = self.tiers.iter().flat_map(|tier| tier.shards.iter().map(|shard| tier.queue(1, shard)));
         let quarantine = self.quarantine_categories().map(move |category| names.quarantine(category));
         let parking_lot = self.spec.dead_letter.parking_lot.then(|| names.parking_lot());
-        let fixed = [self.spec.source.queue.clone(), self.dlq.clone()];
-        fixed.into_iter().chain(tiers).chain(quarantine).chain(parking_lot)
+        let dlq = (!self.spec.dead_letter.is_external).then(|| self.dlq.clone());
+        [self.spec.source.queue.clone()]
+            .into_iter()
+            .chain(dlq)
+            .chain(tiers)
+            .chain(quarantine)
+            .chain(parking_lot)
     }
 
     /// The longest delay that a message may still have to wait, in milliseconds.
@@ -174,6 +182,12 @@ impl PipelineNames<'_> {
     #[must_use]
     pub fn first(&self) -> String {
         format!("{}.dlx.first", self.queue)
+    }
+
+    /// Takes the copies with which consumers report a failure, and routes them only after the last attempt.
+    #[must_use]
+    pub fn failed(&self) -> String {
+        format!("{}.dlx.failed", self.queue)
     }
 
     /// Reads the generation of one of a chain's exchanges back.

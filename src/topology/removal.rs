@@ -14,6 +14,7 @@ use super::observed::Observed;
 use super::ownership::{
     Inventory, MarkerOwnership, ObjectRecord, RecordState, marker_ownership, markers_of, policy_name,
 };
+use super::pipeline::PipelineNames;
 use super::plan::{Plan, Stage, Step};
 use super::spec::Identity;
 pub(super) use obsolete::{Obsolete, is_replaced, wanted_keys};
@@ -84,6 +85,11 @@ impl Removal<'_> {
         match marker_ownership(self.observed, object, self.identity) {
             MarkerOwnership::Owned { adopted, others } => {
                 others.is_empty() && (self.delete_adopted || !(adopted || state == RecordState::Adopted))
+            }
+            // A pipeline with an External DLQ has only this object, and no marker.
+            MarkerOwnership::Unmarked if self.inventory.len() == 1 && state != RecordState::Adopted => {
+                PipelineNames::new(self.source, "").replays().map(Destination::Exchange).as_ref()
+                    == Some(object)
             }
             _ => false,
         }

@@ -197,6 +197,8 @@ pub struct JitterSpec {
 /// Where messages end that no retry can help.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeadLetterSpec {
+    /// Whether the application declares the DLQ and the route to it, so that Redrive changes neither.
+    pub is_external: bool,
     /// Template of the DLQ's name.
     pub template: String,
     /// How long messages are kept, in milliseconds; `None`: for ever.

@@ -21,7 +21,8 @@ const MOST_ROUTES: usize = 16;
 pub fn bindable_queues(pipeline: &Pipeline) -> impl Iterator<Item = &String> {
     let source = &pipeline.spec.source;
     let is_bindable = source.ownership.declares() && !source.exclusive_bindings;
-    is_bindable.then_some(&source.queue).into_iter().chain([&pipeline.dlq])
+    let dlq = (!pipeline.spec.dead_letter.is_external).then_some(&pipeline.dlq);
+    is_bindable.then_some(&source.queue).into_iter().chain(dlq)
 }
 
 /// The unlisted bindings of these queues.

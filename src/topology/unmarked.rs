@@ -46,7 +46,7 @@ fn is_internal(object: &Destination, pipeline: &Pipeline, observed: &Observed) -
     let leads_to_routing = |arguments: &Args, key: &str| matches!(arguments.get(key), Some(Arg::Str(target)) if names.is_reserved(target));
     match object {
         Destination::Exchange(name) => observed.exchanges.get(name).is_some_and(|found| {
-            (found.internal || names.replays().as_ref() == Some(name))
+            (found.internal || names.replays().as_ref() == Some(name) || names.failed() == *name)
                 && (names.is_reserved(name) || leads_to_routing(&found.arguments, "alternate-exchange"))
         }),
         Destination::Queue(name) => observed.queues.get(name).is_some_and(|found| {

@@ -53,7 +53,7 @@ fn exchange_names(pipeline: &Pipeline) -> ObjectUses {
         for name in chain {
             exchanges.add("source.queue.name", name, true);
         }
-        for name in [names.head(), names.alternate(), names.fallback()] {
+        for name in [names.head(), names.alternate(), names.fallback(), names.failed()] {
             exchanges.add("source.queue.name", name, false);
         }
         for category in &pipeline.spec.dead_letter.quarantine {

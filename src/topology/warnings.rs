@@ -3,6 +3,7 @@
 
 use super::desired::Desired;
 use super::effective::{PolicyIndex, Subject, top_priority};
+use super::external;
 use super::model::{Arg, BindingSpec, Policy, Queue, QueueType};
 use super::observed::{BrokerFacts, Observed};
 use super::ownership::is_policy_of;
@@ -41,6 +42,7 @@ pub fn warnings(
     bindings
         .map(warning("binding"))
         .chain(overridden.map(warning("overridden-policy")))
+        .chain(external::warnings(pipeline, observed).into_iter().map(warning("external")))
         .chain(ineffective.map(warning("ineffective")))
         .collect()
 }

@@ -21,8 +21,13 @@ pub(crate) async fn inspect(
     arguments: &[&str],
     variables: &[(&str, &str)],
 ) -> (i32, String, String) {
+    run(&[&["inspect", "orders", "--namespace", &world.namespace], arguments].concat(), variables).await
+}
+
+/// Runs any command.
+pub(crate) async fn run(arguments: &[&str], variables: &[(&str, &str)]) -> (i32, String, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
-    command.args(["inspect", "orders", "--namespace", &world.namespace]).args(arguments);
+    command.args(arguments);
     command.envs(variables.iter().copied());
     // The operator and the proxy of this test go on meanwhile.
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
@@ -41,7 +46,7 @@ async fn publish(world: &World, queue: &str, id: usize, tenant: &str) {
 }
 
 /// All messages in their order, by their ids; they go back.
-async fn ids(world: &World, queue: &str) -> Vec<Value> {
+pub(crate) async fn ids(world: &World, queue: &str) -> Vec<Value> {
     let path = ["queues", &world.vhost, queue, "get"];
     let get = json!({"count": 100, "ackmode": "ack_requeue_true", "encoding": "auto"});
     let found = world.broker.post(&path, get).await;

@@ -10,6 +10,7 @@
 mod admission;
 mod bad_input;
 mod broker_users;
+mod causes;
 mod check;
 mod closed_amqp;
 mod commands;
@@ -28,6 +29,7 @@ mod drift_blocked;
 mod drift_events;
 mod drift_kinds;
 mod edits;
+mod existing_queues;
 mod external;
 mod faults;
 mod few;

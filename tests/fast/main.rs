@@ -7,6 +7,7 @@ mod authority;
 #[path = "../support/bench.rs"]
 mod bench;
 mod cases;
+mod causes;
 mod chart;
 mod cli;
 mod cli_help;

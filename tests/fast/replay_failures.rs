@@ -9,7 +9,11 @@ use rstest::rstest;
 const TIME: u64 = 1_767_348_000;
 
 fn orders() -> PipelineQueues {
-    PipelineQueues { work_queue: Some("orders".to_owned()), retry_queues: vec!["orders.retry.0".to_owned()] }
+    PipelineQueues {
+        work_queue: Some("orders".to_owned()),
+        retry_queues: vec!["orders.retry.0".to_owned()],
+        ..PipelineQueues::default()
+    }
 }
 
 fn table(pairs: &[(&str, &str)]) -> HeaderTable {

@@ -87,6 +87,7 @@ fn queue(name: &str) -> QueueFacts {
         name: name.into(),
         kind: QueueKind::Quorum,
         available: true,
+        delivery_limit_remedy: "lift it".to_owned(),
         exclusive: false,
         single_active_consumer: false,
         delivery_limit: Some(-1),

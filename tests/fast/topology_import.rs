@@ -64,6 +64,7 @@ fn recognised(lab: &Lab) -> ImportResult {
         cluster: "import",
         clients: &QueueClients::default(),
         work_queues: &BTreeSet::new(),
+        prefers_external: false,
     };
     import(&look, &|queue| queue == "orders")
 }
@@ -230,6 +231,7 @@ fn pipelines_of_two_clusters_are_told_apart() {
         cluster: "c1",
         clients: &QueueClients::default(),
         work_queues: &BTreeSet::new(),
+        prefers_external: false,
     };
     let ImportResult { pipelines, .. } = import(&look, &|_| true);
     let found: Vec<(&str, bool)> = pipelines

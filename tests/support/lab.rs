@@ -66,6 +66,7 @@ pub fn orders() -> PipelineSpec {
         retry_type: QueueType::Quorum,
         retry_group_size: None,
         dead_letter: DeadLetterSpec {
+            is_external: false,
             template: "{queue}.dlq".into(),
             retention: None,
             kind: QueueType::Quorum,

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use super::causes::CauseReport;
 use super::sample::MessageSample;
 use crate::api::Bucket;
 use crate::replay::sketch::TopValues;
@@ -17,6 +18,14 @@ pub(crate) struct InspectReport {
     pub(crate) read: u64,
     /// Messages that were read and not counted: dead-lettered since the start, or by a broker whose clock is ahead.
     pub(crate) later: u64,
+    /// Messages in a shared External queue that belong to other work queues, or name none.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(crate) of_other_queues: u64,
+    /// The largest causes, the largest first.
+    pub(crate) causes: Vec<CauseReport>,
+    /// Whether there were too many causes to count each exactly.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) causes_at_least: bool,
     pub(crate) counts: Vec<CountsBy>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) oldest: Vec<MessageSample>,
@@ -36,16 +45,24 @@ pub(crate) struct CountsBy {
 }
 
 impl InspectReport {
-    pub(super) fn with_counts(self, histogram: &MessageHistogram) -> Self {
+    /// The messages that causes and counts refer to.
+    pub(crate) fn counted(&self) -> u64 {
+        self.read - self.later - self.of_other_queues
+    }
+
+    pub(super) fn with_counts(self, mut histogram: MessageHistogram) -> Self {
+        let causes =
+            histogram.causes.drain(..).map(|summary| CauseReport::new(summary, self.counted())).collect();
         let fixed = histogram.parts().into_iter().map(|(by, top)| (by.to_owned(), top));
         let headers = histogram.headers.iter().map(|(name, top)| (format!("header {name}"), top));
         let with_values = fixed.chain(headers).filter(|(_, top)| !top.values.is_empty());
         let counts = |(by, top): (String, &TopValues)| CountsBy {
             by,
             at_least: top.lower_bounds,
-            values: values(top, self.read - self.later),
+            values: values(top, self.counted()),
         };
-        Self { counts: with_values.map(counts).collect(), ..self }
+        let counts = with_values.map(counts).collect();
+        Self { causes, causes_at_least: histogram.has_uncounted_causes, counts, ..self }
     }
 
     /// All strings that come from messages or resources, for a caller that escapes them.
@@ -53,8 +70,16 @@ impl InspectReport {
         let counts = self.counts.iter_mut().flat_map(|CountsBy { by, values, .. }| {
             values.iter_mut().map(|bucket| &mut bucket.value).chain([by])
         });
-        counts.chain(self.oldest.iter_mut().flat_map(MessageSample::strings_mut)).chain([&mut self.queue])
+        let causes = self.causes.iter_mut().flat_map(CauseReport::strings_mut);
+        counts
+            .chain(causes)
+            .chain(self.oldest.iter_mut().flat_map(MessageSample::strings_mut))
+            .chain([&mut self.queue])
     }
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 /// The values of `all` messages, with those that have another one or none.

@@ -3,6 +3,7 @@
 use k8s_openapi::jiff::Timestamp;
 use serde::Serialize;
 
+use crate::api::timestamp;
 use crate::replay::body::decoded;
 use crate::replay::error_type::error_type;
 use crate::replay::failure::{self, Failure};
@@ -69,8 +70,7 @@ impl MessageSample {
             }),
             reason: failure.reason.as_deref().map(short),
             first_queue: failure.first_queue.as_deref().map(short),
-            since: failure::time(message)
-                .and_then(|seconds| Timestamp::from_second(i64::try_from(seconds).ok()?).ok()),
+            since: failure::time(message).and_then(timestamp),
             error_type: error_type(message).map(|error| short(&error)),
             headers: headers.iter().filter_map(value).collect(),
             body: with_body

@@ -8,7 +8,7 @@ mod select;
 mod status;
 
 pub use pace::*;
-pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE};
+pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, buckets, timestamp};
 pub use run::{ReplayRun, RunName};
 pub use select::Selection;
 use select::deserialize_selection;

@@ -1,8 +1,11 @@
 //! Converts a plan to its form in the status, within the limits of the schema.
 
-use super::{Bucket, Finding, HeaderBuckets, Histogram, ReplayPlan, Severity};
-use crate::api::Duration;
+use k8s_openapi::jiff::Timestamp;
+
+use super::{Bucket, CauseCount, Finding, HeaderBuckets, Histogram, ReplayPlan, Severity};
 use crate::api::conditions::{cut, now};
+use crate::api::{Duration, Time};
+use crate::replay::cause::CauseSummary;
 use crate::replay::plan::PlannedReplay;
 use crate::replay::plan::counts::SelectionCounts;
 use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
@@ -14,6 +17,8 @@ pub(crate) const MAX_PLAN_ITEMS: usize = 64;
 /// The longest value in a histogram and name of a route, in bytes.
 pub(crate) const MAX_PLAN_VALUE: usize = 255;
 
+/// The longest summary of a cause, in bytes.
+const MAX_SUMMARY: usize = 128;
 /// The longest text of a finding, in bytes.
 pub(crate) const MAX_FINDING: usize = 1_024;
 
@@ -31,6 +36,7 @@ impl From<PlannedReplay> for ReplayPlan {
             route_count: i64::try_from(plan.routes.len()).unwrap_or(i64::MAX),
             routes: plan.routes.iter().take(MAX_PLAN_ITEMS).map(|route| cut(route, MAX_PLAN_VALUE)).collect(),
             colliding_ids: count(summary.colliding),
+            causes: summary.histogram.causes.iter().map(CauseCount::from).collect(),
             histogram: (summary.matching > 0).then(|| histogram(&summary)),
             findings: plan.findings.iter().take(MAX_PLAN_ITEMS).map(finding).collect(),
             expected_duration: plan.expected.map(|time| {
@@ -39,6 +45,22 @@ impl From<PlannedReplay> for ReplayPlan {
             }),
         }
     }
+}
+
+impl From<&CauseSummary> for CauseCount {
+    fn from(summary: &CauseSummary) -> Self {
+        Self {
+            id: summary.id.clone(),
+            summary: cut(summary.cause.summary(), MAX_SUMMARY),
+            count: i64::try_from(summary.count).unwrap_or(i64::MAX),
+            since: summary.times.and_then(|(first, _)| timestamp(first)).map(Time),
+        }
+    }
+}
+
+/// A time in seconds since 1970.
+pub(crate) fn timestamp(seconds: u64) -> Option<Timestamp> {
+    Timestamp::from_second(i64::try_from(seconds).ok()?).ok()
 }
 
 fn finding(found: &PreflightFinding) -> Finding {
@@ -66,7 +88,8 @@ fn histogram(summary: &SelectionCounts) -> Histogram {
     }
 }
 
-fn buckets(top: &TopValues) -> Vec<Bucket> {
+/// The values with their counts, and the rest as one.
+pub(crate) fn buckets(top: &TopValues) -> Vec<Bucket> {
     let bucket = |value: &str, count: u64| Bucket {
         value: cut(value, MAX_PLAN_VALUE),
         count: i64::try_from(count).unwrap_or(i64::MAX),

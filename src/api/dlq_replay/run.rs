@@ -12,8 +12,9 @@ use crate::replay::selection::{CompiledSelection, Criteria};
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 use crate::topology::validate::Problem;
 
-use super::{DlqReplaySpec, Expiration, OnFailure};
-use crate::api::{Duration, ReplayPolicy};
+use super::{DlqReplaySpec, Expiration, OnFailure, Selection};
+use crate::api::{Duration, ReplayPolicy, rules};
+use crate::replay::cause;
 
 /// Messages that a replay reads at most where the user names no number.
 const DEFAULT_SCAN: i64 = 1_000_000;
@@ -42,6 +43,8 @@ pub struct ReplayRun {
     pub from: String,
     /// The queues in which messages end that fail again.
     pub failure_queues: Vec<String>,
+    /// The DLQ, if an application routes to it. The plan verifies that route.
+    pub external_dlq: Option<String>,
     /// Where it publishes to.
     pub target: replay::ReplayTarget,
     /// The exchange that leads to the target queue and lets messages keep their routing key.
@@ -83,8 +86,8 @@ impl DlqReplaySpec {
         let mut problems = Vec::new();
         let from = places::replayed_queue(&self.from(), pipeline, listed, &mut problems);
         let target = places::target(&self.to(), from.as_deref(), pipeline, policy, &mut problems);
-        let criteria =
-            Criteria { queues: PipelineQueues::of(pipeline), ..self.criteria(policy, &mut problems) };
+        let select = self.select.clone().unwrap_or_default();
+        let criteria = select.to_criteria(PipelineQueues::of(pipeline), policy.allow_body, &mut problems);
         let rewriting = self.rewriting(name, from.as_deref(), pipeline, &mut problems);
         let limits = self.limits(&mut problems);
         let pace = collected(self.to_pace(policy), &mut problems);
@@ -110,7 +113,8 @@ impl DlqReplaySpec {
             target,
             criteria,
             allow_body: policy.allow_body,
-            audit_headers: policy.audit_headers.clone(),
+            audit_headers: policy.recorded_headers(),
+            external_dlq: pipeline.spec.dead_letter.is_external.then(|| pipeline.dlq.clone()),
             rewriting,
             pace,
             guard,
@@ -127,37 +131,6 @@ impl DlqReplaySpec {
             Self { suspend: false, cancel: false, pace: None, guard: None, approval: None, ..self.clone() };
         // A struct of texts and numbers always has a JSON form.
         serde_json::to_string(&immutable).unwrap_or_default()
-    }
-
-    fn criteria(&self, policy: &ReplayPolicy, problems: &mut Vec<Problem>) -> Criteria {
-        let Some(select) = &self.select else { return Criteria::default() };
-        let criteria = Criteria {
-            headers: select.headers.clone(),
-            reasons: select.reasons.iter().map(|reason| reason.as_str().to_owned()).collect(),
-            first_death_queues: select.first_death_queues.iter().cloned().collect(),
-            routing_keys: select.routing_keys.clone(),
-            message_ids: select.message_ids.iter().cloned().collect(),
-            older_than: select.older_than.map(Duration::to_std),
-            newer_than: select.newer_than.map(Duration::to_std),
-            expression: select.expression.clone(),
-            queues: PipelineQueues::default(),
-        };
-        for field in &select.empty_fields {
-            let message = "has no value, and would select all messages: give it a value, or leave it out";
-            add(problems, &format!("select.{field}"), message);
-        }
-        if let Err(error) = CompiledSelection::new(criteria.clone(), policy.allow_body) {
-            add(problems, "select.expression", error.to_string());
-        }
-        if let (Some(older), Some(newer)) = (select.older_than, select.newer_than)
-            && older >= newer
-        {
-            let message = format!(
-                "nothing is older than {older} and newer than {newer}: write a newerThan above {older}"
-            );
-            add(problems, "select.newerThan", message);
-        }
-        criteria
     }
 
     fn rewriting(
@@ -239,6 +212,48 @@ impl DlqReplaySpec {
             unselected: 0,
             resources: replay::ReadResources::default(),
         }
+    }
+}
+
+impl Selection {
+    /// The criteria for the queues of a pipeline. Adds what is wrong with them to `problems`.
+    pub(crate) fn to_criteria(
+        &self,
+        queues: PipelineQueues,
+        allow_body: bool,
+        problems: &mut Vec<Problem>,
+    ) -> Criteria {
+        let criteria = Criteria {
+            headers: self.headers.clone(),
+            reasons: self.reasons.iter().map(|reason| reason.as_str().to_owned()).collect(),
+            first_death_queues: self.first_death_queues.iter().cloned().collect(),
+            routing_keys: self.routing_keys.clone(),
+            message_ids: self.message_ids.iter().cloned().collect(),
+            older_than: self.older_than.map(Duration::to_std),
+            newer_than: self.newer_than.map(Duration::to_std),
+            expression: self.expression.clone(),
+            causes: self.causes.iter().cloned().collect(),
+            queues,
+        };
+        if !self.causes.iter().all(|id| cause::is_id(id)) {
+            add(problems, "select.causes", rules::NO_CAUSE_ID);
+        }
+        for field in &self.empty_fields {
+            let message = "has no value, and would select all messages: give it a value, or leave it out";
+            add(problems, &format!("select.{field}"), message);
+        }
+        if let Err(error) = CompiledSelection::new(criteria.clone(), allow_body) {
+            add(problems, "select.expression", error.to_string());
+        }
+        if let (Some(older), Some(newer)) = (self.older_than, self.newer_than)
+            && older >= newer
+        {
+            let message = format!(
+                "nothing is older than {older} and newer than {newer}: write a newerThan above {older}"
+            );
+            add(problems, "select.newerThan", message);
+        }
+        criteria
     }
 }
 

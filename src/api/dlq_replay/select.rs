@@ -15,6 +15,14 @@ use super::super::{DeathReason, Duration, rules, schema};
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = rules::select()), transform = schema::keep_nulls)]
 pub struct Selection {
+    /// The id of the message's cause, as `redrive inspect` shows it: any of these, at most 64.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 64),
+        inner(length(max = 64)),
+        extend("x-kubernetes-list-type" = "atomic")
+    )]
+    pub causes: Vec<String>,
     /// Headers and the exact value that each must have, at most 16.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "schema::headers")]

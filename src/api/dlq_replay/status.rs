@@ -117,6 +117,10 @@ pub struct ReplayPlan {
     /// Their size in bytes, with headers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub matching_bytes: Option<i64>,
+    /// The 20 largest causes of the matching messages, the largest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 20), extend("x-kubernetes-list-type" = "atomic"))]
+    pub causes: Vec<CauseCount>,
     /// Statistics of the matching messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub histogram: Option<Histogram>,
@@ -165,6 +169,24 @@ pub struct Histogram {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "atomic"))]
     pub headers: Vec<HeaderBuckets>,
+}
+
+/// A group of dead letters that have failed for the same reason. `redrive inspect` shows its error message.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CauseCount {
+    /// The id for select.causes.
+    #[schemars(length(max = 10))]
+    pub id: String,
+    /// The error type, or else why the broker dead-lettered the messages.
+    #[schemars(length(max = 128))]
+    pub summary: String,
+    /// The number of messages.
+    pub count: i64,
+    /// The first failure among them. In a survey of messages without a time: when the cause was first seen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub since: Option<Time>,
 }
 
 /// How often a value occurs.

@@ -13,6 +13,15 @@ use super::ChosenQueueType;
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = rules::dead_letter()))]
 pub struct DeadLetter {
+    /// Who declares the queue and the route to it. Managed (default): Redrive. External: the application;
+    /// Redrive changes neither queue, and adds only an exchange for replays. External needs
+    /// source.ownership External, and has no retries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ownership: Option<DeadLetterOwnership>,
+    /// Whether the operator reads the queue when its depth changes, to report causes and the oldest dead
+    /// letter. Default: true if Redrive declared the queue and it has no consumer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub survey: Option<bool>,
     /// The queue's name, with {queue} for the work queue. Default "{queue}.dlq".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::dead_letter_name")]
@@ -50,6 +59,15 @@ pub struct DeadLetter {
     /// Declare the queue "<name>.parking" for messages that users set aside. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub parking_lot: bool,
+}
+
+/// Who declares the dead-letter queue and the route to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum DeadLetterOwnership {
+    /// Redrive.
+    Managed,
+    /// The application.
+    External,
 }
 
 /// Selects the dead letters of one quarantine queue: all given conditions must match.

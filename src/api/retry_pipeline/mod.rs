@@ -6,6 +6,7 @@ mod replay_policy;
 mod retry;
 mod source;
 mod status;
+mod survey;
 mod topology;
 
 pub use dead_letter::*;
@@ -14,11 +15,13 @@ pub use replay_policy::*;
 pub use retry::*;
 pub use source::*;
 pub use status::*;
+pub use survey::*;
 
 use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::conditions::PipelineCondition;
 use super::{is_false, rules, schema};
 
 /// A retry pipeline: a work queue, its retries and its dead-letter queue.
@@ -42,6 +45,7 @@ use super::{is_false, rules, schema};
     printcolumn(name = "DLQ", type_ = "integer", json_path = r#".status.queues[?(@.role=="DeadLetter")].ready"#, description = "Messages ready in the dead-letter queue"),
     printcolumn(name = "Drifted", type_ = "string", json_path = r#".status.conditions[?(@.type=="Drifted")].status"#, description = "Whether the broker differs from the pipeline"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
+    printcolumn(name = "Top cause", type_ = "string", json_path = ".status.deadLetters.topCause", priority = 1, description = "The largest cause in the dead-letter queue"),
     printcolumn(name = "Broker", type_ = "string", json_path = ".status.effective.broker", priority = 1, description = "The broker's reference"),
     printcolumn(name = "Vhost", type_ = "string", json_path = ".status.effective.vhost", priority = 1),
     printcolumn(name = "Owner", type_ = "string", json_path = ".spec.owner.team", priority = 1, description = "The team to ask"),
@@ -115,6 +119,17 @@ pub struct RetryPipelineSpec {
 }
 
 impl RetryPipeline {
+    /// Whether the current spec is Ready, and the pipeline is neither suspended nor being deleted.
+    #[must_use]
+    pub fn is_ready(&self) -> bool {
+        let mut conditions = self.status.iter().flat_map(|status| &status.conditions);
+        let ready = conditions.find(|condition| condition.type_ == PipelineCondition::Ready.as_str());
+        ready.is_some_and(|ready| {
+            ready.status == "True" && ready.observed_generation == self.metadata.generation
+        }) && !self.spec.suspend
+            && self.metadata.deletion_timestamp.is_none()
+    }
+
     /// The queues of dead letters that the status lists, including those that were removed from the spec.
     #[must_use]
     pub fn dead_letter_queues(&self) -> Vec<&str> {
@@ -150,7 +165,13 @@ impl RetryPipelineSpec {
     /// How failed messages are retried.
     pub fn mode(&self) -> RetryMode {
         let retry = self.retry.as_ref();
-        retry.and_then(|retry| retry.mode).unwrap_or_default()
+        let default = if self.has_external_dlq() { RetryMode::None } else { RetryMode::Broker };
+        retry.and_then(|retry| retry.mode).unwrap_or(default)
+    }
+
+    /// Whether the application declares the dead-letter queue and the route to it.
+    pub fn has_external_dlq(&self) -> bool {
+        self.dead_letter.as_ref().is_some_and(|dlq| dlq.ownership == Some(DeadLetterOwnership::External))
     }
 
     /// The name of the dead-letter queue, with its placeholder filled in.

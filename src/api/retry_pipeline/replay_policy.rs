@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::super::is_false;
 use super::{EffectiveReplayPolicy, SecretRef};
+use crate::replay::error_text::is_error_text;
 
 /// Messages per 24 hours that need no approval where approval is required.
 const DEFAULT_BUDGET: i64 = 50;
@@ -46,7 +47,8 @@ pub struct ReplayPolicy {
     pub allow_body: bool,
 
     /// Headers that may be shown in plans and written to the audit trail, at most 32. Plans always show
-    /// the error type, the dead-letter reason, and the original exchange and routing key.
+    /// the error type, the dead-letter reason, and the original exchange and routing key. Headers with
+    /// an error message or a stack trace are shown only by `redrive inspect` and `redrive export`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 32),
@@ -67,6 +69,12 @@ pub struct ReplayPolicy {
 }
 
 impl ReplayPolicy {
+    /// The headers that plans and audit records contain.
+    #[must_use]
+    pub fn recorded_headers(&self) -> Vec<String> {
+        self.audit_headers.iter().filter(|name| !is_error_text(name)).cloned().collect()
+    }
+
     /// The policy with its defaults filled in.
     #[must_use]
     pub fn resolved(&self) -> EffectiveReplayPolicy {

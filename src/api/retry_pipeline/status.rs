@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::super::conditions::ReplayReason;
 use super::super::{Condition, Duration, JsonObject, Time, is_false, schema};
 use super::{
-    AuditLevel, ChosenQueueType, DeletionPolicy, Drift, DriftDetection, DriftPolicy, NativeRetry, Ownership,
-    RetryMode, Settings, TargetKind,
+    AuditLevel, ChosenQueueType, DeadLetterOwnership, DeadLetterSurvey, DeletionPolicy, Drift,
+    DriftDetection, DriftPolicy, NativeRetry, Ownership, RetryMode, Settings, TargetKind,
 };
 
 /// The status of a pipeline, written by the operator.
@@ -91,6 +91,9 @@ pub struct RetryPipelineStatus {
     #[schemars(length(max = 128), extend("x-kubernetes-list-type" = "atomic"))]
     pub queues: Vec<QueueDepth>,
 
+    /// The causes of the dead letters, from the last survey. Absent if the queue is empty or is not surveyed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dead_letters: Option<DeadLetterSurvey>,
     /// Drift: changes that others have made on the broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drift: Option<Drift>,
@@ -197,6 +200,13 @@ pub struct Effective {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct EffectiveDeadLetter {
+    /// External if the application declares the queue; otherwise absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ownership: Option<DeadLetterOwnership>,
+    /// Whether other queues or pipelines use this External queue. Messages that name no work queue then belong
+    /// to no pipeline.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub shared: bool,
     /// The queue's name, with placeholders replaced.
     #[schemars(length(max = 255))]
     pub name: String,

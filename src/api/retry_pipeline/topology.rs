@@ -7,8 +7,8 @@ use crate::topology::spec::{self as topology, Identity};
 use crate::topology::validate::{Pipeline, Problem, validate};
 
 use super::{
-    Backoff, ChosenQueueType, DeadLetter, DeletionPolicy, Jitter, NativeRetry, Ownership, Retry, RetryMode,
-    RetryPipeline, RetryPipelineSpec, Settings, Source,
+    Backoff, ChosenQueueType, DeadLetter, DeadLetterOwnership, DeletionPolicy, Jitter, NativeRetry,
+    Ownership, Retry, RetryMode, RetryPipeline, RetryPipelineSpec, Settings, Source,
 };
 use crate::api::Duration;
 
@@ -32,7 +32,9 @@ impl RetryPipeline {
             uid: self.uid().unwrap_or_default(),
             previous_owners: Vec::new(),
         };
-        validate(identity, self.spec.to_topology())
+        let effective = self.status.as_ref().and_then(|status| status.effective.as_ref());
+        let shares_dlq = effective.is_some_and(|effective| effective.dead_letter.shared);
+        validate(identity, self.spec.to_topology()).map(|pipeline| Pipeline { shares_dlq, ..pipeline })
     }
 }
 
@@ -44,7 +46,7 @@ impl RetryPipelineSpec {
         let naming = retry.naming.clone().unwrap_or_default();
         topology::PipelineSpec {
             source: source(&self.source),
-            mode: mode(retry),
+            mode: mode(self.mode(), retry),
             delays: delays(retry),
             jitter: retry.jitter.as_ref().map(jitter),
             retry_template: naming.template.unwrap_or_else(|| "{queue}.retry.{attempt}".to_owned()),
@@ -117,8 +119,8 @@ fn source(source: &Source) -> topology::SourceSpec {
     }
 }
 
-fn mode(retry: &Retry) -> topology::Mode {
-    match retry.mode.unwrap_or_default() {
+fn mode(mode: RetryMode, retry: &Retry) -> topology::Mode {
+    match mode {
         RetryMode::Broker => topology::Mode::Broker,
         RetryMode::Application => topology::Mode::Application,
         RetryMode::None => topology::Mode::None,
@@ -154,6 +156,7 @@ fn dead_letter(dead_letter: Option<&DeadLetter>) -> topology::DeadLetterSpec {
     let defaults = DeadLetter::default();
     let dead_letter = dead_letter.unwrap_or(&defaults);
     topology::DeadLetterSpec {
+        is_external: dead_letter.ownership == Some(DeadLetterOwnership::External),
         template: dead_letter.name.clone().unwrap_or_else(|| "{queue}.dlq".to_owned()),
         retention: dead_letter.retention.map(Duration::as_millis),
         kind: dead_letter.queue_type.unwrap_or_default().into(),

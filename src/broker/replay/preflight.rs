@@ -6,15 +6,16 @@
 
 mod effective;
 mod replay_exchange;
-mod routes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::amqp::{self, PassiveDeclaration};
 use super::super::{BrokerError, Endpoint, Management, ObjectNames, ReadingConnection};
 use crate::replay::plan::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
+use crate::replay::plan::failure_route::FailureRoute;
 use crate::replay::run::ReplayTarget;
 use crate::topology::observed::{BrokerFacts, Observed};
+use crate::topology::routes::{self, DeadLetterRoute};
 
 /// The longest way through exchanges that is followed.
 const MAX_HOPS: usize = 16;
@@ -126,7 +127,7 @@ impl PreflightReader<'_> {
             let PassiveDeclaration { ready, consumers } =
                 counts.unwrap_or(PassiveDeclaration { ready: 0, consumers: 0 });
             let known = |count: u32| counts.map(|_| u64::from(count));
-            let facts = effective::queue(&name, queue, &policies);
+            let facts = effective::queue(self.vhost, &name, queue, &policies);
             queues.insert(
                 name,
                 QueueFacts { available, ready: known(ready), consumers: known(consumers), ..facts },
@@ -135,29 +136,55 @@ impl PreflightReader<'_> {
         Ok(queues)
     }
 
-    /// The queues that a publish reaches, by following bindings from exchange to exchange.
+    /// The queues that a publish reaches.
     async fn routes(&self, exchange: &str, routing_key: &str) -> Result<Routes, BrokerError> {
-        let mut routes = Routes::default();
-        let mut seen = BTreeSet::from([exchange.to_owned()]);
-        let mut open = seen.clone();
-        for _ in 0..MAX_HOPS {
-            if open.is_empty() {
-                return Ok(routes);
+        let (observed, is_complete) = self.exchanges_behind(exchange, Some(routing_key)).await?;
+        let reached = routes::follow(&observed, &effective::policies(&observed), exchange, Some(routing_key));
+        let too_long = || (!is_complete).then(|| format!("its messages pass more than {MAX_HOPS} exchanges"));
+        let queues = reached.queues.into_iter().map(|queue| (queue, None)).collect();
+        Ok(Routes { queues, unknown: too_long().or(reached.unknown) })
+    }
+
+    /// Where the broker routes a message that fails again in this work queue.
+    ///
+    /// # Errors
+    /// As [`Self::facts`].
+    pub async fn failure_route(&self, work_queue: &str, dlq: &str) -> Result<FailureRoute, BrokerError> {
+        let names = ObjectNames { queues: [work_queue.to_owned()].into(), ..ObjectNames::default() };
+        let own = self.management.read_objects(self.vhost, &names).await?;
+        let policies = effective::policies(&own);
+        let route =
+            own.queues.get(work_queue).and_then(|queue| DeadLetterRoute::of(work_queue, queue, &policies));
+        let behind = match &route {
+            Some(DeadLetterRoute { exchange: "", key, .. }) => {
+                let queues = [work_queue, dlq].into_iter().chain(*key).map(str::to_owned).collect();
+                self.management.read_objects(self.vhost, &ObjectNames { queues, ..names }).await?
             }
+            Some(route) => self.exchanges_behind(route.exchange, route.key).await?.0,
+            None => Observed::default(),
+        };
+        Ok(FailureRoute::new(route.as_ref(), behind, dlq))
+    }
+
+    /// The exchanges that a message passes, with their bindings, and whether these are all.
+    async fn exchanges_behind(
+        &self,
+        exchange: &str,
+        key: Option<&str>,
+    ) -> Result<(Observed, bool), BrokerError> {
+        let mut exchanges = BTreeSet::from([exchange.to_owned()]);
+        let mut hops = 1;
+        loop {
             let names =
-                ObjectNames { queues: BTreeSet::new(), exchanges: open.clone(), closed: open.clone() };
+                ObjectNames { queues: BTreeSet::new(), exchanges: exchanges.clone(), closed: exchanges };
             let observed = self.management.read_objects(self.vhost, &names).await?;
-            let mut next = BTreeSet::new();
-            for name in &open {
-                let step = routes::step(&observed, name, routing_key);
-                routes.queues.extend(step.queues.into_iter().map(|queue| (queue, None)));
-                next.extend(step.exchanges);
-                routes.unknown = routes.unknown.take().or(step.unknown);
+            exchanges = routes::follow(&observed, &effective::policies(&observed), exchange, key).exchanges;
+            let is_complete = exchanges.is_subset(&names.exchanges);
+            if is_complete || hops == MAX_HOPS {
+                return Ok((observed, is_complete));
             }
-            open = next.into_iter().filter(|name| seen.insert(name.clone())).collect();
+            hops += 1;
         }
-        routes.unknown = Some(format!("its messages pass more than {MAX_HOPS} exchanges"));
-        Ok(routes)
     }
 }
 
@@ -173,7 +200,7 @@ fn target(
         Some(ExchangeFacts {
             name: name.clone(),
             internal: found.internal,
-            alternate: effective::alternate(name, found, &policies),
+            alternate: routes::alternate(name, found, &policies),
         })
     };
     match target {

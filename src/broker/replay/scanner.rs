@@ -95,6 +95,14 @@ impl Scanner {
         PreflightReader { management: &self.management, connection: &self.connection, endpoint, vhost }
     }
 
+    /// The size of all bodies in the queue, if the broker keeps statistics.
+    ///
+    /// # Errors
+    /// Every error of a connection.
+    pub async fn bytes(&self) -> Result<Option<i64>, BrokerError> {
+        self.management.message_bytes(&self.from.vhost, &self.from.queue).await
+    }
+
     /// Passes at most `limit` messages to the visitor, and returns it when all messages are requeued. To cancel the
     /// scan use `stop`: dropping the future can reorder the queue.
     ///

@@ -5,9 +5,10 @@ use std::fmt::Write as _;
 use serde::Serialize;
 use serde_json::json;
 
+use crate::actions::port_forward::ReachedBroker;
 use crate::api::conditions::PipelineCondition;
 use crate::api::{Condition, Ownership, RetryPipeline};
-use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
+use crate::broker::{BrokerError, Management};
 use crate::cli::CommandOutcome;
 use crate::cli::replay::text::clean;
 use crate::topology::consumers::{BlindSpot, Consumer, ConsumerMistake, QueueCounts};
@@ -52,10 +53,13 @@ struct CheckedConsumer {
 }
 
 /// Reads the consumers from the broker.
-pub(super) async fn check(endpoint: &Endpoint, pipeline: &RetryPipeline) -> Result<ConsumersReport, String> {
+pub(super) async fn check(
+    broker: &ReachedBroker,
+    pipeline: &RetryPipeline,
+) -> Result<ConsumersReport, String> {
     let (vhost, queue) = (pipeline.spec.vhost(), pipeline.spec.source.queue.name.as_str());
     let read = async {
-        let management = Management::new(endpoint, AddressGuard::new(true, []))?;
+        let management = Management::new(&broker.endpoint, broker.guard.clone())?;
         let default_type = management.default_queue_type(vhost).await?;
         let has_statistics = !management.overview().await?.statistics_disabled;
         let counts = management.counts_of(vhost, queue).await?.unwrap_or_default();
@@ -80,7 +84,8 @@ pub(super) async fn check(endpoint: &Endpoint, pipeline: &RetryPipeline) -> Resu
         not_ready: not_ready(pipeline),
         consumers: consumers.map(|all| all.iter().map(|one| CheckedConsumer::new(one, queue)).collect()),
         why_no_consumer,
-        declaration: (nothing_consumes && !has_consumed).then(|| declaration(pipeline, default_type)),
+        declaration: (nothing_consumes && !has_consumed && !pipeline.spec.has_external_dlq())
+            .then(|| declaration(pipeline, default_type)),
         reported: consumer_health.filter(|found| found.status == "False").cloned(),
         not_checked: unknown.into_iter().chain([ACKNOWLEDGED_FAILURES.to_owned()]).collect(),
     })

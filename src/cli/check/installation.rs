@@ -14,10 +14,10 @@ use kube::{Api, ResourceExt as _};
 use serde::Serialize;
 
 use crate::actions::cluster::Connected;
-use crate::actions::credentials;
 use crate::actions::error::ActionError;
 use crate::actions::error::chain;
 use crate::actions::error::explain;
+use crate::actions::port_forward::ReachedBroker;
 use crate::api::{GROUP, RetryPipeline};
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, amqp};
 use crate::cli::CommandOutcome;
@@ -260,14 +260,10 @@ async fn broker(
     pipeline: &RetryPipeline,
     part: &str,
 ) -> CheckedPart {
-    let (endpoint, cure) = match access.endpoint() {
-        Ok(Some(given)) => (Ok(given), ""),
-        Ok(None) => (credentials::of_broker(cluster, pipeline, &pipeline.spec.broker).await, UNREACHABLE),
-        Err(why) => (Err(ActionError::Invalid(why)), ""),
-    };
-    match endpoint {
-        Ok(endpoint) => {
-            let answer = answers(&endpoint, pipeline.spec.vhost(), cure).await;
+    let cure = if access.is_given() { "" } else { UNREACHABLE };
+    match access.reach_with(cluster, pipeline, &pipeline.spec.broker).await {
+        Ok(broker) => {
+            let answer = answers(&broker, pipeline.spec.vhost(), cure).await;
             CheckedPart::of(part, answer.map_err(|error| access.explain_for(&pipeline.spec.broker, error)))
         }
         Err(ActionError::Forbidden(why)) => CheckedPart::new(part, PartState::NotChecked, why),
@@ -279,8 +275,8 @@ async fn broker(
 const UNREACHABLE: &str = ": if only pods reach this address, forward its port and add --broker; if it is wrong, correct `uri` in the Secret";
 
 /// Whether a broker answers over HTTP and AMQP, or why not; `cure` helps if its address can't be reached.
-async fn answers(endpoint: &Endpoint, vhost: &str, cure: &str) -> Result<String, String> {
-    let guard = AddressGuard::new(true, []);
+async fn answers(broker: &ReachedBroker, vhost: &str, cure: &str) -> Result<String, String> {
+    let ReachedBroker { endpoint, guard, .. } = broker;
     let management = async {
         let management = Management::new(endpoint, guard.clone())?;
         let version = management.overview().await?.version;
@@ -292,7 +288,7 @@ async fn answers(endpoint: &Endpoint, vhost: &str, cure: &str) -> Result<String,
         let is_unreachable = matches!(error, BrokerError::Unreachable { .. } | BrokerError::Timeout { .. });
         format!("management API: {error}{}", if is_unreachable { cure } else { "" })
     })?;
-    let connection = amqp::connect_small(endpoint, &guard, vhost, "redrive check", amqp::SMALL_FRAME).await;
+    let connection = amqp::connect_small(endpoint, guard, vhost, "redrive check", amqp::SMALL_FRAME).await;
     let connection = connection.map_err(|error| {
         format!("AMQP: {error}: if AMQP has another address, put it into the Secret's key amqpUri")
     })?;

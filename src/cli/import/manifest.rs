@@ -4,9 +4,9 @@ use serde::Serialize;
 
 use crate::api::ExchangeType;
 use crate::api::{
-    Broker, ChosenQueueType, DeadLetter, DeathReason, Duration, GROUP, Jitter, Naming, NativeRetry,
-    Ownership, PolicySettings, Quarantine, Retry, RetryMode, RetryPipelineSpec, Settings, Source,
-    SourceBinding, SourceExchange, SourceQueue, VERSION,
+    Broker, ChosenQueueType, DeadLetter, DeadLetterOwnership, DeathReason, Duration, GROUP, Jitter, Naming,
+    NativeRetry, Ownership, PolicySettings, Quarantine, Retry, RetryMode, RetryPipelineSpec, Settings,
+    Source, SourceBinding, SourceExchange, SourceQueue, VERSION,
 };
 use crate::cli::manifest::Manifests;
 use crate::topology::import::{AdoptionEffect, ImportedPipeline};
@@ -18,6 +18,7 @@ pub(super) struct ImportedManifest {
     pub(super) namespace: String,
     pub(super) name: String,
     pub(super) effect: AdoptionEffect,
+    pub(super) is_external: bool,
     pub(super) resource: serde_json::Value,
     /// The document, with comments above it.
     pub(super) text: String,
@@ -65,6 +66,7 @@ impl ImportedManifest {
             namespace: identity.namespace.clone(),
             name: identity.name.clone(),
             effect: described.effect.clone(),
+            is_external: spec.has_external_dlq(),
             resource: serde_json::json!(document),
             text: format!("{comments}{yaml}"),
         })
@@ -113,14 +115,14 @@ fn specification(
         broker: broker.clone(),
         vhost: (vhost != "/").then(|| vhost.to_owned()),
         source: source(&spec.source)?,
-        retry: Some(retry(spec)?),
+        retry: Some(retry(spec)?).filter(|_| !spec.dead_letter.is_external),
         dead_letter: dead_letter(&spec.dead_letter)?,
         settings: settings(spec.settings)?,
         merge_policy: spec.merge_policy,
         replay_policy: None,
         drift_policy: None,
         deletion_policy: None,
-        adopt: true,
+        adopt: !spec.dead_letter.is_external,
         delete_adopted: false,
         suspend: false,
     })
@@ -204,6 +206,8 @@ fn retry_queues(spec: &topology::PipelineSpec, retry: &mut Retry) -> Result<(), 
 fn dead_letter(dead_letter: &topology::DeadLetterSpec) -> Result<Option<DeadLetter>, String> {
     let quarantine = dead_letter.quarantine.iter().map(quarantine).collect::<Result<_, _>>()?;
     Ok(Some(DeadLetter {
+        ownership: dead_letter.is_external.then_some(DeadLetterOwnership::External),
+        survey: None,
         name: Some(dead_letter.template.clone()),
         retention: dead_letter.retention.map(Duration::from_millis),
         queue_type: Some(queue_type(dead_letter.kind)?),

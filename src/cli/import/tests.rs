@@ -136,6 +136,7 @@ fn all() -> ImportRequest {
         vhost: "/shop".to_owned(),
         queues: Vec::new(),
         work_queues: BTreeSet::new(),
+        prefers_external: false,
         namespace: "shop".to_owned(),
         broker: Broker::SecretRef(SecretRef { name: "rabbit-connection".to_owned() }),
         cluster_id: "import".to_owned(),

@@ -18,6 +18,10 @@ pub(super) fn comments(described: &ImportedPipeline) -> String {
     let pipeline = &described.pipeline;
     let mut lines = vec![what(described)];
     match &described.effect {
+        AdoptionEffect::Nothing if pipeline.spec.dead_letter.is_external => {
+            lines
+                .push("Applying it changes neither queue, and only adds an exchange for replays.".to_owned());
+        }
         AdoptionEffect::Nothing => {
             lines.push(format!("Applying it only adds {ADDITIONS}."));
         }
@@ -45,6 +49,12 @@ pub(super) fn comments(described: &ImportedPipeline) -> String {
 
 fn what(described: &ImportedPipeline) -> String {
     let pipeline = &described.pipeline;
+    if pipeline.spec.dead_letter.is_external {
+        return format!(
+            "{} and its dead-letter queue {}, as they are.",
+            pipeline.spec.source.queue, pipeline.dlq
+        );
+    }
     let queues: usize = pipeline.tiers.iter().map(|tier| tier.shards.len()).sum();
     let retries = match queues {
         0 => "no retry queue".to_owned(),
@@ -62,11 +72,13 @@ pub(super) fn stream(written: &[ImportedManifest]) -> String {
 /// The summary on standard error, with the queues that were not imported.
 pub(super) fn report(written: &[ImportedManifest], found: &ImportResult, queues: usize) -> String {
     let changing = written.iter().filter(|manifest| manifest.effect != AdoptionEffect::Nothing).count();
+    let additions =
+        if written.iter().all(|manifest| manifest.is_external) { "exchanges for replays" } else { ADDITIONS };
     let mut out = format!("{} in the vhost.\n", counted(queues, "queue", "queues"));
     out.push_str(&match (written.len(), changing) {
         (0, _) => "No RetryPipeline describes any of them.\n".to_owned(),
         (all, 0) => format!(
-            "{} written; applying only adds {ADDITIONS}.\n",
+            "{} written; applying only adds {additions}.\n",
             counted(all, "RetryPipeline", "RetryPipelines")
         ),
         (all, some) => format!(

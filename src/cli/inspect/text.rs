@@ -1,9 +1,12 @@
 //! The report of an inspection as text. Its strings are already escaped.
 
-use std::fmt::Write as _;
+use std::fmt::{Display, Write as _};
 
-use crate::actions::inspect::{CountsBy, InspectReport, MessageSample};
+use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
 use crate::cli::replay::text::{buckets, number};
+
+/// The causes that are shown one by one.
+const MAX_CAUSES: usize = 10;
 
 pub(super) fn report(report: &InspectReport) -> String {
     let (queue, read) = (&report.queue, count(report.read));
@@ -12,6 +15,12 @@ pub(super) fn report(report: &InspectReport) -> String {
         Some(messages) => format!("{queue}: {} messages, {read} of them read\n", count(messages)),
         None => format!("{queue}: a stream, {read} messages read\n"),
     };
+    if report.of_other_queues > 0 {
+        let others = count(report.of_other_queues);
+        let _ =
+            writeln!(out, "{others} not shown: they have failed in other queues, or don't name their queue");
+    }
+    causes(&mut out, report);
     for CountsBy { by, at_least, values } in &report.counts {
         buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
     }
@@ -29,6 +38,57 @@ pub(super) fn report(report: &InspectReport) -> String {
         sample(&mut out, position, message);
     }
     out
+}
+
+fn causes(out: &mut String, report: &InspectReport) {
+    let Some(largest) = report.causes.first() else { return };
+    out.push_str(if report.causes_at_least { "\nCauses (at least)\n" } else { "\nCauses\n" });
+    let shown = &report.causes[..report.causes.len().min(MAX_CAUSES)];
+    shown.iter().for_each(|one| cause(out, one));
+    let rest = report.counted() - shown.iter().map(|one| one.count).sum::<u64>();
+    if rest > 0 {
+        let _ = writeln!(out, "\n  {} more with other causes", count(rest));
+    }
+    if largest.routing_key.is_some() {
+        out.push_str(
+            "\n  Consumers can report why a message has failed: `redrive client` prints the code.\n",
+        );
+    }
+    if largest.replay_command.is_none() {
+        out.push_str(
+            "\n  To replay a cause, create a pipeline for this queue: `redrive import` writes it.\n",
+        );
+    }
+}
+
+fn cause(out: &mut String, cause: &CauseReport) {
+    let CauseReport { id, summary, example, .. } = cause;
+    let share = if cause.share < 0.005 { "<1".to_owned() } else { format!("{:.0}", cause.share * 100.0) };
+    let pattern = cause.pattern.as_ref().map(|pattern| format!(": {pattern}"));
+    let key = cause.routing_key.as_ref().map(|key| format!(", routing key \"{key}\""));
+    let message_type = cause.message_type.as_ref().map(|name| format!(", type {name}"));
+    let details: String = [pattern, key, message_type].into_iter().flatten().collect();
+    let _ = writeln!(out, "\n  {id}  {} ({share}%)  {summary}{details}", count(cause.count));
+    let example: Vec<&str> =
+        [&example.message_id, &example.error_message].into_iter().flatten().map(String::as_str).collect();
+    let rows = [
+        ("failed", range(cause.first_failure, cause.last_failure)),
+        ("attempts", range(cause.min_attempts, cause.max_attempts)),
+        ("example", (!example.is_empty()).then(|| example.join(": "))),
+    ];
+    let shared = cause.distinguished_by.iter().map(|shared| {
+        ("typical", Some(format!("{} = {} ({} of them)", shared.name, shared.value, count(shared.count))))
+    });
+    for (name, text) in rows.into_iter().chain(shared).chain([("replay", cause.replay_command.clone())]) {
+        if let Some(text) = text {
+            let _ = writeln!(out, "      {name:<9} {text}");
+        }
+    }
+}
+
+fn range<T: Display + PartialEq>(first: Option<T>, last: Option<T>) -> Option<String> {
+    let (first, last) = first.zip(last)?;
+    Some(if first == last { first.to_string() } else { format!("{first} to {last}") })
 }
 
 fn sample(out: &mut String, position: u64, message: &MessageSample) {

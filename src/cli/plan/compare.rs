@@ -228,6 +228,11 @@ fn assume(pipeline: &Pipeline) -> Observed {
                 .collect(),
             totals: Totals::default(),
         };
+        let dlq = &pipeline.spec.dead_letter;
+        observed.queues.extend(
+            dlq.is_external
+                .then(|| (pipeline.dlq.clone(), ObservedQueue { kind: dlq.kind, ..queue.clone() })),
+        );
         observed.queues.insert(source.queue.clone(), queue);
     }
     for exchange in pipeline.foreign_exchanges() {

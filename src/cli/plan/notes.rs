@@ -44,6 +44,16 @@ pub(super) struct NoteContext<'a> {
 /// All notes that apply, in a fixed order: usage first, then limits and risks.
 pub(super) fn notes(circumstances: &NoteContext<'_>) -> Vec<Note> {
     let mut notes = Notes { circumstances, found: Vec::new() };
+    if circumstances.pipeline.spec.dead_letter.is_external {
+        let Pipeline { spec, dlq, .. } = circumstances.pipeline;
+        let text = format!(
+            "Redrive changes neither {} nor {dlq}, nor their routing and policies.",
+            spec.source.queue
+        );
+        notes.info("external", text);
+        notes.warnings();
+        return notes.found;
+    }
     notes.failure();
     notes.permanent_failure();
     notes.requeues();

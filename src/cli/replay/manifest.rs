@@ -1,15 +1,13 @@
 //! Converts flags to a manifest. Pure: uses neither the cluster nor a clock.
 
-use std::collections::BTreeMap;
-
 use k8s_openapi::jiff::Timestamp;
 
 use super::ReplayArguments;
-use super::flags::{Direction, Header, QueueOrExchange};
+use super::flags::{Direction, QueueOrExchange};
 use crate::actions::create::generated_name;
 use crate::api::{
-    Canary, Category, DeathReason, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure, Pace,
-    PipelineRef, Ramp, ReplayFrom, ReplayTo, Selection, TargetExchange, TargetQueue, Time,
+    Canary, Category, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure, Pace, PipelineRef,
+    Ramp, ReplayFrom, ReplayTo, TargetExchange, TargetQueue, Time,
 };
 
 /// The shortest justification, in characters.
@@ -29,7 +27,7 @@ pub(super) fn manifest(arguments: &ReplayArguments, now: Timestamp) -> Result<Dl
         pipeline_ref: PipelineRef { name: arguments.pipeline.clone() },
         from: arguments.from.clone().map(from).transpose()?,
         to: arguments.to.clone().map(|place| to(place, arguments.to_key.as_deref())).transpose()?,
-        select: given(selection(arguments)?),
+        select: given(arguments.select.to_selection()?),
         pace: given(pace(arguments)),
         guard: given(guard(arguments)),
         on_failure: arguments.retry_failures.then_some(OnFailure::Retry),
@@ -87,32 +85,6 @@ fn to(place: QueueOrExchange, key: Option<&str>) -> Result<ReplayTo, String> {
         QueueOrExchange::Discard => Ok(ReplayTo::Discard {}),
         other => Err(other.no_place(Direction::To)),
     }
-}
-
-fn selection(arguments: &ReplayArguments) -> Result<Selection, String> {
-    let mut headers = BTreeMap::new();
-    for Header { name, value } in &arguments.headers {
-        if headers.insert(name.clone(), value.clone()).is_some() {
-            return Err(format!(
-                "--header {name} is given twice, but a message must match all headers: keep one, or use \
-                 --expression"
-            ));
-        }
-    }
-    let reasons: Vec<DeathReason> = arguments.reasons.iter().map(|reason| reason.0).collect();
-    Ok(Selection {
-        headers,
-        reasons,
-        first_death_queues: arguments.first_death_queues.clone(),
-        routing_keys: arguments.routing_keys.clone(),
-        message_ids: arguments.message_ids.clone(),
-        older_than: arguments.older_than,
-        newer_than: arguments.newer_than,
-        expression: arguments.expression.clone(),
-        limit: arguments.limit,
-        scan_limit: arguments.scan_limit,
-        empty_fields: Vec::new(),
-    })
 }
 
 fn pace(arguments: &ReplayArguments) -> Pace {

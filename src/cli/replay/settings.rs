@@ -26,6 +26,7 @@ pub(super) fn settings(spec: &DlqReplaySpec) -> [(&'static str, Vec<String>); 4]
 fn selection(select: &Selection) -> Vec<String> {
     // Without `..`, so that a new filter can't be hidden from the approver.
     let Selection {
+        causes,
         headers,
         reasons,
         first_death_queues,
@@ -45,6 +46,7 @@ fn selection(select: &Selection) -> Vec<String> {
     let reasons: Vec<String> = reasons.iter().map(|reason| reason.as_str().to_owned()).collect();
     let mut parts: Vec<String> =
         headers.iter().map(|(name, value)| format!("header {name} = {value:?}")).collect();
+    parts.extend(any_of("cause", causes));
     parts.extend(any_of("reason", &reasons));
     parts.extend(any_of("first dead-lettered in", first_death_queues));
     parts.extend(any_of("routing key", routing_keys));

@@ -7,8 +7,8 @@ use std::fmt::Write as _;
 use super::settings::settings;
 use crate::api::conditions::ReplayReason;
 use crate::api::{
-    Bucket, DlqReplay, Finding, Histogram, ReplayFrom, ReplayPlan, ReplayProgress, ReplaySummary, ReplayTo,
-    Severity,
+    Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayPlan, ReplayProgress, ReplaySummary,
+    ReplayTo, Severity,
 };
 use crate::cli::units;
 
@@ -92,6 +92,9 @@ pub fn plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
         }
     }
     row(&mut out, "Plan", &clean(&plan.hash));
+    let cause =
+        |cause: &CauseCount| Bucket { value: format!("{}  {}", cause.id, cause.summary), count: cause.count };
+    buckets(&mut out, "cause", &plan.causes.iter().map(cause).collect::<Vec<_>>());
     if let Some(found) = &plan.histogram {
         histogram(&mut out, found);
     }
@@ -288,7 +291,7 @@ pub(in crate::cli) fn lines(text: &str) -> String {
 }
 
 /// Zero-width characters and direction marks, which can make one value look like another.
-fn is_invisible(letter: char) -> bool {
+pub(in crate::cli) fn is_invisible(letter: char) -> bool {
     matches!(letter, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}')
 }
 

@@ -18,7 +18,7 @@ mod history;
 mod line;
 mod planning;
 mod refusal;
-mod resolve;
+pub(super) mod resolve;
 mod step;
 mod update_status;
 pub mod verifiability;

@@ -29,7 +29,7 @@ pub(super) async fn pipeline(
 
 /// The endpoint for a replay of this pipeline: with the user for replays, where there is one. After a failure
 /// the Secret is read again: it may have been corrected.
-pub(super) async fn endpoint(
+pub(in crate::controller) async fn endpoint(
     pipeline: &RetryPipeline,
     context: &Context,
     failed_before: bool,

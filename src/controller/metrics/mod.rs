@@ -17,7 +17,10 @@ pub(crate) use convergence::Convergence;
 use super::Context;
 use super::queue_metrics::QueueNumbers;
 use super::retry_pipeline::DriftNumbers;
-use crate::api::{Condition, DlqReplay, ProgressState, RetryPipeline, TargetKind};
+use crate::api::{
+    Bucket, CauseCount, Condition, DeadLetterSurvey, DlqReplay, ProgressState, RetryPipeline, TargetKind,
+    Time,
+};
 use crate::ops::metrics::family;
 use crate::topology::desired::QueuePurpose;
 
@@ -184,8 +187,67 @@ impl Families {
         self.conditions("redrive_pipeline_condition", help, &labels, &status.conditions);
         let help = "Current differences between the broker and the pipeline";
         self.add("redrive_pipeline_drift_findings", help, labels.clone(), drift.open as f64);
+        status.dead_letters.iter().for_each(|survey| self.survey(&labels, survey));
         let help = "Differences on the broker that Redrive has repaired";
         self.count("redrive_pipeline_drift_corrections", help, labels, drift.repaired);
+    }
+
+    fn survey(&mut self, labels: &MetricLabels, survey: &DeadLetterSurvey) {
+        let Some(messages) = survey.messages.filter(|messages| *messages > 0) else { return };
+        let seconds = |time: &Time| time.0.as_second() as f64;
+        let mut types = BTreeMap::from([(Bucket::NONE, messages)]);
+        for Bucket { value, count } in &survey.error_types {
+            // A consumer's type may have the name of one of the sums.
+            *types.entry(value).or_default() += count;
+            *types.entry(Bucket::NONE).or_default() -= count;
+        }
+        for (error_type, count) in types.into_iter().filter(|(_, count)| *count > 0) {
+            let labels = labels.with([("error_type", error_type.to_owned())]);
+            self.add("redrive_dead_letters", "Dead letters by error type", labels, count as f64);
+        }
+        for CauseCount { id, summary, count, since } in &survey.causes {
+            let labels = labels.with([("cause", id.clone()), ("summary", summary.clone())]);
+            if let Some(since) = since {
+                let name = "redrive_dead_letter_cause_since_timestamp_seconds";
+                self.add(
+                    name,
+                    "The first failure among the dead letters of a cause",
+                    labels.clone(),
+                    seconds(since),
+                );
+            }
+            self.add("redrive_dead_letter_cause_messages", "Dead letters by cause", labels, *count as f64);
+        }
+        let values = [
+            (
+                "redrive_dead_letter_survey_timestamp_seconds",
+                "Time of the last survey",
+                Some(seconds(&survey.surveyed)),
+            ),
+            (
+                "redrive_dead_letter_oldest_timestamp_seconds",
+                "When the oldest dead letter failed",
+                survey.oldest.as_ref().map(seconds),
+            ),
+            (
+                "redrive_dead_letter_retention_seconds",
+                "How long the dead-letter queue keeps a message",
+                survey.retention.map(|retention| retention.to_std().as_secs_f64()),
+            ),
+        ];
+        self.add_known(labels, values);
+    }
+
+    fn add_known<const N: usize>(
+        &mut self,
+        labels: &MetricLabels,
+        values: [(&'static str, &'static str, Option<f64>); N],
+    ) {
+        for (name, help, value) in values {
+            if let Some(value) = value {
+                self.add(name, help, labels.clone(), value);
+            }
+        }
     }
 
     fn conditions(
@@ -206,8 +268,9 @@ impl Families {
     }
 
     fn queue(&mut self, labels: &MetricLabels, numbers: &QueueNumbers) {
-        let QueueNumbers { name, role: of, delay, max_length, totals, dead_lettering, consumers, filled } =
-            numbers;
+        let QueueNumbers {
+            name, role: of, delay, max_length, totals, dead_lettering, consumers, filled, ..
+        } = numbers;
         let labels = labels.with([("queue", name.clone()), ("role", role(of).to_owned())]);
         let filled = filled.and_then(|filled| filled.duration_since(UNIX_EPOCH).ok());
         let float = |value: Option<i64>| value.map(|value| value as f64);
@@ -237,10 +300,14 @@ impl Families {
                 filled.map(|filled| filled.as_secs_f64()),
             ),
         ];
-        for (name, help, value) in values {
-            if let Some(value) = value {
-                self.add(name, help, labels.clone(), value);
-            }
+        self.add_known(&labels, values);
+        if let Some(deliveries) = numbers.deliveries {
+            self.count(
+                "redrive_queue_deliveries",
+                "Deliveries of a work queue to its consumers",
+                labels,
+                deliveries,
+            );
         }
     }
 

@@ -16,6 +16,7 @@ use crate::topology::consumers::{BlindSpot, ConsumerVerdict};
 use crate::topology::desired::{Desired, QueuePurpose};
 use crate::topology::diff::{self, ComparisonInput, Diff, diff};
 use crate::topology::drift;
+use crate::topology::external::has_other_senders;
 use crate::topology::observed::Observed;
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::{BlockedBy, Plan, PlannedStep, Step};
@@ -175,7 +176,10 @@ fn pipeline_state(
     let drift = blocked_drift(diff, pipeline.settled, &troubles, &vhost.changes);
     let troubles = troubles.into_iter().map(|QueueTrouble { blocked, .. }| blocked);
     let blocked = diff.plan.blocked.iter().cloned();
+    let is_external = pipeline.pipeline.spec.dead_letter.is_external;
     PipelineState {
+        is_external,
+        shares_dlq: is_external && has_other_senders(&pipeline.pipeline, &vhost.observed, &vhost.policies),
         broker_id: vhost.broker.id.clone(),
         cluster_uid: None,
         // With nothing to write, the vhost holds what the comparison lists.

@@ -157,6 +157,11 @@ fn draining_text(state: &PipelineState) -> String {
 
 fn at_least_once(state: &PipelineState) -> ConditionUpdate {
     let classic = &state.at_most_once;
+    if classic.is_empty() && state.is_external {
+        let text = "the application configures the dead-lettering, which is at-least-once only with the \
+            dead-letter-strategy of that name";
+        return update(PipelineCondition::AtLeastOnce, "Unknown", PipelineReason::Inconclusive, text);
+    }
     if classic.is_empty() {
         let text = "all queues are quorum queues, which dead-letter at least once";
         return update(PipelineCondition::AtLeastOnce, "True", PipelineReason::Reconciled, text);

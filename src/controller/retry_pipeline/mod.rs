@@ -43,6 +43,7 @@ use self::prepared::PreparedPipeline;
 use self::state::{DetectedDrift, PipelineState};
 use super::api_server::WriteError;
 use super::backoff;
+use super::dlq_identity::DlqIdentity;
 use super::pipeline_name::PipelineName;
 use super::vhost::{Observation, OwnObjects, VhostError, VhostReader, VhostState};
 use super::{Context, GuardedPipeline};
@@ -269,7 +270,8 @@ impl Reconciliation<'_> {
             name: PipelineName::of(object),
             claim: Some((self.pipeline.claim(), pipeline.claimed_queues().collect())),
             known: PipelineObjects::of(pipeline, &self.inventory),
-            own_objects: own_objects_first.then(|| {
+            // Any queue of the vhost may share an External DLQ.
+            own_objects: (own_objects_first && !pipeline.spec.dead_letter.is_external).then(|| {
                 let own: OwnObjects = Box::new(move |facts| own_objects(&prepared, facts));
                 own
             }),
@@ -323,7 +325,12 @@ impl Reconciliation<'_> {
         let mut drift = std::mem::take(&mut self.drift);
         // What is blocked counts as of the last comparison.
         drift.extend(state.drift);
-        PipelineState { drift, ..state }
+        let has_other_pipeline = || {
+            let dlq = DlqIdentity::on(state.broker_id.as_deref(), &self.pipeline.object);
+            dlq.pipelines(&self.context.store).iter().any(|other| uid(other) != uid(&self.pipeline.object))
+        };
+        let shares_dlq = state.shares_dlq || (state.is_external && has_other_pipeline());
+        PipelineState { drift, shares_dlq, ..state }
     }
 }
 
@@ -377,6 +384,7 @@ fn changed_broker(object: &RetryPipeline, found: Option<&String>) -> Option<Obst
 fn leave_vhost(uid: &str, context: &Context) {
     context.vhosts.forget(uid);
     context.queue_metrics.forget(uid);
+    context.survey_times.forget(uid);
     context.unlisted_bindings.forget(uid);
     context.event_sources.forget(uid);
 }

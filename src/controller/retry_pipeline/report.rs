@@ -110,6 +110,9 @@ pub(super) async fn report_state(
     context: &Context,
 ) -> Result<(), WriteError> {
     let mut next = update_status::status_after(object, pipeline, found);
+    if context.survey_times.affects_counts(&uid(object)) {
+        update_status::keep_dlq_depth(&mut next, object);
+    }
     let new_drift = context.reported.new_drift(object, &found.drift, &conditions::of_state(found));
     next.drift = update_status::drift(next.drift, &new_drift);
     if let Err(error) = write(object, &next, context, !is_reported_as_drift(found)).await {

@@ -54,6 +54,10 @@ pub(crate) struct PipelineState {
     pub(crate) warnings: Vec<SpecWarning>,
     /// Classic queues, which dead-letter at most once.
     pub(crate) at_most_once: Vec<String>,
+    /// Whether the application configures the dead-lettering.
+    pub(crate) is_external: bool,
+    /// Whether other queues or pipelines use the External DLQ.
+    pub(crate) shares_dlq: bool,
     /// What the consumers of the work queue do wrong, or why that is unknown.
     pub(crate) consumers: Option<ConsumerVerdict>,
     /// How drift is detected there, where that is known.

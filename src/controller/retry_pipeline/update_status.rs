@@ -11,9 +11,9 @@ use super::state::{DetectedDrift, PipelineState};
 use super::{applied, inventory, takeover};
 use crate::api::conditions::{PipelineCondition, now, shortened};
 use crate::api::{
-    Broker, ChosenQueueType, ContractQueue, DetectionMode, Drift, DriftDetection, DriftFinding, Duration,
-    Effective, EffectiveDeadLetter, PendingPlan, PolicySettings, QueueDepth, QueueRole, RetryMode,
-    RetryPipeline, RetryPipelineStatus, Settings,
+    Broker, ChosenQueueType, ContractQueue, DeadLetterOwnership, DetectionMode, Drift, DriftDetection,
+    DriftFinding, Duration, Effective, EffectiveDeadLetter, PendingPlan, PolicySettings, QueueDepth,
+    QueueRole, RetryMode, RetryPipeline, RetryPipelineStatus, Settings,
 };
 use crate::controller::api_server::WriteError;
 use crate::controller::broker_events::Detection;
@@ -25,8 +25,8 @@ use crate::topology::plan::PendingEdit;
 use crate::topology::spec::SettingsSpec as TopologySettings;
 use crate::topology::validate::Pipeline;
 
-/// Keys of the status that replays write, and that must not be overwritten.
-const OF_REPLAYS: [&str; 3] = ["replays", "earlierReplays", "earlierUnapproved"];
+/// Keys of the status that replays and surveys write, and that must not be overwritten.
+const OF_OTHERS: [&str; 4] = ["replays", "earlierReplays", "earlierUnapproved", "deadLetters"];
 
 /// The most queues that a status lists.
 const MAX_QUEUES: usize = 112;
@@ -65,7 +65,7 @@ pub(super) fn status_after(
     status.cluster_uid = found.cluster_uid.clone().or(status.cluster_uid);
     // What can't be carried out is not in force.
     if found.is_applied() || status.effective.is_none() {
-        status.effective = Some(effective(object, pipeline));
+        status.effective = Some(effective(object, pipeline, found.shares_dlq));
         status.client_contract = found.contract.iter().map(contract).collect();
     }
     status.inventory = inventory::write(&found.inventory);
@@ -79,6 +79,15 @@ pub(super) fn status_after(
     status.unlisted_bindings.clone_from(&found.unlisted);
     status.cleanup = None;
     status
+}
+
+/// Keeps the DLQ's last depth, because messages that a survey holds don't count as ready.
+pub(super) fn keep_dlq_depth(next: &mut RetryPipelineStatus, object: &RetryPipeline) {
+    let before = object.status.iter().flat_map(|status| &status.queues);
+    for known in before.filter(|queue| queue.role == QueueRole::DeadLetter) {
+        let same = next.queues.iter_mut().filter(|queue| queue.name == known.name);
+        same.for_each(|queue| queue.ready = queue.ready.max(known.ready));
+    }
 }
 
 fn pending_plan(pending: &PendingEdit) -> PendingPlan {
@@ -112,7 +121,7 @@ pub(super) async fn write(
         return Ok(None);
     }
     let before = object.status.clone().unwrap_or_default();
-    let steps = patch_status::steps(&before, next, &OF_REPLAYS);
+    let steps = patch_status::steps(&before, next, &OF_OTHERS);
     // What exists was recorded as intended before.
     let exists = object.status.is_some() || !next.inventory.is_empty();
     patch_status(client, object, object.status.is_some(), steps, exists).await.map(Some)
@@ -132,12 +141,13 @@ pub(super) async fn record_inventory(
         .map_err(|error| format!("the inventory can't be recorded: {error}"))
 }
 
-fn effective(object: &RetryPipeline, pipeline: &Pipeline) -> Effective {
+fn effective(object: &RetryPipeline, pipeline: &Pipeline, shares_dlq: bool) -> Effective {
     let spec = &object.spec;
     let retry = spec.retry.as_ref();
     let mode = spec.mode();
     let source_type = spec.source.queue.queue_type();
-    let counted = source_type == ChosenQueueType::Quorum && mode != RetryMode::Native;
+    let counted =
+        source_type == ChosenQueueType::Quorum && mode != RetryMode::Native && !spec.has_external_dlq();
     let jitter = retry.and_then(|retry| retry.jitter.as_ref()).filter(|_| pipeline.spec.mode.has_tiers());
     Effective {
         broker: match &spec.broker {
@@ -159,6 +169,8 @@ fn effective(object: &RetryPipeline, pipeline: &Pipeline) -> Effective {
         shards: jitter.map_or(1, |jitter| jitter.shards),
         retry_type: retry.and_then(|retry| retry.queue_type).unwrap_or_default(),
         dead_letter: EffectiveDeadLetter {
+            ownership: spec.has_external_dlq().then_some(DeadLetterOwnership::External),
+            shared: shares_dlq,
             name: pipeline.dlq.clone(),
             type_: spec
                 .dead_letter

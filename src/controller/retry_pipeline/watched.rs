@@ -93,6 +93,7 @@ fn watched_queues(object: &RetryPipeline) -> WatchedQueues {
         retry_queues: retry_queues.map(|queue| queue.name.clone()).collect(),
         delays: delays.map(Duration::from_millis).collect(),
         has_tiers: matches!(mode, RetryMode::Broker | RetryMode::Application),
+        has_external_dlq: object.spec.has_external_dlq(),
         is_native: mode == RetryMode::Native,
         is_quorum: object.spec.source.queue.queue_type() == ChosenQueueType::Quorum,
         is_shared: object.spec.source.ownership() == Ownership::Shared,

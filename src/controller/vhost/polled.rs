@@ -60,6 +60,9 @@ fn counts(state: &VhostState, queue: &str) -> u64 {
     let VhostState { observed, activity, .. } = state;
     let totals = observed.queues.get(queue).map(|queue| queue.totals);
     let mut hasher = DefaultHasher::new();
-    (queue, totals, activity.dead_lettering(queue), activity.consumers(queue)).hash(&mut hasher);
+    // Deliveries matter only for a backlog.
+    let deliveries =
+        activity.deliveries(queue).filter(|_| totals.is_some_and(|totals| totals.ready > Some(0)));
+    (queue, totals, deliveries, activity.dead_lettering(queue), activity.consumers(queue)).hash(&mut hasher);
     hasher.finish()
 }

@@ -18,6 +18,7 @@ pub(crate) struct WatchedQueues {
     pub(crate) delays: Vec<Duration>,
     /// Whether its mode has retry queues, from which no client may consume.
     pub(crate) has_tiers: bool,
+    pub(crate) has_external_dlq: bool,
     /// Whether the broker itself delays retries.
     pub(crate) is_native: bool,
     pub(crate) is_quorum: bool,
@@ -43,12 +44,19 @@ pub(crate) struct QueueActivity {
     pub(super) waiting: HeldDeadLetters,
     /// How many consumers each queue has, where the broker reports it.
     pub(super) consumers: Option<BTreeMap<String, u64>>,
+    /// The deliveries of each work queue, if the broker keeps statistics.
+    pub(super) deliveries: BTreeMap<String, i64>,
 }
 
 impl QueueActivity {
     /// Dead letters of a queue that wait for the next one.
     pub(crate) fn dead_lettering(&self, queue: &str) -> i64 {
         self.waiting.count(queue)
+    }
+
+    /// The deliveries of a work queue since the broker keeps statistics.
+    pub(crate) fn deliveries(&self, queue: &str) -> Option<i64> {
+        self.deliveries.get(queue).copied()
     }
 
     /// How many consumers a queue has, where the broker reports it.

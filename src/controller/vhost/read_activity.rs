@@ -36,7 +36,7 @@ impl VhostWorker {
     pub(super) async fn read_activity(&self) -> ActivityReading {
         let pipelines = self.watched_queues();
         let consumers = async {
-            match pipelines.iter().any(|queues| queues.has_tiers) {
+            match pipelines.iter().any(|queues| queues.has_tiers || queues.has_external_dlq) {
                 true => self.management.consumers(&self.key.vhost).await,
                 false => Ok(broker::VhostConsumers::default()),
             }
@@ -72,6 +72,10 @@ impl VhostWorker {
                 members.filter_map(|(_, name)| self.shared.worker_context.pipelines.reported_problems(&name));
             reported.for_each(|reported| self.activity.restore(&reported));
         }
+        let has_statistics = self.broker.as_ref().is_some_and(|broker| broker.has_statistics);
+        let known = counts.as_ref().and_then(|counts| counts.as_ref().ok()).filter(|_| has_statistics);
+        let delivered = |queue: &String| Some((queue.clone(), known?.get(queue)?.delivered));
+        let deliveries = pipelines.iter().filter_map(|queues| delivered(&queues.work_queue)).collect();
         if let Some(counts) = counts {
             self.observe_consumers(&pipelines, counts).await;
         }
@@ -83,7 +87,8 @@ impl VhostWorker {
             verdicts: self.activity.consumer_history.verdicts(),
         };
         let waiting = self.activity.waiting.clone();
-        self.activity.current = Arc::new(QueueActivity { seen, waiting, consumers: consumers.counts });
+        self.activity.current =
+            Arc::new(QueueActivity { seen, waiting, consumers: consumers.counts, deliveries });
         self.activity.is_new = false;
     }
 

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use super::failure_route::FailureRoute;
+use super::finding::PreflightFinding;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::replay::id::short_id;
 use crate::replay::message::Message;
@@ -35,6 +37,8 @@ pub struct SelectionCounts {
     pub stale_replies: u64,
     /// The largest frame of headers, in bytes.
     pub largest_headers: usize,
+    /// What is wrong with the route of messages that fail again.
+    pub failure_route: Option<PreflightFinding>,
     /// Statistics of the selected messages.
     pub histogram: MessageHistogram,
 }
@@ -55,6 +59,7 @@ pub struct SelectionCounter {
     counts: SelectionCounts,
     ids: HashSet<u64>,
     statistics: MessageStatistics,
+    failure_route: Option<FailureRoute>,
 }
 
 impl SelectionCounter {
@@ -63,7 +68,13 @@ impl SelectionCounter {
     pub fn new(classifier: ReplayClassifier, run: &str, fence: RunFence, headers: &[String]) -> Self {
         let statistics = MessageStatistics::new(classifier.queues().clone(), headers, fence.time);
         let (counts, ids) = Default::default();
-        Self { classifier, run: run.to_owned(), fence, counts, ids, statistics }
+        Self { classifier, run: run.to_owned(), fence, counts, ids, statistics, failure_route: None }
+    }
+
+    /// Checks each message's route for the case that it fails again.
+    #[must_use]
+    pub fn checking(self, failure_route: Option<FailureRoute>) -> Self {
+        Self { failure_route, ..self }
     }
 
     /// Counts a message.
@@ -78,7 +89,10 @@ impl SelectionCounter {
         let counts = &mut self.counts;
         counts.examined += 1;
         match self.classifier.classify(message, self.fence) {
-            MessageDecision::Publish { over_limit, .. } => counts.over_limit += u64::from(over_limit),
+            MessageDecision::Publish { over_limit, message } => {
+                counts.over_limit += u64::from(over_limit);
+                self.failure_route.iter_mut().for_each(|route| route.add(&message.routing_key));
+            }
             MessageDecision::Discard => {}
             MessageDecision::Leave(why) => {
                 *counts.left.entry(why).or_default() += 1;
@@ -104,6 +118,12 @@ impl SelectionCounter {
     #[must_use]
     pub fn counts(&self) -> SelectionCounts {
         let unjudged = self.classifier.unjudged().clone();
-        SelectionCounts { unjudged, histogram: self.statistics.histogram(), ..self.counts.clone() }
+        let failure_route = self.failure_route.as_ref().and_then(FailureRoute::finding);
+        SelectionCounts {
+            unjudged,
+            failure_route,
+            histogram: self.statistics.histogram(),
+            ..self.counts.clone()
+        }
     }
 }

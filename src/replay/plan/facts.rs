@@ -33,6 +33,8 @@ pub struct QueueFacts {
     /// Deliveries after which it gives a message up; `None` for the broker's default, a
     /// negative number for no limit. A classic queue has none.
     pub delivery_limit: Option<i64>,
+    /// How to lift that limit, as the end of a sentence.
+    pub delivery_limit_remedy: String,
     /// Its consumers; `None` if the broker did not report them.
     pub consumers: Option<u64>,
     /// Ready messages; `None` if the broker did not report them.

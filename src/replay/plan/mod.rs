@@ -7,6 +7,8 @@
 pub mod counts;
 pub mod duration;
 pub mod facts;
+pub mod failure_route;
+mod finding;
 pub mod hash;
 pub mod preflight;
 

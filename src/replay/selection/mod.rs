@@ -5,20 +5,20 @@
 //! moves at most, are the engine's.
 
 pub mod expression;
-mod topic;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 pub use expression::{Expression, ExpressionError};
-pub use topic::Pattern;
 
+use super::cause::Cause;
 use super::error_type;
 use super::failure::{self, Failure};
 use super::message::{HeaderValue, Message};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::run::RunFence;
+use crate::topology::topic::Pattern;
 
 /// What is asked for; empty parts and `None` ask for nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -28,6 +28,8 @@ pub struct Criteria {
     /// Headers with the exact text each must have; numbers and truths as they print. `x-error-type`
     /// stands for the headers of client frameworks as well.
     pub headers: BTreeMap<String, String>,
+    /// The id of its cause: any of these.
+    pub causes: BTreeSet<String>,
     /// Why the message was last dead-lettered: any of these.
     pub reasons: BTreeSet<String>,
     /// The queue that first dead-lettered it: any of these.
@@ -73,6 +75,8 @@ pub enum UnjudgedBy {
     Age,
     /// The message has no reason or queue of a dead-lettering.
     Death,
+    /// The message is in a shared dead-letter queue, and names no queue in which it has failed.
+    Queue,
     /// The expression has failed with this error.
     Expression(String),
 }
@@ -100,7 +104,11 @@ impl CompiledSelection {
     pub fn answer(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
         let Criteria { queues, message_ids, reasons, first_death_queues, .. } = &self.criteria;
         let has_id = any_of(message_ids, message.properties.message_id.as_ref()) == Some(true);
-        if !(has_id && self.fits_headers(message) && self.fits_routing_key(message)) {
+        if !(has_id
+            && self.fits_headers(message)
+            && self.fits_routing_key(message)
+            && self.fits_cause(message))
+        {
             return SelectionAnswer::No;
         }
         let failure = Failure::of(message, queues);
@@ -120,6 +128,12 @@ impl CompiledSelection {
             Ok(true) if first_death_queues.is_empty() && failure.is_foreign(queues) => {
                 SelectionAnswer::OtherQueue
             }
+            // A routing key or an id shows that the user knows whose message it is.
+            Ok(true)
+                if self.patterns.is_empty() && message_ids.is_empty() && failure.is_ambiguous(queues) =>
+            {
+                SelectionAnswer::Unjudged(UnjudgedBy::Queue)
+            }
             Ok(true) => SelectionAnswer::Yes,
         }
     }
@@ -130,6 +144,11 @@ impl CompiledSelection {
             name => message.properties.header(name).and_then(HeaderValue::printed),
         };
         self.criteria.headers.iter().all(|(name, wanted)| printed(name).as_ref() == Some(wanted))
+    }
+
+    fn fits_cause(&self, message: &Message) -> bool {
+        let Criteria { causes, queues, .. } = &self.criteria;
+        causes.is_empty() || causes.contains(&Cause::of(message, queues).id())
     }
 
     fn fits_routing_key(&self, message: &Message) -> bool {

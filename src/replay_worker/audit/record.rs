@@ -115,7 +115,7 @@ impl AuditSubject {
             requested_by: replay.spec.requested_by.clone(),
             approved_by: approval.map(|approval| approval.approved_by.clone()),
             justification: replay.spec.justification.clone(),
-            headers: policy.map(|policy| policy.audit_headers.clone()).unwrap_or_default(),
+            headers: policy.map(|policy| policy.recorded_headers()).unwrap_or_default(),
             replay_limit_queue,
         }
     }

@@ -61,7 +61,7 @@ impl PipelineObjects {
     }
 
     fn add(&mut self, pipeline: &Pipeline, inventory: &Inventory) {
-        for queue in pipeline.claimed_queues() {
+        for queue in pipeline.claimed_queues().chain([pipeline.dlq.clone()]) {
             self.add_queue(&queue);
         }
         for binding in &pipeline.spec.source.bindings {

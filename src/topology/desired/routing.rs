@@ -42,12 +42,35 @@ impl Builder<'_> {
         }
         let entry = named(names.dead());
         self.exchange(Stage::Dead, entry.clone(), "headers", Some(&next), generation);
-        // A replay asked for it, or an AMQP 1.0 consumer that gave up.
-        self.bind(Stage::Dead, &entry, self.dlq(), replayed_match(Some(&self.pipeline.spec.source.queue)));
-        self.bind(Stage::Dead, &entry, self.dlq(), match_all([("x-opt-redrive", Arg::from("dead"))]));
+        self.without_retry_rules(Stage::Dead, &entry);
+
         self.exchange(Stage::Slot, alternate.clone(), "fanout", Some(&fallback), 1);
         self.exchange(Stage::Slot, head.clone(), "fanout", Some(&alternate), 1);
         self.desired.slots = Some(Slots { head, alternate, entry });
+    }
+
+    /// A replay has asked for the DLQ, or a consumer has given up.
+    fn without_retry_rules(&mut self, stage: Stage, exchange: &str) {
+        self.bind(stage, exchange, self.dlq(), replayed_match(Some(&self.pipeline.spec.source.queue)));
+        self.bind(stage, exchange, self.dlq(), match_all([("x-opt-redrive", Arg::from("dead"))]));
+    }
+
+    /// A consumer publishes a copy with its error at each failure. The broker returns the copy unless the attempt was
+    /// the last one, and the consumer then rejects the original. So a missing rule loses only the error.
+    pub(super) fn failure_reports(&mut self) {
+        let exchange = self.pipeline.names().failed();
+        self.public_exchange(&exchange, "headers");
+        self.without_retry_rules(Stage::Tier, &exchange);
+        if let Some(tier) = self.pipeline.tiers.last() {
+            for shard in &tier.shards {
+                let queue = tier.queue(self.generations.tier(tier.number), shard);
+                let last_attempt = match_all([("x-last-death-queue", Arg::from(queue.as_str()))]);
+                self.bind(Stage::Tier, &exchange, self.dlq(), last_attempt);
+            }
+        } else if self.pipeline.spec.dead_letter.quarantine.is_empty() {
+            // With categories a copy would bypass its quarantine queue.
+            self.bind(Stage::Tier, &exchange, self.dlq(), match_all([]));
+        }
     }
 
     /// From each tier to the next one above it. The same rule serves tiers that

@@ -150,7 +150,7 @@ impl DiffBuilder<'_> {
         let mut extra = Vec::new();
         for exchange in closed {
             let found = observed.bindings_from(&exchange.exchange.name);
-            let stage = extra_stage(exchange);
+            let stage = extra_stage(exchange, &self.context.pipeline.names().failed());
             extra.extend(found.filter(|found| !wanted.contains(found)).map(|found| (stage, found.clone())));
         }
         extra.extend(self.detours(desired).map(|found| (Stage::Unbind, found)));
@@ -208,9 +208,14 @@ impl DiffBuilder<'_> {
     }
 }
 
-/// A chain must have no extra bindings when it is activated.
-fn extra_stage(exchange: &DesiredExchange) -> Stage {
-    if is_routing_stage(exchange.stage) { Stage::Slot } else { Stage::Unbind }
+/// A chain must have no extra bindings when it is activated. The exchange for `failed` messages must never lead to two
+/// queues, so that it loses its old rules before it gets new ones.
+fn extra_stage(exchange: &DesiredExchange, failed: &str) -> Stage {
+    match is_routing_stage(exchange.stage) {
+        true => Stage::Slot,
+        false if exchange.exchange.name == failed => Stage::Fallback,
+        false => Stage::Unbind,
+    }
 }
 
 fn unbind(plan: &mut Plan, stage: Stage, bindings: Vec<Binding>) {

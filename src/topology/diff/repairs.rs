@@ -17,6 +17,7 @@ use super::{ComparisonInput, takeover};
 pub(super) fn of_dead_lettering(context: &ComparisonInput<'_>, wanted: &[PlannedStep]) -> Vec<PlannedStep> {
     let without_retries;
     let pipeline = match context.applied {
+        Some(applied) if applied.spec.dead_letter.is_external => return Vec::new(),
         Some(applied) => applied,
         None if holds_dead_letters(context) => {
             without_retries = lead_to_dead_letter_queue(context);

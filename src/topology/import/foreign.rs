@@ -5,6 +5,7 @@
 //! exchange. rabbitkit declares it, and so do most applications. Every other queue gets a sentence with
 //! the reason why it can't be described.
 
+mod external;
 mod graph;
 mod libraries;
 mod reasons;
@@ -15,6 +16,7 @@ use std::collections::BTreeSet;
 use super::super::effective::Subject;
 use super::super::model::{Args, Destination, QueueType};
 use super::super::observed::ObservedQueue;
+use super::super::routes::DeadLetterRoute;
 use super::super::spec::{
     Delays, ExchangeSpec, Mode, PipelineSpec, SettingsSpec, SourceOwnership, SourceSpec,
 };
@@ -22,7 +24,6 @@ use super::super::validate::MAX_PRIORITY;
 use super::numbers::{self, SettingsPlace};
 use super::own::{bare, bare_source, read_bindings, retries};
 use super::{ImportInput, PipelineGuess, naming};
-use graph::DeadLetterRoute;
 pub(super) use graph::QueueGraph;
 use reasons::UnfitReason;
 
@@ -51,6 +52,9 @@ impl<'a> QueueGraph<'a> {
         let route = self.dead_letter_routes.get(name);
         let error_queue = self.error_queue(name);
         let dlq = route.map(|route| self.dlq(name, route)).transpose()?.or(error_queue);
+        if dlq.is_none() && self.shared_error_queue(name).is_some() {
+            return Err(UnfitReason::SharedErrorQueue);
+        }
         if let Some(retries) = self.returns_via_exchange.get(name) {
             return Err(UnfitReason::returns_via_exchange(
                 retries,

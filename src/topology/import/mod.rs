@@ -3,7 +3,8 @@
 //! It recognises two kinds. Objects that Redrive declared have ownership markers, which name their
 //! pipeline, and a structure of their own ([`own`]). Objects of applications and client libraries have
 //! neither: there a work queue that dead-letters straight to a queue, and queues with a TTL that
-//! lead straight back to it, make a pipeline in mode Application ([`foreign`]).
+//! lead straight back to it, make a pipeline in mode Application ([`foreign`]). Any other work queue with one DLQ
+//! makes a pipeline that changes neither.
 //!
 //! Each result is a guess. It is checked by the comparison that the operator would make with `adopt`: the
 //! guess is right if the plan writes nothing but ownership markers ([`verify`]).
@@ -43,6 +44,8 @@ pub struct ImportInput<'a> {
     pub clients: &'a QueueClients,
     /// Queues that the user names as work queues.
     pub work_queues: &'a BTreeSet<String>,
+    /// Whether to leave an existing DLQ as it is even if a pipeline could adopt it.
+    pub prefers_external: bool,
 }
 
 /// A pipeline that describes a part of the vhost.
@@ -182,7 +185,8 @@ impl ImportState<'_> {
     }
 
     fn foreign(&mut self, graph: &foreign::QueueGraph<'_>, wanted: &dyn Fn(&str) -> bool) {
-        for queue in graph.sources() {
+        let sources = graph.sources();
+        for queue in sources.iter().copied() {
             if self.taken.described.contains(queue) || !wanted(queue) {
                 continue;
             }
@@ -194,8 +198,17 @@ impl ImportState<'_> {
                 }
                 Err(refused) => Err(refused),
             };
+            let evaluated = match &evaluated {
+                Ok(_) if !self.input.prefers_external => evaluated,
+                _ => self.external(graph, queue, &owner, evaluated.as_ref().err()).map_or(evaluated, Ok),
+            };
             match evaluated {
                 Ok(described) => {
+                    if described.pipeline.spec.dead_letter.is_external {
+                        self.taken
+                            .described
+                            .extend(related.into_iter().filter(|name| !sources.contains(name.as_str())));
+                    }
                     self.names.insert((owner.namespace, owner.name));
                     self.describe(described);
                 }
@@ -206,6 +219,23 @@ impl ImportState<'_> {
                 }
             }
         }
+    }
+
+    /// The pipeline that leaves a work queue and its DLQ as they are. `migration` is why Redrive can't manage them, and
+    /// what would change that.
+    fn external(
+        &self,
+        graph: &foreign::QueueGraph<'_>,
+        queue: &str,
+        owner: &Identity,
+        migration: Option<&(String, String)>,
+    ) -> Option<ImportedPipeline> {
+        let mut guess = graph.external(queue)?;
+        if let Some((why, instead)) = migration {
+            guess.remarks.push(format!("Redrive does not manage its retries yet. {queue}: {why}."));
+            guess.remarks.push(format!("Optional next step, for managed retries: {instead}."));
+        }
+        self.best(owner, vec![guess]).ok()
     }
 
     /// An unused name for a pipeline, made from the name of its work queue.
@@ -251,6 +281,7 @@ impl ImportState<'_> {
     fn describe(&mut self, described: ImportedPipeline) {
         let identity = &described.pipeline.identity;
         let who = format!("{}/{}", identity.namespace, identity.name);
+        self.taken.described.insert(described.pipeline.dlq.clone());
         for object in verify::objects(self.input, &described.pipeline) {
             if let verify::Object::Queue(name) = &object {
                 self.taken.described.insert(name.clone());

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::comparison::ComparisonInput;
-use super::super::desired::Desired;
+use super::super::desired::{Desired, QueuePurpose};
 use super::super::diff::{self, Diff};
 use super::super::generations;
 use super::super::names::OWNER_EXCHANGE;
@@ -157,7 +157,9 @@ pub(super) fn objects(input: &ImportInput<'_>, pipeline: &Pipeline) -> Vec<Objec
 }
 
 fn owned(desired: &Desired) -> impl Iterator<Item = Object> {
-    let queues = desired.queues.iter().map(|queue| Object::Queue(queue.queue.name.clone()));
+    // Pipelines may share an External DLQ.
+    let queues = desired.queues.iter().filter(|queue| queue.declared || queue.role == QueuePurpose::Source);
+    let queues = queues.map(|queue| Object::Queue(queue.queue.name.clone()));
     let exchanges = desired.exchanges.iter().filter(|exchange| !exchange.shared);
     queues.chain(exchanges.map(|exchange| Object::Exchange(exchange.exchange.name.clone())))
 }

@@ -2,4 +2,5 @@
 
 mod chart_rights;
 mod cut_deletion;
-pub(crate) mod replay_job;
+pub(crate) mod port_forward;
+mod replay_job;

@@ -158,6 +158,12 @@ impl Wire {
         connection
     }
 
+    /// A consumer that leaves it to the test to settle its messages.
+    pub(crate) async fn consume(&self, queue: &str) -> lapin::Consumer {
+        let options = BasicConsumeOptions::default();
+        self.channel.basic_consume(queue.into(), "".into(), options, FieldTable::default()).await.unwrap()
+    }
+
     /// Consumes over a connection of its own, and fails.
     pub(crate) async fn fail(&self, queue: &str) -> Failing {
         let connection = connect(&self.endpoint, &self.vhost).await;

@@ -85,6 +85,8 @@ impl World {
         let world = Self {
             vhost: namespace.clone(),
             settings: OperatorSettings {
+                // Most tests consume their DLQ, which a user would answer with `deadLetter.survey: false`.
+                survey_interval: Duration::ZERO,
                 namespaces: vec![namespace.clone()],
                 allow_local_brokers: true,
                 poll_interval: POLL,

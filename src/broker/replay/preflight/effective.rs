@@ -5,7 +5,8 @@ use std::time::Duration;
 use crate::replay::plan::facts::{QueueFacts, QueueKind};
 use crate::topology::effective::{PolicyIndex, Subject, top_priority};
 use crate::topology::model::{Arg, Policy, QueueType};
-use crate::topology::observed::{Observed, ObservedExchange, ObservedQueue};
+use crate::topology::names::{exact_pattern, shell_word};
+use crate::topology::observed::{Observed, ObservedQueue};
 
 /// The policies of what was observed.
 pub(super) fn policies(observed: &Observed) -> PolicyIndex {
@@ -13,7 +14,7 @@ pub(super) fn policies(observed: &Observed) -> PolicyIndex {
 }
 
 /// The facts of a queue, except those that need a request to the queue itself.
-pub(super) fn queue(name: &str, queue: &ObservedQueue, policies: &PolicyIndex) -> QueueFacts {
+pub(super) fn queue(vhost: &str, name: &str, queue: &ObservedQueue, policies: &PolicyIndex) -> QueueFacts {
     let of = Sources::new(name, queue, policies);
     let flag = |key: &str| queue.arguments.get(key) == Some(&Arg::Bool(true));
     let timeout = of.least("consumer-timeout").and_then(|millis| u64::try_from(millis).ok());
@@ -28,6 +29,7 @@ pub(super) fn queue(name: &str, queue: &ObservedQueue, policies: &PolicyIndex) -
         exclusive: queue.exclusive,
         single_active_consumer: flag("x-single-active-consumer"),
         delivery_limit: of.delivery_limit(),
+        delivery_limit_remedy: of.delivery_limit_remedy(vhost, name),
         consumers: None,
         ready: None,
         max_length: of.least("max-length"),
@@ -35,16 +37,6 @@ pub(super) fn queue(name: &str, queue: &ObservedQueue, policies: &PolicyIndex) -
         rejects: of.rejects(),
         message_ttl: of.least("message-ttl"),
         consumer_timeout: timeout.map(Duration::from_millis),
-    }
-}
-
-/// The alternate exchange of an exchange: its argument takes precedence over its policy.
-pub(super) fn alternate(name: &str, exchange: &ObservedExchange, policies: &PolicyIndex) -> Option<String> {
-    let tied = top_priority(policies.user(name, Subject::Exchange));
-    let by_policy = || tied.iter().find_map(|policy| policy.definition.get("alternate-exchange"));
-    match exchange.arguments.get("alternate-exchange").or_else(by_policy) {
-        Some(Arg::Str(alternate)) => Some(alternate.clone()),
-        _ => None,
     }
 }
 
@@ -104,6 +96,38 @@ impl<'a> Sources<'a> {
             || [&self.user, &self.operator].into_iter().any(|tied| !choices(tied, key).contains(&None))
     }
 
+    /// How an administrator lifts the delivery limit. An operator policy applies in addition to the user policy, but
+    /// overrides other operator policies, so that it copies their keys.
+    fn delivery_limit_remedy(&self, vhost: &str, name: &str) -> String {
+        let is_limit = |value: Option<&Arg>| matches!(value, Some(Arg::Int(limit)) if *limit >= 0);
+        if is_limit(self.queue.arguments.get("x-delivery-limit")) {
+            return "no policy lifts its argument x-delivery-limit, so move the messages with a shovel to a queue without it".to_owned();
+        }
+        if let Some(policy) =
+            self.user.iter().find(|policy| is_limit(policy.definition.get("delivery-limit")))
+        {
+            return format!(
+                "set delivery-limit to -1 for this queue in the policy {:?}, and keep it so",
+                policy.name
+            );
+        }
+        let overridden = self.operator.first();
+        let mut definition = overridden.map(|policy| policy.definition.clone()).unwrap_or_default();
+        definition.insert("delivery-limit".to_owned(), Arg::Int(-1));
+        let priority = overridden.map_or(0, |policy| policy.priority.saturating_add(1));
+        let words = [
+            vhost,
+            &format!("unlimited-{name}"),
+            &exact_pattern(name),
+            &serde_json::json!(definition).to_string(),
+        ];
+        let [vhost, policy, pattern, definition] = words.map(shell_word);
+        format!(
+            "lift the limit permanently with: rabbitmqctl set_operator_policy -p {vhost} --apply-to quorum_queues --priority \
+             {priority} {policy} {pattern} {definition}"
+        )
+    }
+
     /// Of several limits the least applies. A policy's limit beats an argument's -1 (seen on
     /// both series); a limit counts here wherever it is set, since any doubt must forbid reading.
     fn delivery_limit(&self) -> Option<i64> {
@@ -147,7 +171,7 @@ mod tests {
     fn facts(arguments: Args, user: Option<Args>, operator: Option<Args>) -> QueueFacts {
         let user: Vec<Policy> = user.map(policy).into_iter().collect();
         let operator: Vec<Policy> = operator.map(policy).into_iter().collect();
-        queue("q", &observed(arguments), &PolicyIndex::new(&user, Some(&operator)))
+        queue("/", "q", &observed(arguments), &PolicyIndex::new(&user, Some(&operator)))
     }
 
     #[test]
@@ -174,7 +198,7 @@ mod tests {
         let safe = policy(args([("delivery-limit", (-1).into()), ("overflow", "reject-publish".into())]));
         let beside = |other: Policy| {
             let policies = PolicyIndex::new(&[safe.clone(), Policy { name: "z".into(), ..other }], None);
-            let found = queue("q", &observed(Args::new()), &policies);
+            let found = queue("/", "q", &observed(Args::new()), &policies);
             (found.delivery_limit, found.rejects)
         };
         assert_eq!(beside(safe.clone()), (Some(-1), true));
@@ -187,7 +211,11 @@ mod tests {
             let policies = PolicyIndex::new(&[policy(args([("overflow", by_policy.into())]))], None);
             for (kind, deciding) in [(QueueType::Quorum, by_policy), (QueueType::Classic, argument)] {
                 let found = ObservedQueue { kind, ..observed(args([("x-overflow", argument.into())])) };
-                assert_eq!(queue("q", &found, &policies).rejects, deciding == "reject-publish", "{kind}");
+                assert_eq!(
+                    queue("/", "q", &found, &policies).rejects,
+                    deciding == "reject-publish",
+                    "{kind}"
+                );
             }
         }
         assert!(!facts(args([("x-overflow", "reject-publish-dlx".into())]), None, None).rejects);

@@ -168,6 +168,8 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         strands_messages: false,
     };
     let found = PipelineState {
+        is_external: false,
+        shares_dlq: false,
         warnings: Vec::new(),
         unlisted: Vec::new(),
         broker_id: Some(long("b", 255)),

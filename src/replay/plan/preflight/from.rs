@@ -38,7 +38,8 @@ pub(super) fn check_reading(queue: &QueueFacts, found: &mut PreflightFindings) {
         let limit =
             queue.delivery_limit.map_or("the broker's default of 20".to_owned(), |limit| limit.to_string());
         let message = format!(
-            "the queue {name:?} drops messages after {limit} deliveries, so reading could delete them: let the pipeline set its delivery-limit to -1, and remove any argument or policy that overrides it"
+            "the queue {name:?} drops messages after {limit} deliveries, so reading could delete them: {}",
+            queue.delivery_limit_remedy
         );
         found.error("OriginDeliveryLimit", message);
     }

@@ -48,6 +48,7 @@ pub(super) fn check(
         kept,
         "keep their own time to live, and expire if no consumer takes them in that time: use expiration Drop, or start the consumers first",
     );
+    found.0.extend(counts.failure_route.clone());
     check_unselected(counts, found);
     check_room(facts, counts, found);
     let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
@@ -86,6 +87,11 @@ fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
         "UnknownReason",
         counts.unjudged.without_death,
         "were published to this queue, and have no reason or queue of a dead-lettering, so that they are not selected: select them by their error type",
+    );
+    count(
+        "UnknownQueue",
+        counts.unjudged.without_queue,
+        "name no queue in which they have failed, and stay because other queues share this dead-letter queue: select yours by routingKeys or messageIds",
     );
     let error = counts.unjudged.first_error.as_deref().unwrap_or_default();
     count(

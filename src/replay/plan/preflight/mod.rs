@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use super::counts::SelectionCounts;
 use super::facts::{PreflightFacts, QueueFacts};
+pub use super::finding::{PreflightFinding, PreflightSeverity};
 use crate::replay::run::RunGuard;
 use crate::topology::names;
 
@@ -21,28 +22,6 @@ pub const SCAN_LIMIT_CHECK: &str = "ScanLimit";
 
 /// The finding of a plan that leaves the dead letters of other queues.
 pub const OTHER_QUEUES_CHECK: &str = "OtherQueues";
-
-/// The severity of a finding.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum PreflightSeverity {
-    /// Good to know.
-    Info,
-    /// Risky, but the requester's decision.
-    Warning,
-    /// It can't start.
-    Error,
-}
-
-/// What a check found.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PreflightFinding {
-    /// How grave it is.
-    pub severity: PreflightSeverity,
-    /// Which check, such as `TargetDropsHead`.
-    pub check: &'static str,
-    /// What was found, and what to do.
-    pub message: String,
-}
 
 /// What of a run bears on the findings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

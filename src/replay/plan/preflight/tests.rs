@@ -9,6 +9,7 @@ fn queue(name: &str) -> QueueFacts {
         name: name.to_owned(),
         kind: QueueKind::Quorum,
         available: true,
+        delivery_limit_remedy: "lift it".to_owned(),
         exclusive: false,
         single_active_consumer: false,
         delivery_limit: Some(-1),
@@ -242,6 +243,7 @@ fn what_messages_have_against_it_is_counted() {
             (KeptReason::NotSelected, 10),
         ]),
         unjudged: crate::replay::classifier::UnjudgedMessages {
+            without_queue: 0,
             without_time: 11,
             without_death: 12,
             failed: 5,

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::super::super::effective::Subject;
-use super::super::super::model::{Destination, Policy};
+use super::super::super::model::Destination;
 use super::super::super::names;
 use super::super::super::observed::{Observed, ObservedQueue};
+use super::super::super::routes::DeadLetterRoute;
 use super::super::{ImportInput, UnfitQueue, numbers};
 use super::libraries::{self, DelayQueues};
 use super::roles::queue_of;
@@ -13,16 +14,6 @@ use super::roles::{Evidence, QueueRelation, is_consumed};
 
 /// Most queues that are followed behind an exchange.
 const FOLLOWED: usize = 16;
-
-/// Where a queue's dead letters go.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct DeadLetterRoute<'a> {
-    pub(super) exchange: &'a str,
-    /// `None`: the message keeps its own.
-    pub(super) key: Option<&'a str>,
-    /// The policy that sets the route; `None` if an argument does.
-    pub(super) policy: Option<&'a Policy>,
-}
 
 /// The dead-letter routes of all queues without an ownership marker.
 pub(in super::super) struct QueueGraph<'a> {
@@ -68,8 +59,10 @@ impl<'a> QueueGraph<'a> {
             delays: Vec::new(),
             keys,
         };
-        graph.dead_letter_routes =
-            graph.unmarked().filter_map(|(name, queue)| Some((name, route(input, name, queue)?))).collect();
+        graph.dead_letter_routes = graph
+            .unmarked()
+            .filter_map(|(name, queue)| Some((name, DeadLetterRoute::of(name, queue, input.policies)?)))
+            .collect();
         graph.lifetimes = graph
             .unmarked()
             .filter_map(|(name, queue)| Some((name, lifetime(input, name, queue)?)))
@@ -147,7 +140,7 @@ impl<'a> QueueGraph<'a> {
         evidence.role(name, target, structure)
     }
 
-    fn leads_to(&self, from: &str, to: &str) -> bool {
+    pub(super) fn leads_to(&self, from: &str, to: &str) -> bool {
         self.dead_letter_routes.get(from).is_some_and(|route| self.targets(route).contains(&to))
     }
 
@@ -212,7 +205,8 @@ impl<'a> QueueGraph<'a> {
             .chain(self.returns_via_exchange.keys())
             .filter(|name| !self.marked.contains(*name));
         let moved_by_client = self.unmarked().map(|(name, _)| name);
-        let moved_by_client = moved_by_client.filter(|name| self.error_queue(name).is_some());
+        let moved_by_client = moved_by_client
+            .filter(|name| self.error_queue(name).or_else(|| self.shared_error_queue(name)).is_some());
         dead_lettering.chain(led_to).copied().chain(moved_by_client).collect()
     }
 
@@ -243,6 +237,21 @@ impl<'a> QueueGraph<'a> {
         (is_bound && !dead_letters && !self.marked.contains(name.as_str())).then_some(name)
     }
 
+    /// The queue `error`, to which NServiceBus moves the failed messages of all endpoints. It declares each queue with a
+    /// fanout exchange of the same name.
+    pub(super) fn shared_error_queue(&self, queue: &str) -> Option<&'a str> {
+        let has_own_exchange = |name: &str| {
+            self.observed.exchanges.get(name).is_some_and(|exchange| exchange.kind == "fanout")
+                && self
+                    .observed
+                    .bindings_from(name)
+                    .any(|binding| queue_of(&binding.destination) == Some(name))
+        };
+        let is_endpoint =
+            !["error", "audit"].contains(&queue) && !queue.starts_with("nsb.") && !queue.ends_with("_error");
+        (is_endpoint && has_own_exchange("error") && has_own_exchange(queue)).then_some("error")
+    }
+
     /// The queues around a work queue.
     pub(in super::super) fn related(&self, queue: &str) -> Vec<String> {
         let retries = self.retries(queue);
@@ -265,7 +274,9 @@ impl<'a> QueueGraph<'a> {
         input: &ImportInput<'a>,
         wanted: &dyn Fn(&str) -> bool,
     ) -> BTreeSet<&'a str> {
-        let routes = self.unmarked().filter_map(|(name, queue)| Some((name, route(input, name, queue)?)));
+        let routes = self
+            .unmarked()
+            .filter_map(|(name, queue)| Some((name, DeadLetterRoute::of(name, queue, input.policies)?)));
         let edges: Vec<(&str, &str)> = routes
             .flat_map(|(from, route)| self.targets(&route).into_iter().map(move |to| (from, to)))
             .collect();
@@ -297,19 +308,6 @@ impl<'a> QueueGraph<'a> {
         let shared = self.unmarked().filter_map(|(name, _)| libraries::shared_error_queue(name));
         self.delays.iter().filter_map(DelayQueues::entry).chain(shared)
     }
-}
-
-/// An argument counts before a policy, each for itself.
-fn route<'a>(input: &ImportInput<'a>, name: &str, queue: &'a ObservedQueue) -> Option<DeadLetterRoute<'a>> {
-    let policy = input.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
-    let by_policy = |key: &str| policy.and_then(|policy| numbers::text(&policy.definition, key));
-    let exchange = numbers::text(&queue.arguments, "x-dead-letter-exchange");
-    let key = numbers::text(&queue.arguments, "x-dead-letter-routing-key");
-    Some(DeadLetterRoute {
-        exchange: exchange.or_else(|| by_policy("dead-letter-exchange"))?,
-        key: key.or_else(|| by_policy("dead-letter-routing-key")),
-        policy: policy.filter(|_| exchange.is_none()),
-    })
 }
 
 /// An argument and a policy both count; the shorter time wins.

@@ -23,6 +23,8 @@ pub(super) enum UnfitReason {
         policy: Option<String>,
     },
     OwnKey,
+    /// Its consumers move failed messages to the queue of all work queues.
+    SharedErrorQueue,
     ToItself,
     Loop {
         through: String,
@@ -77,6 +79,7 @@ impl UnfitReason {
                  dead letters go to no single queue"
                     .to_owned()
             }
+            Self::SharedErrorQueue => "its consumers retry failed messages and move them to the queue error, as NServiceBus does".to_owned(),
             Self::ToItself => {
                 "dead-letters to itself, so that failed messages come back at once, without end".to_owned()
             }
@@ -144,6 +147,9 @@ impl UnfitReason {
                  External; otherwise {NEW_WORK_QUEUE}. Let the application reject failed messages, and delete the old retry \
                  queues once they are empty"
             ),
+            Self::SharedErrorQueue => {
+                "let the application reject failed messages, remove deadLetter from the manifest, and add retry".to_owned()
+            }
             Self::SharedWait(_) => {
                 "keep it while applications publish to it; the retry queues of a RetryPipeline serve one work queue each"
                     .to_owned()

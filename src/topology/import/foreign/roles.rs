@@ -123,6 +123,13 @@ fn by_names(from: &str, to: &str) -> Option<QueueRelation> {
     }
 }
 
+/// Whether a name consists of the name of a work queue and words for dead letters.
+pub(super) fn is_named_dead(work_queue: &str, name: &str) -> bool {
+    let Some((before, after)) = name.split_once(work_queue) else { return false };
+    let mut added = [before, after].into_iter().flat_map(words).filter(|word| !word.is_empty()).peekable();
+    added.peek().is_some() && added.all(|word| DEAD.contains(&word.as_str()) || word.starts_with("letter"))
+}
+
 /// The words of a name in lower case: `jobsRetry_2` has jobs, retry and 2.
 fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];

@@ -1,0 +1,117 @@
+//! Passes the selected messages of a queue to the caller, and leaves them in the queue.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use k8s_openapi::jiff::Timestamp;
+use tokio_util::sync::CancellationToken;
+
+use super::error::ActionError;
+use super::port_forward::ReachedBroker;
+use super::readable_queue::ReadableQueue;
+use crate::api::Selection;
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::scanner::MessageVisitor;
+use crate::replay::export::{ExportRules, ExportedMessage};
+use crate::replay::message::Message;
+use crate::replay::run::RunFence;
+use crate::replay::selection::{CompiledSelection, SelectionAnswer};
+
+/// The maximum number of omitted headers that a summary names.
+const MAX_OMITTED: usize = 10;
+
+/// What an export has written, and what it has left out.
+#[derive(Debug, Default)]
+pub(crate) struct ExportSummary {
+    pub(crate) read: u64,
+    pub(crate) exported: u64,
+    /// Messages behind the scan limit.
+    pub(crate) unread: u64,
+    /// Messages to which the selection can't be applied.
+    pub(crate) unjudged: u64,
+    /// Messages that match, and have failed in the queue of another pipeline.
+    pub(crate) of_other_queues: u64,
+    pub(crate) omitted_headers: BTreeSet<String>,
+    pub(crate) is_unlocked: bool,
+}
+
+/// An export whose selection is valid. `W` takes each message, on a thread that may block.
+pub(crate) struct MessageExport<W> {
+    selection: CompiledSelection,
+    rules: ExportRules,
+    fence: RunFence,
+    limit: u64,
+    write: W,
+    written: io::Result<()>,
+    summary: ExportSummary,
+}
+
+impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExport<W> {
+    pub(crate) fn new(readable: &ReadableQueue, select: &Selection, write: W) -> Result<Self, ActionError> {
+        let mut problems = Vec::new();
+        let criteria = select.to_criteria(readable.queues.clone(), readable.allows_bodies, &mut problems);
+        let selection =
+            CompiledSelection::new(criteria, readable.allows_bodies).ok().filter(|_| problems.is_empty());
+        let invalid =
+            || ActionError::Invalid(problems.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
+        Ok(Self {
+            selection: selection.ok_or_else(invalid)?,
+            rules: ExportRules { headers: readable.headers.clone(), with_bodies: readable.allows_bodies },
+            fence: RunFence { count: 0, time: Timestamp::now().as_millisecond().unsigned_abs() },
+            limit: select.limit.map_or(u64::MAX, i64::unsigned_abs),
+            write,
+            written: Ok(()),
+            summary: ExportSummary::default(),
+        })
+    }
+
+    /// Reads at most `scan_limit` messages. `stop` cancels the scan without reordering the queue.
+    pub(crate) async fn run(
+        self,
+        readable: &ReadableQueue,
+        scan_limit: u64,
+        broker: &ReachedBroker,
+        stop: &CancellationToken,
+    ) -> Result<ExportSummary, ScanError> {
+        let scanner = readable.open(broker, "redrive export", stop).await?;
+        let (ready, is_unlocked) = (scanner.queue.as_ref().and_then(|queue| queue.ready), !scanner.has_lock);
+        let export = scanner.scan(scan_limit, stop, self).await;
+        scanner.close().await;
+        let Self { written, summary, .. } = export?;
+        written.map_err(|error| ScanError::Failed(format!("the export is incomplete: {error}")))?;
+        Ok(ExportSummary {
+            unread: ready.unwrap_or_default().saturating_sub(summary.read),
+            is_unlocked,
+            ..summary
+        })
+    }
+}
+
+impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisitor for MessageExport<W> {
+    fn visit(&mut self, message: Message) {
+        let (queues, summary) = (self.selection.queues(), &mut self.summary);
+        summary.read += 1;
+        if summary.exported == self.limit || self.written.is_err() {
+            return;
+        }
+        // The selection sees the message as a replay does; the export keeps all its headers.
+        let mut selected = message.clone();
+        queues.remove_foreign_headers(&mut selected);
+        match self.selection.answer(&selected, self.fence) {
+            SelectionAnswer::Yes => {
+                let exported = ExportedMessage::new(message, queues, &self.rules);
+                self.written = (self.write)(&exported);
+                summary.exported += 1;
+                let room = MAX_OMITTED.saturating_sub(summary.omitted_headers.len());
+                let unnamed = exported
+                    .omitted_headers
+                    .into_iter()
+                    .filter(|name| !summary.omitted_headers.contains(name));
+                summary.omitted_headers.extend(unnamed.take(room).collect::<Vec<_>>());
+            }
+            SelectionAnswer::No => {}
+            SelectionAnswer::OtherQueue => summary.of_other_queues += 1,
+            SelectionAnswer::Unjudged(_) => summary.unjudged += 1,
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! Reaches a broker that only pods can reach, through the API server, as `kubectl port-forward` does.
+
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use k8s_openapi::api::core::v1::{Pod, Service};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::api::ListParams;
+use kube::core::Selector;
+use kube::{Api, ResourceExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::timeout;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::cluster::Connected;
+use super::error::ActionError;
+use crate::broker::connection::BrokerAddress;
+use crate::broker::{AddressGuard, Endpoint};
+
+/// How long a direct connection may take before the port is forwarded.
+const DIRECT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// A broker as this machine reaches it. Dropping it ends the forwarding.
+pub(crate) struct ReachedBroker {
+    pub(crate) endpoint: Arc<Endpoint>,
+    pub(crate) guard: AddressGuard,
+    forwarders: Vec<AbortOnDropHandle<()>>,
+}
+
+impl ReachedBroker {
+    /// Loopback is allowed: the user has typed the address, or may read the Secret.
+    pub(crate) fn direct(endpoint: Endpoint) -> Self {
+        Self { endpoint: Arc::new(endpoint), guard: AddressGuard::new(true, []), forwarders: Vec::new() }
+    }
+
+    /// Forwards the ports of a broker whose host is a Service that this machine can't reach.
+    pub(crate) async fn through(cluster: &Connected, mut endpoint: Endpoint) -> Result<Self, ActionError> {
+        let mut reached = Self::direct(endpoint.clone());
+        let is_reachable = async |address: &BrokerAddress| {
+            service_of(&address.host, &cluster.namespace).is_none()
+                || matches!(
+                    timeout(DIRECT_TIMEOUT, TcpStream::connect((&*address.host, address.port))).await,
+                    Ok(Ok(_))
+                )
+        };
+        if is_reachable(&endpoint.management).await {
+            return Ok(reached);
+        }
+        for address in [&mut endpoint.management, &mut endpoint.amqp] {
+            let Some((pods, pod, port)) = find_pod(cluster, address).await? else { continue };
+            let refused = |error| {
+                ActionError::Forbidden(format!(
+                    "{address} is only reachable inside the cluster, and the port of the pod {pod} can't be forwarded, which \
+                     needs the verbs get and create on pods/portforward ({error})"
+                ))
+            };
+            pods.portforward(&pod, &[port]).await.map_err(refused)?.abort();
+            let unavailable =
+                |error| ActionError::Unavailable(format!("no local port can be opened: {error}"));
+            let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(unavailable)?;
+            address.port = listener.local_addr().map_err(unavailable)?.port();
+            reached.guard.forward(&address.host);
+            reached.forwarders.push(AbortOnDropHandle::new(tokio::spawn(forward(listener, pods, pod, port))));
+        }
+        Ok(Self { endpoint: Arc::new(endpoint), ..reached })
+    }
+}
+
+/// A Service that a host name may stand for.
+#[derive(Debug, PartialEq, Eq)]
+struct ServiceName<'a> {
+    name: &'a str,
+    namespace: &'a str,
+    /// False for `rabbit` and `rabbit.shop`, which may be names outside the cluster.
+    is_certain: bool,
+}
+
+fn service_of<'a>(host: &'a str, namespace: &'a str) -> Option<ServiceName<'a>> {
+    match host.split('.').collect::<Vec<_>>()[..] {
+        [name, namespace, "svc", ..] | [_, name, namespace, "svc", ..] => {
+            Some(ServiceName { name, namespace, is_certain: true })
+        }
+        [name, namespace] => Some(ServiceName { name, namespace, is_certain: false }),
+        [name] if name != "localhost" && !name.contains(':') => {
+            Some(ServiceName { name, namespace, is_certain: false })
+        }
+        _ => None,
+    }
+}
+
+/// A ready pod behind an address, and its port. `None` if the address is not that of a Service.
+async fn find_pod(
+    cluster: &Connected,
+    address: &BrokerAddress,
+) -> Result<Option<(Api<Pod>, String, u16)>, ActionError> {
+    let Some(ServiceName { name, namespace, is_certain }) = service_of(&address.host, &cluster.namespace)
+    else {
+        return Ok(None);
+    };
+    let problem = |why: &str| {
+        ActionError::Unavailable(format!(
+            "{address} is only reachable inside the cluster, and its port can't be forwarded: {why}"
+        ))
+    };
+    let refused = |error: kube::Error| problem(&ActionError::from(error).to_string());
+    let service = match Api::<Service>::namespaced(cluster.client.clone(), namespace).get(name).await {
+        Ok(service) => service.spec.unwrap_or_default(),
+        Err(error) => return if is_certain { Err(refused(error)) } else { Ok(None) },
+    };
+    let labels = service
+        .selector
+        .filter(|labels| !labels.is_empty())
+        .ok_or_else(|| problem("its Service selects no pods"))?;
+    let port = service.ports.into_iter().flatten().find(|port| port.port == i32::from(address.port));
+    // A headless Service need not list its ports.
+    let target = port.and_then(|port| port.target_port).unwrap_or(IntOrString::Int(address.port.into()));
+    let pods = Api::<Pod>::namespaced(cluster.client.clone(), namespace);
+    let selected =
+        pods.list(&ListParams::default().labels_from(&Selector::from_iter(labels))).await.map_err(refused)?;
+    let found = selected
+        .iter()
+        .filter(|pod| is_ready(pod))
+        .find_map(|pod| Some((pod.name_any(), container_port(pod, &target)?)));
+    let (pod, port) = found.ok_or_else(|| problem("its Service has no ready pod with that port"))?;
+    Ok(Some((pods, pod, port)))
+}
+
+fn is_ready(pod: &Pod) -> bool {
+    let mut conditions = pod.status.iter().flat_map(|status| &status.conditions).flatten();
+    pod.metadata.deletion_timestamp.is_none()
+        && conditions.any(|found| found.type_ == "Ready" && found.status == "True")
+}
+
+fn container_port(pod: &Pod, target: &IntOrString) -> Option<u16> {
+    let mut ports =
+        pod.spec.iter().flat_map(|spec| &spec.containers).flat_map(|container| &container.ports).flatten();
+    let number = match target {
+        IntOrString::Int(number) => *number,
+        IntOrString::String(name) => ports.find(|port| port.name.as_ref() == Some(name))?.container_port,
+    };
+    number.try_into().ok()
+}
+
+/// A connection that fails is closed, and its client reports that.
+async fn forward(listener: TcpListener, pods: Api<Pod>, pod: String, port: u16) {
+    while let Ok((mut local, _)) = listener.accept().await {
+        let (pods, pod) = (pods.clone(), pod.clone());
+        tokio::spawn(async move {
+            let mut forwarder = pods.portforward(&pod, &[port]).await.ok()?;
+            local.set_nodelay(true).ok()?;
+            tokio::io::copy_bidirectional(&mut local, &mut forwarder.take_stream(port)?).await.ok()
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    #[rstest]
+    #[case("rabbit", Some(("shop", false)))]
+    #[case("rabbit.messaging", Some(("messaging", false)))]
+    #[case("rabbit.messaging.svc", Some(("messaging", true)))]
+    #[case("rabbit.messaging.svc.cluster.local", Some(("messaging", true)))]
+    #[case("server-0.rabbit.messaging.svc", Some(("messaging", true)))]
+    #[case("rabbit.example.com", None)]
+    #[case("localhost", None)]
+    #[case("10.0.0.1", None)]
+    #[case("::1", None)]
+    fn a_host_names_a_service(#[case] host: &str, #[case] expected: Option<(&str, bool)>) {
+        let expected =
+            expected.map(|(namespace, is_certain)| ServiceName { name: "rabbit", namespace, is_certain });
+        assert_eq!(service_of(host, "shop"), expected);
+    }
+}

@@ -1,0 +1,107 @@
+//! A queue of dead letters that a user reads, and what may be shown of its messages.
+
+use std::time::{Duration, Instant};
+
+use kube::ResourceExt;
+use kube::api::ListParams;
+use tokio_util::sync::CancellationToken;
+
+use super::cluster::Connected;
+use super::error::ActionError;
+use super::port_forward::ReachedBroker;
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
+use crate::broker::BrokerError;
+use crate::broker::replay::ReplayedQueue;
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::scanner::{LockPolicy, Scanner};
+use crate::replay::pipeline_queues::PipelineQueues;
+
+/// How long a reader waits for the lock. A survey or a plan usually ends within this time.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
+const LOCK_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Why a queue of a pipeline can't be read.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ReadableQueueError {
+    /// The pipeline has no such queue.
+    #[error("{0}")]
+    NoSuchQueue(String),
+    /// The pipeline or its replays don't permit it, or can't be read.
+    #[error(transparent)]
+    Cluster(#[from] ActionError),
+}
+
+/// A queue that its pipeline permits to read, or one without a pipeline.
+#[derive(Clone)]
+pub(crate) struct ReadableQueue {
+    pub(crate) vhost: String,
+    pub(crate) name: String,
+    pub(crate) queues: PipelineQueues,
+    /// The headers that may be shown in addition to those of failures; `None` for all.
+    pub(crate) headers: Option<Vec<String>>,
+    pub(crate) allows_bodies: bool,
+}
+
+impl ReadableQueue {
+    /// Any queue of a broker. Only the broker user's permissions apply.
+    pub(crate) fn without_pipeline(vhost: String, name: String) -> Self {
+        Self { vhost, name, queues: PipelineQueues::default(), headers: None, allows_bodies: true }
+    }
+
+    /// A queue of a pipeline, unless a replay is reading it.
+    pub(crate) async fn of_pipeline(
+        cluster: &Connected,
+        pipeline: &RetryPipeline,
+        from: &ReplayFrom,
+    ) -> Result<Self, ReadableQueueError> {
+        let checked = pipeline.to_pipeline().map_err(|problems| {
+            let texts: Vec<String> = problems.iter().map(ToString::to_string).collect();
+            ActionError::Invalid(format!("the pipeline's spec is invalid: {}", texts.join("; ")))
+        })?;
+        let listed = pipeline.dead_letter_queues();
+        let name = from.queue(&checked, &listed).map_err(ReadableQueueError::NoSuchQueue)?;
+        // The lock on the broker excludes all other readers, but some users may not take it.
+        let is_reading = |replay: &DlqReplay| {
+            replay.spec.pipeline_ref.name == pipeline.name_any()
+                && matches!(replay.phase(), Some(ReplayReason::Running | ReplayReason::Canary))
+                && replay.spec.from().queue(&checked, &listed).as_ref() == Ok(&name)
+        };
+        let replays =
+            cluster.api::<DlqReplay>().list(&ListParams::default()).await.map_err(ActionError::from)?;
+        if let Some(replay) = replays.into_iter().find(is_reading) {
+            let (replay, pipeline) = (replay.name_any(), pipeline.name_any());
+            return Err(ActionError::Conflict(format!(
+                "the replay {replay} is reading the dead letters of {pipeline}: wait until it has ended, suspend it, or read its status.plan"
+            ))
+            .into());
+        }
+        let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
+        Ok(Self {
+            vhost: pipeline.spec.vhost().to_owned(),
+            name,
+            queues: PipelineQueues::of(&checked),
+            headers: Some(policy.audit_headers),
+            allows_bodies: policy.allow_body,
+        })
+    }
+
+    /// Connects, and takes the lock if the user may. The broker shows the connection as `command`.
+    pub(super) async fn open(
+        &self,
+        broker: &ReachedBroker,
+        command: &str,
+        stop: &CancellationToken,
+    ) -> Result<Scanner, ScanError> {
+        let (endpoint, guard) = (broker.endpoint.clone(), broker.guard.clone());
+        let from = ReplayedQueue { endpoint, guard, vhost: self.vhost.clone(), queue: self.name.clone() };
+        let began = Instant::now();
+        loop {
+            match Scanner::open(&from, command, LockPolicy::IfPermitted).await {
+                Err(BrokerError::InUse { .. }) if began.elapsed() < LOCK_TIMEOUT => {}
+                scanner => return Ok(scanner?),
+            }
+            stop.run_until_cancelled(tokio::time::sleep(LOCK_INTERVAL)).await.ok_or(ScanError::Cancelled)?;
+        }
+    }
+}

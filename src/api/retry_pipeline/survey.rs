@@ -1,0 +1,43 @@
+//! The result of a survey of the dead-letter queue. It contains no error text.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::super::{Bucket, CauseCount, Duration, Time, schema};
+
+/// The causes of the dead letters, from the operator's last read of the queue.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct DeadLetterSurvey {
+    /// When the operator read the queue, or decided not to.
+    #[schemars(schema_with = "schema::moment")]
+    pub surveyed: Time,
+    /// The depth of the queue that triggered the survey. The next survey follows when it changes.
+    pub depth: i64,
+    /// Why the queue was not read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1_024))]
+    pub not_surveyed: Option<String>,
+    /// The pipeline's dead letters. In a shared queue these are fewer than its depth.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub messages: Option<i64>,
+    /// When the oldest dead letter failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub oldest: Option<Time>,
+    /// The queue's message TTL, from its arguments and policies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retention: Option<Duration>,
+    /// The summary and the share of the largest cause.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 160))]
+    pub top_cause: Option<String>,
+    /// The 10 largest causes, the largest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 10), extend("x-kubernetes-list-type" = "atomic"))]
+    pub causes: Vec<CauseCount>,
+    /// The 10 most frequent error types, and the rest as "other".
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 11), extend("x-kubernetes-list-type" = "atomic"))]
+    pub error_types: Vec<Bucket>,
+}

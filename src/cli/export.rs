@@ -1,0 +1,117 @@
+//! `redrive export`: writes dead letters as JSON Lines, and leaves them in their queue.
+
+use std::fmt::Write as _;
+use std::io::{self, Write as _};
+
+use super::broker_access::BrokerAccess;
+use super::cluster::Cluster;
+use super::queue_access::{QueueAccess, UNLOCKED};
+use super::replay::selection::SelectionArguments;
+use super::replay::text::{clean, is_invisible};
+use super::{CommandOutcome, fail};
+use crate::actions::export::{ExportSummary, MessageExport};
+use crate::replay::export::ExportedMessage;
+
+const AFTER_HELP: &str = "\
+The command writes one line for each selected message to standard output, and
+a summary to standard error. All messages stay in the queue.
+
+With a pipeline, a line has the body only if replayPolicy.allowBody is true. It
+has the headers in replayPolicy.auditHeaders, and those that record the failure.
+With --broker and --queue it has everything.
+
+Exit codes:
+  0  the export has all selected messages, each with its body and all headers
+  1  an error
+  2  the export lacks messages, bodies or headers: see the summary
+
+Examples:
+  redrive export orders --older-than 6d > orders.jsonl
+  redrive export --broker http://ann@localhost:15672 --vhost shop \\
+    --queue orders.dead --password-file ./password > orders.jsonl";
+
+/// The maximum number of messages to read without `--scan-limit`, as in a replay.
+const DEFAULT_SCAN_LIMIT: u64 = 1_000_000;
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = AFTER_HELP)]
+pub(super) struct ExportArguments {
+    #[command(flatten)]
+    queue: QueueAccess,
+
+    #[command(flatten)]
+    select: SelectionArguments,
+
+    #[command(flatten)]
+    broker: BrokerAccess,
+
+    #[command(flatten)]
+    cluster: Cluster,
+}
+
+pub(super) fn run(arguments: &ExportArguments) -> CommandOutcome {
+    super::block_on(export(arguments)).unwrap_or_else(fail)
+}
+
+async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
+    let select = arguments.select.to_selection()?;
+    let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
+    let scan_limit = select.scan_limit.map_or(DEFAULT_SCAN_LIMIT, i64::unsigned_abs);
+    let export = MessageExport::new(&chosen.queue, &select, write_line)?;
+    let summary = export.run(&chosen.queue, scan_limit, &chosen.broker, &chosen.stop).await;
+    let summary = summary.map_err(|error| chosen.explain(&error, &arguments.broker))?;
+    eprintln!(
+        "{}: {} of {} messages exported; all stay in the queue",
+        clean(&chosen.queue.name),
+        summary.exported,
+        summary.read
+    );
+    if summary.of_other_queues > 0 {
+        eprintln!("{} messages have failed in other queues, and are not exported", summary.of_other_queues);
+    }
+    if summary.is_unlocked {
+        eprintln!("{UNLOCKED}");
+    }
+    let gaps = gaps(&summary, chosen.queue.allows_bodies);
+    gaps.iter().for_each(|gap| eprintln!("warning: {gap}"));
+    Ok(if gaps.is_empty() { CommandOutcome::Nothing } else { CommandOutcome::Changes })
+}
+
+/// What keeps the export from being a complete archive.
+fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
+    let ExportSummary { unread, unjudged, omitted_headers, .. } = summary;
+    let headers: Vec<String> = omitted_headers.iter().map(|name| clean(name)).collect();
+    let gaps = [
+        (
+            summary.exported > 0 && !has_bodies,
+            "it has no bodies, because replayPolicy.allowBody is false".to_owned(),
+        ),
+        (
+            !headers.is_empty(),
+            format!("it lacks headers that replayPolicy.auditHeaders doesn't list: {}", headers.join(", ")),
+        ),
+        (
+            *unread > 0,
+            format!("{unread} messages were not read: raise --scan-limit, or stop the queue's consumers"),
+        ),
+        (
+            *unjudged > 0,
+            format!("{unjudged} messages are not exported, because the selection can't be applied to them"),
+        ),
+    ];
+    gaps.into_iter().filter_map(|(is_gap, text)| is_gap.then_some(text)).collect()
+}
+
+/// Escapes the characters that JSON permits and that would change a terminal.
+fn write_line(message: &ExportedMessage) -> io::Result<()> {
+    let mut line = String::new();
+    for letter in serde_json::to_string(message)?.chars() {
+        if letter.is_control() || is_invisible(letter) {
+            let _ = write!(line, "\\u{:04x}", u32::from(letter));
+        } else {
+            line.push(letter);
+        }
+    }
+    line.push('\n');
+    io::stdout().write_all(line.as_bytes())
+}

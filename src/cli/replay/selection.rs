@@ -1,0 +1,90 @@
+//! The flags that select messages, for `redrive replay` and `redrive export`.
+
+use std::collections::BTreeMap;
+
+use super::flags::{Header, Reason};
+use crate::api::rules::NO_CAUSE_ID;
+use crate::api::{DeathReason, Duration, Selection};
+use crate::replay::cause;
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct SelectionArguments {
+    /// Select messages with this cause, as redrive inspect shows it. Repeat the flag for several.
+    #[arg(long = "cause", value_name = "ID", value_delimiter = ',', value_parser = cause_id, help_heading = "Selection")]
+    causes: Vec<String>,
+
+    /// Select messages with this header value. Repeat the flag for several headers: all must match.
+    #[arg(long = "header", value_name = "NAME=VALUE", help_heading = "Selection")]
+    headers: Vec<Header>,
+
+    /// Select messages that were last dead-lettered for this reason: rejected, expired, maxlen or
+    /// delivery_limit. Repeat the flag to select several reasons.
+    #[arg(long = "reason", value_name = "REASON", value_delimiter = ',', help_heading = "Selection")]
+    reasons: Vec<Reason>,
+
+    /// Select messages first dead-lettered in this queue. Repeat the flag to select several queues.
+    #[arg(long = "first-death-queue", value_name = "QUEUE", help_heading = "Selection")]
+    first_death_queues: Vec<String>,
+
+    /// Select messages whose routing key matches this topic pattern. Repeat the flag for several.
+    #[arg(long = "routing-key", value_name = "PATTERN", help_heading = "Selection")]
+    routing_keys: Vec<String>,
+
+    /// Select the message with this id. Repeat the flag for several.
+    #[arg(long = "message-id", value_name = "ID", help_heading = "Selection")]
+    message_ids: Vec<String>,
+
+    /// Select messages that were dead-lettered longer ago than this.
+    #[arg(long, value_name = "DURATION", help_heading = "Selection")]
+    older_than: Option<Duration>,
+
+    /// Select messages that were dead-lettered more recently than this.
+    #[arg(long, value_name = "DURATION", help_heading = "Selection")]
+    newer_than: Option<Duration>,
+
+    /// Select messages for which this CEL expression is true, such as
+    /// 'headers["x-tenant-id"] == "42"'.
+    #[arg(long, value_name = "CEL", help_heading = "Selection")]
+    expression: Option<String>,
+
+    /// Maximum number of messages to select.
+    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Selection")]
+    limit: Option<i64>,
+
+    /// Maximum number of messages to read. Default: 1000000.
+    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Selection")]
+    scan_limit: Option<i64>,
+}
+
+impl SelectionArguments {
+    pub(in crate::cli) fn to_selection(&self) -> Result<Selection, String> {
+        let mut headers = BTreeMap::new();
+        for Header { name, value } in &self.headers {
+            if headers.insert(name.clone(), value.clone()).is_some() {
+                return Err(format!(
+                    "--header {name} is given twice, but a message must match all headers: keep one, or use \
+                 --expression"
+                ));
+            }
+        }
+        let reasons: Vec<DeathReason> = self.reasons.iter().map(|reason| reason.0).collect();
+        Ok(Selection {
+            causes: self.causes.clone(),
+            headers,
+            reasons,
+            first_death_queues: self.first_death_queues.clone(),
+            routing_keys: self.routing_keys.clone(),
+            message_ids: self.message_ids.clone(),
+            older_than: self.older_than,
+            newer_than: self.newer_than,
+            expression: self.expression.clone(),
+            limit: self.limit,
+            scan_limit: self.scan_limit,
+            empty_fields: Vec::new(),
+        })
+    }
+}
+
+fn cause_id(text: &str) -> Result<String, &'static str> {
+    cause::is_id(text).then(|| text.to_owned()).ok_or(NO_CAUSE_ID)
+}

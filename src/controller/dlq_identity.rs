@@ -1,0 +1,41 @@
+//! Finds the pipelines that use the same dead-letter queue.
+
+use std::sync::Arc;
+
+use kube::runtime::reflector::Store;
+
+use super::GuardedPipeline;
+use crate::api::RetryPipeline;
+
+/// A dead-letter queue on a broker.
+pub(super) struct DlqIdentity<'a> {
+    broker_id: Option<&'a str>,
+    vhost: &'a str,
+    queue: String,
+}
+
+impl<'a> DlqIdentity<'a> {
+    /// The DLQ of a pipeline, on the broker that its status records.
+    pub(super) fn of(pipeline: &'a RetryPipeline) -> Self {
+        Self::on(pipeline.status.as_ref().and_then(|status| status.broker_id.as_deref()), pipeline)
+    }
+
+    pub(super) fn on(broker_id: Option<&'a str>, pipeline: &'a RetryPipeline) -> Self {
+        Self { broker_id, vhost: pipeline.spec.vhost(), queue: pipeline.spec.dead_letter_name() }
+    }
+
+    /// The pipelines that name this queue. An unknown broker counts as the same one.
+    pub(super) fn pipelines(&self, store: &Store<GuardedPipeline>) -> Vec<Arc<RetryPipeline>> {
+        let is_same = |pipeline: &Arc<RetryPipeline>| {
+            let other = DlqIdentity::of(pipeline);
+            (other.vhost, &other.queue) == (self.vhost, &self.queue)
+                && other.broker_id.zip(self.broker_id).is_none_or(|(theirs, ours)| theirs == ours)
+        };
+        store
+            .state()
+            .iter()
+            .filter_map(|object| Some(object.0.as_ref().ok()?.0.clone()))
+            .filter(is_same)
+            .collect()
+    }
+}

@@ -1,0 +1,206 @@
+//! Whether a DLQ is due for a survey, and what the status reports of it. Pure.
+
+use std::time::Duration;
+
+use k8s_openapi::jiff::Timestamp;
+
+use crate::api::conditions::shortened;
+use crate::api::{
+    self, CauseCount, DeadLetterSurvey, InventoryState, ObjectKind, RetryPipeline, Time, buckets, timestamp,
+};
+use crate::replay::sketch::TopValues;
+use crate::replay::statistics::MessageHistogram;
+
+/// The causes, and the error types, that a status lists.
+const MAX_LISTED: usize = 10;
+
+/// What to do about a pipeline's DLQ.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum SurveyStep {
+    Nothing,
+    /// The status reports dead letters, and the queue is empty or is not surveyed any more.
+    Clear,
+    /// Read the queue, which has this depth.
+    Read(i64),
+}
+
+/// `depth` is `None` if it is unknown.
+pub(super) fn decide(
+    pipeline: &RetryPipeline,
+    depth: Option<i64>,
+    interval: Duration,
+    now: Timestamp,
+) -> SurveyStep {
+    let last = pipeline.status.as_ref().and_then(|status| status.dead_letters.as_ref());
+    if interval.is_zero() || !is_enabled(pipeline) || depth == Some(0) {
+        return if last.is_some() { SurveyStep::Clear } else { SurveyStep::Nothing };
+    }
+    let Some(depth) = depth.filter(|_| pipeline.is_ready()) else { return SurveyStep::Nothing };
+    let is_over = |since: &Time, time: Duration| {
+        Duration::try_from(now.duration_since(since.0)).is_ok_and(|age| age >= time)
+    };
+    let is_due = last.is_none_or(|last| {
+        // New dead letters may have replaced those that have expired.
+        let has_expired = last
+            .oldest
+            .as_ref()
+            .zip(last.retention)
+            .is_some_and(|(oldest, ttl)| is_over(oldest, ttl.to_std()));
+        is_over(&last.surveyed, interval)
+            && (last.depth != depth || last.not_surveyed.is_some() || has_expired)
+    });
+    if is_due { SurveyStep::Read(depth) } else { SurveyStep::Nothing }
+}
+
+/// The value of `deadLetter.survey`.
+pub(super) fn requested(pipeline: &RetryPipeline) -> Option<bool> {
+    pipeline.spec.dead_letter.as_ref()?.survey
+}
+
+fn is_enabled(pipeline: &RetryPipeline) -> bool {
+    let is_declared = || {
+        let dlq = pipeline.spec.dead_letter_name();
+        let mut entries = pipeline.status.iter().flat_map(|status| &status.inventory);
+        entries.any(|entry| {
+            entry.kind == ObjectKind::Queue
+                && entry.state == InventoryState::Created
+                && entry.names.contains(&dlq)
+        })
+    };
+    requested(pipeline).unwrap_or_else(is_declared)
+}
+
+/// The dead letters of a pipeline, as one pass has found them.
+pub(super) struct SurveyResult {
+    pub(super) messages: u64,
+    pub(super) histogram: MessageHistogram,
+    /// The queue's message TTL, in milliseconds.
+    pub(super) retention: Option<i64>,
+}
+
+/// The status after a survey, or after the reason why the queue was not read. If that reason is the same as before,
+/// so is the status.
+pub(super) fn status(
+    last: Option<&DeadLetterSurvey>,
+    result: Result<SurveyResult, String>,
+    depth: i64,
+    now: Time,
+) -> DeadLetterSurvey {
+    let (not_surveyed, messages, oldest, retention, top_cause, causes, error_types) = Default::default();
+    let empty = DeadLetterSurvey {
+        surveyed: now,
+        depth,
+        not_surveyed,
+        messages,
+        oldest,
+        retention,
+        top_cause,
+        causes,
+        error_types,
+    };
+    let SurveyResult { messages, histogram, retention } = match result.map_err(shortened) {
+        Ok(result) => result,
+        Err(why) => {
+            let same = last.filter(|last| last.not_surveyed.as_ref() == Some(&why));
+            return same.cloned().unwrap_or(DeadLetterSurvey { not_surveyed: Some(why), ..empty });
+        }
+    };
+    let with_since = |cause: CauseCount| {
+        let known = last.iter().flat_map(|last| &last.causes).find(|known| known.id == cause.id);
+        let first_seen =
+            || known.and_then(|known| known.since.clone()).unwrap_or_else(|| empty.surveyed.clone());
+        CauseCount { since: Some(cause.since.clone().unwrap_or_else(first_seen)), ..cause }
+    };
+    let causes: Vec<_> =
+        histogram.causes.iter().take(MAX_LISTED).map(CauseCount::from).map(with_since).collect();
+    let share = |cause: &CauseCount| {
+        format!("{} ({}%)", cause.summary, cause.count.unsigned_abs() * 100 / messages.max(1))
+    };
+    DeadLetterSurvey {
+        messages: i64::try_from(messages).ok(),
+        oldest: histogram.oldest.and_then(timestamp).map(Time),
+        retention: retention.filter(|millis| *millis > 0).map(api::Duration::from_millis),
+        top_cause: causes.first().map(share),
+        causes,
+        error_types: buckets(&most_frequent(histogram.error_types)),
+        ..empty
+    }
+}
+
+fn most_frequent(mut types: TopValues) -> TopValues {
+    types.other += types.values.iter().skip(MAX_LISTED).map(|rare| rare.count).sum::<u64>();
+    types.values.truncate(MAX_LISTED);
+    types
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test fails by panicking
+mod tests {
+    use rstest::rstest;
+    use serde_json::{Value, json};
+
+    use super::SurveyStep::{Clear, Nothing, Read};
+    use super::*;
+
+    const NOW: &str = "2026-01-01T12:00:00Z";
+
+    fn last(surveyed: &str) -> Value {
+        json!({"status": {"deadLetters": {"surveyed": format!("2026-01-01T{surveyed}Z"), "depth": 7}}})
+    }
+
+    fn old(more: &Value) -> Value {
+        let mut change = last("11:00:00");
+        json_patch::merge(&mut change["status"]["deadLetters"], more);
+        change
+    }
+
+    fn adopted(survey: Option<bool>) -> Value {
+        let inventory = json!([{"kind": "Queue", "state": "Adopted", "names": ["orders.dlq"]}]);
+        json!({"spec": {"deadLetter": {"survey": survey}}, "status": {"inventory": inventory}})
+    }
+
+    #[rstest]
+    #[case::first(json!({}), Some(7), Read(7))]
+    #[case::empty(json!({}), Some(0), Nothing)]
+    #[case::unknown_depth(last("11:00:00"), None, Nothing)]
+    #[case::emptied(last("11:59:59"), Some(0), Clear)]
+    #[case::unchanged(last("11:00:00"), Some(7), Nothing)]
+    #[case::changed(last("11:55:00"), Some(8), Read(8))]
+    #[case::too_early(last("11:55:01"), Some(8), Nothing)]
+    #[case::refused_before(old(&json!({"notSurveyed": "-"})), Some(7), Read(7))]
+    #[case::oldest_has_expired(old(&json!({"oldest": "2026-01-01T10:00:00Z", "retention": "2h"})), Some(7), Read(7))]
+    #[case::oldest_is_kept(old(&json!({"oldest": "2026-01-01T10:00:00Z", "retention": "3h"})), Some(7), Nothing)]
+    #[case::adopted(adopted(None), Some(7), Nothing)]
+    #[case::adopted_and_requested(adopted(Some(true)), Some(7), Read(7))]
+    #[case::switched_off(json!({"spec": {"deadLetter": {"survey": false}}}), Some(7), Nothing)]
+    #[case::suspended(json!({"spec": {"suspend": true}}), Some(7), Nothing)]
+    #[case::edited(json!({"metadata": {"generation": 2}}), Some(7), Nothing)]
+    fn a_queue_is_read_only_after_a_change(
+        #[case] change: Value,
+        #[case] depth: Option<i64>,
+        #[case] step: SurveyStep,
+    ) {
+        let ready = json!({
+            "type": "Ready", "status": "True", "reason": "Reconciled", "message": "", "lastTransitionTime": NOW,
+            "observedGeneration": 1,
+        });
+        let mut pipeline = json!({
+            "apiVersion": "redrive.dev/v1alpha1", "kind": "RetryPipeline", "metadata": {"generation": 1},
+            "spec": {"broker": {"secretRef": {"name": "rabbit"}}, "source": {"queue": {"name": "orders"}}},
+            "status": {"conditions": [ready], "inventory": [{"kind": "Queue", "state": "Created", "names": ["orders.dlq"]}]},
+        });
+        json_patch::merge(&mut pipeline, &change);
+        let pipeline = serde_json::from_value(pipeline).unwrap();
+        assert_eq!(decide(&pipeline, depth, Duration::from_secs(300), NOW.parse().unwrap()), step);
+    }
+
+    #[test]
+    fn the_same_refusal_changes_no_status() {
+        let refuse = |last, why: &str, second| {
+            status(last, Err(why.to_owned()), second, Time(Timestamp::from_second(second).unwrap()))
+        };
+        let first = refuse(None, "too large", 1);
+        assert_eq!(refuse(Some(&first), "too large", 2), first);
+        assert_eq!(refuse(Some(&first), "forbidden", 2).not_surveyed.unwrap(), "forbidden");
+    }
+}

@@ -1,0 +1,186 @@
+//! Surveys: the operator reads a DLQ whose depth has changed, and reports its causes in the pipeline's status.
+//!
+//! One task reads one queue at a time, outside the vhost workers. It reads a whole queue or none of it, because a
+//! partial read reorders a quorum queue (`tests/broker-facts.md`).
+
+mod decision;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::ResourceExt;
+use serde_json::json;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use self::decision::{SurveyResult, SurveyStep};
+use super::Context;
+use super::dlq_identity::DlqIdentity;
+use super::dlq_replay::resolve;
+use super::patch_status::{patch_status, set};
+use super::retry_pipeline::uid;
+use crate::api::conditions::{ReplayReason, now};
+use crate::api::{DeadLetterSurvey, DlqReplay, RetryPipeline};
+use crate::broker::AddressGuard;
+use crate::broker::replay::ReplayedQueue;
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
+use crate::replay::failure;
+use crate::replay::message::Message;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::statistics::MessageStatistics;
+
+/// The largest queue that is read. `docs/reference/benchmarks.md` has the cost for the broker.
+const MAX_MESSAGES: u64 = 20_000;
+const MAX_MEBIBYTES: i64 = 128;
+/// The interval between checks for queues that are due. It takes no call.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// The interval at which a survey checks whether a replay needs its queue.
+const YIELD_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Surveys until the shutdown.
+pub(super) async fn run(context: Arc<Context>, guard: AddressGuard, shutdown: &CancellationToken) {
+    while shutdown.run_until_cancelled(sleep(CHECK_INTERVAL)).await.is_some() {
+        for object in context.store.state() {
+            if let Ok(pipeline) = &object.0
+                && !shutdown.is_cancelled()
+            {
+                check(pipeline, &context, &guard, shutdown).await;
+            }
+        }
+    }
+}
+
+async fn check(
+    pipeline: &RetryPipeline,
+    context: &Context,
+    guard: &AddressGuard,
+    shutdown: &CancellationToken,
+) {
+    let (uid, interval) = (uid(pipeline), context.settings.survey_interval);
+    match decision::decide(pipeline, context.queue_metrics.dlq_depth(&uid), interval, now().0) {
+        SurveyStep::Clear => write(pipeline, None, context).await,
+        SurveyStep::Read(depth) if context.survey_times.may_begin(&uid) => {
+            let users = DlqIdentity::of(pipeline).pipelines(&context.store);
+            if is_needed_by_replay(&users, context) {
+                return;
+            }
+            context.survey_times.begin(&uid);
+            let stop = shutdown.child_token();
+            let result = tokio::select! {
+                result = survey(pipeline, context, guard, &stop) => result,
+                never = yield_to_replays(&users, context, &stop) => never,
+            };
+            let is_postponed = |error: &ScanError| error.can_pass() || matches!(error, ScanError::Cancelled);
+            if let Some(error) = result.as_ref().err().filter(|error| is_postponed(error)) {
+                tracing::debug!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the survey is postponed");
+                return context.survey_times.end(&uid, interval / 5);
+            }
+            context.survey_times.end(&uid, interval);
+            let last = pipeline.status.as_ref().and_then(|status| status.dead_letters.as_ref());
+            let status = decision::status(last, result.map_err(|error| error.to_string()), depth, now());
+            if last != Some(&status) {
+                write(pipeline, Some(status), context).await;
+            }
+        }
+        SurveyStep::Read(_) | SurveyStep::Nothing => {}
+    }
+}
+
+/// Cancels the survey when a replay needs its queue. Never returns: a scan must not be dropped.
+async fn yield_to_replays<T>(users: &[Arc<RetryPipeline>], context: &Context, stop: &CancellationToken) -> T {
+    while !is_needed_by_replay(users, context) {
+        sleep(YIELD_INTERVAL).await;
+    }
+    stop.cancel();
+    std::future::pending().await
+}
+
+fn is_needed_by_replay(users: &[Arc<RetryPipeline>], context: &Context) -> bool {
+    let needs_queue = |replay: &DlqReplay| {
+        let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
+        let is_waiting =
+            matches!(replay.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
+                || (replay.spec.suspend && progress.is_none_or(|progress| progress.queue_released));
+        let is_of = |pipeline: &Arc<RetryPipeline>| {
+            pipeline.metadata.namespace == replay.metadata.namespace
+                && pipeline.metadata.name.as_ref() == Some(&replay.spec.pipeline_ref.name)
+        };
+        replay.summary().is_none() && !is_waiting && users.iter().any(is_of)
+    };
+    context.replays.all().iter().any(|replay| replay.0.as_ref().is_ok_and(needs_queue))
+}
+
+async fn survey(
+    pipeline: &RetryPipeline,
+    context: &Context,
+    guard: &AddressGuard,
+    stop: &CancellationToken,
+) -> Result<SurveyResult, ScanError> {
+    let checked = pipeline.to_pipeline().map_err(|_| ScanError::Failed("the spec is invalid".to_owned()))?;
+    let open = async {
+        let endpoint = resolve::endpoint(pipeline, context, false).await;
+        let from = ReplayedQueue {
+            endpoint: endpoint.map_err(|error| ScanError::Failed(error.to_string()))?,
+            guard: guard.clone(),
+            vhost: pipeline.spec.vhost().to_owned(),
+            queue: checked.dlq.clone(),
+        };
+        Ok::<_, ScanError>(Scanner::open(&from, "redrive survey", LockPolicy::Required).await?)
+    };
+    let scanner = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
+    let result = scan(&scanner, pipeline, PipelineQueues::of(&checked), stop).await;
+    scanner.close().await;
+    result
+}
+
+async fn scan(
+    scanner: &Scanner,
+    pipeline: &RetryPipeline,
+    queues: PipelineQueues,
+    stop: &CancellationToken,
+) -> Result<SurveyResult, ScanError> {
+    let queue = scanner.queue.as_ref();
+    if queue.and_then(|queue| queue.consumers) > Some(0) && decision::requested(pipeline).is_none() {
+        let why = "the queue has consumers, whose messages a survey would delay: set deadLetter.survey to true to read it anyway";
+        return Err(ScanError::Unsafe(why.to_owned()));
+    }
+    if queue.and_then(|queue| queue.ready) > Some(MAX_MESSAGES)
+        || scanner.bytes().await? > Some(MAX_MEBIBYTES << 20)
+    {
+        let why = format!(
+            "the queue has more than {MAX_MESSAGES} messages or {MAX_MEBIBYTES} MiB: use redrive inspect"
+        );
+        return Err(ScanError::Unsafe(why));
+    }
+    let statistics = MessageStatistics::new(queues.clone(), &[], now().0.as_millisecond().unsigned_abs());
+    let counter =
+        scanner.scan(2 * MAX_MESSAGES, stop, SurveyCounter { queues, statistics, messages: 0 }).await?;
+    let retention = queue.and_then(|queue| queue.message_ttl);
+    Ok(SurveyResult { messages: counter.messages, histogram: counter.statistics.histogram(), retention })
+}
+
+struct SurveyCounter {
+    queues: PipelineQueues,
+    statistics: MessageStatistics,
+    messages: u64,
+}
+
+impl MessageVisitor for SurveyCounter {
+    fn visit(&mut self, mut message: Message) {
+        self.queues.remove_foreign_headers(&mut message);
+        if !failure::is_hidden(&message, &self.queues) {
+            self.messages += 1;
+            self.statistics.add(self.statistics.values(&message));
+        }
+    }
+}
+
+/// After a failure the next check repeats a removal, and the next survey writes its own result.
+async fn write(pipeline: &RetryPipeline, survey: Option<DeadLetterSurvey>, context: &Context) {
+    let removal = || json!({"op": "remove", "path": "/status/deadLetters"});
+    let step = survey.map_or_else(removal, |survey| set("deadLetters", &json!(survey)));
+    if let Err(error) = patch_status(&context.client, pipeline, true, vec![step], true).await {
+        tracing::info!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the survey can't be recorded");
+    }
+}

@@ -1,0 +1,105 @@
+//! Causes: groups of dead letters that have failed for the same reason.
+
+mod pattern;
+mod statistics;
+
+use sha2::{Digest, Sha256};
+
+pub use self::statistics::{CauseExample, CauseStatistics, CauseSummary, CauseValues, SharedValue};
+use super::error_text::error_message;
+use super::error_type::error_type;
+use super::failure::Failure;
+use super::message::{HeaderValue, Message, truncate};
+use super::origin;
+use super::pipeline_queues::PipelineQueues;
+
+/// The letters of ids. They form no words, and YAML never reads them as a number or a boolean.
+const ID_LETTERS: &[u8; 20] = b"bcdfghjklmnpqrstvwxz";
+const ID_LENGTH: usize = 10;
+/// A regular expression for ids.
+pub const ID_PATTERN: &str = "^[bcdfghjklmnpqrstvwxz]{10}$";
+/// Headers with the task or the type of a message: Celery, Taskiq, Spring, NServiceBus, Rebus, Symfony.
+const MESSAGE_TYPES: [&str; 6] =
+    ["task", "task_name", "__TypeId__", "NServiceBus.EnclosedMessageTypes", "rbs2-msg-type", "type"];
+/// The longest type, in characters.
+const MAX_TYPE: usize = 255;
+
+/// What the messages of a group have in common.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Cause {
+    /// The consumer has reported an error.
+    Error {
+        /// Its type.
+        error_type: Option<String>,
+        /// Its message without the variable parts. It can still contain personal data.
+        pattern: Option<String>,
+    },
+    /// No error was reported.
+    Unreported {
+        /// The broker's reason; `None` if a client has published the message to the queue.
+        reason: Option<String>,
+        /// The first routing key, without its variable words.
+        routing_key: String,
+        /// The message's type, or the name of its task.
+        message_type: Option<String>,
+    },
+}
+
+impl Cause {
+    /// The cause of a dead letter.
+    #[must_use]
+    pub fn of(message: &Message, queues: &PipelineQueues) -> Self {
+        let shorten = |text: String| (!text.is_empty()).then(|| truncate(&text, MAX_TYPE).to_owned());
+        let error_type = error_type(message).and_then(shorten);
+        let pattern = error_message(message).map(|text| pattern::pattern(&text));
+        if error_type.is_some() || pattern.is_some() {
+            return Self::Error { error_type, pattern };
+        }
+        let header = |name| message.properties.header(name).and_then(HeaderValue::printed);
+        let message_type =
+            MESSAGE_TYPES.into_iter().find_map(header).or_else(|| message.properties.kind.clone());
+        let key =
+            origin::origin(message).map_or_else(|| message.routing_key.clone(), |origin| origin.routing_key);
+        Self::Unreported {
+            reason: Failure::of(message, queues).reason.and_then(shorten),
+            routing_key: pattern::routing_key_pattern(truncate(&key, MAX_TYPE)),
+            // .NET appends the assembly and its version.
+            message_type: message_type.and_then(|name| shorten(name.split(',').next()?.to_owned())),
+        }
+    }
+
+    /// Ten letters that depend only on the cause.
+    #[must_use]
+    pub fn id(&self) -> String {
+        let parts = match self {
+            Self::Error { error_type, pattern } => {
+                [Some("error"), error_type.as_deref(), pattern.as_deref(), None]
+            }
+            Self::Unreported { reason, routing_key, message_type } => {
+                [None, reason.as_deref(), Some(routing_key.as_str()), message_type.as_deref()]
+            }
+        };
+        let mut digest = Sha256::new();
+        for part in parts.map(Option::unwrap_or_default) {
+            digest.update((part.len() as u64).to_be_bytes());
+            digest.update(part);
+        }
+        let letter = |byte: &u8| char::from(ID_LETTERS[usize::from(*byte) % ID_LETTERS.len()]);
+        digest.finalize().iter().take(ID_LENGTH).map(letter).collect()
+    }
+
+    /// The error type, or else the broker's reason. It contains no error text, so that statuses and metrics may show it.
+    #[must_use]
+    pub fn summary(&self) -> &str {
+        match self {
+            Self::Error { error_type, .. } => error_type.as_deref().unwrap_or("error without a type"),
+            Self::Unreported { reason, .. } => reason.as_deref().unwrap_or("published by a client"),
+        }
+    }
+}
+
+/// Whether a string has the form of an id.
+#[must_use]
+pub fn is_id(text: &str) -> bool {
+    text.len() == ID_LENGTH && text.bytes().all(|byte| ID_LETTERS.contains(&byte))
+}

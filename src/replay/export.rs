@@ -1,0 +1,138 @@
+//! A message as one line of `redrive export`.
+
+use serde::Serialize;
+use serde_json::{Map, Value, json};
+
+use super::cause::Cause;
+use super::error_text::is_error_text;
+use super::message::{HeaderTable, HeaderValue, Message, Properties};
+use super::pipeline_queues::{OWN_HEADERS, PipelineQueues};
+
+/// The beginnings of the headers in which RabbitMQ, Redrive and client libraries record a failure.
+const FAILURE_HEADERS: [&str; 15] = [
+    "x-death",
+    "x-first-death-",
+    "x-last-death-",
+    "x-delivery-count",
+    "x-acquired-count",
+    OWN_HEADERS,
+    "x-error-",
+    "x-opt-category",
+    "x-original-",
+    "x-rabbitkit-",
+    "MT-Fault-",
+    "NServiceBus.FailedQ",
+    "NServiceBus.TimeOfFailure",
+    "NServiceBus.ExceptionInfo.ExceptionType",
+    "exception-type",
+];
+
+/// What an export may contain.
+#[derive(Clone, Debug)]
+pub struct ExportRules {
+    /// The permitted headers in addition to those of failures; `None` for all.
+    pub headers: Option<Vec<String>>,
+    /// Whether bodies are permitted.
+    pub with_bodies: bool,
+}
+
+/// The permitted parts of a message, and the names of the others.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ExportedMessage {
+    cause: String,
+    exchange: String,
+    routing_key: String,
+    properties: Map<String, Value>,
+    headers: Map<String, Value>,
+    /// Headers that the pipeline does not permit.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub omitted_headers: Vec<String>,
+    body_bytes: usize,
+    /// A string, or `{"base64": …}` if it is not UTF-8. Missing if the pipeline does not permit it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    body: Option<Value>,
+}
+
+impl ExportedMessage {
+    /// The line of a message.
+    #[must_use]
+    pub fn new(message: Message, queues: &PipelineQueues, rules: &ExportRules) -> Self {
+        let cause = Cause::of(&message, queues).id();
+        let Message { exchange, routing_key, redelivered: _, mut properties, body } = message;
+        let is_permitted = |(name, _): &(String, HeaderValue)| {
+            rules.headers.as_ref().is_none_or(|listed| listed.contains(name))
+                || is_error_text(name)
+                || FAILURE_HEADERS.iter().any(|start| name.starts_with(start))
+        };
+        let (headers, omitted): (HeaderTable, HeaderTable) =
+            properties.headers.take().into_iter().flatten().partition(is_permitted);
+        Self {
+            cause,
+            exchange,
+            routing_key,
+            properties: properties_to_json(properties),
+            headers: table_to_json(&headers),
+            omitted_headers: omitted.into_keys().collect(),
+            body_bytes: body.len(),
+            body: rules.with_bodies.then(|| text_to_json(&body)),
+        }
+    }
+}
+
+fn properties_to_json(properties: Properties) -> Map<String, Value> {
+    // Without `..`, so that no property can be forgotten.
+    let Properties {
+        content_type,
+        content_encoding,
+        headers: _,
+        delivery_mode,
+        priority,
+        correlation_id,
+        reply_to,
+        expiration,
+        message_id,
+        timestamp,
+        kind,
+        user_id,
+        app_id,
+        cluster_id,
+    } = properties;
+    let all = json!({
+        "contentType": content_type, "contentEncoding": content_encoding, "deliveryMode": delivery_mode,
+        "priority": priority, "correlationId": correlation_id, "replyTo": reply_to, "expiration": expiration,
+        "messageId": message_id, "timestamp": timestamp, "type": kind, "userId": user_id, "appId": app_id,
+        "clusterId": cluster_id,
+    });
+    let Value::Object(mut all) = all else { return Map::new() };
+    all.retain(|_, value| !value.is_null());
+    all
+}
+
+fn table_to_json(table: &HeaderTable) -> Map<String, Value> {
+    table.iter().map(|(name, value)| (name.clone(), value_to_json(value))).collect()
+}
+
+/// Types that JSON lacks are objects with the name of the type as their only key.
+fn value_to_json(value: &HeaderValue) -> Value {
+    match value {
+        HeaderValue::Short(text) => json!(text),
+        HeaderValue::Text(bytes) => text_to_json(bytes),
+        HeaderValue::Bytes(bytes) => base64(bytes),
+        HeaderValue::Array(values) => values.iter().map(value_to_json).collect(),
+        HeaderValue::Table(table) => table_to_json(table).into(),
+        HeaderValue::Timestamp(seconds) => json!({"timestamp": seconds}),
+        HeaderValue::Decimal { .. } => json!({"decimal": value.printed()}),
+        // Booleans, numbers and void. NaN and infinity are strings.
+        other => other.printed().map_or(Value::Null, |text| text.parse().unwrap_or(Value::String(text))),
+    }
+}
+
+fn text_to_json(bytes: &[u8]) -> Value {
+    std::str::from_utf8(bytes).map_or_else(|_| base64(bytes), Value::from)
+}
+
+fn base64(bytes: &[u8]) -> Value {
+    use base64::Engine as _;
+    json!({"base64": base64::engine::general_purpose::STANDARD.encode(bytes)})
+}

@@ -1,0 +1,65 @@
+//! Dead-letter queues that an application declares.
+
+use super::effective::PolicyIndex;
+use super::model::{Arg, Args, Destination};
+use super::names::OWNER_EXCHANGE;
+use super::observed::Observed;
+use super::routes::{DeadLetterRoute, follow};
+use super::validate::Pipeline;
+
+/// Whether a queue other than the work queue may dead-letter to the DLQ.
+#[must_use]
+pub fn has_other_senders(pipeline: &Pipeline, observed: &Observed, policies: &PolicyIndex) -> bool {
+    let dlq = &pipeline.dlq;
+    let senders = exchanges_before(dlq, observed);
+    let has_sender = |settings: &Args, key: &str| {
+        senders.iter().any(|exchange| matches!(settings.get(key), Some(Arg::Str(name)) if name == exchange))
+    };
+    // Matching every queue against the policies is the expensive part.
+    let by_policy =
+        observed.policies.iter().any(|policy| has_sender(&policy.definition, "dead-letter-exchange"));
+    let others =
+        observed.queues.iter().filter(|(name, _)| *name != dlq && **name != pipeline.spec.source.queue);
+    others
+        .filter(|(_, queue)| by_policy || has_sender(&queue.arguments, "x-dead-letter-exchange"))
+        .filter_map(|(name, queue)| DeadLetterRoute::of(name, queue, policies))
+        .any(|route| {
+            let reached = follow(observed, policies, route.exchange, route.key);
+            reached.queues.contains(dlq) || (reached.unknown.is_some() && senders.contains(&route.exchange))
+        })
+}
+
+/// The exchanges from which bindings lead to a queue, and the default exchange.
+fn exchanges_before<'a>(queue: &str, observed: &'a Observed) -> Vec<&'a str> {
+    let (mut exchanges, mut open) = (vec![""], vec![Destination::Queue(queue.to_owned())]);
+    while let Some(destination) = open.pop() {
+        for source in observed.bindings_to(&destination).map(|binding| binding.source.as_str()) {
+            if source != OWNER_EXCHANGE && !exchanges.contains(&source) {
+                exchanges.push(source);
+                open.push(Destination::Exchange(source.to_owned()));
+            }
+        }
+    }
+    exchanges
+}
+
+/// Where the queues differ from the specification, or can lose their messages.
+pub(super) fn warnings(pipeline: &Pipeline, observed: &Observed) -> Vec<String> {
+    let spec = &pipeline.spec;
+    let queues = [
+        (&spec.source.queue, spec.source.kind, "source.queue.type"),
+        (&pipeline.dlq, spec.dead_letter.kind, "deadLetter.queueType"),
+    ];
+    let mut warnings = Vec::new();
+    for (name, kind, field) in queues.into_iter().filter(|_| spec.dead_letter.is_external) {
+        let Some(found) = observed.queues.get(name) else { continue };
+        if found.kind != kind {
+            warnings.push(format!("queue {name} is a {} queue, and {field} is {kind}", found.kind));
+        }
+        if !found.durable {
+            warnings
+                .push(format!("queue {name} is not durable, and loses its messages when its node restarts"));
+        }
+    }
+    warnings
+}

@@ -1,0 +1,172 @@
+//! Where exchanges route a message, as far as their bindings determine that.
+
+use std::collections::BTreeSet;
+
+use super::effective::{PolicyIndex, Subject, top_priority};
+use super::model::{Arg, Binding, Destination, Policy};
+use super::observed::{Observed, ObservedExchange, ObservedQueue};
+use super::topic::Pattern;
+
+/// Where a queue's dead letters go.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeadLetterRoute<'a> {
+    /// The dead-letter exchange; empty for the default one.
+    pub exchange: &'a str,
+    /// `None`: the message keeps its own.
+    pub key: Option<&'a str>,
+    /// The policy that sets the route; `None` if an argument does.
+    pub policy: Option<&'a Policy>,
+}
+
+impl<'a> DeadLetterRoute<'a> {
+    /// The route of a queue. For the exchange and for the key, an argument takes precedence over a policy.
+    #[must_use]
+    pub fn of(name: &str, queue: &'a ObservedQueue, policies: &'a PolicyIndex) -> Option<Self> {
+        let policy = policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
+        let by_policy = |key: &str| text(policy?.definition.get(key));
+        let exchange = text(queue.arguments.get("x-dead-letter-exchange"));
+        let key = text(queue.arguments.get("x-dead-letter-routing-key"));
+        Some(Self {
+            exchange: exchange.or_else(|| by_policy("dead-letter-exchange"))?,
+            key: key.or_else(|| by_policy("dead-letter-routing-key")),
+            policy: policy.filter(|_| exchange.is_none()),
+        })
+    }
+}
+
+fn text(value: Option<&Arg>) -> Option<&str> {
+    if let Arg::Str(text) = value? { Some(text) } else { None }
+}
+
+/// The alternate exchange of an exchange: its argument takes precedence over its policy.
+#[must_use]
+pub fn alternate(name: &str, exchange: &ObservedExchange, policies: &PolicyIndex) -> Option<String> {
+    let tied = top_priority(policies.user(name, Subject::Exchange));
+    let by_policy = || tied.iter().find_map(|policy| policy.definition.get("alternate-exchange"));
+    text(exchange.arguments.get("alternate-exchange").or_else(by_policy)).map(str::to_owned)
+}
+
+/// Where an exchange leads.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct RouteStep {
+    /// To these queues.
+    pub queues: BTreeSet<String>,
+    /// To these exchanges, which lead on.
+    pub exchanges: BTreeSet<String>,
+    /// Why there may be other ways.
+    pub unknown: Option<String>,
+}
+
+/// Where an exchange, observed with its own bindings, leads a message with this key, or with any key.
+#[must_use]
+pub fn step(
+    observed: &Observed,
+    policies: &PolicyIndex,
+    exchange: &str,
+    routing_key: Option<&str>,
+) -> RouteStep {
+    let mut step = RouteStep::default();
+    let Some(found) = observed.exchanges.get(exchange) else { return step };
+    let matches = |binding: &Binding| match found.kind.as_str() {
+        "fanout" => true,
+        "direct" => routing_key.is_none_or(|key| binding.routing_key == key),
+        "topic" => routing_key.is_none_or(|key| Pattern::new(&binding.routing_key).matches(key)),
+        _ => false,
+    };
+    let knows = matches!(found.kind.as_str(), "fanout" | "direct" | "topic");
+    let mut bindings = observed.bindings_from(exchange).peekable();
+    if !knows && bindings.peek().is_some() {
+        step.unknown = Some(format!("{exchange:?} has the type {:?}", found.kind));
+    }
+    for binding in bindings.filter(|binding| matches(binding)) {
+        match &binding.destination {
+            Destination::Queue(queue) => drop(step.queues.insert(queue.clone())),
+            Destination::Exchange(next) => drop(step.exchanges.insert(next.clone())),
+        }
+    }
+    let goes_on = !step.queues.is_empty() || !step.exchanges.is_empty() || step.unknown.is_some();
+    if !goes_on && let Some(alternate) = alternate(exchange, found, policies) {
+        step.unknown =
+            Some(format!("{exchange:?} passes unrouted messages to its alternate exchange {alternate:?}"));
+    }
+    step
+}
+
+/// The queues that a message reaches from an exchange, and the exchanges that it passes.
+#[must_use]
+pub fn follow(
+    observed: &Observed,
+    policies: &PolicyIndex,
+    exchange: &str,
+    routing_key: Option<&str>,
+) -> RouteStep {
+    let mut reached = RouteStep { exchanges: [exchange.to_owned()].into(), ..RouteStep::default() };
+    if exchange.is_empty() {
+        reached
+            .queues
+            .extend(routing_key.filter(|key| observed.queues.contains_key(*key)).map(str::to_owned));
+        return reached;
+    }
+    let mut open = vec![exchange.to_owned()];
+    while let Some(exchange) = open.pop() {
+        let RouteStep { queues, exchanges, unknown } = step(observed, policies, &exchange, routing_key);
+        reached.queues.extend(queues);
+        reached.unknown = reached.unknown.or(unknown);
+        open.extend(exchanges.into_iter().filter(|next| reached.exchanges.insert(next.clone())));
+    }
+    reached
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::topology::model::Args;
+
+    fn observed(kind: &str, bindings: &[(&str, &str)]) -> Observed {
+        let mut observed = Observed::default();
+        let exchange = ObservedExchange {
+            kind: kind.to_owned(),
+            durable: true,
+            auto_delete: false,
+            internal: false,
+            arguments: Args::new(),
+        };
+        observed.exchanges.insert("x".to_owned(), exchange);
+        observed.set_bindings(bindings.iter().map(|(key, queue)| Binding {
+            source: "x".to_owned(),
+            destination: match queue.strip_prefix('@') {
+                Some(exchange) => Destination::Exchange(exchange.to_owned()),
+                None => Destination::Queue((*queue).to_owned()),
+            },
+            routing_key: (*key).to_owned(),
+            arguments: Args::new(),
+        }));
+        observed
+    }
+
+    fn step(observed: &Observed, exchange: &str, key: &str) -> RouteStep {
+        super::step(observed, &PolicyIndex::new(&[], None), exchange, Some(key))
+    }
+
+    fn queues(kind: &str, key: &str) -> Vec<String> {
+        let observed = observed(kind, &[("a.b", "exact"), ("a.*", "word"), ("#", "all"), ("c", "other")]);
+        step(&observed, "x", key).queues.into_iter().collect()
+    }
+
+    #[test]
+    fn each_type_of_exchange_matches_in_its_own_way() {
+        assert_eq!(queues("direct", "a.b"), ["exact"]);
+        assert_eq!(queues("topic", "a.b"), ["all", "exact", "word"]);
+        assert_eq!(queues("fanout", "nothing").len(), 4);
+    }
+
+    #[test]
+    fn exchanges_lead_on_and_others_than_these_three_types_are_not_guessed() {
+        let chained = step(&observed("fanout", &[("", "@next"), ("", "q")]), "x", "k");
+        assert_eq!(chained.exchanges.into_iter().collect::<Vec<_>>(), ["next"]);
+        assert_eq!(chained.unknown, None);
+        assert!(step(&observed("headers", &[("", "q")]), "x", "k").unknown.is_some());
+        assert_eq!(step(&observed("headers", &[]), "x", "k"), RouteStep::default());
+        assert_eq!(step(&observed("direct", &[]), "missing", "k"), RouteStep::default());
+    }
+}

@@ -1,0 +1,58 @@
+//! `inspect` and `check` reach a broker whose name resolves only inside the cluster.
+
+use serde_json::json;
+
+use crate::inspect::{inspect, run};
+use crate::support::kubectl;
+use crate::support::world::World;
+
+/// The pod shares the network of the node, on which the broker listens.
+#[tokio::test]
+async fn the_ports_of_a_service_are_forwarded_for_a_user_who_may() {
+    let mut world = World::new("forward").await;
+    world.start();
+    world.create_ready("orders", json!({})).await;
+    world.broker.fill(&world.vhost, "orders.queue.dlq", 3).await;
+    let port = |address: &str| address.rsplit(':').next().unwrap().trim_end_matches('/').parse::<u16>().unwrap();
+    let objects = json!({"apiVersion": "v1", "kind": "List", "items": [
+        {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "rabbit"}},
+        {
+            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "rabbit-0", "labels": {"app": "rabbit"}},
+            "spec": {
+                "hostNetwork": true, "serviceAccountName": "rabbit", "automountServiceAccountToken": false,
+                "containers": [{"name": "rabbit", "image": "localhost/pause:dev"}],
+            },
+        },
+        {
+            "apiVersion": "v1", "kind": "Service", "metadata": {"name": "rabbit"},
+            "spec": {"selector": {"app": "rabbit"}, "ports": [
+                {"name": "management", "port": 15672, "targetPort": port(&world.broker.address.to_string())},
+                {"name": "amqp", "port": 5672, "targetPort": port(&world.broker.amqp)},
+            ]},
+        },
+    ]});
+    let namespace = world.namespace.as_str();
+    kubectl::say_to(&["apply", "-n", namespace, "-f", "-"], &objects.to_string());
+    let mut secret = world.secret();
+    secret.remove("amqpUri");
+    secret.insert("uri", format!("http://rabbit.{namespace}.svc:15672"));
+    world.write_named_secret("inside", &secret).await;
+    world.edit("orders", json!({"replayPolicy": {"secretRef": {"name": "inside"}}})).await;
+    world.ready("orders").await;
+    kubectl::say(&["wait", "-n", namespace, "--for=condition=Ready", "--timeout=180s", "pod/rabbit-0"]);
+
+    let (code, out, err) = inspect(&world, &[], &[]).await;
+    assert!(code == 0 && out.starts_with("orders.queue.dlq: 3 messages"), "{out}{err}");
+    let (code, out, err) = run(&["check", "orders", "-n", namespace], &[]).await;
+    assert!(code == 0 && out.starts_with("orders.queue: 0 consumers"), "{out}{err}");
+
+    let resources = "--resource=retrypipelines,dlqreplays,secrets,services,pods";
+    kubectl::say(&["create", "role", "reader", "-n", namespace, "--verb=get,list", resources]);
+    kubectl::say(&["create", "rolebinding", "reader", "-n", namespace, "--role=reader", "--user=reader"]);
+    crate::support::eventually("the user learns which right is missing", async || {
+        let (code, _, err) = inspect(&world, &["--as", "reader"], &[]).await;
+        if code == 1 && err.contains("pods/portforward") { Ok(()) } else { Err(err) }
+    })
+    .await;
+    world.leave().await;
+}

@@ -15,17 +15,19 @@ use crate::api::{Ownership, RetryMode, RetryPipeline, RetryPipelineSpec};
 use template::TemplateSyntax::{
     self, Amqp10Python, Java, Json, Php, Quarkus, Ruby, Rust, SpringCloudStream, Symfony,
 };
-use template::render_template;
+use template::{FailureHandling, render_template};
 
 const AFTER_HELP: &str = "\
 The code declares the work queue as the pipeline requires, and rejects messages
-that failed. The broker then retries them, and finally moves them to the
-dead-letter queue. Where to insert the code:
+that failed, so that the broker retries them. After the last attempt a message
+reaches the dead-letter queue with the error's type, message and stack trace.
+Where to insert the code:
 https://github.com/redrive/redrive/blob/main/docs/guides/frameworks.md
 
 Examples:
   redrive client orders --for celery
   redrive client orders -f orders.yaml --for spring-boot
+  redrive client orders --for pika --without-cause
   redrive client orders --for generic";
 
 /// The name, syntax and template of each framework.
@@ -69,6 +71,10 @@ pub(super) struct ClientArguments {
     #[arg(long = "for", value_name = "FRAMEWORK", value_parser = PossibleValuesParser::new(FRAMEWORKS.map(|(name, ..)| name)))]
     framework: String,
 
+    /// Print code that only rejects a message that failed, and does not report the cause.
+    #[arg(long)]
+    without_cause: bool,
+
     /// Read the pipeline from this file instead of the cluster; - is standard input.
     #[arg(short = 'f', long = "file", visible_alias = "filename", value_name = "FILE")]
     file: Option<String>,
@@ -110,8 +116,11 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
     };
     let _ = std::io::stderr().write_all(note.as_bytes());
     let framework = FRAMEWORKS.iter().find(|(name, ..)| *name == arguments.framework);
-    let code =
-        framework.map(|(_, syntax, template)| render_template(template, *syntax, &spec)).unwrap_or_default();
+    let handling =
+        if arguments.without_cause { FailureHandling::Reject } else { FailureHandling::ReportCause };
+    let code = framework
+        .map(|(_, syntax, template)| render_template(template, *syntax, &spec, handling))
+        .unwrap_or_default();
     let fields = serde_json::json!({"framework": arguments.framework, "queue": queue, "code": code});
     arguments.output.print(&fields, &code)
 }

@@ -278,6 +278,7 @@ fn the_code_for_a_client_follows_the_pipeline(
     assert_eq!(contract.contains(&argument), declares, "{contract}");
     assert!(contract.contains(advice) && contract.contains(r#""jobs.failed""#), "{contract}");
     assert!(!contract.contains("Exchange"), "{contract}");
+    assert!(code.contains(r#""jobs.dlx.failed""#) && contract.contains(r#""jobs.dlx.failed""#), "{code}");
 }
 
 #[test]

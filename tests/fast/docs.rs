@@ -165,18 +165,28 @@ fn the_page_of_client_frameworks_shows_what_the_command_prints() {
     assert!(frameworks.len() >= 21, "{}", frameworks.len());
     for cells in frameworks {
         let name = cells[0].trim_matches('`');
-        let mut client = command::redrive(&["client", "orders", "-f", "-", "--for", name]);
-        let printed = Ended::from(feed(&mut client, pipeline)).out;
+        let print = |flags: &[&str]| {
+            let mut client = command::redrive(&["client", "orders", "-f", "-", "--for", name]);
+            client.args(flags);
+            Ended::from(feed(&mut client, pipeline)).out
+        };
         let title = cells[1].split(['[', ']']).nth(1).unwrap();
         let (_, section) =
             page.split_once(&format!("\n## {title}\n")).unwrap_or_else(|| panic!("no {title}"));
-        let (_, code) = section.split_once("```").unwrap();
-        let code = code.split("```").next().unwrap().split_once('\n').unwrap().1;
-        assert_eq!(code, printed, "{name}");
+        let (printed, plain) = (print(&[]), print(&["--without-cause"]));
+        if name == "pika" {
+            assert_eq!(block(&page, "python"), printed);
+        }
+        // The section has one numbered item for each part.
+        let lines = section.split("\n## ").next().unwrap().lines();
+        let items = lines
+            .filter(|line| line.split_once(". ").is_some_and(|(number, _)| number.parse::<u8>().is_ok()));
+        assert_eq!(items.count(), printed.split("\n\n").count(), "{name}");
         let of_the_quickstart = quickstart(name);
-        let is_new = |line: &&str| !line.is_empty() && !of_the_quickstart.contains(line.trim());
-        let added = printed.lines().filter(is_new).count();
-        assert_eq!(cells[2], added.to_string(), "{name}");
+        let added = |code: &str| {
+            code.lines().filter(|line| !line.is_empty() && !of_the_quickstart.contains(line.trim())).count()
+        };
+        assert_eq!(cells[2], format!("{} ({})", added(&printed), added(&plain)), "{name}");
     }
 }
 

@@ -2,7 +2,10 @@
 //!
 //! A line that starts with a tag is printed only if the tag applies: `[Managed]`, `[Shared]` and `[External]` for
 //! that ownership, `[declare]` if the application may declare the work queue, and `[exchange]` if the pipeline has
-//! an exchange. Empty lines separate the parts that belong in different places of an application.
+//! an exchange. `[cause]` applies if the consumer reports the cause of a failure, and `[plain]` if it only rejects.
+//!
+//! Empty lines separate the parts that belong in different places of an application. The parts that only `[cause]`
+//! has come last, so that each other part has the same number in both outputs.
 
 use std::fmt::Write as _;
 
@@ -12,6 +15,14 @@ use crate::api::{Ownership, RetryPipelineSpec};
 use crate::topology::model::PRIORITIES;
 
 const QUEUE_TYPE: &str = "x-queue-type";
+
+/// What the printed code does with a message that failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum FailureHandling {
+    /// Publishes a copy with the cause, and rejects the message unless the copy has reached the DLQ.
+    ReportCause,
+    Reject,
+}
 
 /// How a template writes names and queue arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +52,15 @@ impl TemplateSyntax {
             Self::Symfony => quoted.replace('%', "%%"),
             Self::Quarkus => escape_property(&name.replace('$', r"\$")),
             Self::SpringCloudStream => escape_property(&name.replace("${", r"\${")),
+        }
+    }
+
+    /// The syntax of the source code in a template that also has settings.
+    fn to_source_code(self) -> Self {
+        match self {
+            Self::Quarkus | Self::SpringCloudStream => Self::Java,
+            Self::Symfony => Self::Php,
+            other => other,
         }
     }
 
@@ -98,12 +118,20 @@ fn queue_arguments(spec: &RetryPipelineSpec) -> Vec<(&'static str, Value)> {
     [(QUEUE_TYPE, queue.queue_type().as_str().into())].into_iter().chain(priorities).collect()
 }
 
-pub(super) fn render_template(template: &str, syntax: TemplateSyntax, spec: &RetryPipelineSpec) -> String {
+pub(super) fn render_template(
+    template: &str,
+    syntax: TemplateSyntax,
+    spec: &RetryPipelineSpec,
+    handling: FailureHandling,
+) -> String {
     let source = &spec.source;
     let queue_type = source.queue.queue_type();
     let exchange = source.exchange.as_ref();
+    let failure_exchange = format!("{}.dlx.failed", source.queue.name);
     let placeholders = [
         ("{queue}", syntax.escape(&source.queue.name)),
+        ("{queue in code}", syntax.to_source_code().escape(&source.queue.name)),
+        ("{failure exchange}", syntax.to_source_code().escape(&failure_exchange)),
         ("{dlq}", syntax.escape(&spec.dead_letter_name())),
         ("{arguments}", syntax.format_arguments(&queue_arguments(spec))),
         ("{type}", queue_type.as_str().to_owned()),
@@ -115,6 +143,8 @@ pub(super) fn render_template(template: &str, syntax: TemplateSyntax, spec: &Ret
     let applies = |tag: &str| match tag {
         "declare" => source.ownership() != Ownership::Managed,
         "exchange" => exchange.is_some(),
+        "cause" => handling == FailureHandling::ReportCause,
+        "plain" => handling == FailureHandling::Reject,
         ownership => ownership == format!("{:?}", source.ownership()),
     };
     let mut code = String::new();
@@ -142,6 +172,12 @@ mod tests {
 
     use super::*;
 
+    fn render(template: &str, syntax: TemplateSyntax, handling: FailureHandling) -> String {
+        let source = json!({"queue": {"name": r#""\$a#{b}${c}%é{dlq}"#}});
+        let spec = serde_json::from_value(json!({"broker": {"secretRef": {"name": "s"}}, "source": source}));
+        render_template(template, syntax, &spec.unwrap(), handling)
+    }
+
     #[rstest]
     #[case(TemplateSyntax::Json, r#"\"\\$a#{b}${c}%é{dlq}"#)]
     #[case(TemplateSyntax::Php, r#"\"\\\$a#{b}\${c}%é{dlq}"#)]
@@ -150,9 +186,27 @@ mod tests {
     #[case(TemplateSyntax::Quarkus, r#""\\\\$a#{b}\\${c}%\u00e9{dlq}"#)]
     #[case(TemplateSyntax::SpringCloudStream, r#""\\$a#{b}\\${c}%\u00e9{dlq}"#)]
     fn a_queue_name_stays_a_string(#[case] syntax: TemplateSyntax, #[case] expected: &str) {
-        let source = json!({"queue": {"name": r#""\$a#{b}${c}%é{dlq}"#}});
-        let spec = serde_json::from_value(json!({"broker": {"secretRef": {"name": "s"}}, "source": source}));
-        assert_eq!(render_template("{queue}", syntax, &spec.unwrap()), format!("{expected}\n"));
+        assert_eq!(render("{queue}", syntax, FailureHandling::Reject), format!("{expected}\n"));
+    }
+
+    #[rstest]
+    #[case(TemplateSyntax::Ruby, r#"\"\\$a\#{b}${c}%é{dlq}"#)]
+    #[case(TemplateSyntax::Symfony, r#"\"\\\$a#{b}\${c}%é{dlq}"#)]
+    #[case(TemplateSyntax::Quarkus, r#"\"\\$a#{b}${c}%é{dlq}"#)]
+    #[case(TemplateSyntax::SpringCloudStream, r#"\"\\$a#{b}${c}%é{dlq}"#)]
+    fn a_name_in_source_code_is_not_escaped_as_a_setting(
+        #[case] syntax: TemplateSyntax,
+        #[case] expected: &str,
+    ) {
+        let code = render("{queue in code} {failure exchange}", syntax, FailureHandling::ReportCause);
+        assert_eq!(code, format!("{expected} {expected}.dlx.failed\n"));
+    }
+
+    #[rstest]
+    #[case(FailureHandling::ReportCause, "a\n\nc\n")]
+    #[case(FailureHandling::Reject, "a\nb\n")]
+    fn tags_select_the_handling_of_failures(#[case] handling: FailureHandling, #[case] expected: &str) {
+        assert_eq!(render("a\n[plain] b\n[cause]\n[cause] c", TemplateSyntax::Json, handling), expected);
     }
 
     #[rstest]

@@ -4,7 +4,7 @@
 //! The vhosts keep RabbitMQ's default queue type, classic.
 
 mod app;
-mod recipes;
+mod causes;
 mod source;
 mod table;
 
@@ -18,6 +18,7 @@ use crate::support::eventually;
 use crate::support::eventually_within;
 use crate::support::world::{World, condition, describe, merge, message};
 use app::{App, Release};
+use causes::{assert_causes, check_foreign_properties, check_missing_exchange};
 use source::Source;
 
 const QUEUE: &str = "orders.queue";
@@ -99,6 +100,18 @@ async fn until_dead_lettered(world: &World, app: &App, attempts: usize) {
     assert_eq!(app.deliveries(), deliveries(attempts), "none comes again");
 }
 
+/// Leaves the dead letters in the DLQ.
+async fn assert_dead_letters_have_a_type(world: &World) {
+    let request = json!({"count": 5, "ackmode": "ack_requeue_true", "encoding": "auto"});
+    let dead_letters = world.broker.post(&["queues", &world.vhost, DLQ, "get"], request).await;
+    let dead_letters = dead_letters.as_array().unwrap();
+    assert_eq!(dead_letters.len(), 5);
+    for dead_letter in dead_letters {
+        let error_type = dead_letter["properties"]["headers"]["x-error-type"].as_str();
+        assert!(error_type.is_some_and(|name| name.ends_with("InvalidOrder")), "{dead_letter}");
+    }
+}
+
 /// The first start of some applications downloads and builds them.
 const FIRST_START: Duration = Duration::from_secs(900);
 
@@ -159,6 +172,9 @@ macro_rules! for_each_framework {
 for_each_framework!(with_our_lines_nothing_is_lost, check_shared_queue);
 for_each_framework!(a_managed_queue_is_consumed_without_a_declaration, check_managed_queue);
 for_each_framework!(a_classic_queue_with_special_characters_is_declared, check_classic_queue);
+for_each_framework!(a_copy_that_finds_no_exchange_loses_nothing, check_missing_exchange);
+for_each_framework!(a_message_of_another_user_is_copied, check_foreign_properties);
+for_each_framework!(code_without_the_cause_keeps_the_retries, check_rejecting_code);
 
 /// The application comes first and declares its queue; with our lines all goes well, also a replay
 /// once it is repaired.
@@ -177,6 +193,7 @@ async fn check_shared_queue(name: &'static str) {
         assert!(pauses[0] > Duration::from_millis(500) && pauses[1] > Duration::from_millis(1_500));
     }
     broken.stop();
+    assert_dead_letters_have_a_type(&world).await;
 
     let repaired = App::start(&world, &source, Release::Repaired);
     world.replay("r", json!({})).await;
@@ -212,7 +229,7 @@ async fn check_shared_queue(name: &'static str) {
     repaired.stop();
     let pipeline = world.get("orders").await;
     assert_ne!(condition(&pipeline, "ConsumersHealthy")["status"], "False", "{}", describe(&pipeline));
-    table::assert_says(name, table::Column::With, "retried, then dead-lettered; replayed");
+    table::assert_says(name, table::Column::With, "retried, dead-lettered with the cause, replayed");
     world.leave().await;
 }
 
@@ -227,6 +244,18 @@ async fn check_managed_queue(name: &'static str) {
     });
     world.create_ready("orders", json!({"source": source})).await;
     let app = App::start(&world, &Source::with_printed_code(name, &source), Release::Broken);
+    publish(&world, &app, name).await;
+    until_dead_lettered(&world, &app, 3).await;
+    app.stop();
+    assert_causes(&world, name).await;
+    world.leave().await;
+}
+
+async fn check_rejecting_code(name: &'static str) {
+    let mut world = world(&format!("{name}-plain")).await;
+    world.start();
+    pipeline(&world).await;
+    let app = App::start(&world, &Source::with_rejecting_code(name, &shared_queue()), Release::Broken);
     publish(&world, &app, name).await;
     until_dead_lettered(&world, &app, 3).await;
     app.stop();

@@ -2,5 +2,34 @@
 [Managed] await channel.checkQueue("{queue}");
 
 handle(message.content.toString())
-  .then(() => channel.ack(message))
-  .catch(() => channel.reject(message, false));
+[plain]   .then(() => channel.ack(message))
+[plain]   .catch(() => channel.reject(message, false));
+[cause]   .then(() => true, (error) => reportFailure(connection, message, error))
+[cause]   .then((done) => (done ? channel.ack(message) : channel.reject(message, false)));
+[cause]
+[cause] // Resolves to whether the dead-letter queue has accepted a copy with the cause.
+[cause] async function reportFailure(connection, message, error) {
+[cause]   let publisher;
+[cause]   try {
+[cause]     const headers = {
+[cause]       ...message.properties.headers,
+[cause]       'x-error-type': error.constructor.name,
+[cause]       'x-error-message': String(error.message ?? error).slice(0, 1000),
+[cause]       'x-error-stack': String(error.stack ?? '').slice(0, 4000),
+[cause]       'x-error-time': Math.floor(Date.now() / 1000),
+[cause]     };
+[cause]     const changes = { headers, expiration: undefined, userId: undefined, persistent: true, mandatory: true };
+[cause]     const options = { ...message.properties, ...changes };
+[cause]     let returned = false; // The copy is returned unless this was the last attempt.
+[cause]     publisher = await connection.createConfirmChannel();
+[cause]     publisher.on('return', () => { returned = true; }).on('error', console.error);
+[cause]     publisher.publish("{failure exchange}", message.fields.routingKey, message.content, options);
+[cause]     await publisher.waitForConfirms();
+[cause]     return !returned;
+[cause]   } catch (failure) {
+[cause]     console.error('cannot report the failure', failure);
+[cause]     return false;
+[cause]   } finally {
+[cause]     await publisher?.close().catch(() => {});
+[cause]   }
+[cause] }

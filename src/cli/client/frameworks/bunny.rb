@@ -1,6 +1,32 @@
 [declare] q = ch.queue("{queue}", durable: true, arguments: { {arguments} })
 [Managed] q = ch.queue("{queue}", passive: true)
 
-rescue StandardError
-  ch.reject(delivery_info.delivery_tag)
+[plain] rescue StandardError
+[plain]   ch.reject(delivery_info.delivery_tag)
+[cause] rescue StandardError => error
+[cause]   reported = report_failure(conn, delivery_info, metadata, payload, error)
+[cause]   reported ? ch.ack(delivery_info.delivery_tag) : ch.reject(delivery_info.delivery_tag)
   raise
+[cause]
+[cause] # Returns whether the dead-letter queue has accepted a copy with the cause.
+[cause] def report_failure(conn, delivery_info, metadata, payload, error)
+[cause]   headers = (metadata.headers || {}).merge(
+[cause]     'x-error-type' => error.class.name,
+[cause]     'x-error-message' => error.message[0, 1000].b,
+[cause]     'x-error-stack' => error.backtrace.join("\n")[0, 4000].b,
+[cause]     'x-error-time' => Time.now.to_i
+[cause]   )
+[cause]   properties = metadata.to_hash.merge(headers: headers, expiration: nil, user_id: nil, timestamp: metadata.timestamp&.to_i)
+[cause]   returned = false # The copy is returned unless this was the last attempt.
+[cause]   publisher = conn.create_channel
+[cause]   publisher.confirm_select
+[cause]   # Bunny finds the exchange of a returned message by its binary name.
+[cause]   exchange = publisher.headers("{failure exchange}".b, passive: true).on_return { returned = true }
+[cause]   exchange.publish(payload, **properties, routing_key: delivery_info.routing_key, persistent: true, mandatory: true)
+[cause]   publisher.wait_for_confirms && publisher.open? && !returned
+[cause] rescue StandardError => failure
+[cause]   warn "cannot report the failure: #{failure.inspect}"
+[cause]   false
+[cause] ensure
+[cause]   publisher.close if publisher&.open?
+[cause] end

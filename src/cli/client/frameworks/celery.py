@@ -5,3 +5,40 @@ app.conf.task_default_queue = "{queue}"
 
 app.conf.task_acks_late = True
 app.conf.task_acks_on_failure_or_timeout = False
+[cause]
+[cause] import logging, time
+[cause] import amqp
+[cause] from celery.worker.request import Request
+[cause] def report_failure(connection, message, error, stack):
+[cause]     """Returns whether the dead-letter queue has accepted a copy with the cause."""
+[cause]     try:
+[cause]         headers = {
+[cause]             **message.headers,
+[cause]             "x-error-type": type(error).__name__,
+[cause]             "x-error-message": str(error)[:1000],
+[cause]             "x-error-stack": stack[-4000:],
+[cause]             "x-error-time": int(time.time()),
+[cause]         }
+[cause]         headers.pop("compression", None)  # kombu has decompressed the body.
+[cause]         changes = {"application_headers": headers, "delivery_mode": 2, "expiration": None, "user_id": None}
+[cause]         copy = amqp.Message(message.body, **(message.properties | changes))
+[cause]         with connection.clone() as publisher:
+[cause]             publisher.channel().basic_publish_confirm(
+[cause]                 copy, "{failure exchange}", message.delivery_info["routing_key"], mandatory=True, timeout=10)
+[cause]         return True
+[cause]     except Exception as failure:
+[cause]         if getattr(failure, "reply_code", None) != 312:  # NO_ROUTE: this was not the last attempt.
+[cause]             logging.exception("cannot report the failure")
+[cause]         return False
+[cause] class ReportingRequest(Request):
+[cause]     failure = None
+[cause]     def on_failure(self, exc_info, *args, **kwargs):
+[cause]         self.failure = (getattr(exc_info.exception, "exc", exc_info.exception), exc_info.traceback)
+[cause]         super().on_failure(exc_info, *args, **kwargs)
+[cause]     def reject(self, requeue=False):
+[cause]         if self.failure and not requeue and not self.acknowledged:
+[cause]             if report_failure(self.app.connection_for_read(), self.message, *self.failure):
+[cause]                 return self.acknowledge()
+[cause]         super().reject(requeue)
+[cause]
+[cause] @app.task(Request=ReportingRequest)

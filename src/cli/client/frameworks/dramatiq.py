@@ -6,3 +6,45 @@ broker._declare_queue = lambda name: (
     if name == "{queue}" else declare_queue(name))
 
 @dramatiq.actor(queue_name="{queue}", max_retries=0)
+[cause]
+[cause] import logging, time, traceback
+[cause] import pika
+[cause] def report_failure(parameters, method, properties, body, error):
+[cause]     """Returns whether the dead-letter queue has accepted a copy with the cause."""
+[cause]     try:
+[cause]         properties.headers = {
+[cause]             **(properties.headers or {}),
+[cause]             "x-error-type": type(error).__name__,
+[cause]             "x-error-message": str(error)[:1000],
+[cause]             "x-error-stack": "".join(traceback.format_exception(error))[-4000:],
+[cause]             "x-error-time": int(time.time()),
+[cause]         }
+[cause]         properties.expiration = properties.user_id = None
+[cause]         properties.delivery_mode = 2
+[cause]         with pika.BlockingConnection(parameters) as connection, connection.channel() as publisher:
+[cause]             publisher.confirm_delivery()
+[cause]             publisher.basic_publish("{failure exchange}", method.routing_key, body, properties, mandatory=True)
+[cause]         return True
+[cause]     except pika.exceptions.UnroutableError:
+[cause]         pass  # This was not the last attempt.
+[cause]     except Exception:
+[cause]         logging.exception("cannot report the failure")
+[cause]     return False
+[cause] class ReportingConsumer(broker.consumer_class):
+[cause]     def __init__(self, *args, **kwargs):
+[cause]         super().__init__(*args, **kwargs)
+[cause]         self.iterator = map(self.keep_delivery, self.iterator)
+[cause]     def keep_delivery(self, delivery):
+[cause]         self.delivery = delivery
+[cause]         return delivery
+[cause]     def __next__(self):
+[cause]         message = super().__next__()
+[cause]         if message is not None:
+[cause]             message.delivery = self.delivery
+[cause]         return message
+[cause]     def nack(self, message):
+[cause]         if self.queue_name == "{queue}" and message._exception is not None:
+[cause]             if report_failure(self.broker.parameters, *message.delivery, message._exception):
+[cause]                 return self.ack(message)
+[cause]         super().nack(message)
+[cause] type(broker).consumer_class = ReportingConsumer

@@ -2,3 +2,33 @@ from faststream.rabbit import QueueType, RabbitBroker, RabbitQueue
 
 [declare] @broker.subscriber(RabbitQueue("{queue}", QueueType.{TYPE}, durable=True, arguments={{arguments}}))
 [Managed] @broker.subscriber(RabbitQueue("{queue}", QueueType.{TYPE}, declare=False))
+[cause]
+[cause] try:
+[cause]     process(name)
+[cause] except Exception as error:
+[cause]     if not await report_failure(await broker.connect(), message.raw_message, error):
+[cause]         raise
+[cause]
+[cause] import logging, time, traceback
+[cause] import aio_pika
+[cause] async def report_failure(connection, message, error):
+[cause]     """Returns whether the dead-letter queue has accepted a copy with the cause."""
+[cause]     try:
+[cause]         message.headers = {
+[cause]             **message.headers,
+[cause]             "x-error-type": type(error).__name__,
+[cause]             "x-error-message": str(error)[:1000],
+[cause]             "x-error-stack": "".join(traceback.format_exception(error))[-4000:],
+[cause]             "x-error-time": int(time.time()),
+[cause]         }
+[cause]         message.expiration = message.user_id = None
+[cause]         message.delivery_mode = aio_pika.DeliveryMode.PERSISTENT
+[cause]         async with connection.channel(on_return_raises=True) as publisher:
+[cause]             exchange = await publisher.get_exchange("{failure exchange}", ensure=False)
+[cause]             await exchange.publish(message, message.routing_key, mandatory=True, timeout=10)
+[cause]         return True
+[cause]     except aio_pika.exceptions.PublishError:
+[cause]         pass  # This was not the last attempt.
+[cause]     except Exception:
+[cause]         logging.exception("cannot report the failure")
+[cause]     return False

@@ -1,5 +1,49 @@
 [declare] q, err := ch.QueueDeclare("{queue}", true, false, false, false, amqp.Table{{arguments}})
 [Managed] q, err := ch.QueueDeclarePassive("{queue}", true, false, false, false, nil)
 
-d.Reject(false)
-continue
+[plain] d.Reject(false)
+[plain] continue
+[cause] if !reportFailure(conn, d, err) {
+[cause] 	d.Reject(false)
+[cause] 	continue
+[cause] }
+[cause]
+[cause] import (
+[cause] 	"errors"
+[cause] 	"fmt"
+[cause] 	amqp "github.com/rabbitmq/amqp091-go"
+[cause] 	"log"
+[cause] 	"maps"
+[cause] 	"time"
+[cause] )
+[cause] // reportFailure returns whether the dead-letter queue has accepted a copy with the cause.
+[cause] func reportFailure(conn *amqp.Connection, d amqp.Delivery, failure error) bool {
+[cause] 	innermost := failure
+[cause] 	for errors.Unwrap(innermost) != nil {
+[cause] 		innermost = errors.Unwrap(innermost)
+[cause] 	}
+[cause] 	headers := amqp.Table{}
+[cause] 	maps.Copy(headers, d.Headers)
+[cause] 	headers["x-error-type"] = fmt.Sprintf("%T", innermost)
+[cause] 	headers["x-error-message"] = fmt.Sprintf("%.1000s", failure.Error())
+[cause] 	headers["x-error-time"] = time.Now().Unix()
+[cause] 	publisher, err := conn.Channel()
+[cause] 	if err != nil {
+[cause] 		return false
+[cause] 	}
+[cause] 	defer publisher.Close()
+[cause] 	if publisher.Confirm(false) != nil {
+[cause] 		return false
+[cause] 	}
+[cause] 	// The copy is mandatory, so it is returned unless this was the last attempt.
+[cause] 	returns := publisher.NotifyReturn(make(chan amqp.Return, 1))
+[cause] 	confirmation, err := publisher.PublishWithDeferredConfirm("{failure exchange}", d.RoutingKey, true, false, amqp.Publishing{
+[cause] 		Headers: headers, Body: d.Body, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding,
+[cause] 		DeliveryMode: amqp.Persistent, Priority: d.Priority, MessageId: d.MessageId, CorrelationId: d.CorrelationId,
+[cause] 		ReplyTo: d.ReplyTo, Type: d.Type, AppId: d.AppId, Timestamp: d.Timestamp})
+[cause] 	if err != nil || !confirmation.Wait() {
+[cause] 		log.Print("cannot report the failure: the broker did not confirm the copy")
+[cause] 		return false
+[cause] 	}
+[cause] 	return len(returns) == 0
+[cause] }

@@ -5,5 +5,33 @@ try {
     doWork(message);
     channel.basicAck(delivery.getEnvelope().getDeliveryTag(), false);
 } catch (Exception e) {
-    channel.basicReject(delivery.getEnvelope().getDeliveryTag(), false);
+[plain]     channel.basicReject(delivery.getEnvelope().getDeliveryTag(), false);
+[cause]     if (reportFailure(connection, delivery, e)) {
+[cause]         channel.basicAck(delivery.getEnvelope().getDeliveryTag(), false);
+[cause]     } else {
+[cause]         channel.basicReject(delivery.getEnvelope().getDeliveryTag(), false);
+[cause]     }
 }
+[cause]
+[cause] /** Returns whether the dead-letter queue has accepted a copy with the cause. */
+[cause] static boolean reportFailure(Connection connection, Delivery delivery, Throwable error) {
+[cause]     var stack = new StringWriter();
+[cause]     error.printStackTrace(new PrintWriter(stack));
+[cause]     var headers = new HashMap<>(Objects.requireNonNullElse(delivery.getProperties().getHeaders(), Map.of()));
+[cause]     headers.put("x-error-type", error.getClass().getName());
+[cause]     headers.put("x-error-message", "%.1000s".formatted(Objects.toString(error.getMessage(), "")));
+[cause]     headers.put("x-error-stack", "%.4000s".formatted(stack));
+[cause]     headers.put("x-error-time", System.currentTimeMillis());
+[cause]     var properties = delivery.getProperties().builder().headers(headers).deliveryMode(2).expiration(null).userId(null);
+[cause]     try (var publisher = connection.createChannel()) {
+[cause]         var returned = new AtomicBoolean(); // The copy is mandatory, so it is returned unless this was the last attempt.
+[cause]         publisher.addReturnListener(copy -> returned.set(true));
+[cause]         publisher.confirmSelect();
+[cause]         var routingKey = delivery.getEnvelope().getRoutingKey();
+[cause]         publisher.basicPublish("{failure exchange}", routingKey, true, properties.build(), delivery.getBody());
+[cause]         return publisher.waitForConfirms(10_000) && !returned.get();
+[cause]     } catch (Exception failure) {
+[cause]         System.getLogger("redrive").log(System.Logger.Level.WARNING, "cannot report the failure", failure);
+[cause]         return false;
+[cause]     }
+[cause] }

@@ -4,6 +4,42 @@
 [Managed] let options = QueueDeclareOptions { passive: true, ..Default::default() };
 [Managed] channel.queue_declare("{queue}".into(), options, FieldTable::default()).await?;
 
-if handle(&delivery.data).is_err() {
+[plain] if handle(&delivery.data).is_err() {
+[cause] if let Err(error) = handle(&delivery.data)
+[cause]     && !report_failure(&conn, &delivery, &error).await.unwrap_or(false)
+[cause] {
     delivery.reject(BasicRejectOptions::default()).await?;
 }
+[cause]
+[cause] /// Returns whether the dead-letter queue has accepted a copy with the cause.
+[cause] async fn report_failure<E: std::fmt::Display>(
+[cause]     conn: &lapin::Connection,
+[cause]     delivery: &lapin::message::Delivery,
+[cause]     error: &E,
+[cause] ) -> lapin::Result<bool> {
+[cause]     use lapin::types::AMQPValue::{LongLongInt, LongString};
+[cause]     let old = &delivery.properties;
+[cause]     let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+[cause]     let mut headers = old.headers().clone().unwrap_or_default();
+[cause]     headers.insert("x-error-type".into(), LongString(std::any::type_name::<E>().into()));
+[cause]     headers.insert("x-error-message".into(), LongString(format!("{:.1000}", error.to_string()).into()));
+[cause]     headers.insert("x-error-time".into(), LongLongInt(now.as_secs() as i64));
+[cause]     // lapin can't remove user_id and expiration, so the other properties are copied.
+[cause]     let mut new = lapin::BasicProperties::default().with_headers(headers).with_delivery_mode(2);
+[cause]     if let Some(value) = old.content_type() { new = new.with_content_type(value.clone()); }
+[cause]     if let Some(value) = old.content_encoding() { new = new.with_content_encoding(value.clone()); }
+[cause]     if let Some(value) = old.message_id() { new = new.with_message_id(value.clone()); }
+[cause]     if let Some(value) = old.correlation_id() { new = new.with_correlation_id(value.clone()); }
+[cause]     if let Some(value) = old.reply_to() { new = new.with_reply_to(value.clone()); }
+[cause]     if let Some(value) = old.kind() { new = new.with_type(value.clone()); }
+[cause]     if let Some(value) = old.app_id() { new = new.with_app_id(value.clone()); }
+[cause]     if let Some(value) = old.priority() { new = new.with_priority(*value); }
+[cause]     if let Some(value) = old.timestamp() { new = new.with_timestamp(*value); }
+[cause]     let publisher = conn.create_channel().await?;
+[cause]     publisher.confirm_select(ConfirmSelectOptions::default()).await?;
+[cause]     let options = BasicPublishOptions { mandatory: true, ..Default::default() };
+[cause]     let routing_key = delivery.routing_key.clone();
+[cause]     let published = publisher.basic_publish("{failure exchange}".into(), routing_key, options, &delivery.data, new);
+[cause]     // The copy is returned unless this was the last attempt.
+[cause]     Ok(matches!(published.await?.await?, lapin::Confirmation::Ack(None)))
+[cause] }

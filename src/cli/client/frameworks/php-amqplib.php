@@ -5,4 +5,36 @@
 try {
     handle($msg->getBody());
     $msg->ack();
-} catch (Throwable) { $msg->reject(false); }
+[plain] } catch (Throwable) { $msg->reject(false); }
+[cause] } catch (Throwable $error) {
+[cause]     reportFailure($msg, $error) ? $msg->ack() : $msg->reject(false);
+[cause] }
+[cause]
+[cause] // Returns whether the dead-letter queue has accepted a copy with the cause.
+[cause] function reportFailure(\PhpAmqpLib\Message\AMQPMessage $msg, \Throwable $error): bool
+[cause] {
+[cause]     try {
+[cause]         $headers = $msg->get_properties()['application_headers'] ?? new \PhpAmqpLib\Wire\AMQPTable();
+[cause]         $headers->set('x-error-type', $error::class);
+[cause]         $headers->set('x-error-message', mb_substr($error->getMessage(), 0, 1000));
+[cause]         $headers->set('x-error-stack', mb_substr("{$error->getFile()}({$error->getLine()})\n{$error->getTraceAsString()}", 0, 4000));
+[cause]         $headers->set('x-error-time', time());
+[cause]         $properties = ['application_headers' => $headers, 'delivery_mode' => 2] + $msg->get_properties();
+[cause]         unset($properties['expiration'], $properties['user_id']);
+[cause]         $copy = new \PhpAmqpLib\Message\AMQPMessage($msg->getBody(), $properties);
+[cause]         $accepted = true;
+[cause]         $refuse = function () use (&$accepted) { $accepted = false; };
+[cause]         $publisher = $msg->getChannel()->getConnection()->channel();
+[cause]         $publisher->confirm_select();
+[cause]         $publisher->set_nack_handler($refuse);
+[cause]         $publisher->set_return_listener($refuse); // The copy is returned unless this was the last attempt.
+[cause]         $publisher->basic_publish($copy, "{failure exchange}", $msg->getRoutingKey(), mandatory: true);
+[cause]         $publisher->wait_for_pending_acks_returns(10);
+[cause]         return $accepted;
+[cause]     } catch (\Throwable $failure) {
+[cause]         error_log("cannot report the failure: {$failure->getMessage()}");
+[cause]         return false;
+[cause]     } finally {
+[cause]         ($publisher ?? null)?->close();
+[cause]     }
+[cause] }

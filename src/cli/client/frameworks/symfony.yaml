@@ -2,3 +2,59 @@
 [Managed] options: {queues: {"{queue}": ~}, auto_setup: false}
 
 retry_strategy: {max_retries: 0}
+[cause]
+[cause] App\ReportFailure: {decorates: messenger.bus.default, arguments: ["@.inner"]}
+[cause]
+[cause] use Symfony\Component\Messenger\Bridge\Amqp\Transport\{AmqpReceivedStamp, Connection};
+[cause] use Symfony\Component\Messenger\Envelope;
+[cause] use Symfony\Component\Messenger\Exception\HandlerFailedException;
+[cause] use Symfony\Component\Messenger\MessageBusInterface;
+[cause] class ReportFailure implements MessageBusInterface
+[cause] {
+[cause]     public function __construct(private MessageBusInterface $bus) {}
+[cause]     public function dispatch(object $message, array $stamps = []): Envelope
+[cause]     {
+[cause]         try {
+[cause]             return $this->bus->dispatch($message, $stamps);
+[cause]         } catch (HandlerFailedException $error) {
+[cause]             $envelope = $error->getEnvelope();
+[cause]             $stamp = $envelope->last(AmqpReceivedStamp::class);
+[cause]             $isFromWorkQueue = $stamp?->getQueueName() === "{queue in code}";
+[cause]             return $isFromWorkQueue && $this->report($stamp->getAmqpEnvelope(), $error->getPrevious()) ? $envelope : throw $error;
+[cause]         }
+[cause]     }
+[cause]     // Returns whether the dead-letter queue has accepted a copy with the cause.
+[cause]     private function report(\AMQPEnvelope $message, \Throwable $error): bool
+[cause]     {
+[cause]         $headers = [
+[cause]             'x-error-type' => $error::class,
+[cause]             'x-error-message' => mb_substr($error->getMessage(), 0, 1000),
+[cause]             'x-error-stack' => mb_substr("{$error->getFile()}({$error->getLine()})\n{$error->getTraceAsString()}", 0, 4000),
+[cause]             'x-error-time' => time(),
+[cause]         ] + $message->getHeaders();
+[cause]         $properties = array_filter([
+[cause]             'headers' => $headers, 'delivery_mode' => 2, 'priority' => $message->getPriority(),
+[cause]             'content_type' => $message->getContentType(), 'content_encoding' => $message->getContentEncoding(),
+[cause]             'message_id' => $message->getMessageId(), 'correlation_id' => $message->getCorrelationId(),
+[cause]             'reply_to' => $message->getReplyTo(), 'type' => $message->getType(),
+[cause]             'app_id' => $message->getAppId(), 'timestamp' => $message->getTimestamp(),
+[cause]         ], fn ($value) => !in_array($value, [null, '', 0], true));
+[cause]         $confirmed = $returned = false;
+[cause]         try {
+[cause]             $publisher = Connection::fromDsn($_SERVER['MESSENGER_TRANSPORT_DSN'])->channel();
+[cause]             $publisher->confirmSelect();
+[cause]             // A callback that returns false ends the wait. The copy is returned unless this was the last attempt.
+[cause]             $publisher->setConfirmCallback(function () use (&$confirmed) { $confirmed = true; return false; }, fn () => false);
+[cause]             $publisher->setReturnCallback(function () use (&$returned) { $returned = true; return false; });
+[cause]             $exchange = new \AMQPExchange($publisher);
+[cause]             $exchange->setName("{failure exchange}");
+[cause]             $exchange->publish((string) $message->getBody(), $message->getRoutingKey(), \AMQP_MANDATORY, $properties);
+[cause]             $publisher->waitForConfirm(10);
+[cause]         } catch (\Throwable $failure) {
+[cause]             error_log("cannot report the failure: {$failure->getMessage()}");
+[cause]         } finally {
+[cause]             ($publisher ?? null)?->getConnection()->disconnect();
+[cause]         }
+[cause]         return $confirmed && !$returned;
+[cause]     }
+[cause] }

@@ -5,8 +5,15 @@ type marshaler struct{ amqp.DefaultMarshaler }
 [Managed] type noTopology struct{ *amqp.DefaultTopologyBuilder }
 
 func (m marshaler) Unmarshal(d amqp091.Delivery) (*message.Message, error) {
+[cause] 	original := d
+[cause] 	d.Headers = maps.Clone(d.Headers)
 	maps.DeleteFunc(d.Headers, func(_ string, value any) bool { _, isText := value.(string); return !isText })
-	return m.DefaultMarshaler.Unmarshal(d)
+[plain] 	return m.DefaultMarshaler.Unmarshal(d)
+[cause] 	msg, err := m.DefaultMarshaler.Unmarshal(d)
+[cause] 	if err == nil {
+[cause] 		deliveries.Store(msg, original)
+[cause] 	}
+[cause] 	return msg, err
 }
 [Managed] func (noTopology) BuildTopology(*amqp091.Channel, amqp.BuildTopologyParams, amqp.Config, watermill.LoggerAdapter) error {
 [Managed] 	return nil
@@ -18,3 +25,62 @@ amqpConfig.Queue.GenerateName = amqp.GenerateQueueNameConstant("{queue}")
 
 amqpConfig.Marshaler = marshaler{}
 amqpConfig.Consume.NoRequeueOnNack = true
+[cause]
+[cause] handler.AddMiddleware(reportFailures(subscriber))
+[cause]
+[cause] import (
+[cause] 	"errors"
+[cause] 	"fmt"
+[cause] 	"github.com/ThreeDotsLabs/watermill-amqp/v3/pkg/amqp"
+[cause] 	"github.com/ThreeDotsLabs/watermill/message"
+[cause] 	"github.com/rabbitmq/amqp091-go"
+[cause] 	"log"
+[cause] 	"maps"
+[cause] 	"sync"
+[cause] 	"time"
+[cause] )
+[cause] // deliveries has the AMQP delivery of each message, from Unmarshal until its handler starts.
+[cause] var deliveries sync.Map
+[cause] func reportFailures(subscriber *amqp.Subscriber) message.HandlerMiddleware {
+[cause] 	return func(next message.HandlerFunc) message.HandlerFunc {
+[cause] 		return func(msg *message.Message) ([]*message.Message, error) {
+[cause] 			d, found := deliveries.LoadAndDelete(msg)
+[cause] 			produced, err := next(msg)
+[cause] 			if err != nil && found && reportFailure(subscriber.Connection(), d.(amqp091.Delivery), err) {
+[cause] 				return nil, nil
+[cause] 			}
+[cause] 			return produced, err
+[cause] 		}
+[cause] 	}
+[cause] }
+[cause] // reportFailure returns whether the dead-letter queue has accepted a copy with the cause.
+[cause] func reportFailure(conn *amqp091.Connection, d amqp091.Delivery, failure error) bool {
+[cause] 	innermost := failure
+[cause] 	for errors.Unwrap(innermost) != nil {
+[cause] 		innermost = errors.Unwrap(innermost)
+[cause] 	}
+[cause] 	headers := amqp091.Table{}
+[cause] 	maps.Copy(headers, d.Headers)
+[cause] 	headers["x-error-type"] = fmt.Sprintf("%T", innermost)
+[cause] 	headers["x-error-message"] = fmt.Sprintf("%.1000s", failure.Error())
+[cause] 	headers["x-error-time"] = time.Now().Unix()
+[cause] 	publisher, err := conn.Channel()
+[cause] 	if err != nil {
+[cause] 		return false
+[cause] 	}
+[cause] 	defer publisher.Close()
+[cause] 	if publisher.Confirm(false) != nil {
+[cause] 		return false
+[cause] 	}
+[cause] 	// The copy is mandatory, so it is returned unless this was the last attempt.
+[cause] 	returns := publisher.NotifyReturn(make(chan amqp091.Return, 1))
+[cause] 	confirmation, err := publisher.PublishWithDeferredConfirm("{failure exchange}", d.RoutingKey, true, false, amqp091.Publishing{
+[cause] 		Headers: headers, Body: d.Body, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding,
+[cause] 		DeliveryMode: amqp091.Persistent, Priority: d.Priority, MessageId: d.MessageId, CorrelationId: d.CorrelationId,
+[cause] 		ReplyTo: d.ReplyTo, Type: d.Type, AppId: d.AppId, Timestamp: d.Timestamp})
+[cause] 	if err != nil || !confirmation.Wait() {
+[cause] 		log.Print("cannot report the failure: the broker did not confirm the copy")
+[cause] 		return false
+[cause] 	}
+[cause] 	return len(returns) == 0
+[cause] }

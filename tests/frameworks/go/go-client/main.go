@@ -2,7 +2,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -11,12 +10,14 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-var ErrInvalidOrder = errors.New("invalid order")
+type InvalidOrder struct{}
+
+func (InvalidOrder) Error() string { return "invalid order" }
 
 func handle(body []byte) error {
 	fmt.Printf("GOT %s\n", body)
 	if strings.HasPrefix(string(body), "bad") && os.Getenv("REPAIRED") == "" {
-		return fmt.Errorf("can't handle %s: %w", body, ErrInvalidOrder)
+		return fmt.Errorf("can't handle %s: %w", body, InvalidOrder{})
 	}
 	return nil
 }

@@ -16,10 +16,14 @@ import (
 // <quickstart> 1 2 3
 // </quickstart>
 
+type InvalidOrder struct{}
+
+func (InvalidOrder) Error() string { return "invalid order" }
+
 func handle(msg *message.Message) error {
 	fmt.Printf("GOT %s\n", msg.Payload)
 	if strings.HasPrefix(string(msg.Payload), "bad") && os.Getenv("REPAIRED") == "" {
-		return fmt.Errorf("can't handle %s", msg.Payload)
+		return fmt.Errorf("can't handle %s: %w", msg.Payload, InvalidOrder{})
 	}
 	return nil
 }
@@ -41,7 +45,10 @@ func main() {
 		panic(err)
 	}
 	router.AddPlugin(plugin.SignalsHandler)
-	router.AddConsumerHandler("orders", "orders.queue", subscriber, handle)
+	handler := router.AddConsumerHandler("orders", "orders.queue", subscriber, handle)
+	// <quickstart> 6
+	_ = handler
+	// </quickstart>
 	if err := router.Run(context.Background()); err != nil {
 		panic(err)
 	}

@@ -1,3 +1,5 @@
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.util.*;
 import java.util.concurrent.atomic.AtomicBoolean;
 
@@ -5,11 +7,19 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DeliverCallback;
+import com.rabbitmq.client.Delivery;
 
 /** A worker as in RabbitMQ's tutorial on work queues. */
 public class Worker {
 
-    static class InvalidOrder extends RuntimeException { }
+    static class InvalidOrder extends RuntimeException {
+        InvalidOrder(String name) {
+            super("can't handle " + name);
+        }
+    }
+
+    // <quickstart> 3
+    // </quickstart>
 
     public static void main(String[] args) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
@@ -37,7 +47,7 @@ public class Worker {
     private static void doWork(String task) {
         System.out.println("GOT " + task);
         if (task.startsWith("bad") && System.getenv("REPAIRED") == null) {
-            throw new InvalidOrder();
+            throw new InvalidOrder(task);
         }
     }
 }

@@ -1,9 +1,13 @@
 package orders;
 
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
 import org.springframework.amqp.core.Message;
+import org.springframework.amqp.core.MessageBuilder;
 import org.springframework.amqp.core.MessageDeliveryMode;
 import org.springframework.amqp.core.Queue;
 import org.springframework.amqp.rabbit.annotation.RabbitListener;
@@ -18,7 +22,14 @@ import org.springframework.context.annotation.Bean;
 @SpringBootApplication
 public class Application {
 
-    static class InvalidOrder extends RuntimeException { }
+    static class InvalidOrder extends RuntimeException {
+        InvalidOrder(String name) {
+            super("can't handle " + name);
+        }
+    }
+
+    // <quickstart> 4
+    // </quickstart>
 
     @Autowired
     private RabbitTemplate template;
@@ -30,7 +41,7 @@ public class Application {
     private static void doWork(String name) {
         System.out.println("GOT " + name);
         if (name.startsWith("bad") && System.getenv("REPAIRED") == null) {
-            throw new InvalidOrder();
+            throw new InvalidOrder(name);
         }
     }
 
@@ -43,6 +54,8 @@ public class Application {
 
     @RabbitListener(queues = "orders.queue")
     public void handle(String body, Message message) {
+        // <quickstart> 3
         doWork(body);
+        // </quickstart>
     }
 }

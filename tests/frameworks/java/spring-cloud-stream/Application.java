@@ -1,8 +1,12 @@
 package orders;
 
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
+import org.springframework.amqp.core.MessageBuilder;
 import org.springframework.amqp.core.MessageDeliveryMode;
 import org.springframework.amqp.rabbit.connection.CorrelationData;
 import org.springframework.amqp.rabbit.core.RabbitTemplate;
@@ -17,7 +21,14 @@ import org.springframework.messaging.Message;
 @SpringBootApplication
 public class Application {
 
-    static class InvalidOrder extends RuntimeException { }
+    static class InvalidOrder extends RuntimeException {
+        InvalidOrder(String name) {
+            super("can't handle " + name);
+        }
+    }
+
+    // <quickstart> 4
+    // </quickstart>
 
     @Autowired
     private RabbitTemplate template;
@@ -29,14 +40,16 @@ public class Application {
     private static void doWork(String name) {
         System.out.println("GOT " + name);
         if (name.startsWith("bad") && System.getenv("REPAIRED") == null) {
-            throw new InvalidOrder();
+            throw new InvalidOrder(name);
         }
     }
 
     @Bean
     public Consumer<Message<String>> handle() {
         return message -> {
+            // <quickstart> 3
             doWork(message.getPayload());
+            // </quickstart>
         };
     }
 }

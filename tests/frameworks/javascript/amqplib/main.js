@@ -4,6 +4,9 @@ const amqp = require('amqplib');
 
 const queue = 'orders.queue';
 
+// <quickstart> 3
+// </quickstart>
+
 class InvalidOrder extends Error {}
 
 async function handle(name) {

@@ -4,6 +4,9 @@ import { AmqpConnection, RabbitMQModule, RabbitSubscribe } from '@golevelup/nest
 import { Inject, Injectable, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 
+// <quickstart> 4
+// </quickstart>
+
 class InvalidOrder extends Error {}
 
 async function handle(name: string) {
@@ -27,7 +30,9 @@ class MessagingService {
     // </quickstart>
   })
   public async pubSubHandler(msg: { data: string }, message) {
+    // <quickstart> 3
     await handle(msg.data);
+    // </quickstart>
   }
 }
 

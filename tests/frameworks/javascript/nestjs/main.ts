@@ -6,6 +6,9 @@ import {
   Ctx, EventPattern, MicroserviceOptions, Payload, RmqContext, Transport,
 } from '@nestjs/microservices';
 
+// <quickstart> 5
+// </quickstart>
+
 class InvalidOrder extends Error {}
 
 async function handle(name: string) {
@@ -40,4 +43,6 @@ const app = await NestFactory.createMicroservice<MicroserviceOptions>(AppModule,
     // </quickstart>
   },
 });
+// <quickstart> 4
+// </quickstart>
 await app.listen();

@@ -2,6 +2,9 @@
 
 const { BrokerAsPromised, withDefaultConfig } = require('rascal');
 
+// <quickstart> 3
+// </quickstart>
+
 class InvalidOrder extends Error {}
 
 async function handle(name) {

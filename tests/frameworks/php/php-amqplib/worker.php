@@ -4,6 +4,9 @@
 require_once __DIR__ . '/vendor/autoload.php';
 use PhpAmqpLib\Connection\AMQPStreamConnection;
 
+// <quickstart> 3
+// </quickstart>
+
 class InvalidOrder extends Exception
 {
 }

@@ -10,3 +10,7 @@ framework:
 
         routing:
             'App\Order': async
+
+services:
+    # <quickstart> 3
+    # </quickstart>

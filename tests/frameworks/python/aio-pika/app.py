@@ -6,6 +6,10 @@ import os
 import aio_pika
 
 
+# <quickstart> 3
+# </quickstart>
+
+
 class InvalidOrder(Exception):
     pass
 

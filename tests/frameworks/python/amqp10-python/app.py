@@ -6,8 +6,10 @@ from rabbitmq_amqp_python_client import (
     AddressHelper,
     AMQPMessagingHandler,
     Environment,
-    symbol,  # noqa: F401 (for the guide's recipe)
 )
+
+# <quickstart> 3
+# </quickstart>
 
 
 class InvalidOrder(Exception):

@@ -10,6 +10,8 @@ app = Celery("app", broker=os.environ["AMQP_URL"])
 # </quickstart>
 # <quickstart> 2
 # </quickstart>
+# <quickstart> 3
+# </quickstart>
 
 
 class InvalidOrder(Exception):
@@ -22,7 +24,9 @@ def process(name):
         raise InvalidOrder(f"can't handle {name}")
 
 
+# <quickstart> 4
 @app.task
+# </quickstart>
 def handle(name):
     process(name)
 

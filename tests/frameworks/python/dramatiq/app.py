@@ -4,12 +4,12 @@ import os
 import sys
 
 import dramatiq
-import pika
 from dramatiq.brokers.rabbitmq import RabbitmqBroker
-from dramatiq.middleware import CurrentMessage
 
 dramatiq.set_broker(RabbitmqBroker(url=os.environ["AMQP_URL"]))
 # <quickstart> 1 declaration
+# </quickstart>
+# <quickstart> 3
 # </quickstart>
 
 

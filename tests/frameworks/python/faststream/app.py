@@ -3,13 +3,17 @@
 import os
 
 from faststream import FastStream
-from faststream.rabbit import Channel, RabbitMessage
+from faststream.rabbit import RabbitMessage
 # <quickstart> 1 declaration
 from faststream.rabbit import RabbitBroker
 # </quickstart>
 
 broker = RabbitBroker(os.environ["AMQP_URL"])
 app = FastStream(broker)
+
+
+# <quickstart> 4
+# </quickstart>
 
 
 class InvalidOrder(Exception):
@@ -26,4 +30,6 @@ def process(name):
 @broker.subscriber("orders.queue")
 # </quickstart>
 async def handle(name: str, message: RabbitMessage):
+    # <quickstart> 3
     process(name)
+    # </quickstart>

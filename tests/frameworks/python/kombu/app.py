@@ -2,8 +2,10 @@
 
 import os
 
-import amqp  # noqa: F401 (for the guide's recipe)
 from kombu import Connection, Queue
+
+# <quickstart> 3
+# </quickstart>
 
 
 class InvalidOrder(Exception):

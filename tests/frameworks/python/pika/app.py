@@ -5,6 +5,10 @@ import os
 import pika
 
 
+# <quickstart> 3
+# </quickstart>
+
+
 class InvalidOrder(Exception):
     pass
 
@@ -22,7 +26,8 @@ def callback(channel, method, properties, body):
     # </quickstart>
 
 
-connection = pika.BlockingConnection(pika.URLParameters(os.environ["AMQP_URL"]))
+parameters = pika.URLParameters(os.environ["AMQP_URL"])
+connection = pika.BlockingConnection(parameters)
 channel = connection.channel()
 # <quickstart> 1 declaration
 channel.queue_declare(queue="orders.queue", durable=True)

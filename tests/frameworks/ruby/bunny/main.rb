@@ -4,6 +4,9 @@ require 'bunny'
 
 $stdout.sync = true
 
+# <quickstart> 3
+# </quickstart>
+
 class InvalidOrder < StandardError; end
 
 def handle(payload)

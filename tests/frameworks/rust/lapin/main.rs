@@ -6,21 +6,24 @@ use lapin::{Connection, ConnectionProperties, options::*, types::FieldTable};
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
 #[derive(Debug)]
-struct InvalidOrder;
+struct InvalidOrder(String);
 
 impl std::fmt::Display for InvalidOrder {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("invalid order")
+        write!(f, "can't handle {}", self.0)
     }
 }
 
 impl std::error::Error for InvalidOrder {}
 
-fn handle(data: &[u8]) -> Result<()> {
-    let name = std::str::from_utf8(data)?;
+// <quickstart> 3
+// </quickstart>
+
+fn handle(data: &[u8]) -> std::result::Result<(), InvalidOrder> {
+    let name = String::from_utf8_lossy(data);
     println!("GOT {name}");
     if name.starts_with("bad") && std::env::var_os("REPAIRED").is_none() {
-        return Err(InvalidOrder.into());
+        return Err(InvalidOrder(name.into_owned()));
     }
     Ok(())
 }

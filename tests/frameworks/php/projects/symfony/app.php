@@ -4,6 +4,7 @@
 namespace App;
 
 require_once __DIR__.'/vendor/autoload.php';
+require_once __DIR__.'/ReportFailure.php';
 
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
@@ -11,6 +12,10 @@ use Symfony\Bundle\FrameworkBundle\Kernel\MicroKernelTrait;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
 use Symfony\Component\HttpKernel\Kernel as BaseKernel;
 use Symfony\Component\Messenger\Attribute\AsMessageHandler;
+
+class InvalidOrder extends \Exception
+{
+}
 
 class Order
 {
@@ -26,7 +31,7 @@ class OrderHandler
     {
         echo "GOT $order->name\n";
         if (str_starts_with($order->name, 'bad') && !getenv('REPAIRED')) {
-            throw new \Exception("can't handle $order->name");
+            throw new InvalidOrder("can't handle $order->name");
         }
     }
 }

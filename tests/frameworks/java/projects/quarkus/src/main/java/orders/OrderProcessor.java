@@ -10,12 +10,18 @@ import io.smallrye.reactive.messaging.annotations.Blocking;
 @ApplicationScoped
 public class OrderProcessor {
 
+    static class InvalidOrder extends RuntimeException {
+        InvalidOrder(String name) {
+            super("can't handle " + name);
+        }
+    }
+
     @Incoming("requests")
     @Blocking
     public void process(String name) {
         System.out.println("GOT " + name);
         if (name.startsWith("bad") && System.getenv("REPAIRED") == null) {
-            throw new IllegalArgumentException("can't handle " + name);
+            throw new InvalidOrder(name);
         }
     }
 }

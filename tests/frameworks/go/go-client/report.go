@@ -1,0 +1,4 @@
+package main
+
+// <quickstart> 3
+// </quickstart>

@@ -1,0 +1,4 @@
+package main
+
+// <quickstart> 7
+// </quickstart>

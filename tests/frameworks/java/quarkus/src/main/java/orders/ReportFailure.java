@@ -1,0 +1,4 @@
+package orders;
+
+// <quickstart> 3
+// </quickstart>

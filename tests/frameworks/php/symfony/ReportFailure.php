@@ -1,0 +1,6 @@
+<?php
+
+namespace App;
+
+// <quickstart> 4
+// </quickstart>

@@ -358,6 +358,15 @@ spec:
               select:
                 description: 'Selects the messages to move: all given conditions must match. Default: all messages.'
                 properties:
+                  causes:
+                    description: 'The id of the message''s cause, as `redrive inspect` shows it: any of these, at most 64.'
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 64
+                    nullable: true
+                    type: array
+                    x-kubernetes-list-type: atomic
                   expression:
                     description: A CEL expression over headers, properties and, where the pipeline allows it, body; at most 1024 bytes.
                     maxLength: 1024
@@ -459,6 +468,8 @@ spec:
                 x-kubernetes-validations:
                 - message: 'nothing is both older than olderThan and newer than newerThan: make newerThan the longer one'
                   rule: '!has(self.olderThan) || !has(self.newerThan) || self.olderThan < self.newerThan'
+                - message: 'the id of a cause has ten letters: copy it from `redrive inspect`'
+                  rule: '!has(self.causes) || self.causes.all(id, id.matches(''^[bcdfghjklmnpqrstvwxz]{10}$''))'
               suspend:
                 description: Pause the replay. No message stays unacknowledged. Default false.
                 type: boolean
@@ -691,6 +702,36 @@ spec:
               plan:
                 description: 'The plan: what the replay would do. It is made before an approval.'
                 properties:
+                  causes:
+                    description: The 20 largest causes of the matching messages, the largest first.
+                    items:
+                      description: A group of dead letters that have failed for the same reason. `redrive inspect` shows its error message.
+                      properties:
+                        count:
+                          description: The number of messages.
+                          format: int64
+                          type: integer
+                        id:
+                          description: The id for select.causes.
+                          maxLength: 10
+                          type: string
+                        since:
+                          description: 'The first failure among them. In a survey of messages without a time: when the cause was first seen.'
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        summary:
+                          description: The error type, or else why the broker dead-lettered the messages.
+                          maxLength: 128
+                          type: string
+                      required:
+                      - count
+                      - id
+                      - summary
+                      type: object
+                    maxItems: 20
+                    type: array
+                    x-kubernetes-list-type: atomic
                   collidingIds:
                     description: Messages that can't be told apart by their replay id.
                     format: int64

@@ -43,6 +43,11 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - description: The largest cause in the dead-letter queue
+      jsonPath: .status.deadLetters.topCause
+      name: Top cause
+      priority: 1
+      type: string
     - description: The broker's reference
       jsonPath: .status.effective.broker
       name: Broker
@@ -138,6 +143,12 @@ spec:
                       rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
                     - message: only {queue} may stand in braces here
                       rule: '!self.replace(''{queue}'', '''').matches(''[{}]'')'
+                  ownership:
+                    description: 'Who declares the queue and the route to it. Managed (default): Redrive. External: the application; Redrive changes neither queue, and adds only an exchange for replays. External needs source.ownership External, and has no retries.'
+                    enum:
+                    - Managed
+                    - External
+                    type: string
                   parkingLot:
                     description: Declare the queue "<name>.parking" for messages that users set aside. Default false.
                     type: boolean
@@ -209,6 +220,9 @@ spec:
                     x-kubernetes-validations:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
+                  survey:
+                    description: 'Whether the operator reads the queue when its depth changes, to report causes and the oldest dead letter. Default: true if Redrive declared the queue and it has no consumer.'
+                    type: boolean
                 type: object
                 x-kubernetes-validations:
                 - message: 'classic queues have no replicas: leave out deadLetter.groupSize, or make the queues quorum'
@@ -277,7 +291,7 @@ spec:
                     - Required
                     type: string
                   auditHeaders:
-                    description: Headers that may be shown in plans and written to the audit trail, at most 32. Plans always show the error type, the dead-letter reason, and the original exchange and routing key.
+                    description: Headers that may be shown in plans and written to the audit trail, at most 32. Plans always show the error type, the dead-letter reason, and the original exchange and routing key. Headers with an error message or a stack trace are shown only by `redrive inspect` and `redrive export`.
                     items:
                       maxLength: 127
                       minLength: 1
@@ -756,6 +770,16 @@ spec:
               rule: (!has(self.deadLetter) || !has(self.deadLetter.name)) || self.deadLetter.name != '{queue}' && self.deadLetter.name != self.source.queue.name
             - message: 'deleteAdopted means nothing without adopt: set adopt as well, or leave it out'
               rule: '!has(self.deleteAdopted) || !self.deleteAdopted || (has(self.adopt) && self.adopt)'
+            - message: 'an External dead-letter queue needs an External work queue: set source.ownership to External'
+              rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || has(self.source.ownership) && self.source.ownership == ''External'''
+            - message: 'a pipeline with an External dead-letter queue has no retries: leave out retry'
+              rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !has(self.retry) || has(self.retry.mode) && self.retry.mode == ''None'''
+            - message: 'Redrive does not change an External dead-letter queue: leave out retention, groupSize, maxLength, quarantine and parkingLot'
+              rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.deadLetter.retention) || has(self.deadLetter.groupSize) || has(self.deadLetter.maxLength) || has(self.deadLetter.quarantine) && self.deadLetter.quarantine.size() > 0 || has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot)'
+            - message: 'with an External dead-letter queue Redrive does not change the work queue: keep only ownership, queue.name and queue.type in source'
+              rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.source.exchange) || has(self.source.bindings) && self.source.bindings.size() > 0 || has(self.source.exclusiveBindings) && self.source.exclusiveBindings || has(self.source.deliveryLimit) || has(self.source.queue.maxLength) || has(self.source.queue.maxLengthBytes) || has(self.source.queue.maxPriority) || has(self.source.queue.messageTTL) || has(self.source.queue.consumerTimeout))'
+            - message: 'with an External dead-letter queue Redrive writes no policy and adopts nothing: leave out settings, mergePolicy and adopt'
+              rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || !(has(self.settings) || has(self.mergePolicy) && self.mergePolicy || has(self.adopt) && self.adopt)'
           status:
             description: The status of a pipeline, written by the operator.
             nullable: true
@@ -859,6 +883,96 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              deadLetters:
+                description: The causes of the dead letters, from the last survey. Absent if the queue is empty or is not surveyed.
+                properties:
+                  causes:
+                    description: The 10 largest causes, the largest first.
+                    items:
+                      description: A group of dead letters that have failed for the same reason. `redrive inspect` shows its error message.
+                      properties:
+                        count:
+                          description: The number of messages.
+                          format: int64
+                          type: integer
+                        id:
+                          description: The id for select.causes.
+                          maxLength: 10
+                          type: string
+                        since:
+                          description: 'The first failure among them. In a survey of messages without a time: when the cause was first seen.'
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        summary:
+                          description: The error type, or else why the broker dead-lettered the messages.
+                          maxLength: 128
+                          type: string
+                      required:
+                      - count
+                      - id
+                      - summary
+                      type: object
+                    maxItems: 10
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  depth:
+                    description: The depth of the queue that triggered the survey. The next survey follows when it changes.
+                    format: int64
+                    type: integer
+                  errorTypes:
+                    description: The 10 most frequent error types, and the rest as "other".
+                    items:
+                      description: How often a value occurs.
+                      properties:
+                        count:
+                          description: Messages that have it.
+                          format: int64
+                          type: integer
+                        value:
+                          description: The value, shortened to 255 characters.
+                          maxLength: 255
+                          type: string
+                      required:
+                      - count
+                      - value
+                      type: object
+                    maxItems: 11
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  messages:
+                    description: The pipeline's dead letters. In a shared queue these are fewer than its depth.
+                    format: int64
+                    type: integer
+                  notSurveyed:
+                    description: Why the queue was not read.
+                    maxLength: 1024
+                    type: string
+                  oldest:
+                    description: When the oldest dead letter failed.
+                    format: date-time
+                    maxLength: 64
+                    type: string
+                  retention:
+                    description: The queue's message TTL, from its arguments and policies.
+                    format: duration
+                    maxLength: 32
+                    minLength: 2
+                    pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                    type: string
+                  surveyed:
+                    description: When the operator read the queue, or decided not to.
+                    format: date-time
+                    maxLength: 64
+                    type: string
+                  topCause:
+                    description: The summary and the share of the largest cause.
+                    maxLength: 160
+                    type: string
+                required:
+                - depth
+                - surveyed
+                type: object
               drift:
                 description: 'Drift: changes that others have made on the broker.'
                 properties:
@@ -962,6 +1076,12 @@ spec:
                         description: The queue's name, with placeholders replaced.
                         maxLength: 255
                         type: string
+                      ownership:
+                        description: External if the application declares the queue; otherwise absent.
+                        enum:
+                        - Managed
+                        - External
+                        type: string
                       retention:
                         description: How long a dead letter is kept; without it, for ever.
                         format: duration
@@ -969,6 +1089,9 @@ spec:
                         minLength: 2
                         pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
                         type: string
+                      shared:
+                        description: Whether other queues or pipelines use this External queue. Messages that name no work queue then belong to no pipeline.
+                        type: boolean
                       type:
                         description: Its kind.
                         enum:

@@ -22,7 +22,10 @@ use std::time::UNIX_EPOCH;
 use clap::Parser;
 use futures::StreamExt;
 use lapin::message::Delivery;
-use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicPublishOptions, BasicQosOptions, BasicRejectOptions, ConfirmSelectOptions};
+use lapin::options::{
+    BasicAckOptions, BasicConsumeOptions, BasicPublishOptions, BasicQosOptions, BasicRejectOptions,
+    ConfirmSelectOptions,
+};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, Confirmation, Connection, ConnectionProperties};
 use serde::Deserialize;
@@ -130,7 +133,12 @@ async fn handle(delivery: &Delivery, reports: &Channel, arguments: &Arguments) -
 }
 
 /// Publishes a copy with the error. The broker returns the copy unless this was the last attempt.
-async fn report(delivery: &Delivery, order: &Order, reports: &Channel, queue: &str) -> lapin::Result<Confirmation> {
+async fn report(
+    delivery: &Delivery,
+    order: &Order,
+    reports: &Channel,
+    queue: &str,
+) -> lapin::Result<Confirmation> {
     let (error_type, error) = match order.order.ends_with(['0', '1', '2']) {
         true => ("CardDeclined", format!("the card of order {} was declined", order.order)),
         false => ("PaymentTimeout", format!("no answer for order {} after 3000 ms", order.order)),

@@ -51,13 +51,15 @@ def channel():
         yield connection.channel()
 
 
-def fill(count, size, **headers):
-    """Replaces the dead letters. One in 1,000 has the header `tenant: rare`."""
+def fill(count, size, error=None, **headers):
+    """Replaces the dead letters. One in 1,000 has the header `tenant: rare`. `error` gives each its error message."""
     with channel() as open_channel:
         for queue in (DLQ, "orders.queue"):
             open_channel.queue_purge(queue)
         for number in range(count):
-            properties = pika.BasicProperties(headers=headers | {"tenant": "usual" if number % 1000 else "rare"})
+            own = {"tenant": "usual" if number % 1000 else "rare"}
+            own |= {"x-error-type": "LookupError", "x-error-message": error(number)} if error else {}
+            properties = pika.BasicProperties(headers=headers | own)
             open_channel.basic_publish("", DLQ, b"x" * size, properties)
         while open_channel.queue_declare(DLQ, passive=True).method.message_count < count:
             time.sleep(0.2)

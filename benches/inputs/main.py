@@ -59,10 +59,18 @@ def replay(**spec):
     return lambda: lab.with_operator(lambda: lab.run_replays(1, **spec))
 
 
+def distinct_error(number: int) -> str:
+    """An error message with an id, an address, and a word that no other message has."""
+    word = "".join("klmnopqrst"[int(digit)] for digit in str(number))
+    return f"order {number} of the customer {word} was not found at 10.0.3.7:5432, after 3 attempts in 250 ms"
+
+
 def messages():
     rare = replay(select={"headers": {"tenant": "rare"}})
     small = {"`inspect`, messages of 200 bytes": inspect, "a replay of 1 in 1,000 of them": rare}
     rows([10_000, 100_000, 500_000], lambda count: lab.fill(count, 200), small)
+    distinct = {"`inspect`, the same with another cause in each message": inspect}
+    rows([10_000, 100_000, 500_000], lambda count: lab.fill(count, 200, distinct_error), distinct)
     large = {"`inspect`, messages of 5 MB": inspect, "a replay of all of them": replay()}
     rows([10, 30, 100], lambda count: lab.fill(count, 5_000_000), large)
 

@@ -53,6 +53,8 @@ pollInterval: 60s
 releaseAfter: 10m
 # How long a queue may hold dead letters without passing one on, before the pipeline reports DeadLettersStuck.
 stuckAfter: 5m
+# The minimum time between two surveys of a dead-letter queue, which report the causes of its messages. 0s switches all surveys off.
+surveyInterval: 5m
 # Allow brokers at loopback, link-local, metadata and API server addresses. For development only: every user who may write a Secret can then reach these addresses through the operator.
 allowLocalBrokers: false
 rabbitmqClusters:

@@ -1,4 +1,4 @@
-"""A consumer that knows nothing of retries: it handles orders, and rejects what it can't handle.
+"""A consumer that knows nothing of retries: it handles orders, and reports why it can't handle one.
 
     AMQP_URI=amqp://... python consumer.py --name python-1 --queue orders.queue --payments DIR
 
@@ -15,6 +15,7 @@ import argparse
 import json
 import os
 import pathlib
+import time
 
 import pika
 
@@ -35,7 +36,23 @@ def pay(order, failures, payments):
         raise Declined
 
 
-def handle(channel, method, body, name, payments, failures):
+def report(channel, method, properties, body, queue):
+    """Publishes a copy with the error. The broker returns the copy unless this was the last attempt."""
+    order = json.loads(body)["order"]
+    error_type, error = ("PaymentTimeout", f"no answer for order {order} after 3000 ms")
+    if order.endswith(("0", "1", "2")):
+        error_type, error = ("CardDeclined", f"the card of order {order} was declined")
+    cause = {"x-error-type": error_type, "x-error-message": error, "x-error-time": int(time.time())}
+    properties.headers = (properties.headers or {}) | cause
+    properties.expiration = properties.user_id = None
+    try:
+        channel.basic_publish(f"{queue}.dlx.failed", method.routing_key, body, properties, mandatory=True)
+    except (pika.exceptions.UnroutableError, pika.exceptions.NackError):
+        return False
+    return True
+
+
+def handle(channel, method, properties, body, queue, name, payments, failures):
     """Handles one delivery: acknowledges it, rejects it, or crashes."""
     order = json.loads(body)
 
@@ -50,8 +67,10 @@ def handle(channel, method, body, name, payments, failures):
         pay(order["order"], failures[order["payment"]], payments)
     except Declined:
         tell("rejected")
-        # All that a consumer has to do. Where the message goes is not its business.
-        channel.basic_reject(method.delivery_tag, requeue=False)
+        if report(channel, method, properties, body, queue):
+            channel.basic_ack(method.delivery_tag)
+        else:
+            channel.basic_reject(method.delivery_tag, requeue=False)
     else:
         tell("processed")
         channel.basic_ack(method.delivery_tag)
@@ -72,8 +91,9 @@ def main():
     channel = pika.BlockingConnection(parameters).channel()
     # A consumer that crashes takes with it what it holds: so hold one message only.
     channel.basic_qos(prefetch_count=1)
-    for method, _, body in channel.consume(arguments.queue):
-        handle(channel, method, body, arguments.name, arguments.payments, failures)
+    channel.confirm_delivery()
+    for method, properties, body in channel.consume(arguments.queue):
+        handle(channel, method, properties, body, arguments.queue, arguments.name, arguments.payments, failures)
 
 
 if __name__ == "__main__":

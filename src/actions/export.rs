@@ -12,8 +12,10 @@ use super::readable_queue::ReadableQueue;
 use crate::api::Selection;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::MessageVisitor;
+use crate::replay::cause::Cause;
 use crate::replay::export::{ExportRules, ExportedMessage};
 use crate::replay::message::Message;
+use crate::replay::plan::facts::QueueKind;
 use crate::replay::run::RunFence;
 use crate::replay::selection::{CompiledSelection, SelectionAnswer};
 
@@ -33,6 +35,8 @@ pub(crate) struct ExportSummary {
     pub(crate) of_other_queues: u64,
     pub(crate) omitted_headers: BTreeSet<String>,
     pub(crate) is_unlocked: bool,
+    /// Consumers hold messages that the export can't see.
+    pub(crate) has_consumers: bool,
 }
 
 /// An export whose selection is valid. `W` takes each message, on a thread that may block.
@@ -75,6 +79,10 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
     ) -> Result<ExportSummary, ScanError> {
         let scanner = readable.open(broker, "redrive export", stop).await?;
         let (ready, is_unlocked) = (scanner.queue.as_ref().and_then(|queue| queue.ready), !scanner.has_lock);
+        let has_consumers = scanner
+            .queue
+            .as_ref()
+            .is_some_and(|queue| queue.kind != QueueKind::Stream && queue.consumers > Some(0));
         let export = scanner.scan(scan_limit, stop, self).await;
         scanner.close().await;
         let Self { written, summary, .. } = export?;
@@ -82,6 +90,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         Ok(ExportSummary {
             unread: ready.unwrap_or_default().saturating_sub(summary.read),
             is_unlocked,
+            has_consumers,
             ..summary
         })
     }
@@ -99,7 +108,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
         queues.remove_foreign_headers(&mut selected);
         match self.selection.answer(&selected, self.fence) {
             SelectionAnswer::Yes => {
-                let exported = ExportedMessage::new(message, queues, &self.rules);
+                let exported = ExportedMessage::new(message, &Cause::of(&selected, queues), &self.rules);
                 self.written = (self.write)(&exported);
                 summary.exported += 1;
                 let room = MAX_OMITTED.saturating_sub(summary.omitted_headers.len());

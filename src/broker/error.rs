@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 /// The cause of a [`BrokerError`], for logs; its text may come from a foreign
 /// server, so it belongs into no status.
-pub type Cause = Arc<dyn Error + Send + Sync>;
+pub type ErrorSource = Arc<dyn Error + Send + Sync>;
 
 /// Why a call failed. `Display` is fit for a condition's message: bounded, without secrets, and without text from a
 /// server that has not proved to be RabbitMQ, except for the names and dates of its certificate. Cloning is cheap,
@@ -23,7 +23,7 @@ pub enum BrokerError {
         why: &'static str,
         /// The error of the operating system or the client.
         #[source]
-        source: Option<Cause>,
+        source: Option<ErrorSource>,
     },
     /// No connection or no complete answer within the time limit.
     #[error("{address} did not answer in time{}", .action.as_deref().map(late_request).unwrap_or_default())]
@@ -34,7 +34,7 @@ pub enum BrokerError {
         action: Option<String>,
         /// Which of the limits it was.
         #[source]
-        source: Option<Cause>,
+        source: Option<ErrorSource>,
     },
     /// The operator refuses to talk to this address, see `guard`.
     #[error(
@@ -76,7 +76,7 @@ pub enum BrokerError {
         why: Cow<'static, str>,
         /// The error of the TLS library.
         #[source]
-        source: Option<Cause>,
+        source: Option<ErrorSource>,
     },
     /// Something answers that is no RabbitMQ, or not in the way it should.
     #[error("{address} does not answer like a RabbitMQ: {why}")]
@@ -194,7 +194,7 @@ pub enum BrokerError {
         address: String,
         /// The error of the TLS library.
         #[source]
-        source: Option<Cause>,
+        source: Option<ErrorSource>,
     },
 }
 

@@ -13,7 +13,7 @@ use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
 use tracing::{Instrument as _, Span};
 
 use super::connection::{BrokerAddress, Credentials, Endpoint};
-use super::error::{BrokerError, Cause};
+use super::error::{BrokerError, ErrorSource};
 use super::guard::{AddressGuard, AddressRefused};
 use super::lenient::{Lenient, Row};
 use super::meter::BrokerMeter;
@@ -340,7 +340,7 @@ fn transport_error(address: &str, action: &str, error: reqwest::Error) -> Broker
     } else {
         "what it sends is not HTTP"
     };
-    let source: Cause = Arc::new(error);
+    let source: ErrorSource = Arc::new(error);
     BrokerError::Unreachable { address, why, source: Some(source) }
 }
 

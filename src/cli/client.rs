@@ -15,7 +15,7 @@ use crate::api::{Ownership, RetryMode, RetryPipeline, RetryPipelineSpec};
 use template::TemplateSyntax::{
     self, Amqp10Python, Java, Json, Php, Quarkus, Ruby, Rust, SpringCloudStream, Symfony,
 };
-use template::{FailureHandling, render_template};
+use template::{ClientCode, render_template};
 
 const AFTER_HELP: &str = "\
 The code declares the work queue as the pipeline requires, and rejects messages
@@ -96,6 +96,12 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
         Ok(spec) => spec,
         Err(why) => return fail(why),
     };
+    if spec.has_external_dlq() {
+        return fail(
+            "the pipeline has an External dead-letter queue, so that its application needs no change: \
+             docs/guides/causes.md lists the headers with which a consumer reports an error",
+        );
+    }
     let mode = spec.mode();
     if matches!(mode, RetryMode::Native | RetryMode::Application) {
         return fail(format!(
@@ -116,8 +122,7 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
     };
     let _ = std::io::stderr().write_all(note.as_bytes());
     let framework = FRAMEWORKS.iter().find(|(name, ..)| *name == arguments.framework);
-    let handling =
-        if arguments.without_cause { FailureHandling::Reject } else { FailureHandling::ReportCause };
+    let handling = if arguments.without_cause { ClientCode::Reject } else { ClientCode::ReportCause };
     let code = framework
         .map(|(_, syntax, template)| render_template(template, *syntax, &spec, handling))
         .unwrap_or_default();

@@ -5,7 +5,7 @@ use std::io::{self, Write as _};
 
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
-use super::queue_access::{QueueAccess, UNLOCKED};
+use super::queue_access::QueueAccess;
 use super::replay::selection::SelectionArguments;
 use super::replay::text::{clean, is_invisible};
 use super::{CommandOutcome, fail};
@@ -23,7 +23,7 @@ With --broker and --queue it has everything.
 Exit codes:
   0  the export has all selected messages, each with its body and all headers
   1  an error
-  2  the export lacks messages, bodies or headers: see the summary
+  2  the export may lack messages, bodies or headers: see the summary
 
 Examples:
   redrive export orders --older-than 6d > orders.jsonl
@@ -69,9 +69,6 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
     if summary.of_other_queues > 0 {
         eprintln!("{} messages have failed in other queues, and are not exported", summary.of_other_queues);
     }
-    if summary.is_unlocked {
-        eprintln!("{UNLOCKED}");
-    }
     let gaps = gaps(&summary, chosen.queue.allows_bodies);
     gaps.iter().for_each(|gap| eprintln!("warning: {gap}"));
     Ok(if gaps.is_empty() { CommandOutcome::Nothing } else { CommandOutcome::Changes })
@@ -90,9 +87,11 @@ fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
             !headers.is_empty(),
             format!("it lacks headers that replayPolicy.auditHeaders doesn't list: {}", headers.join(", ")),
         ),
+        (*unread > 0, format!("{unread} messages were not read: raise --scan-limit")),
+        (summary.has_consumers, "it lacks the messages that the queue's consumers hold: stop them".to_owned()),
         (
-            *unread > 0,
-            format!("{unread} messages were not read: raise --scan-limit, or stop the queue's consumers"),
+            summary.is_unlocked,
+            "it may lack messages that a replay or a survey holds: give the broker user configure permission on redrive.lock.*".to_owned(),
         ),
         (
             *unjudged > 0,

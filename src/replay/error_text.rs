@@ -16,6 +16,8 @@ const MESSAGES: [&str; 5] = [
 ];
 /// Spring's header. It may have the message of an exception that only wraps the cause.
 const SPRING_MESSAGE: &str = "x-exception-message";
+/// Rebus writes free text instead of a stack trace for a message that its handler gives up.
+const REBUS_DETAILS: &str = STACK_TRACES[1];
 /// Headers with stack frames alone.
 const FRAMES: [&str; 4] =
     ["x-error-stack", "MT-Fault-StackTrace", "NServiceBus.ExceptionInfo.StackTrace", "exception-stack"];
@@ -42,6 +44,7 @@ pub fn error_message(message: &Message) -> Option<String> {
     (MESSAGES.into_iter().find_map(|name| text(header(name)?)))
         .or_else(|| STACK_TRACES.into_iter().find_map(in_trace))
         .or_else(|| text(header(SPRING_MESSAGE)?))
+        .or_else(|| text(header(REBUS_DETAILS)?))
         .or_else(|| text(header("rascal")?.field("error")?.field("message")?))
         .or_else(|| shorten(root_cause(envelope(message)?.exception()?)?.1))
 }

@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 use super::cause::Cause;
 use super::error_text::is_error_text;
 use super::message::{HeaderTable, HeaderValue, Message, Properties};
-use super::pipeline_queues::{OWN_HEADERS, PipelineQueues};
+use super::pipeline_queues::OWN_HEADERS;
 
 /// The beginnings of the headers in which RabbitMQ, Redrive and client libraries record a failure.
 const FAILURE_HEADERS: [&str; 15] = [
@@ -57,8 +57,7 @@ pub struct ExportedMessage {
 impl ExportedMessage {
     /// The line of a message.
     #[must_use]
-    pub fn new(message: Message, queues: &PipelineQueues, rules: &ExportRules) -> Self {
-        let cause = Cause::of(&message, queues).id();
+    pub fn new(message: Message, cause: &Cause, rules: &ExportRules) -> Self {
         let Message { exchange, routing_key, redelivered: _, mut properties, body } = message;
         let is_permitted = |(name, _): &(String, HeaderValue)| {
             rules.headers.as_ref().is_none_or(|listed| listed.contains(name))
@@ -68,7 +67,7 @@ impl ExportedMessage {
         let (headers, omitted): (HeaderTable, HeaderTable) =
             properties.headers.take().into_iter().flatten().partition(is_permitted);
         Self {
-            cause,
+            cause: cause.id(),
             exchange,
             routing_key,
             properties: properties_to_json(properties),

@@ -7,6 +7,7 @@ use super::error_type::error_type;
 use super::message::{HeaderValue, Message, to_seconds};
 use super::origin;
 use super::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use super::rewrite::header;
 
 const EXPIRED: &str = "expired";
 
@@ -70,6 +71,23 @@ pub fn is_hidden(message: &Message, queues: &PipelineQueues) -> bool {
         let failure = Failure::of(message, queues);
         failure.is_foreign(queues) || failure.is_ambiguous(queues)
     }
+}
+
+/// Whether a message counts as the pipeline's only because no other user of its External queue is known.
+#[must_use]
+pub fn is_assumed_own(message: &Message, queues: &PipelineQueues) -> bool {
+    queues.dead_letter_queue == DeadLetterQueueUse::External && Failure::of(message, queues).queue.is_none()
+}
+
+/// Whether the error in a message's headers is from before its last replay. No consumer reports an error if the message
+/// then expires or exceeds a limit.
+#[must_use]
+pub fn has_outdated_error(message: &Message, queues: &PipelineQueues) -> bool {
+    let time = |name: &str| message.properties.header(name)?.as_time();
+    time(header::AT).is_some_and(|replayed| {
+        Failure::of(message, queues).reason.is_some_and(|reason| reason != "rejected")
+            && FAILURE_TIMES.into_iter().filter_map(time).all(|failed| failed < replayed)
+    })
 }
 
 /// How often consumers have attempted a message, if the broker or a library has counted that.

@@ -1,26 +1,39 @@
 //! Stack traces as Java and .NET print them.
 
 /// What precedes an inner exception.
-const INNER: [&str; 2] = ["Caused by: ", "---> "];
+const INNER: [&str; 2] = ["\nCaused by: ", "---> "];
+/// How many of the last markers are examined. A message can contain them too.
+const MAX_MARKERS: usize = 8;
 
 /// The type and the message of the innermost exception.
 pub(super) fn root_cause(trace: &str) -> Option<(&str, &str)> {
-    let start = INNER.iter().filter_map(|marker| Some(trace.rfind(marker)? + marker.len())).max();
-    let mut rest = without_frames(&trace[start.unwrap_or_default()..]);
-    // Rebus begins with a count and a time, and .NET numbers the exceptions of an aggregate.
-    loop {
-        rest = rest
-            .strip_prefix("(Inner Exception #")
-            .and_then(|rest| rest.split_once(") "))
-            .map_or(rest, |(_, rest)| rest);
-        let (head, message) = rest.split_once(": ").unwrap_or((rest, ""));
-        // .NET may add an error code: `Npgsql.PostgresException (0x80004005)`.
-        let name = head.split(" (").next().unwrap_or(head).trim().trim_end_matches(':');
-        if name.starts_with(char::is_alphabetic) && !name.contains(char::is_whitespace) {
-            return Some((name, message.trim()));
-        }
-        rest = Some(message).filter(|message| !message.is_empty())?;
-    }
+    let starts = INNER.iter().flat_map(|marker| trace.rmatch_indices(marker).take(MAX_MARKERS));
+    let inner =
+        starts.filter_map(|(index, marker)| Some((index, exception(&trace[index + marker.len()..])?)));
+    inner.max().map(|(_, exception)| exception).or_else(|| exception(trace))
+}
+
+/// The type and the message of the exception with which a text begins.
+fn exception(text: &str) -> Option<(&str, &str)> {
+    let text = without_frames(text);
+    // .NET numbers the exceptions of an aggregate, and Rebus begins with a count and a time.
+    let numbered = || Some(text.strip_prefix("(Inner Exception #")?.split_once(") ")?.1);
+    let counted = || {
+        let rest = text.trim_start_matches(|letter: char| letter.is_ascii_digit());
+        Some(rest.strip_prefix(" unhandled exceptions: ")?.split_once(": ")?.1)
+    };
+    let text = numbered().or_else(counted).unwrap_or(text);
+    let (head, message) = text.split_once(": ").unwrap_or((text, ""));
+    // .NET may add an error code: `Npgsql.PostgresException (0x80004005)`.
+    let name = head.split(" (").next()?.trim().trim_end_matches(':');
+    is_class_name(name).then(|| (name, message.trim()))
+}
+
+/// Types are shown to more users than error texts, so that a word of the text must not pass for one.
+fn is_class_name(name: &str) -> bool {
+    let is_identifier = name.chars().all(|letter| letter.is_alphanumeric() || "._$+`[]".contains(letter));
+    let is_qualified = name.rsplit_once('.').is_some_and(|(_, class)| class.starts_with(char::is_uppercase));
+    is_identifier && (is_qualified || name.ends_with("Exception") || name.ends_with("Error"))
 }
 
 /// The text before the first stack frame.

@@ -120,7 +120,7 @@ async fn plan_with(
 ) -> Result<ReplayPlan, ScanError> {
     let facts = facts(run, &scanner.broker, scanner.preflight()).await?;
     let routing_keys = check_routing_keys(run, scanner.preflight()).await?;
-    let failure_route = failure_route(run, scanner.preflight()).await?;
+    let failure_route = failure_route(run, &facts, scanner.preflight()).await?;
     let counts = match dangers(run, &facts) {
         Some(_) => None,
         None => {
@@ -153,16 +153,18 @@ async fn count_selection(
     Ok(scanner.scan(run.limits.scan, stop, counter.checking(failure_route)).await?.counts())
 }
 
-/// The route of messages that fail again, if an application is responsible for it.
+/// The route of messages that fail again in the work queue, if an application is responsible for it.
 async fn failure_route(
     run: &ReplayRun,
+    facts: &PreflightFacts,
     reader: PreflightReader<'_>,
 ) -> Result<Option<FailureRoute>, BrokerError> {
-    match (&run.external_dlq, &run.target) {
-        (Some(dlq), ReplayTarget::Queue(queue)) if *queue == run.rewriting.work_queue => {
-            reader.failure_route(queue, dlq).await.map(Some)
-        }
-        _ => Ok(None),
+    let work_queue = &run.rewriting.work_queue;
+    let reaches_work_queue =
+        matches!(run.target, ReplayTarget::Origin { .. }) || facts.target.routes().contains(work_queue);
+    match run.external_dlq.as_ref().filter(|_| reaches_work_queue) {
+        Some(dlq) => reader.failure_route(work_queue, dlq).await.map(Some),
+        None => Ok(None),
     }
 }
 
@@ -251,9 +253,10 @@ pub(super) async fn check_again(
         })
     });
     // Without the exchange, messages get the name of the work queue as their routing key.
-    let needs_routing_keys = failure_route(run, reader)
-        .await?
-        .is_some_and(|route| route.destination(&run.rewriting.work_queue) == FailureDestination::Dropped);
+    let needs_routing_keys = matches!(run.target, ReplayTarget::Queue(_))
+        && failure_route(run, &facts, reader)
+            .await?
+            .is_some_and(|route| route.destination(&run.rewriting.work_queue) == FailureDestination::Dropped);
     let replay_exchange =
         run.replay_exchange.clone().filter(|_| routing_keys.is_none() || needs_routing_keys);
     let danger =

@@ -1,7 +1,7 @@
 //! Dead-letter queues that an application declares.
 
 use super::effective::PolicyIndex;
-use super::model::{Arg, Args, Destination};
+use super::model::{Arg, Args, Destination, PRIORITIES};
 use super::names::OWNER_EXCHANGE;
 use super::observed::Observed;
 use super::routes::{DeadLetterRoute, follow};
@@ -55,6 +55,9 @@ pub(super) fn warnings(pipeline: &Pipeline, observed: &Observed) -> Vec<String> 
         let Some(found) = observed.queues.get(name) else { continue };
         if found.kind != kind {
             warnings.push(format!("queue {name} is a {} queue, and {field} is {kind}", found.kind));
+        }
+        if *name == pipeline.dlq && found.arguments.contains_key(PRIORITIES) {
+            warnings.push(format!("queue {name} has priorities, so that new dead letters can overtake those that a replay has selected"));
         }
         if !found.durable {
             warnings

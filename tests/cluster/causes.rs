@@ -5,6 +5,7 @@ use std::time::Duration;
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
 use redrive::api::DeadLetterSurvey;
+use redrive::ops::metrics::MetricsFormat;
 use serde_json::{Value, json};
 
 use crate::inspect::{ids, inspect, run};
@@ -23,19 +24,29 @@ fn failure(number: usize) -> BasicProperties {
         _ => ("InvalidOrder", format!("order {number} of user{number}{PERSONAL} has no address"), "a"),
     };
     let mut headers = FieldTable::default();
-    for (name, value) in [("x-error-type", error_type), ("x-error-message", &error), ("tenant", tenant), ("token", "secret")] {
+    for (name, value) in
+        [("x-error-type", error_type), ("x-error-message", &error), ("tenant", tenant), ("token", "secret")]
+    {
         headers.insert(name.into(), AMQPValue::LongString(value.into()));
     }
-    headers.insert("x-error-time".into(), AMQPValue::LongLongInt(1_767_348_000 + i64::try_from(number).unwrap()));
+    headers.insert(
+        "x-error-time".into(),
+        AMQPValue::LongLongInt(1_767_348_000 + i64::try_from(number).unwrap()),
+    );
     BasicProperties::default().with_message_id(format!("m-{number}").into()).with_headers(headers)
 }
 
 async fn world(purpose: &str, spec: Value) -> World {
     let mut world = World::for_replays(purpose).await;
-    (world.settings.survey_interval, world.settings.poll_interval) = (Duration::from_secs(1), Duration::from_secs(2));
+    (world.settings.survey_interval, world.settings.poll_interval) =
+        (Duration::from_secs(1), Duration::from_secs(2));
     world.start();
     world.create_ready("orders", spec).await;
     world
+}
+
+fn scrape(world: &World) -> String {
+    world.metrics.written(MetricsFormat::asked(None)).unwrap()
 }
 
 async fn until_survey(world: &World, is_wanted: impl Fn(&DeadLetterSurvey) -> bool) -> DeadLetterSurvey {
@@ -53,7 +64,9 @@ async fn a_cause_is_surveyed_shown_and_replayed_and_its_text_is_stored_nowhere()
     Wire::open(&world).await.publish("", DLQ, (0..9).map(failure).collect()).await;
     let survey = until_survey(&world, |survey| survey.messages == Some(9) && survey.depth == 9).await;
     assert_eq!(survey.oldest.unwrap().0.as_second(), 1_767_348_000);
-    assert!(kubectl::say(&["get", "rp", "-o", "wide", "-n", &world.namespace]).contains("InvalidOrder (66%)"));
+    assert!(
+        kubectl::say(&["get", "rp", "-o", "wide", "-n", &world.namespace]).contains("InvalidOrder (66%)")
+    );
 
     let id = &survey.causes[0].id;
     let (_, out, _) = inspect(&world, &[], &[]).await;
@@ -68,18 +81,36 @@ async fn a_cause_is_surveyed_shown_and_replayed_and_its_text_is_stored_nowhere()
     );
     assert!(out.starts_with(&expected), "{out}");
 
-    let command = ["replay", "orders", "-n", &world.namespace, "--cause", id, "-j", "addresses are optional", "--name", "r"];
+    let command = [
+        "replay",
+        "orders",
+        "-n",
+        &world.namespace,
+        "--cause",
+        id,
+        "-j",
+        "addresses are optional",
+        "--name",
+        "r",
+    ];
     let (code, out, err) = run(&[&command[..], &["--without-consumers", "--wait"]].concat(), &[]).await;
     assert!(code == 0 && out.contains(&format!("By cause\n  6  {id}  InvalidOrder\n")), "{out}{err}");
-    until_survey(&world, |survey| survey.top_cause.as_deref() == Some("Timeout (100%)") && survey.depth == 3).await;
+    until_survey(&world, |survey| survey.top_cause.as_deref() == Some("Timeout (100%)") && survey.depth == 3)
+        .await;
     assert_eq!(ids(&world, DLQ).await, ["m-0", "m-3", "m-6"]);
     let (_, audit, _) = run(&["audit", "r", "-n", &world.namespace, "-o", "json"], &[]).await;
-    let stored = kubectl::say(&["get", "rp,dr,events", "-o", "json", "-n", &world.namespace]) + &audit + &world.metrics.encode();
+    let stored = kubectl::say(&["get", "rp,dr,events", "-o", "json", "-n", &world.namespace])
+        + &audit
+        + &scrape(&world);
     assert!(audit.contains("tenant") && stored.contains("ErrorTextOmitted"), "{audit}");
     assert!(!stored.contains(PERSONAL) && !stored.contains("no address"));
 
     world.broker.purge(&world.vhost, DLQ).await;
-    world.until("orders", "the survey is removed", |orders| orders.status.as_ref().unwrap().dead_letters.is_none()).await;
+    world
+        .until("orders", "the survey is removed", |orders| {
+            orders.status.as_ref().unwrap().dead_letters.is_none()
+        })
+        .await;
     world.leave().await;
 }
 
@@ -92,7 +123,7 @@ async fn a_queue_is_read_once_for_each_change_and_not_again_after_a_restart() {
     world.stop().await;
     world.start();
     world.looked_at(3).await;
-    assert!(world.metrics.encode().contains("redrive_dead_letter_oldest_timestamp_seconds{"));
+    assert!(scrape(&world).contains("redrive_dead_letter_oldest_timestamp_seconds{"));
     assert_eq!(until_survey(&world, |_| true).await, first);
     let [delivery] = &wire.drain(DLQ).await[..] else { panic!("not one message") };
     let count = delivery.properties.headers().as_ref().unwrap().inner().get("x-delivery-count").cloned();
@@ -101,16 +132,20 @@ async fn a_queue_is_read_once_for_each_change_and_not_again_after_a_restart() {
 }
 
 #[tokio::test]
-async fn a_queue_with_a_consumer_or_too_many_messages_is_not_read() {
+async fn the_status_reports_why_a_queue_is_not_read() {
     let world = world("survey-limits", json!({"deadLetter": {"queueType": "classic"}})).await;
     let wire = Wire::open(&world).await;
     let consumer = wire.keep(DLQ).await;
     wire.publish("", DLQ, vec![failure(0)]).await;
-    let says = |text| move |survey: &DeadLetterSurvey| survey.not_surveyed.as_ref().is_some_and(|why| why.contains(text));
+    let says = |text| {
+        move |survey: &DeadLetterSurvey| survey.not_surveyed.as_ref().is_some_and(|why| why.contains(text))
+    };
     until_survey(&world, says("has consumers")).await;
     consumer.close(200, "done".into()).await.unwrap();
     wire.publish("", DLQ, numbered(0..20_000)).await;
     assert_eq!(until_survey(&world, says("more than 20000 messages")).await.causes, []);
+    world.broker.grant(&world.vhost, &world.namespace, "^(orders|redrive\\.owner)").await;
+    until_survey(&world, says("redrive.lock")).await;
     world.leave().await;
 }
 
@@ -125,10 +160,13 @@ async fn a_survey_yields_to_a_replay_and_keeps_the_order() {
         _ => Ok(()),
     };
     eventually("the survey reads", is_read).await;
-    world.replay("r", json!({"select": {"limit": 5, "scanLimit": 8_000}, "guard": {"waitForReturns": "0s"}})).await;
+    world
+        .replay("r", json!({"select": {"limit": 5, "scanLimit": 8_000}, "guard": {"waitForReturns": "0s"}}))
+        .await;
     assert_eq!(world.until_phase("r", "Completed").await.summary().unwrap().replayed, 5);
     let first: Vec<String> = wire.drain("orders.queue").await.iter().map(crate::support::amqp::id).collect();
-    let expected: Vec<String> = numbered(0..5).iter().map(|one| one.message_id().as_ref().unwrap().to_string()).collect();
+    let expected: Vec<String> =
+        numbered(0..5).iter().map(|one| one.message_id().as_ref().unwrap().to_string()).collect();
     assert_eq!(first, expected);
     world.leave().await;
 }
@@ -138,20 +176,31 @@ async fn an_export_follows_the_rules_of_the_pipeline_and_leaves_all_messages() {
     let world = world("export", json!({"deadLetter": {"survey": false}})).await;
     Wire::open(&world).await.publish("", DLQ, (0..4).map(failure).collect()).await;
     let export = async |flags: &[&str]| {
-        let (code, out, err) = run(&[&["export", "orders", "-n", &world.namespace], flags].concat(), &[]).await;
+        let (code, out, err) =
+            run(&[&["export", "orders", "-n", &world.namespace], flags].concat(), &[]).await;
         (code, out.lines().map(|line| line.parse().unwrap()).collect::<Vec<Value>>(), err)
     };
     let (code, lines, err) = export(&["--header", "x-error-type=Timeout"]).await;
     assert!(code == 2 && err.contains("no bodies") && err.contains("doesn't list: tenant, token"), "{err}");
-    assert_eq!((lines.len(), &lines[1]["properties"], lines[1].get("body")), (2, &json!({"messageId": "m-3"}), None));
+    assert_eq!(
+        (lines.len(), &lines[1]["properties"], lines[1].get("body")),
+        (2, &json!({"messageId": "m-3"}), None)
+    );
     assert!(!json!(lines).to_string().contains("secret"));
     let (code, _, err) = export(&["--expression", "body.id == 1"]).await;
     assert!(code == 1 && err.contains("allowBody"), "{err}");
 
-    world.edit("orders", json!({"replayPolicy": {"allowBody": true, "auditHeaders": ["tenant", "token"]}})).await;
+    world
+        .edit("orders", json!({"replayPolicy": {"allowBody": true, "auditHeaders": ["tenant", "token"]}}))
+        .await;
     let (code, whole, err) = export(&["--cause", lines[0]["cause"].as_str().unwrap()]).await;
     assert_eq!((code, whole.len(), &whole[0]["body"]), (0, 2, &json!("x".repeat(1_024))), "{err}");
     assert_eq!(whole[0]["headers"]["x-error-time"], 1_767_348_000);
     assert_eq!(ids(&world, DLQ).await, ["m-0", "m-1", "m-2", "m-3"]);
+
+    let wire = Wire::open(&world).await;
+    let _consumer = wire.keep(DLQ).await;
+    let (code, _, err) = export(&[]).await;
+    assert!(code == 2 && err.contains("consumers hold"), "{err}");
     world.leave().await;
 }

@@ -43,12 +43,16 @@ fn with_headers(id: &str, headers: &[(&str, &str)]) -> BasicProperties {
 /// Lets three messages of a work queue fail as its application does. Returns the consumer of the work queue.
 async fn fail(wire: &Wire, how: &str, queue: &Value) -> lapin::Consumer {
     let [work, dlq, exchange, key] = ["work", "dlq", "exchange", "key"].map(|name| text(queue, name));
-    let mut consumer = wire.consume(work).await;
+    let mut consumer = wire.deliveries(work).await;
     for number in 0..3 {
         let id = format!("{work}-{number}");
         wire.publish(exchange, key, vec![with_headers(&id, &[])]).await;
         let delivery = consumer.next().await.unwrap().unwrap();
-        let spring = [("x-original-exchange", exchange), ("x-original-routingKey", key), ("x-exception-message", "no stock")];
+        let spring = [
+            ("x-original-exchange", exchange),
+            ("x-original-routingKey", key),
+            ("x-exception-message", "no stock"),
+        ];
         match how {
             "reject" => drop(delivery.reject(BasicRejectOptions::default()).await.unwrap()),
             "client" => wire.publish("failed", key, vec![with_headers(&id, &[])]).await,
@@ -66,14 +70,27 @@ async fn fail(wire: &Wire, how: &str, queue: &Value) -> lapin::Consumer {
 async fn set_printed_policy(world: &World, error: &str) {
     let command = &error[error.find("rabbitmqctl").unwrap_or_else(|| panic!("{error}"))..];
     let script = format!("rabbitmqctl() {{ printf '%s\\n' \"$@\"; }}; {command}");
-    let printed = String::from_utf8(Command::new("sh").args(["-c", &script]).output().unwrap().stdout).unwrap();
+    let printed =
+        String::from_utf8(Command::new("sh").args(["-c", &script]).output().unwrap().stdout).unwrap();
     let words: Vec<&str> = printed.lines().collect();
-    let ["set_operator_policy", "-p", vhost, "--apply-to", kind, "--priority", priority, name, pattern, definition] = words[..]
+    let [
+        "set_operator_policy",
+        "-p",
+        vhost,
+        "--apply-to",
+        kind,
+        "--priority",
+        priority,
+        name,
+        pattern,
+        definition,
+    ] = words[..]
     else {
         panic!("{words:?}")
     };
     let [priority, definition] = [priority, definition].map(|json| json.parse::<Value>().unwrap());
-    let policy = json!({"pattern": pattern, "apply-to": kind, "priority": priority, "definition": definition});
+    let policy =
+        json!({"pattern": pattern, "apply-to": kind, "priority": priority, "definition": definition});
     world.broker.put(&["operator-policies", vhost, name], policy).await;
 }
 
@@ -102,7 +119,8 @@ async fn import(world: &World, arguments: &[&str]) -> Vec<(String, String)> {
 }
 
 async fn replay(world: &World, name: &str, pipeline: &str, select: Value) {
-    let spec = json!({"pipelineRef": {"name": pipeline}, "select": select, "guard": {"waitForReturns": "0s"}});
+    let spec =
+        json!({"pipelineRef": {"name": pipeline}, "select": select, "guard": {"waitForReturns": "0s"}});
     world.replay(name, spec).await;
 }
 
@@ -131,7 +149,11 @@ fn checks(replay: &DlqReplay) -> Vec<&str> {
 #[case("43", "23-spring-cloud-stream", true)]
 #[case("43", "24-shared-error-queue", true)]
 #[tokio::test]
-async fn each_message_returns_to_its_queue_with_its_key(#[case] version: &str, #[case] case: &str, #[case] is_external: bool) {
+async fn each_message_returns_to_its_queue_with_its_key(
+    #[case] version: &str,
+    #[case] case: &str,
+    #[case] is_external: bool,
+) {
     let (world, traffic) = declare(version, case).await;
     let (wire, queues) = (Wire::open(&world).await, traffic["queues"].as_array().unwrap());
     let mut consumers = Vec::new();
@@ -151,15 +173,21 @@ async fn each_message_returns_to_its_queue_with_its_key(#[case] version: &str, #
         replay(&world, pipeline, pipeline, json!({"causes": [report["causes"][0]["id"]]})).await;
         let ended = world.until_phase(pipeline, "Completed").await;
         assert_eq!(ended.summary().unwrap().replayed, 3);
+        let names_no_queue = ["client", "spring"].contains(&text(&traffic, "how"));
+        assert_eq!(checks(&ended).contains(&"QueueAssumed"), names_no_queue);
         for number in 0..3 {
             let delivery = consumer.next().await.unwrap().unwrap();
-            assert_eq!((id(&delivery), delivery.routing_key.as_str()), (format!("{work}-{number}"), text(queue, "key")));
+            assert_eq!(
+                (id(&delivery), delivery.routing_key.as_str()),
+                (format!("{work}-{number}"), text(queue, "key"))
+            );
             delivery.ack(BasicAckOptions::default()).await.unwrap();
         }
     }
     let after: BTreeSet<String> = world.broker.contents(&world.vhost).await.into_iter().collect();
     assert_eq!(before.difference(&after).next(), None);
-    let added: Vec<&String> = after.difference(&before).filter(|line| !line.contains("redrive.lock")).collect();
+    let added: Vec<&String> =
+        after.difference(&before).filter(|line| !line.contains("redrive.lock")).collect();
     assert!(!is_external || added.iter().all(|line| line.contains(".return.replay")), "{added:#?}");
     world.leave().await;
 }
@@ -170,7 +198,8 @@ async fn a_replay_is_refused_if_a_second_failure_would_lose_its_messages() {
     let wire = Wire::open(&world).await;
     let mut consumer = fail(&wire, "reject", &traffic["queues"][0]).await;
     // It has reached the DLQ with the key `jobs`, and was first published with another one.
-    let copy = with_headers("retried", &[("x-original-exchange", "in"), ("x-original-routingKey", "job.new")]);
+    let copy =
+        with_headers("retried", &[("x-original-exchange", "in"), ("x-original-routingKey", "job.new")]);
     wire.publish("dlx", "jobs", vec![copy]).await;
     import(&world, &[]).await;
     replay(&world, "all", "jobs", json!({})).await;
@@ -179,6 +208,12 @@ async fn a_replay_is_refused_if_a_second_failure_would_lose_its_messages() {
     assert!(text_of(&refused, "Succeeded").contains("routes the key \"job.new\" to no queue"));
 
     world.broker.bind(&world.vhost, "dlx", "q", "jobs.dead", "job.new").await;
+    world.broker.bind(&world.vhost, "amq.direct", "q", "jobs", "job.again").await;
+    world.edit("jobs", json!({"replayPolicy": {"allowedTargets": ["WorkQueue", "Exchange"]}})).await;
+    let to = json!({"exchange": {"name": "amq.direct", "routingKey": "job.again"}});
+    world.replay("other-key", json!({"pipelineRef": {"name": "jobs"}, "to": to})).await;
+    assert!(checks(&world.until_phase("other-key", "PreflightFailed").await).contains(&"FailuresDropped"));
+
     replay(&world, "bound", "jobs", json!({})).await;
     world.until_phase("bound", "Completed").await;
     for _ in 0..4 {
@@ -197,9 +232,17 @@ async fn a_message_that_names_no_queue_stays_in_a_shared_dlq() {
     }
     wire.publish("error", "", vec![with_headers("anonymous", &[])]).await;
     import(&world, &[]).await;
-    world.until("jobs", "it knows that its DLQ is shared", |jobs| json!(jobs.status)["effective"]["deadLetter"]["shared"] == true).await;
+    world
+        .until("jobs", "it knows that its DLQ is shared", |jobs| {
+            json!(jobs.status)["effective"]["deadLetter"]["shared"] == true
+        })
+        .await;
     let report = inspect(&world, "jobs").await;
-    assert_eq!((&report["ofOtherQueues"], report["oldest"].as_array().unwrap().len()), (&json!(4), 3), "{report}");
+    assert_eq!(
+        (&report["ofOtherQueues"], report["oldest"].as_array().unwrap().len()),
+        (&json!(4), 3),
+        "{report}"
+    );
 
     // Both at the same time: the second waits for the lock.
     replay(&world, "jobs", "jobs", json!({})).await;
@@ -226,7 +269,7 @@ async fn a_read_never_deletes_a_message_that_has_exceeded_its_delivery_limit() {
     let other = json!({"pattern": "dead", "apply-to": "queues", "priority": 3, "definition": {"message-ttl": 3_600_000}});
     world.broker.put(&["operator-policies", &world.vhost, "retention"], other).await;
     let wire = Wire::open(&world).await;
-    let mut consumer = wire.consume("jobs").await;
+    let mut consumer = wire.deliveries("jobs").await;
     wire.publish("", "jobs", vec![with_headers("poison", &[])]).await;
     for _ in 0..21 {
         consumer.next().await.unwrap().unwrap().reject(BasicRejectOptions { requeue: true }).await.unwrap();
@@ -234,10 +277,24 @@ async fn a_read_never_deletes_a_message_that_has_exceeded_its_delivery_limit() {
     world.until_messages(&[("it's.dead", 1)]).await;
 
     let broker = format!("http://{}@{}", world.broker.user, world.broker.address);
-    let arguments = ["inspect", "--broker", &broker, "--amqp", &world.broker.amqp, "--vhost", &world.vhost, "--queue", "it's.dead"];
-    let variables = [("REDRIVE_BROKER_PASSWORD", world.broker.password.as_str()), ("KUBECONFIG", "/nonexistent")];
+    let arguments = [
+        "inspect",
+        "--broker",
+        &broker,
+        "--amqp",
+        &world.broker.amqp,
+        "--vhost",
+        &world.vhost,
+        "--queue",
+        "it's.dead",
+    ];
+    let variables =
+        [("REDRIVE_BROKER_PASSWORD", world.broker.password.as_str()), ("KUBECONFIG", "/nonexistent")];
     let (code, _, error) = run(&arguments, &variables).await;
-    assert!(code == 1 && error.contains("message-ttl"), "the policy keeps the keys of the one that it overrides: {error}");
+    assert!(
+        code == 1 && error.contains("message-ttl"),
+        "the policy keeps the keys of the one that it overrides: {error}"
+    );
     set_printed_policy(&world, &error).await;
     for _ in 0..3 {
         let (code, out, error) = run(&arguments, &variables).await;

@@ -64,6 +64,7 @@ fn documented() -> BTreeSet<String> {
 async fn each_number_of_the_documentation_is_there_until_its_resource_goes() {
     let mut world = World::for_replays("metrics").await;
     world.settings.events.secrets = vec![(world.namespace.clone(), SECRET.to_owned())];
+    world.settings.survey_interval = std::time::Duration::from_secs(1);
     world.broker.grant("/", &world.namespace, ".*").await;
     world.start();
     let spec = json!({

@@ -41,6 +41,7 @@ pub(crate) fn assert_golden(name: &str, found: &str) {
 #[rstest]
 #[case("arguments")]
 #[case("cluster")]
+#[case("existing-dlq")]
 #[case("external")]
 #[case("jitter")]
 #[case("native")]
@@ -65,7 +66,17 @@ fn every_example_is_among_those() {
     names.sort();
     assert_eq!(
         names,
-        ["arguments", "cluster", "external", "jitter", "native", "none", "orders", "rabbitkit"]
+        [
+            "arguments",
+            "cluster",
+            "existing-dlq",
+            "external",
+            "jitter",
+            "native",
+            "none",
+            "orders",
+            "rabbitkit"
+        ]
     );
 }
 

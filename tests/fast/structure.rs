@@ -75,8 +75,8 @@ fn pure_modules_import_nothing_else_than_allowed() {
 
 /// The first name of a path that is imported.
 fn imported(line: &str) -> Option<&str> {
-    let imports = line.starts_with("use ") || line.starts_with("pub");
-    let (_, imported) = line.split_once("use ").filter(|_| imports)?;
+    let exported = || Some(line.strip_prefix("pub")?.split_once(" use ")?.1);
+    let imported = line.strip_prefix("use ").or_else(exported)?;
     imported.split([':', ';', ' ']).next()
 }
 

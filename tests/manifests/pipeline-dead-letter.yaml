@@ -82,3 +82,33 @@ base: pipeline
 manifest: {spec: {deadLetter: {quarantine: [{category: poison, headers: {x-match: any}}]}}}
 refused:
   - 'spec.deadLetter.quarantine[0].headers: x-match isn''t a header but sets how headers are matched: remove it (all of them must match)'
+---
+case: an External dead-letter queue behind a managed work queue
+base: pipeline
+manifest: {spec: {deadLetter: {ownership: External}}}
+refused:
+  - 'spec: an External dead-letter queue needs an External work queue: set source.ownership to External'
+---
+case: an External dead-letter queue with retries
+base: pipeline
+manifest: {spec: {source: {ownership: External}, deadLetter: {ownership: External}, retry: {delays: [5s]}}}
+refused:
+  - 'spec: a pipeline with an External dead-letter queue has no retries: leave out retry'
+---
+case: an External dead-letter queue with a retention
+base: pipeline
+manifest: {spec: {source: {ownership: External}, deadLetter: {ownership: External, retention: 24h}}}
+refused:
+  - 'spec: Redrive does not change an External dead-letter queue: leave out retention, groupSize, maxLength, quarantine and parkingLot'
+---
+case: an External dead-letter queue with a limit on the work queue
+base: pipeline
+manifest: {spec: {source: {ownership: External, deliveryLimit: 5}, deadLetter: {ownership: External}}}
+refused:
+  - 'spec: with an External dead-letter queue Redrive does not change the work queue: keep only ownership, queue.name and queue.type in source'
+---
+case: an External dead-letter queue that is adopted
+base: pipeline
+manifest: {spec: {source: {ownership: External}, deadLetter: {ownership: External}, adopt: true}}
+refused:
+  - 'spec: with an External dead-letter queue Redrive writes no policy and adopts nothing: leave out settings, mergePolicy and adopt'

@@ -7,6 +7,7 @@
   "REDRIVE_POLL_INTERVAL" .Values.pollInterval
   "REDRIVE_RELEASE_AFTER" .Values.releaseAfter
   "REDRIVE_STUCK_AFTER" .Values.stuckAfter
+  "REDRIVE_SURVEY_INTERVAL" .Values.surveyInterval
   "REDRIVE_ALLOW_LOCAL_BROKERS" (.Values.allowLocalBrokers | ternary "true" "")
   "REDRIVE_CLUSTER_WIDE_RIGHTS" (.Values.rabbitmqClusters.clusterWideRights | ternary "true" "")
   "REDRIVE_EVENTS_SECRET" (.Values.brokerEvents.secrets | join ",")

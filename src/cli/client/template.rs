@@ -13,12 +13,13 @@ use serde_json::Value;
 
 use crate::api::{Ownership, RetryPipelineSpec};
 use crate::topology::model::PRIORITIES;
+use crate::topology::pipeline::PipelineNames;
 
 const QUEUE_TYPE: &str = "x-queue-type";
 
 /// What the printed code does with a message that failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum FailureHandling {
+pub(super) enum ClientCode {
     /// Publishes a copy with the cause, and rejects the message unless the copy has reached the DLQ.
     ReportCause,
     Reject,
@@ -122,12 +123,12 @@ pub(super) fn render_template(
     template: &str,
     syntax: TemplateSyntax,
     spec: &RetryPipelineSpec,
-    handling: FailureHandling,
+    handling: ClientCode,
 ) -> String {
     let source = &spec.source;
     let queue_type = source.queue.queue_type();
     let exchange = source.exchange.as_ref();
-    let failure_exchange = format!("{}.dlx.failed", source.queue.name);
+    let failure_exchange = PipelineNames::new(&source.queue.name, "").failed();
     let placeholders = [
         ("{queue}", syntax.escape(&source.queue.name)),
         ("{queue in code}", syntax.to_source_code().escape(&source.queue.name)),
@@ -143,8 +144,8 @@ pub(super) fn render_template(
     let applies = |tag: &str| match tag {
         "declare" => source.ownership() != Ownership::Managed,
         "exchange" => exchange.is_some(),
-        "cause" => handling == FailureHandling::ReportCause,
-        "plain" => handling == FailureHandling::Reject,
+        "cause" => handling == ClientCode::ReportCause,
+        "plain" => handling == ClientCode::Reject,
         ownership => ownership == format!("{:?}", source.ownership()),
     };
     let mut code = String::new();
@@ -172,7 +173,7 @@ mod tests {
 
     use super::*;
 
-    fn render(template: &str, syntax: TemplateSyntax, handling: FailureHandling) -> String {
+    fn render(template: &str, syntax: TemplateSyntax, handling: ClientCode) -> String {
         let source = json!({"queue": {"name": r#""\$a#{b}${c}%é{dlq}"#}});
         let spec = serde_json::from_value(json!({"broker": {"secretRef": {"name": "s"}}, "source": source}));
         render_template(template, syntax, &spec.unwrap(), handling)
@@ -186,7 +187,7 @@ mod tests {
     #[case(TemplateSyntax::Quarkus, r#""\\\\$a#{b}\\${c}%\u00e9{dlq}"#)]
     #[case(TemplateSyntax::SpringCloudStream, r#""\\$a#{b}\\${c}%\u00e9{dlq}"#)]
     fn a_queue_name_stays_a_string(#[case] syntax: TemplateSyntax, #[case] expected: &str) {
-        assert_eq!(render("{queue}", syntax, FailureHandling::Reject), format!("{expected}\n"));
+        assert_eq!(render("{queue}", syntax, ClientCode::Reject), format!("{expected}\n"));
     }
 
     #[rstest]
@@ -198,14 +199,14 @@ mod tests {
         #[case] syntax: TemplateSyntax,
         #[case] expected: &str,
     ) {
-        let code = render("{queue in code} {failure exchange}", syntax, FailureHandling::ReportCause);
+        let code = render("{queue in code} {failure exchange}", syntax, ClientCode::ReportCause);
         assert_eq!(code, format!("{expected} {expected}.dlx.failed\n"));
     }
 
     #[rstest]
-    #[case(FailureHandling::ReportCause, "a\n\nc\n")]
-    #[case(FailureHandling::Reject, "a\nb\n")]
-    fn tags_select_the_handling_of_failures(#[case] handling: FailureHandling, #[case] expected: &str) {
+    #[case(ClientCode::ReportCause, "a\n\nc\n")]
+    #[case(ClientCode::Reject, "a\nb\n")]
+    fn tags_select_the_handling_of_failures(#[case] handling: ClientCode, #[case] expected: &str) {
         assert_eq!(render("a\n[plain] b\n[cause]\n[cause] c", TemplateSyntax::Json, handling), expected);
     }
 

@@ -46,8 +46,11 @@ pub(super) fn decide(
             .as_ref()
             .zip(last.retention)
             .is_some_and(|(oldest, ttl)| is_over(oldest, ttl.to_std()));
+        // Replayed messages may have returned with another cause.
+        let last_replay = pipeline.status.as_ref().and_then(|status| status.replays.last());
+        let was_replayed = last_replay.is_some_and(|replay| replay.finished > last.surveyed);
         is_over(&last.surveyed, interval)
-            && (last.depth != depth || last.not_surveyed.is_some() || has_expired)
+            && (last.depth != depth || last.not_surveyed.is_some() || has_expired || was_replayed)
     });
     if is_due { SurveyStep::Read(depth) } else { SurveyStep::Nothing }
 }
@@ -154,6 +157,14 @@ mod tests {
         change
     }
 
+    fn replayed(finished: &str) -> Value {
+        let mut change = last("11:00:00");
+        change["status"]["replays"] = json!([{
+            "name": "r", "specHash": "h", "result": "Completed", "finished": format!("2026-01-01T{finished}Z"), "moved": 7,
+        }]);
+        change
+    }
+
     fn adopted(survey: Option<bool>) -> Value {
         let inventory = json!([{"kind": "Queue", "state": "Adopted", "names": ["orders.dlq"]}]);
         json!({"spec": {"deadLetter": {"survey": survey}}, "status": {"inventory": inventory}})
@@ -170,6 +181,8 @@ mod tests {
     #[case::refused_before(old(&json!({"notSurveyed": "-"})), Some(7), Read(7))]
     #[case::oldest_has_expired(old(&json!({"oldest": "2026-01-01T10:00:00Z", "retention": "2h"})), Some(7), Read(7))]
     #[case::oldest_is_kept(old(&json!({"oldest": "2026-01-01T10:00:00Z", "retention": "3h"})), Some(7), Nothing)]
+    #[case::replayed_since(replayed("11:30:00"), Some(7), Read(7))]
+    #[case::replayed_before(replayed("10:30:00"), Some(7), Nothing)]
     #[case::adopted(adopted(None), Some(7), Nothing)]
     #[case::adopted_and_requested(adopted(Some(true)), Some(7), Read(7))]
     #[case::switched_off(json!({"spec": {"deadLetter": {"survey": false}}}), Some(7), Nothing)]

@@ -21,10 +21,10 @@ use super::patch_status::{patch_status, set};
 use super::retry_pipeline::uid;
 use crate::api::conditions::{ReplayReason, now};
 use crate::api::{DeadLetterSurvey, DlqReplay, RetryPipeline};
-use crate::broker::AddressGuard;
 use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
+use crate::broker::{AddressGuard, BrokerError};
 use crate::replay::failure;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
@@ -71,7 +71,9 @@ async fn check(
                 result = survey(pipeline, context, guard, &stop) => result,
                 never = yield_to_replays(&users, context, &stop) => never,
             };
-            let is_postponed = |error: &ScanError| error.can_pass() || matches!(error, ScanError::Cancelled);
+            let is_postponed = |error: &ScanError| {
+                matches!(error, ScanError::Cancelled | ScanError::Broker(BrokerError::InUse { .. }))
+            };
             if let Some(error) = result.as_ref().err().filter(|error| is_postponed(error)) {
                 tracing::debug!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the survey is postponed");
                 return context.survey_times.end(&uid, interval / 5);
@@ -145,9 +147,12 @@ async fn scan(
         let why = "the queue has consumers, whose messages a survey would delay: set deadLetter.survey to true to read it anyway";
         return Err(ScanError::Unsafe(why.to_owned()));
     }
-    if queue.and_then(|queue| queue.ready) > Some(MAX_MESSAGES)
-        || scanner.bytes().await? > Some(MAX_MEBIBYTES << 20)
-    {
+    let bytes = scanner.bytes().await?;
+    if bytes.is_none() && decision::requested(pipeline).is_none() {
+        let why = "the broker reports no size of the queue: set deadLetter.survey to true to read it anyway";
+        return Err(ScanError::Unsafe(why.to_owned()));
+    }
+    if queue.and_then(|queue| queue.ready) > Some(MAX_MESSAGES) || bytes > Some(MAX_MEBIBYTES << 20) {
         let why = format!(
             "the queue has more than {MAX_MESSAGES} messages or {MAX_MEBIBYTES} MiB: use redrive inspect"
         );

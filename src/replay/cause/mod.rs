@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 pub use self::statistics::{CauseExample, CauseStatistics, CauseSummary, CauseValues, SharedValue};
 use super::error_text::error_message;
 use super::error_type::error_type;
-use super::failure::Failure;
+use super::failure::{Failure, has_outdated_error};
 use super::message::{HeaderValue, Message, truncate};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
@@ -52,7 +52,7 @@ impl Cause {
         let shorten = |text: String| (!text.is_empty()).then(|| truncate(&text, MAX_TYPE).to_owned());
         let error_type = error_type(message).and_then(shorten);
         let pattern = error_message(message).map(|text| pattern::pattern(&text));
-        if error_type.is_some() || pattern.is_some() {
+        if (error_type.is_some() || pattern.is_some()) && !has_outdated_error(message, queues) {
             return Self::Error { error_type, pattern };
         }
         let header = |name| message.properties.header(name).and_then(HeaderValue::printed);

@@ -16,7 +16,8 @@ const CALENDAR: &str = "Mon Tue Wed Thu Fri Sat Sun Monday Tuesday Wednesday Thu
 /// Words after which a number is an HTTP status.
 const BEFORE_STATUS: [&str; 6] = ["status", "code", "http", "error", "response", "returned"];
 /// Words after which a quoted string is an input, not a name.
-const BEFORE_INPUT: [&str; 8] = ["parsing", "parse", "value", "string", "got", "received", "token", "data"];
+const BEFORE_INPUT: [&str; 9] =
+    ["contains", "parsing", "parse", "value", "string", "got", "received", "token", "data"];
 
 /// The message with ids, numbers, addresses, times and quoted inputs replaced, and with single spaces.
 pub(super) fn pattern(message: &str) -> String {
@@ -112,7 +113,7 @@ fn input_length(before: &str, text: &str) -> Option<usize> {
     let is_assigned = before.ends_with('=');
     let closing = match text.chars().next()? {
         quote @ ('\'' | '"' | '`') if !before.ends_with(char::is_alphanumeric) => quote,
-        '(' if is_assigned => ')',
+        '(' if is_assigned || follows(before, &BEFORE_INPUT) => ')',
         '{' if is_assigned => '}',
         '[' if is_assigned => ']',
         _ => return None,
@@ -121,7 +122,9 @@ fn input_length(before: &str, text: &str) -> Option<usize> {
     let (end, _) = text[1..].match_indices(closing).find(ends_here)?;
     let (quoted, after) = (&text[1..=end], &text[end + 2..]);
     let is_last = before.ends_with(": ") && (after.is_empty() || after.starts_with('\n'));
-    let is_input = is_assigned || is_last || quoted.chars().count() <= 1 || follows(before, &BEFORE_INPUT);
+    let is_name =
+        quoted.chars().nth(1).is_some() && !quoted.contains([' ', '/']) && !after.starts_with("...");
+    let is_input = is_assigned || is_last || !is_name || follows(before, &BEFORE_INPUT);
     is_input.then_some(end + 2)
 }
 

@@ -70,11 +70,13 @@ impl CauseValues {
     #[must_use]
     pub fn of(message: &Message, queues: &PipelineQueues) -> Self {
         let message_id = message.properties.message_id.clone();
+        let cause = Cause::of(message, queues);
+        let error_message = matches!(cause, Cause::Error { .. }).then(|| error_message(message)).flatten();
         Self {
-            cause: Cause::of(message, queues),
+            cause,
             time: failure::time(message),
             attempts: failure::attempts(message, queues),
-            example: CauseExample { message_id, error_message: error_message(message) },
+            example: CauseExample { message_id, error_message },
         }
     }
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use super::failure_route::FailureRoute;
 use super::finding::PreflightFinding;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
+use crate::replay::failure;
 use crate::replay::id::short_id;
 use crate::replay::message::Message;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
@@ -35,6 +36,8 @@ pub struct SelectionCounts {
     pub expiring: u64,
     /// Selected messages that expect a reply on a closed channel.
     pub stale_replies: u64,
+    /// Selected messages of an External queue that name no work queue.
+    pub assumed_own: u64,
     /// The largest frame of headers, in bytes.
     pub largest_headers: usize,
     /// What is wrong with the route of messages that fail again.
@@ -86,6 +89,7 @@ impl SelectionCounter {
         let expires = properties.expiration.is_some();
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
+        let is_assumed_own = failure::is_assumed_own(&message, self.classifier.queues());
         let counts = &mut self.counts;
         counts.examined += 1;
         match self.classifier.classify(message, self.fence) {
@@ -103,6 +107,7 @@ impl SelectionCounter {
         }
         counts.matching += 1;
         counts.matching_bytes += (headers + body) as u64;
+        counts.assumed_own += u64::from(is_assumed_own);
         counts.expiring += u64::from(expires);
         counts.stale_replies += u64::from(is_stale);
         counts.largest_headers = counts.largest_headers.max(headers);

@@ -37,7 +37,7 @@ const NEWCOMER: &str = "imported";
 /// What applying a description with `adopt` would do on the broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdoptionEffect {
-    /// Nothing but what every pipeline adds: ownership markers and an exchange for replays.
+    /// Nothing but what every pipeline adds: ownership markers, and the exchanges for replays and for reported failures.
     Nothing,
     /// These steps, as a plan shows them.
     Steps(Vec<String>),
@@ -134,14 +134,14 @@ fn difference(input: &ImportInput<'_>, pipeline: &Pipeline) -> Diff {
 }
 
 fn effect(plan: &Plan, pipeline: &Pipeline) -> AdoptionEffect {
-    let replays = pipeline.names().replays();
-    let is_for_replays = |exchange: &String| replays.as_ref() == Some(exchange);
+    let (replays, failed) = (pipeline.names().replays(), pipeline.names().failed());
+    let is_for_clients = |exchange: &String| replays.as_ref() == Some(exchange) || *exchange == failed;
     let is_addition = |step: &Step| match step {
         Step::Mark(_) | Step::Unmark(_) => true,
         Step::CreateExchange { exchange, .. } => {
-            exchange.name == OWNER_EXCHANGE || is_for_replays(&exchange.name)
+            exchange.name == OWNER_EXCHANGE || is_for_clients(&exchange.name)
         }
-        Step::Bind(binding) => is_for_replays(&binding.source),
+        Step::Bind(binding) => is_for_clients(&binding.source),
         _ => false,
     };
     let steps = plan.steps.iter().map(|planned| &planned.step).filter(|step| !is_addition(step));

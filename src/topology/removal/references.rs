@@ -83,7 +83,11 @@ impl<'a> RemovedObjects<'a> {
         let goes = |found: &Binding| match &found.destination {
             Destination::Queue(queue) => {
                 let serves_replays = PipelineNames::new(queue, "").replays().as_deref() == Some(name);
-                serves_replays || self.queues.contains(queue.as_str()) || self.bindings.contains(found)
+                let serves_consumers = name.ends_with(&PipelineNames::new("", "").failed());
+                serves_replays
+                    || serves_consumers
+                    || self.queues.contains(queue.as_str())
+                    || self.bindings.contains(found)
             }
             Destination::Exchange(exchange) => self.going(exchange).is_some(),
         };

@@ -13,7 +13,8 @@ async fn the_ports_of_a_service_are_forwarded_for_a_user_who_may() {
     world.start();
     world.create_ready("orders", json!({})).await;
     world.broker.fill(&world.vhost, "orders.queue.dlq", 3).await;
-    let port = |address: &str| address.rsplit(':').next().unwrap().trim_end_matches('/').parse::<u16>().unwrap();
+    let port =
+        |address: &str| address.rsplit(':').next().unwrap().trim_end_matches('/').parse::<u16>().unwrap();
     let objects = json!({"apiVersion": "v1", "kind": "List", "items": [
         {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "rabbit"}},
         {

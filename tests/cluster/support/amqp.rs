@@ -159,7 +159,7 @@ impl Wire {
     }
 
     /// A consumer that leaves it to the test to settle its messages.
-    pub(crate) async fn consume(&self, queue: &str) -> lapin::Consumer {
+    pub(crate) async fn deliveries(&self, queue: &str) -> lapin::Consumer {
         let options = BasicConsumeOptions::default();
         self.channel.basic_consume(queue.into(), "".into(), options, FieldTable::default()).await.unwrap()
     }

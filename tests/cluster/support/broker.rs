@@ -188,7 +188,7 @@ impl Broker {
     pub(crate) async fn fill(&self, vhost: &str, queue: &str, messages: usize) {
         for number in 0..messages {
             let body = json!({
-                "properties": {"delivery_mode": 2}, "routing_key": queue,
+                "properties": {"delivery_mode": 2, "timestamp": 1_767_348_000}, "routing_key": queue,
                 "payload": format!("body-9c2e41-{number}"), "payload_encoding": "string",
             });
             let answer = self.post(&["exchanges", vhost, "amq.default", "publish"], body).await;

@@ -511,6 +511,8 @@ spec:
               value: redrive-replay-worker
             - name: REDRIVE_STUCK_AFTER
               value: 5m
+            - name: REDRIVE_SURVEY_INTERVAL
+              value: 5m
             - name: REDRIVE_LOG
               value: debug
             - name: SSL_CERT_FILE

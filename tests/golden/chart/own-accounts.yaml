@@ -252,6 +252,8 @@ spec:
               value: redrive-replay-worker
             - name: REDRIVE_STUCK_AFTER
               value: 5m
+            - name: REDRIVE_SURVEY_INTERVAL
+              value: 5m
           ports:
             - name: metrics
               containerPort: 8080

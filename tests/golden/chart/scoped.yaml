@@ -129,6 +129,8 @@ spec:
               value: redrive-replay-worker
             - name: REDRIVE_STUCK_AFTER
               value: 5m
+            - name: REDRIVE_SURVEY_INTERVAL
+              value: 5m
             - name: REDRIVE_WATCH_NAMESPACES
               value: shop,billing
           ports:

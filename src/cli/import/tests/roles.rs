@@ -17,12 +17,9 @@ fn jobs(arguments: &[(&str, crate::topology::model::Arg)]) -> TestVhost {
 #[test]
 fn a_retry_queue_whose_messages_bring_their_own_time_is_no_work_queue() {
     let (out, err, _) = imported(jobs(&[]).leading("jobs.retry", "jobs").classic("jobs.dlq"), None);
-    assert_eq!(out, "");
-    assert!(
-        err.contains("  jobs (with jobs.retry): its retry queues (jobs.retry) have no x-message-ttl"),
-        "{err}"
-    );
-    assert!(err.contains("If jobs has no x-dead-letter arguments, create a RetryPipeline for it"), "{err}");
+    assert!(out.contains("# jobs and its dead-letter queue jobs.dlq, as they are.\n"), "{out}{err}");
+    assert!(out.contains("jobs: its retry queues (jobs.retry) have no x-message-ttl"), "{out}");
+    assert!(out.contains("for managed retries: if jobs has no x-dead-letter arguments"), "{out}");
 }
 
 #[test]
@@ -193,10 +190,8 @@ fn the_queues_of_sneakers_take_one_entry() {
         .bind("jobs-error", "jobs-error", "#")
         .bind("jobs-retry-requeue", "jobs", "#");
     let (out, err, _) = imported(vhost, None);
-    assert_eq!(out, "");
-    assert!(err.contains("  jobs (with jobs-retry): dead-letters by its arguments"), "{err}");
-    assert!(err.contains("as Sneakers declares it"), "{err}");
-    assert!(err.contains("part of dead-lettering: 1 queue:\n"), "{err}");
+    assert!(out.contains("# jobs and its dead-letter queue jobs-error, as they are.\n"), "{out}");
+    assert!(out.contains("as Sneakers declares it") && !err.contains("Not described"), "{out}{err}");
 }
 
 #[test]
@@ -273,9 +268,9 @@ fn a_policy_for_all_queues_makes_none_a_delay_queue() {
             0,
             &[("dead-letter-exchange", "dlx".into()), ("message-ttl", 604_800_000.into())],
         );
-    let (_, err, _) = imported(vhost, None);
+    let (out, err, _) = imported(vhost, None);
     assert!(!err.contains("a client library"), "{err}");
-    assert!(err.contains("  jobs (with dead-letters): dead-letters by the policy \"all\""), "{err}");
+    assert!(out.contains("# jobs and its dead-letter queue dead-letters, as they are.\n"), "{out}");
 }
 
 #[test]
@@ -302,8 +297,8 @@ fn arguments_that_change_nothing_about_messages_do_not_keep_a_queue_from_being_a
     assert_eq!(outcome, CommandOutcome::Nothing);
     // In a DLQ, priorities let newer messages overtake those that a replay has selected.
     let dlq = [("x-max-priority", 5.into())];
-    let (_, err, _) = imported(way("x-max-priority").queue(QueueType::Classic, "jobs.dlq", &dlq), None);
-    assert!(err.contains("x-max-priority is 5 where none is wanted"), "{err}");
+    let (out, _, _) = imported(way("x-max-priority").queue(QueueType::Classic, "jobs.dlq", &dlq), None);
+    assert!(out.contains("x-max-priority is 5 where none is wanted") && !out.contains("adopt:"), "{out}");
 }
 
 #[test]
@@ -318,9 +313,9 @@ fn the_queues_of_dapr_and_symfony_are_named() {
         .classic("dlq-jobs")
         .bind("dlx-jobs", "dlq-jobs", "")
         .queue(QueueType::Classic, "delay_messages_jobs_1000_retry", &delayed);
-    let (_, err, _) = imported(vhost, None);
+    let (out, err, _) = imported(vhost, None);
     assert!(
-        err.contains("as Dapr declares it") && err.contains("Symfony Messenger delays messages"),
+        out.contains("as Dapr declares it") && err.contains("Symfony Messenger delays messages"),
         "{err}"
     );
 }

@@ -42,6 +42,11 @@ pub(super) fn check(
         counts.colliding,
         "have the same replay id as another message, as they are identical: consumers that drop known ids drop them",
     );
+    count(
+        "QueueAssumed",
+        counts.assumed_own,
+        "name no queue in which they have failed, and count as this pipeline's: if other applications publish to this dead-letter queue too, select yours by routingKeys or causes",
+    );
     let kept = if asked.keep_expiration { counts.expiring } else { 0 };
     count(
         "ExpirationKept",

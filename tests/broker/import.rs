@@ -189,11 +189,10 @@ async fn what_was_written_by_hand_is_described_or_named(
         queue(channel, "stock.in.dlq", &[]).await;
         bind(channel, "DLX", "stock.in.dlq", "stock.in").await;
         let ended = import(&vhost, &[]);
-        assert_eq!(ended.code, 2, "{}{}", ended.out, ended.err);
-        let line = "  stock.in (with stock.in.dlq): dead-letters by its arguments to the exchange \"DLX\"";
-        assert!(ended.err.contains(line), "{}", ended.err);
-        assert!(ended.out.contains("name: orders\n") && !ended.out.contains("stock"), "{}", ended.out);
-        assert_eq!(import(&vhost, &["--queue", "orders"]).code, 0, "nobody asked for the other");
+        assert_eq!(ended.code, 0, "{}{}", ended.out, ended.err);
+        let comment = "# stock.in and its dead-letter queue stock.in.dlq, as they are.";
+        assert!(ended.out.contains(comment) && ended.out.contains("name: orders\n"), "{}", ended.out);
+        assert!(!import(&vhost, &["--queue", "orders"]).out.contains("stock"));
     })
     .await;
 }

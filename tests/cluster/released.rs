@@ -42,6 +42,8 @@ struct List {
 
 /// The only objects that later versions add to a pipeline.
 const ADDED: &str = ".return.replay";
+/// The exchange for the errors that consumers report.
+const REPORTS: &str = ".dlx.failed";
 
 /// The rule for replayed messages, and the header by which its replacement is limited to one pipeline.
 const RULE: &str = "x-redrive-on-failure";
@@ -107,10 +109,11 @@ async fn pipelines_of_a_release_are_taken_over_as_they_are(
         world.assert_no_event(name, "DriftFound").await;
     }
     let after = world.broker.contents(&world.vhost).await;
-    let rules = |lines: &[String]| lines.iter().filter(|line| line.contains(RULE)).count();
+    let rules =
+        |lines: &[String]| lines.iter().filter(|line| line.contains(RULE) && !line.contains(REPORTS)).count();
     assert_eq!(rules(&after), rules(&before));
     let gone: Vec<_> = before.iter().filter(|line| !after.contains(line) && !line.contains(RULE)).collect();
-    let is_expected = |line: &str| line.contains(ADDED) || line.contains(SCOPE);
+    let is_expected = |line: &str| [ADDED, SCOPE, REPORTS].iter().any(|part| line.contains(part));
     let new: Vec<_> = after.iter().filter(|line| !before.contains(line) && !is_expected(line)).collect();
     assert!(gone.is_empty() && new.is_empty(), "gone: {gone:#?}, new: {new:#?}");
     world.leave().await;

@@ -182,7 +182,7 @@ async fn a_dead_letter_queue_that_reading_would_destroy_is_not_read() {
     policy(&world, "^orders\\.queue\\.dlq$", "queues", json!({"delivery-limit": 1})).await;
     world.replay("r", json!({"dryRun": true})).await;
     // The pipeline says so by then, or the plan does.
-    let texts = ["orders.queue.dlq", "delivery-limit", "remove"];
+    let texts = ["orders.queue.dlq", "delivery-limit", "policy"];
     refused(&world, "r", "PreflightFailed", &texts).await;
     world.until_messages(&[(DLQ, 1), (SOURCE, 0)]).await;
     world.leave().await;

@@ -173,3 +173,9 @@ base: replay
 manifest: {spec: {notBefore: tomorrow}}
 refused:
   - 'spec.notBefore: spec.notBefore in body must be of type date-time: "tomorrow"'
+---
+case: an error type instead of the id of a cause
+base: replay
+manifest: {spec: {select: {causes: [TimeoutError]}}}
+refused:
+  - 'the id of a cause has ten letters: copy it from `redrive inspect`'

@@ -82,6 +82,9 @@ fn cost(out: &mut String, cost: &Cost) {
 }
 
 fn contract(out: &mut String, queues: &[Queue]) {
+    if queues.is_empty() {
+        return;
+    }
     out.push_str("Applications may declare these queues, durable and with exactly these arguments\n");
     for queue in queues {
         let arguments: Vec<String> =

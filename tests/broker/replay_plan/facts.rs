@@ -132,8 +132,12 @@ async fn died_of_its_deliveries(v: &Vhost) {
 async fn what_died_of_its_deliveries_survives_a_dry_run(#[values(V43, V40)] version: Version) {
     in_vhost(version, "killed", async |v| {
         died_of_its_deliveries(&v).await;
-        let parts =
-            ["\"dlq\"", "the broker's default of 20", "reading could delete them", "delivery-limit to -1"];
+        let parts = [
+            "\"dlq\"",
+            "the broker's default of 20",
+            "reading could delete them",
+            r#"{"delivery-limit":-1}"#,
+        ];
         says(&v, &work(), "OriginDeliveryLimit", &parts).await;
         assert_eq!(all_findings(&v, &work()).await[0].severity, PreflightSeverity::Error);
         v.wait_ready("dlq", 1).await;

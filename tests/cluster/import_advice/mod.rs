@@ -16,10 +16,10 @@ const DLQ: &str = "orders.queue.dlq";
 /// The queue for dead letters that was there before.
 const FAILED: &str = "failed";
 
-/// What `redrive import` says about the queues that it can't describe, in one line.
+/// What `redrive import` advises, in its report or above a manifest, in one line.
 async fn advice(world: &World) -> String {
-    let (_, report, _) = run_import(world, &[]).await;
-    report.split_whitespace().collect::<Vec<_>>().join(" ")
+    let (manifests, report, _) = run_import(world, &[]).await;
+    format!("{manifests} {report}").split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// A work queue, an exchange for its dead letters, and a queue behind that.

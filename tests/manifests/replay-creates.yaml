@@ -178,4 +178,4 @@ case: an error type instead of the id of a cause
 base: replay
 manifest: {spec: {select: {causes: [TimeoutError]}}}
 refused:
-  - 'the id of a cause has ten letters: copy it from `redrive inspect`'
+  - 'spec.select: the id of a cause has ten letters: copy it from `redrive inspect`'

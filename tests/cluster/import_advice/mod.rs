@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use crate::import::run_import;
+use crate::inspect::run;
 use crate::support::amqp::{Wire, numbered};
 use crate::support::world::{World, is_ready, message};
 
@@ -18,7 +18,10 @@ const FAILED: &str = "failed";
 
 /// What `redrive import` advises, in its report or above a manifest, in one line.
 async fn advice(world: &World) -> String {
-    let (manifests, report, _) = run_import(world, &[]).await;
+    let broker = format!("http://{}@{}", world.broker.user, world.proxy.address);
+    let arguments = ["import", "--vhost", &world.vhost, "--broker", &broker];
+    let (_, manifests, report) =
+        run(&arguments, &[("REDRIVE_BROKER_PASSWORD", &world.broker.password)]).await;
     format!("{manifests} {report}").split_whitespace().collect::<Vec<_>>().join(" ")
 }
 

@@ -143,7 +143,7 @@ async fn a_policy_that_would_delete_queues_gets_another_pattern() {
     };
     expire(".*").await;
     let _consumer = wire.fail(QUEUE).await;
-    assert_advice(&world, "Change the pattern of that policy").await;
+    assert_advice(&world, "change the pattern of that policy").await;
     let published = publishing_during(&world, async {
         expire("^temporary").await;
         import_again(&world).await;

@@ -5,13 +5,16 @@ SHELL := bash
 # Outside the work tree, so that a new checkout finds its dependencies built.
 export CARGO_TARGET_DIR := $(or $(CARGO_TARGET_DIR),$(shell hack/target))
 
-.PHONY: help demo demo-down test test-fast test-full test-kubernetes dev-up dev-down dev-status crds references chart image release e2e frameworks soak fuzz lint advisories bench
+.PHONY: help demo screenshots demo-down test test-fast test-full test-kubernetes dev-up dev-down dev-status crds references chart image release e2e frameworks soak fuzz lint advisories bench
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 17
 
 demo: ## show retries and replays, with Kubernetes and RabbitMQ on this machine
 	@hack/demo
+
+screenshots: demo ## make the pictures of the console in docs/images
+	@hack/demo screenshots
 
 demo-down: ## delete what the demo has created, and stop what it has started
 	@hack/demo down

@@ -12,6 +12,7 @@ mod check;
 mod client;
 mod cluster;
 mod completion;
+mod console;
 mod controller;
 mod crds;
 mod export;
@@ -80,6 +81,8 @@ enum Command {
     Check(Box<check::CheckArguments>),
     /// Show why the messages in a dead-letter queue have failed.
     Inspect(Box<inspect::InspectArguments>),
+    /// Open the web console for causes and replays.
+    Console(Box<console::ConsoleArguments>),
     /// Write dead letters as JSON Lines, and leave them in their queue.
     Export(Box<export::ExportArguments>),
     /// Replay a pipeline's dead letters, or only plan the replay.
@@ -157,6 +160,7 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Client(arguments) => client::run(&arguments),
         Command::Check(arguments) => check::run(&arguments),
         Command::Inspect(arguments) => return inspect::run(&arguments).exit_code(),
+        Command::Console(arguments) => console::run(&arguments),
         Command::Export(arguments) => export::run(&arguments),
         Command::Replay(arguments) => return replay::run(&arguments).exit_code(),
         Command::Approve(arguments) => return approve::run(&arguments).exit_code(),

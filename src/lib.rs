@@ -7,6 +7,7 @@ mod actions;
 pub mod api;
 pub mod broker;
 pub mod cli;
+mod console;
 pub mod controller;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;

@@ -54,7 +54,8 @@ pub(crate) async fn approve(
         .await?)
 }
 
-fn approvable<'a>(replay: &'a DlqReplay, approver: &str) -> Result<&'a ReplayPlan, ActionError> {
+/// The plan, if this user can approve it.
+pub(crate) fn approvable<'a>(replay: &'a DlqReplay, approver: &str) -> Result<&'a ReplayPlan, ActionError> {
     let conflict = |why: &str| Err(ActionError::Conflict(why.to_owned()));
     let status = replay.status.as_ref();
     if let Some(summary) = status.and_then(|status| status.summary.as_ref()) {

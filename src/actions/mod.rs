@@ -12,5 +12,7 @@ pub(crate) mod credentials;
 pub(crate) mod error;
 pub(crate) mod export;
 pub(crate) mod inspect;
+pub(crate) mod list;
 pub(crate) mod port_forward;
 pub(crate) mod readable_queue;
+pub(crate) mod rights;

@@ -87,7 +87,7 @@ impl ReadableQueue {
     }
 
     /// Connects, and takes the lock if the user may. The broker shows the connection as `command`.
-    pub(super) async fn open(
+    pub(crate) async fn open(
         &self,
         broker: &ReachedBroker,
         command: &str,

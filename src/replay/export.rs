@@ -27,6 +27,12 @@ const FAILURE_HEADERS: [&str; 15] = [
     "exception-type",
 ];
 
+/// Whether RabbitMQ, Redrive or a client library records a failure in this header.
+#[must_use]
+pub fn is_failure_header(name: &str) -> bool {
+    is_error_text(name) || FAILURE_HEADERS.iter().any(|start| name.starts_with(start))
+}
+
 /// What an export may contain.
 #[derive(Clone, Debug)]
 pub struct ExportRules {
@@ -60,9 +66,7 @@ impl ExportedMessage {
     pub fn new(message: Message, cause: &Cause, rules: &ExportRules) -> Self {
         let Message { exchange, routing_key, redelivered: _, mut properties, body } = message;
         let is_permitted = |(name, _): &(String, HeaderValue)| {
-            rules.headers.as_ref().is_none_or(|listed| listed.contains(name))
-                || is_error_text(name)
-                || FAILURE_HEADERS.iter().any(|start| name.starts_with(start))
+            rules.headers.as_ref().is_none_or(|listed| listed.contains(name)) || is_failure_header(name)
         };
         let (headers, omitted): (HeaderTable, HeaderTable) =
             properties.headers.take().into_iter().flatten().partition(is_permitted);

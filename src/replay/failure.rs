@@ -113,10 +113,14 @@ pub fn time(message: &Message) -> Option<u64> {
     let header = |name: &str| message.properties.header(name)?.as_time();
     let in_envelope = || HeaderValue::from(envelope(message)?.field(["DateTime", "dateTime"])?).as_time();
     let failed = FAILURE_TIMES.into_iter().filter_map(header).chain(death::last_time(message)).max();
-    failed
-        .or_else(in_envelope)
-        .or_else(|| to_seconds(message.properties.timestamp?))
-        .or_else(|| header("timestamp_in_ms"))
+    failed.or_else(in_envelope).or_else(|| publish_time(message))
+}
+
+/// When a message was published, in seconds since 1970, if its publisher or the broker has recorded that.
+#[must_use]
+pub fn publish_time(message: &Message) -> Option<u64> {
+    let by_broker = || message.properties.header("timestamp_in_ms")?.as_time();
+    message.properties.timestamp.and_then(to_seconds).or_else(by_broker)
 }
 
 fn is_expiry(death: &Death) -> bool {

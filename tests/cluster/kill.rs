@@ -74,6 +74,8 @@ impl Process {
             // Hardly anything here waits for a poll, and so many operators would only be in each
             // other's way.
             .args(["--poll-interval", "10s"])
+            // Tests that count the ready messages of a DLQ would miss those that a survey holds.
+            .args(["--survey-interval", "0s"])
             .args(arguments)
             .env("KUBECONFIG", kubeconfig)
             .envs(variables.iter().copied())

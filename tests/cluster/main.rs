@@ -16,6 +16,7 @@ mod closed_amqp;
 mod commands;
 mod completion;
 mod conflicts;
+mod console;
 mod counts;
 mod create;
 mod deletion;

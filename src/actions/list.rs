@@ -1,0 +1,61 @@
+//! Lists the resources that the user may see.
+
+use std::fmt::Debug;
+
+use futures::{StreamExt, TryStreamExt, stream};
+use k8s_openapi::api::core::v1::Namespace;
+use kube::api::ListParams;
+use kube::core::{DeserializeGuard, NamespaceResourceScope};
+use kube::{Api, Resource, ResourceExt};
+use serde::de::DeserializeOwned;
+
+use super::cluster::Connected;
+use super::error::ActionError;
+
+/// The maximum number of namespaces that are read in parallel.
+const PARALLEL_LISTS: usize = 8;
+
+/// A resource that lives in a namespace.
+pub(crate) trait Listable:
+    Resource<Scope = NamespaceResourceScope, DynamicType = ()> + Clone + Debug + DeserializeOwned
+{
+}
+
+impl<K> Listable for K where
+    K: Resource<Scope = NamespaceResourceScope, DynamicType = ()> + Clone + Debug + DeserializeOwned
+{
+}
+
+/// Those of the cluster's namespace.
+pub(crate) async fn in_namespace<K: Listable>(cluster: &Connected) -> Result<Vec<K>, ActionError> {
+    list(cluster.api()).await
+}
+
+/// Those of all namespaces in which the user may list them. A user who may not list namespaces gets those of their own.
+pub(crate) async fn everywhere<K: Listable>(cluster: &Connected) -> Result<Vec<K>, ActionError> {
+    match list(Api::all(cluster.client.clone())).await {
+        Err(ActionError::Forbidden(_)) => {}
+        all => return all,
+    }
+    let namespaces = Api::<Namespace>::all(cluster.client.clone());
+    let Ok(namespaces) = namespaces.list_metadata(&ListParams::default()).await else {
+        return in_namespace(cluster).await;
+    };
+    let names: Vec<String> = namespaces.iter().map(ResourceExt::name_any).collect();
+    let lists = stream::iter(names).map(|name| {
+        let api = Api::namespaced(cluster.client.clone(), &name);
+        async move {
+            match list(api).await {
+                Err(ActionError::Forbidden(_)) => Ok(Vec::new()),
+                listed => listed,
+            }
+        }
+    });
+    lists.buffered(PARALLEL_LISTS).try_concat().await
+}
+
+/// Reads the API server's cache, and skips resources that can't be parsed.
+async fn list<K: Listable>(api: Api<DeserializeGuard<K>>) -> Result<Vec<K>, ActionError> {
+    let listed = api.list(&ListParams::default().match_any()).await?;
+    Ok(listed.into_iter().filter_map(|resource| resource.0.ok()).collect())
+}

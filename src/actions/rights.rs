@@ -1,0 +1,31 @@
+//! What the API server permits the user to do with replays, so that a page can show it before the user tries.
+
+use k8s_openapi::api::authorization::v1::{
+    ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
+};
+use kube::api::PostParams;
+use kube::{Api, Resource};
+
+use super::cluster::Connected;
+use super::error::ActionError;
+use crate::api::DlqReplay;
+
+/// Whether the user has a verb on the replays of the namespace, or on the one with this name.
+pub(crate) async fn is_permitted(
+    cluster: &Connected,
+    verb: &str,
+    name: Option<&str>,
+) -> Result<bool, ActionError> {
+    let attributes = ResourceAttributes {
+        group: Some(DlqReplay::group(&()).into_owned()),
+        resource: Some(DlqReplay::plural(&()).into_owned()),
+        namespace: Some(cluster.namespace.clone()),
+        name: name.map(str::to_owned),
+        verb: Some(verb.to_owned()),
+        ..ResourceAttributes::default()
+    };
+    let spec = SelfSubjectAccessReviewSpec { resource_attributes: Some(attributes), ..Default::default() };
+    let review = SelfSubjectAccessReview { spec, ..Default::default() };
+    let review = Api::all(cluster.client.clone()).create(&PostParams::default(), &review).await?;
+    Ok(review.status.is_some_and(|status| status.allowed))
+}

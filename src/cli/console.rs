@@ -1,0 +1,90 @@
+//! `redrive console`: starts the web console, and prints its address.
+
+use std::io::{Write as _, stderr};
+use std::net::Ipv4Addr;
+
+use tokio::net::TcpListener;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio_util::sync::CancellationToken;
+
+use super::broker_access::BrokerAccess;
+use super::cluster::Cluster;
+use super::controller::stop_on_signals;
+use super::{CommandOutcome, fail, print};
+use crate::actions::port_forward::ReachedBroker;
+use crate::console::{self, ConsoleSource};
+use crate::topology::names::shell_word;
+
+const AFTER_HELP: &str = "\
+The console runs on this machine, and only this machine can reach it. It acts
+with your kubeconfig, and has no rights of its own. Each printed address works
+once. Ctrl-C stops the console; replays continue.
+
+It shows the pipelines of all namespaces that you may read, or those of
+--namespace. With --broker it needs no cluster, and shows the queues of that
+broker, read-only.
+
+Examples:
+  redrive console
+  redrive console --broker http://ann@localhost:15672 --password-file ./password";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = AFTER_HELP)]
+pub(super) struct ConsoleArguments {
+    /// The port on 127.0.0.1. Default: a free one.
+    #[arg(long, value_name = "PORT")]
+    port: Option<u16>,
+
+    #[command(flatten)]
+    broker: BrokerAccess,
+
+    #[command(flatten)]
+    cluster: Cluster,
+}
+
+pub(super) fn run(arguments: &ConsoleArguments) -> CommandOutcome {
+    super::block_on(serve(arguments)).map_or_else(fail, |()| CommandOutcome::Nothing)
+}
+
+async fn serve(arguments: &ConsoleArguments) -> Result<(), String> {
+    let (source, port) = (source(arguments).await?, arguments.port.unwrap_or_default());
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+        .await
+        .map_err(|error| format!("port {port} can't be opened: {error}: choose another --port"))?;
+    let stop = CancellationToken::new();
+    stop_on_signals(stop.clone())?;
+    let mut hangup =
+        signal(SignalKind::hangup()).map_err(|error| format!("signals can't be received: {error}"))?;
+    let stopping = stop.clone();
+    tokio::spawn(async move {
+        stopping.run_until_cancelled(hangup.recv()).await;
+        stopping.cancel();
+        // The terminal may be gone.
+        let _ = writeln!(stderr(), "Stopping. A second Ctrl-C can reorder a queue that is being read.");
+    });
+    let announce = |address: &str, is_first: bool| {
+        let purpose = if is_first { "Open the console" } else { "For another browser" };
+        print(&format!("{purpose}: {address}\n"));
+    };
+    console::serve(listener, source, announce, stop)
+        .await
+        .map_err(|error| format!("the console has failed: {error}"))
+}
+
+async fn source(
+    ConsoleArguments { broker, cluster, .. }: &ConsoleArguments,
+) -> Result<ConsoleSource, String> {
+    let flags = cluster.flags();
+    if let Some(endpoint) = broker.endpoint()? {
+        return match flags.first() {
+            Some((flag, _)) => Err(format!("with --broker the console uses no cluster: remove {flag}")),
+            None => Ok(ConsoleSource::Broker(ReachedBroker::direct(endpoint).into())),
+        };
+    }
+    let flags = flags.into_iter().filter(|(flag, _)| *flag != "-n");
+    Ok(ConsoleSource::Cluster {
+        cluster: cluster.connect().await.map_err(|why| format!("{why}, or use --broker"))?,
+        is_one_namespace: cluster.namespace.is_some(),
+        flags: flags.map(|(flag, value)| format!(" {flag} {}", shell_word(&value))).collect(),
+    })
+}

@@ -1,0 +1,25 @@
+//! An error that replaces a page.
+
+use crate::actions::error::ActionError;
+
+/// `pages` renders it, with the next step for its kind.
+#[derive(Debug)]
+pub(super) struct PageError(pub(super) ActionError);
+
+impl From<ActionError> for PageError {
+    fn from(error: ActionError) -> Self {
+        Self(error)
+    }
+}
+
+impl From<kube::Error> for PageError {
+    fn from(error: kube::Error) -> Self {
+        Self(error.into())
+    }
+}
+
+impl PageError {
+    pub(super) fn invalid(why: impl Into<String>) -> Self {
+        Self(ActionError::Invalid(why.into()))
+    }
+}

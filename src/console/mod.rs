@@ -1,0 +1,71 @@
+//! The web console: pages that the server renders, and forms that call `actions` as the user.
+//!
+//! It stores nothing, apart from the last scan of a few queues in memory.
+
+mod access;
+mod error;
+mod filter;
+mod index;
+mod pages;
+mod scans;
+mod state;
+
+use std::io;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::http::header::CONTENT_TYPE;
+use axum::routing::{get, post};
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+
+use self::access::BrowserAccess;
+use self::error::PageError;
+use self::pages::{cause, export, history, message, new_replay, overview, queue, replay};
+use self::state::Console;
+pub(crate) use self::state::ConsoleSource;
+use crate::actions::error::ActionError;
+
+/// Serves until `stop`, and returns when all scans have requeued their messages. `announce` gets each address with a
+/// new key, and whether it is the first.
+pub(crate) async fn serve(
+    listener: TcpListener,
+    source: ConsoleSource,
+    announce: fn(&str, bool),
+    stop: CancellationToken,
+) -> io::Result<()> {
+    let access = Arc::new(BrowserAccess::new(listener.local_addr()?.port(), announce)?);
+    let console = Arc::new(Console::new(source, stop.clone()));
+    let router = router(&console).layer(axum::middleware::from_fn_with_state(access, access::check));
+    let served = stop.run_until_cancelled(axum::serve(listener, router).into_future()).await;
+    console.scans.finish().await;
+    served.unwrap_or(Ok(()))
+}
+
+fn router(console: &Arc<Console>) -> Router {
+    let asset =
+        |kind: &'static str, text: &'static str| get(move || async move { ([(CONTENT_TYPE, kind)], text) });
+    let queue = format!("{}/{{scope}}/{{name}}", console.queue_prefix());
+    let missing =
+        || async { PageError(ActionError::NotFound("the console has no page at this address".to_owned())) };
+    Router::new()
+        .route("/", get(overview::show))
+        .route(&queue, get(queue::show).post(queue::scan_again))
+        .route(&format!("{queue}/causes/{{id}}"), get(cause::show))
+        .route(&format!("{queue}/messages/{{scan}}/{{position}}"), get(message::show))
+        .route(&format!("{queue}/export"), get(export::download))
+        .route(&format!("{queue}/replay"), get(new_replay::show).post(new_replay::create))
+        .route("/replays/{namespace}/{name}", get(replay::show))
+        .route("/replays/{namespace}/{name}/{action}", post(replay::change))
+        .route("/history", get(history::show))
+        .route("/history.csv", get(history::csv))
+        .route("/history.json", get(history::json))
+        .route("/assets/console.css", asset("text/css; charset=utf-8", include_str!("assets/console.css")))
+        .route(
+            "/assets/console.js",
+            asset("text/javascript; charset=utf-8", include_str!("assets/console.js")),
+        )
+        .route("/assets/icon.svg", asset("image/svg+xml", include_str!("assets/icon.svg")))
+        .fallback(missing)
+        .with_state(console.clone())
+}

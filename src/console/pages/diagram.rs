@@ -1,0 +1,85 @@
+//! The state of a pipeline: its queues with their depths, and its conditions in words.
+
+use std::collections::BTreeMap;
+
+use maud::{Markup, html};
+
+use super::parts::{ago, number, seconds, words};
+use crate::api::conditions::PipelineCondition;
+use crate::api::{Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline};
+use crate::console::filter::MessageFilter;
+
+/// The conditions that report a problem, each with the status in which it does.
+const PROBLEMS: [(PipelineCondition, &str, &str); 5] = [
+    (PipelineCondition::Ready, "False", "bad"),
+    (PipelineCondition::ConsumersHealthy, "False", "bad"),
+    (PipelineCondition::Drifted, "True", "warn"),
+    (PipelineCondition::Suspended, "True", "warn"),
+    (PipelineCondition::AtLeastOnce, "False", "plain"),
+];
+
+/// `depths` are from the broker; the status has those that it lacks.
+pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<String, i64>) -> Markup {
+    let all = pipeline.status.as_ref().map_or(&[][..], |status| &status.queues);
+    let links = links(pipeline, path);
+    let stage = |title: &str, roles: &[QueueRole]| {
+        let queues: Vec<&QueueDepth> = all.iter().filter(|queue| roles.contains(&queue.role)).collect();
+        html! { @if !queues.is_empty() { li.stage { h3 { (title) } ul { @for queue in queues {
+            @let depth = depths.get(&queue.name).copied().unwrap_or(queue.ready);
+            @let link = links.get(&queue.name);
+            li.queue.alarm[depth > 0 && link.is_some()] {
+                @if let Some(address) = link { a href=(address) { (queue.name) } } @else { span { (queue.name) } }
+                b { (number(depth)) }
+            }
+        } } } } }
+    };
+    html! {
+        @if !all.is_empty() { section.card {
+            div.heading { h2 { "Queues" } span.muted { @if depths.is_empty() { "Ready messages, from the status" } @else { "Messages, live" } } }
+            ol.diagram {
+                (stage("Work queue", &[QueueRole::Source]))
+                (stage("Retry queues, which return messages", &[QueueRole::Retry]))
+                (stage("Dead letters", &[QueueRole::DeadLetter, QueueRole::Quarantine, QueueRole::ParkingLot]))
+            }
+        } }
+    }
+}
+
+/// The address of each queue of dead letters, by its name.
+fn links(pipeline: &RetryPipeline, path: &str) -> BTreeMap<String, String> {
+    let Ok(checked) = pipeline.to_pipeline() else { return BTreeMap::new() };
+    let categories = pipeline.spec.dead_letter.iter().flat_map(|dead_letter| &dead_letter.quarantine);
+    let categories = categories.map(|entry| entry.category.as_str()).chain(["replay-limit"]);
+    let quarantines = categories.map(|name| {
+        (format!("quarantine:{name}"), ReplayFrom::Quarantine(Category { category: name.to_owned() }))
+    });
+    let others =
+        [(String::new(), ReplayFrom::DeadLetter {}), ("parking-lot".to_owned(), ReplayFrom::ParkingLot {})];
+    let link = |(from, queue): (String, ReplayFrom)| {
+        let name = queue.queue(&checked, &pipeline.dead_letter_queues()).ok()?;
+        Some((name, MessageFilter { from, ..MessageFilter::default() }.address(path)))
+    };
+    quarantines.chain(others).filter_map(link).collect()
+}
+
+pub(super) fn problems(pipeline: &RetryPipeline) -> Markup {
+    let drift = pipeline.status.as_ref().and_then(|status| status.drift.as_ref()?.last.as_ref());
+    html! {
+        @for (kind, status, tone) in PROBLEMS {
+            @if let Some(found) = super::parts::condition(pipeline, kind).filter(|found| found.status == status) {
+                p class={ "notice " (tone) } { b { (words(&found.reason)) ": " } (found.message) }
+            }
+        }
+        @if let Some(drift) = drift {
+            p.notice.plain {
+                b { "Last drift, " (ago(Some(seconds(&drift.time)))) ": " } (drift.object) ": " (drift.what)
+                @if let Some(user) = &drift.by { ", by " (user) } ". "
+                (match drift.action {
+                    DriftAction::Repaired => "Redrive has repaired it.",
+                    DriftAction::Reported => "Redrive has only reported it.",
+                    DriftAction::Blocked => "Redrive can't repair it without losing messages.",
+                })
+            }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Downloads the messages of a filter as `redrive export` writes them. It reads the queue again.
+
+use std::io;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::{Path, Query, State};
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::response::IntoResponse;
+use futures::{StreamExt, stream};
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+
+use super::parts::now;
+use super::{ConsoleState, PageResult};
+use crate::actions::error::ActionError;
+use crate::actions::export::MessageExport;
+use crate::console::error::PageError;
+use crate::console::filter::MessageFilter;
+use crate::replay::export::ExportedMessage;
+
+/// How long a browser that takes no more data may keep the queue locked.
+const SEND_TIMEOUT: Duration = Duration::from_secs(30);
+const BUFFERED_LINES: usize = 4;
+
+/// An error after the first line ends the connection, so that the browser reports a failed download.
+pub(in crate::console) async fn download(
+    State(console): ConsoleState,
+    Path((scope, name)): Path<(String, String)>,
+    Query(filter): Query<MessageFilter>,
+) -> PageResult {
+    let source = console.queue(scope, name, &filter).await?.source;
+    let scan = console.scans.last(&source);
+    let select = filter.selection(
+        scan.as_ref().map(|scan| scan.progress()).as_ref().and_then(|progress| progress.index.as_ref()),
+        now(),
+    );
+    let select = select.map_err(PageError::invalid)?;
+    let (queue, broker) = source.open().await.map_err(ActionError::Conflict)?;
+    let (sender, mut receiver) = mpsc::channel::<Result<Vec<u8>, String>>(BUFFERED_LINES);
+    let (lines, runtime, stop) = (sender.clone(), Handle::current(), console.scans.stop.clone());
+    let export = MessageExport::new(&queue, &select, move |message: &ExportedMessage| {
+        let line = [serde_json::to_vec(message)?, b"\n".to_vec()].concat();
+        runtime
+            .block_on(lines.send_timeout(Ok(line), SEND_TIMEOUT))
+            .map_err(|_| io::ErrorKind::BrokenPipe.into())
+    })?;
+    console.scans.reads.spawn(async move {
+        let error = match export.run(&queue, u64::MAX, &broker, &stop).await {
+            Ok(summary) if summary.unread == 0 && !summary.has_consumers => return,
+            Ok(_) => {
+                "the export is incomplete, because consumers of the queue hold messages: stop them".to_owned()
+            }
+            Err(error) => error.to_string(),
+        };
+        stop.run_until_cancelled(sender.send(Err(error))).await;
+    });
+    let first = receiver.recv().await.transpose().map_err(ActionError::Conflict)?;
+    let lines =
+        stream::iter(first.map(Ok)).chain(stream::poll_fn(move |context| receiver.poll_recv(context)));
+    let headers = [
+        (CONTENT_TYPE, "application/jsonl"),
+        (CONTENT_DISPOSITION, "attachment; filename=dead-letters.jsonl"),
+    ];
+    Ok((headers, Body::from_stream(lines)).into_response())
+}

@@ -1,0 +1,217 @@
+//! Who has replayed what, when, why, and with what result.
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+
+use axum::extract::State;
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::response::IntoResponse;
+use kube::ResourceExt;
+use maud::html;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::layout::{PageLayout, PageRefresh, with_visible_controls};
+use super::parts::{ago, badge, number, phase_badge, seconds};
+use super::{ConsoleState, PageResult};
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, ReplayRecord, ReplayTo, RetryPipeline, Selection, Time};
+use crate::console::error::PageError;
+use crate::console::state::Console;
+
+/// The replays on the page. The downloads have all.
+const MAX_SHOWN: usize = 200;
+const COLUMNS: [&str; 14] = [
+    "namespace",
+    "name",
+    "pipeline",
+    "created",
+    "finished",
+    "requestedBy",
+    "approvedBy",
+    "justification",
+    "select",
+    "to",
+    "dryRun",
+    "result",
+    "moved",
+    "deleted",
+];
+
+#[derive(Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct HistoryRow {
+    namespace: String,
+    name: String,
+    pipeline: String,
+    created: Option<Time>,
+    finished: Option<Time>,
+    requested_by: Option<String>,
+    approved_by: Option<String>,
+    justification: Option<String>,
+    select: Option<Selection>,
+    to: Option<ReplayTo>,
+    dry_run: bool,
+    /// The phase, if it has not ended.
+    result: Option<ReplayReason>,
+    moved: i64,
+    /// Only its pipeline's record remains.
+    deleted: bool,
+}
+
+impl HistoryRow {
+    fn of_replay(replay: DlqReplay) -> Self {
+        let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
+        Self {
+            namespace: replay.namespace().unwrap_or_default(),
+            name: replay.name_any(),
+            created: replay.creation_timestamp(),
+            finished: replay.summary().map(|summary| summary.finished.clone()),
+            result: replay.phase(),
+            moved: progress.map_or(0, |progress| progress.moved()),
+            to: Some(replay.spec.to()),
+            pipeline: replay.spec.pipeline_ref.name,
+            requested_by: replay.spec.requested_by,
+            approved_by: replay.spec.approval.map(|approval| approval.approved_by),
+            justification: Some(replay.spec.justification),
+            select: replay.spec.select,
+            dry_run: replay.spec.dry_run,
+            deleted: false,
+        }
+    }
+
+    fn of_record(pipeline: &RetryPipeline, record: &ReplayRecord) -> Self {
+        Self {
+            namespace: pipeline.namespace().unwrap_or_default(),
+            name: record.name.clone(),
+            pipeline: pipeline.name_any(),
+            finished: Some(record.finished.clone()),
+            result: Some(record.result),
+            moved: record.moved,
+            deleted: true,
+            ..Self::default()
+        }
+    }
+
+    fn time(&self) -> Option<u64> {
+        self.created.as_ref().or(self.finished.as_ref()).map(seconds)
+    }
+}
+
+/// The newest first.
+async fn rows(console: &Console) -> Result<Vec<HistoryRow>, PageError> {
+    let (pipelines, replays) =
+        tokio::try_join!(console.list::<RetryPipeline>(), console.list::<DlqReplay>())?;
+    let mut rows: Vec<_> = replays.into_iter().map(HistoryRow::of_replay).collect();
+    let key = |row: &HistoryRow| (row.namespace.clone(), row.name.clone());
+    let existing: HashSet<_> = rows.iter().map(key).collect();
+    for pipeline in &pipelines {
+        let records = pipeline.status.iter().flat_map(|status| &status.replays);
+        rows.extend(
+            records
+                .map(|record| HistoryRow::of_record(pipeline, record))
+                .filter(|row| !existing.contains(&key(row))),
+        );
+    }
+    rows.sort_by_key(|row| Reverse(row.time()));
+    Ok(rows)
+}
+
+pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
+    let rows = rows(&console).await?;
+    let content = html! {
+        div.heading { h1 { "History" } div.actions { a.button href="/history.csv" { "CSV" } a.button href="/history.json" { "JSON" } } }
+        section.card #history data-live {
+            @if rows.is_empty() { p.empty { "There are no replays yet. Open a pipeline, and replay one of its causes." } } @else { table {
+                thead { tr { th { "Replay" } th.wide { "When" } th.wide { "Who" } th.wide { "Why" } th.number { "Moved" } th { "Result" } } }
+                tbody { @for row in rows.iter().take(MAX_SHOWN) { tr {
+                    td {
+                        @if row.deleted { (row.name) } @else { a.row href={ "/replays/" (row.namespace) "/" (row.name) } { (row.name) } }
+                        small { (row.namespace) "/" (row.pipeline) @if row.dry_run { ", dry run" } @if row.deleted { ", deleted" } }
+                    }
+                    td.wide { (ago(row.time())) }
+                    td.wide { (row.requested_by.as_deref().unwrap_or("–")) @if let Some(user) = &row.approved_by { small { "approved by " (user) } } }
+                    td.wide { (row.justification.as_deref().unwrap_or("–")) }
+                    td.number { (number(row.moved)) }
+                    td { (row.result.map_or_else(|| badge("plain", "New"), phase_badge)) }
+                } } }
+            } }
+            @if rows.len() > MAX_SHOWN { p.muted { "The downloads have all " (number(rows.len())) " replays." } }
+        }
+    };
+    Ok(PageLayout { title: "History", has_history: true, refresh: PageRefresh::Slow, parents: &[] }
+        .render(&content))
+}
+
+pub(in crate::console) async fn json(State(console): ConsoleState) -> PageResult {
+    let text = with_visible_controls(&format!("{:#}\n", json!(rows(&console).await?)));
+    Ok((
+        [(CONTENT_TYPE, "application/json"), (CONTENT_DISPOSITION, "attachment; filename=replays.json")],
+        text,
+    )
+        .into_response())
+}
+
+pub(in crate::console) async fn csv(State(console): ConsoleState) -> PageResult {
+    let line = |row: &HistoryRow| {
+        let row = json!(row);
+        COLUMNS.map(|column| cell(&row[column])).join(",") + "\r\n"
+    };
+    // Excel reads UTF-8 only after a byte order mark.
+    let text = format!(
+        "\u{feff}{}\r\n{}",
+        COLUMNS.join(","),
+        rows(&console).await?.iter().map(line).collect::<String>()
+    );
+    Ok((
+        [
+            (CONTENT_TYPE, "text/csv; charset=utf-8"),
+            (CONTENT_DISPOSITION, "attachment; filename=replays.csv"),
+        ],
+        text,
+    )
+        .into_response())
+}
+
+/// An apostrophe keeps a spreadsheet from running text as a formula. Some spreadsheets split cells at semicolons, tabs
+/// or line breaks, even inside quotes.
+fn cell(value: &Value) -> String {
+    let text = match value {
+        Value::Null => return String::new(),
+        Value::Bool(_) | Value::Number(_) => return value.to_string(),
+        Value::String(text) => with_visible_controls(text),
+        other => with_visible_controls(&other.to_string()),
+    };
+    let guarded = text.split_inclusive([';', '\t', '\r', '\n']).map(|part| {
+        let is_formula = part.trim_start_matches([' ', '"']).starts_with(['=', '+', '-', '@']);
+        format!("{}{}", if is_formula { "'" } else { "" }, part.replace('"', "\"\""))
+    });
+    format!("\"{}\"", guarded.collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    #[rstest]
+    #[case(json!("fixed in \"4.2\", today"), "\"fixed in \"\"4.2\"\", today\"")]
+    #[case(json!("=1+1"), "\"'=1+1\"")]
+    #[case(json!("\t@SUM(A1)"), "\"\t'@SUM(A1)\"")]
+    #[case(json!("a;+1"), "\"a;'+1\"")]
+    #[case(json!("\u{1b}[2J"), "\"\\u001b[2J\"")]
+    #[case(json!(7), "7")]
+    fn a_cell_is_never_a_formula(#[case] value: Value, #[case] expected: &str) {
+        assert_eq!(cell(&value), expected);
+    }
+
+    #[test]
+    fn the_columns_are_the_fields() {
+        let row = json!(HistoryRow::default());
+        assert!(
+            row.as_object().is_some_and(|fields| fields.len() == COLUMNS.len()
+                && COLUMNS.iter().all(|name| fields.contains_key(*name)))
+        );
+    }
+}

@@ -1,0 +1,194 @@
+//! The form for a replay. It creates the replay suspended, so that the user sees the plan before a message moves.
+
+use axum::Form;
+use axum::extract::{Path, Query, State};
+use axum::response::{IntoResponse, Redirect};
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt;
+use maud::{Markup, html};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::layout::PageLayout;
+use super::parts::{command, counted, facts, now};
+use super::replay_sections::selection;
+use super::search::{NO_REQUESTER, from_flag};
+use super::{ConsoleState, PageResult, replay};
+use crate::actions::create::{self, generated_name};
+use crate::actions::error::ActionError;
+use crate::actions::rights::is_permitted;
+use crate::api::{DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayTo, Selection};
+use crate::console::error::PageError;
+use crate::console::filter::{MessageFilter, selection_flags};
+use crate::console::state::{Console, ShownQueue};
+
+/// The messages of a test replay.
+const TEST_MESSAGES: i64 = 5;
+const DEFAULT_RATE: i32 = 10;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::console) struct ReplayForm {
+    /// Chosen when the form is shown, so that a second click finds the replay of the first.
+    name: String,
+    /// The selection that the form has shown, as JSON.
+    select: String,
+    is_test: bool,
+    rate: i32,
+    justification: String,
+}
+
+pub(in crate::console) async fn show(
+    State(console): ConsoleState,
+    Path((namespace, name)): Path<(String, String)>,
+    Query(filter): Query<MessageFilter>,
+) -> PageResult {
+    let cluster = console.cluster_for(&namespace, &name)?;
+    let queue = console.queue(namespace, name, &filter).await?;
+    let SelectedMessages { select, count, example } = selected(&console, &queue, &filter).await?;
+    let status = queue.source.pipeline().and_then(|pipeline| pipeline.status.as_ref());
+    let policy = status.and_then(|status| Some(&status.effective.as_ref()?.replay_policy));
+    let rate = policy.map_or(DEFAULT_RATE, |policy| policy.max_rate.min(DEFAULT_RATE));
+    let is_aside = target(&filter)?.is_some();
+    let (title, to) =
+        if is_aside { ("Set messages aside", " --to parking-lot") } else { ("Replay messages", "") };
+    let flags =
+        format!("{}{}{to}{}", console.flags(&queue.scope), from_flag(&filter.from), selection_flags(&select));
+    let may_create = is_permitted(&cluster, "create", None).await?;
+    let form_address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
+        .address(&format!("{}/replay", queue.path));
+    let content = html! {
+        h1 { (title) }
+        form.card.form method="post" action=(form_address) {
+            input type="hidden" name="name" value=(generated_name(&queue.name, Timestamp::now()));
+            input type="hidden" name="select" value=(json!(select));
+            (facts([
+                ("Selection", Some(selection(Some(&select)))),
+                ("First message", example.map(|error| html! { span.error { (error) } })),
+                ("From", Some(html! { @if filter.from.is_empty() { "the dead-letter queue" } @else { (filter.from) } " of " (queue.name) })),
+                ("To", Some(html! { @if is_aside { "its parking lot" } @else { "its work queue" } })),
+                ("Approval", policy.and_then(approval)),
+            ]))
+            (fields(count, rate, policy))
+            div.actions {
+                button.button.primary disabled[!may_create] { "Make the plan" }
+                span.muted { @if may_create { "No message moves until you have seen the plan and start it." } @else { (NO_REQUESTER) } }
+            }
+            div { h2.label { "The same as a command" } (command(&format!("redrive replay {}{flags} --rate {rate} --watch -j JUSTIFICATION", queue.name))) }
+        }
+    };
+    let parents = &[(&*queue.name, &*filter.cleared().address(&queue.path))];
+    Ok(PageLayout { title, parents, has_history: true, ..PageLayout::default() }.render(&content))
+}
+
+/// A selection, and what the last scan has found of it.
+#[derive(Default)]
+struct SelectedMessages {
+    select: Selection,
+    count: Option<usize>,
+    /// The error of the first message.
+    example: Option<String>,
+}
+
+async fn selected(
+    console: &Console,
+    queue: &ShownQueue,
+    filter: &MessageFilter,
+) -> Result<SelectedMessages, PageError> {
+    if !filter.after.is_empty() {
+        let test =
+            console.cluster_for(&queue.scope, &filter.after)?.api::<DlqReplay>().get(&filter.after).await?;
+        let unsupported =
+            || PageError::invalid("this replay has settings that the form lacks: use redrive replay");
+        let select =
+            Selection { limit: None, ..replay::test_selection(&test.spec).ok_or_else(unsupported)?.clone() };
+        return Ok(SelectedMessages { select, ..SelectedMessages::default() });
+    }
+    let scan = console.scans.last(&queue.source);
+    let progress = scan.as_ref().map(|scan| scan.progress());
+    let index = progress
+        .as_ref()
+        .filter(|progress| progress.result.is_some())
+        .and_then(|progress| progress.index.as_ref());
+    let rows = index.map(|index| filter.rows(index, now())).transpose().map_err(PageError::invalid)?;
+    Ok(SelectedMessages {
+        select: filter.selection(index, now()).map_err(PageError::invalid)?,
+        count: rows.as_ref().map(Vec::len),
+        example: rows.and_then(|rows| Some(rows.first()?.1.error.to_string())),
+    })
+}
+
+fn target(filter: &MessageFilter) -> Result<Option<ReplayTo>, PageError> {
+    match filter.to.as_str() {
+        "" => Ok(None),
+        "parking-lot" => Ok(Some(ReplayTo::ParkingLot {})),
+        other => Err(PageError::invalid(format!(
+            "the console can't move messages to {other:?}: use redrive replay --to"
+        ))),
+    }
+}
+
+fn approval(policy: &EffectiveReplayPolicy) -> Option<Markup> {
+    match policy.messages_without_approval {
+        Some(free @ 1..) => Some(html! { "by another user, above " (counted(free, "message")) " a day" }),
+        Some(_) => Some(html! { "by another user" }),
+        None => policy.require_approval.then(|| html! { "by another user" }),
+    }
+}
+
+fn fields(count: Option<usize>, rate: i32, policy: Option<&EffectiveReplayPolicy>) -> Markup {
+    let max_rate = policy.map(|policy| policy.max_rate);
+    html! {
+        fieldset {
+            legend { "How many" }
+            label.choice { input type="radio" name="is_test" value="false" checked; span {
+                "All selected messages" @if let Some(count) = count { " (" (counted(count, "message")) " at the last read)" }
+                small { "The replay pauses if they fail again." }
+            } }
+            label.choice { input type="radio" name="is_test" value="true"; span {
+                (TEST_MESSAGES) " test messages first" small { "The result offers to replay the rest." }
+            } }
+        }
+        label { "Messages per second" input.short type="number" name="rate" value=(rate) min="1" max=[max_rate] required;
+            @if let Some(max_rate) = max_rate { small { "The pipeline permits up to " (max_rate) "." } }
+        }
+        label { "Justification" input name="justification" minlength="10" required autofocus autocomplete="off";
+            small { "For the approver and the audit records, such as the fix that is deployed. At least 10 characters." }
+        }
+    }
+}
+
+pub(in crate::console) async fn create(
+    State(console): ConsoleState,
+    Path((namespace, pipeline)): Path<(String, String)>,
+    Query(filter): Query<MessageFilter>,
+    Form(form): Form<ReplayForm>,
+) -> PageResult {
+    let cluster = console.cluster_for(&namespace, &pipeline)?;
+    console.cluster_for(&namespace, &form.name)?;
+    let invalid = |error: serde_json::Error| PageError::invalid(format!("the form is invalid: {error}"));
+    let select: Selection = serde_json::from_str(&form.select).map_err(invalid)?;
+    let select = Selection { limit: form.is_test.then_some(TEST_MESSAGES), ..select };
+    let spec: DlqReplaySpec = serde_json::from_value(json!({
+        "pipelineRef": {"name": pipeline},
+        "from": (!filter.from.is_empty()).then_some(filter.queue()?),
+        "to": target(&filter)?,
+        "select": (select != Selection::default()).then_some(select),
+        "pace": {"messagesPerSecond": form.rate},
+        "justification": form.justification,
+        "suspend": true,
+    }))
+    .map_err(invalid)?;
+    let wanted = DlqReplay::new(&form.name, spec);
+    let created = match create::create(&cluster, wanted.clone(), false).await {
+        Err(ActionError::Conflict(_)) => {
+            let existing = cluster.api::<DlqReplay>().get(&wanted.name_any()).await?;
+            // A second click may come after the start.
+            let spec =
+                DlqReplaySpec { requested_by: None, suspend: true, approval: None, ..existing.spec.clone() };
+            if spec == wanted.spec { existing } else { create::create(&cluster, wanted, true).await? }
+        }
+        created => created?,
+    };
+    Ok(Redirect::to(&replay::path(&created)).into_response())
+}

@@ -1,0 +1,128 @@
+//! All pipelines, the worst first, and the replays that have not ended. Without a cluster: the queues of the broker.
+
+use std::cmp::Reverse;
+
+use axum::extract::State;
+use kube::ResourceExt;
+use maud::{Markup, html};
+
+use super::layout::{PageLayout, PageRefresh};
+use super::parts::{ago, command, figure, number, readiness, replay_phase, seconds};
+use super::replay_sections::expected;
+use super::{ConsoleState, PageResult, replay};
+use crate::actions::error::ActionError;
+use crate::actions::port_forward::ReachedBroker;
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, QueueRole, RetryPipeline};
+use crate::broker::Management;
+use crate::console::state::{Console, ConsoleSource};
+
+pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
+    if let ConsoleSource::Broker(broker) = &console.source {
+        return queues(&console, broker).await;
+    }
+    let (mut pipelines, mut replays) =
+        tokio::try_join!(console.list::<RetryPipeline>(), console.list::<DlqReplay>())?;
+    pipelines.sort_by_cached_key(|one| {
+        (one.is_ready(), Reverse(dead_letters(one)), one.namespace(), one.name_any())
+    });
+    replays.retain(|replay| replay.summary().is_none());
+    let is_waiting = |replay: &DlqReplay| replay.phase() == Some(ReplayReason::AwaitingApproval);
+    replays.sort_by_key(|replay| (!is_waiting(replay), replay.creation_timestamp()));
+    let content = html! {
+        div #overview .stack data-live {
+            h1 { "Dead letters" }
+            div.figures {
+                (figure("Dead letters", number(pipelines.iter().filter_map(dead_letters).sum::<i64>())))
+                (figure("Pipelines", number(pipelines.len())))
+                (figure("Not ready", number(pipelines.iter().filter(|pipeline| !pipeline.is_ready()).count())))
+                (figure("Awaiting approval", number(replays.iter().filter(|replay| is_waiting(replay)).count())))
+            }
+            @if !replays.is_empty() { (open_replays(&replays)) }
+            @if pipelines.is_empty() {
+                section.card.empty {
+                    h2 { "No pipelines yet" }
+                    p { "You can see no RetryPipeline. Describe the queues that you already have, without changing them:" }
+                    (command("redrive import --external --vhost VHOST --broker http://USER@HOST:15672"))
+                }
+            } @else { (pipeline_table(&console, &pipelines)) }
+        }
+    };
+    let refresh = if pipelines.len() > 100 { PageRefresh::Slow } else { PageRefresh::Normal };
+    Ok(PageLayout { title: "Dead letters", has_history: true, refresh, ..PageLayout::default() }
+        .render(&content))
+}
+
+/// In a shared queue only a survey knows which dead letters are the pipeline's.
+fn dead_letters(pipeline: &RetryPipeline) -> Option<i64> {
+    let status = pipeline.status.as_ref()?;
+    let is_shared = status.effective.as_ref().is_some_and(|effective| effective.dead_letter.shared);
+    let own = status.dead_letters.as_ref().filter(|_| is_shared).and_then(|survey| survey.messages);
+    own.or_else(|| Some(status.queues.iter().find(|queue| queue.role == QueueRole::DeadLetter)?.ready))
+}
+
+fn pipeline_table(console: &Console, pipelines: &[RetryPipeline]) -> Markup {
+    html! {
+        section.card { h2 { "Pipelines" } table {
+            thead { tr {
+                th { "Pipeline" } th.number { "Dead letters" } th.wide { "Oldest" } th.wide { "Top cause" } th.wide { "Team" } th { "State" }
+            } }
+            tbody { @for pipeline in pipelines {
+                @let namespace = pipeline.namespace().unwrap_or_default();
+                @let survey = pipeline.status.as_ref().and_then(|status| status.dead_letters.as_ref());
+                @let count = dead_letters(pipeline);
+                tr {
+                    td { a.row href=(console.queue_path(&namespace, &pipeline.name_any())) { (pipeline.name_any()) } small { (namespace) } }
+                    td.number.alarm[count > Some(0)] { (count.map_or_else(|| "–".to_owned(), number)) }
+                    td.wide { (ago(survey.and_then(|survey| survey.oldest.as_ref()).map(seconds))) }
+                    td.wide { (survey.and_then(|survey| survey.top_cause.as_deref()).unwrap_or("–")) }
+                    td.wide { (pipeline.spec.owner.as_ref().and_then(|owner| owner.team.as_deref()).unwrap_or("–")) }
+                    td { (readiness(pipeline)) }
+                }
+            } }
+        } }
+    }
+}
+
+fn open_replays(replays: &[DlqReplay]) -> Markup {
+    html! {
+        section.card { h2 { "Open replays" } table {
+            thead { tr { th { "Replay" } th.wide { "Justification" } th.wide { "Requested by" } th.number { "Moved" } th { "State" } } }
+            tbody { @for one in replays {
+                @let status = one.status.as_ref();
+                tr {
+                    td { a.row href=(replay::path(one)) { (one.name_any()) } small { (one.namespace().unwrap_or_default()) } }
+                    td.wide { (one.spec.justification) }
+                    td.wide { (one.spec.requested_by.as_deref().unwrap_or("–")) }
+                    td.number {
+                        (number(status.and_then(|status| status.progress.as_ref()).map_or(0, |progress| progress.replayed)))
+                        @if let Some(plan) = status.and_then(|status| status.plan.as_ref()) { small { "of " (number(expected(one, plan))) } }
+                    }
+                    td { (replay_phase(one)) }
+                }
+            } }
+        } }
+    }
+}
+
+async fn queues(console: &Console, broker: &ReachedBroker) -> PageResult {
+    let list = async { Management::new(&broker.endpoint, broker.guard.clone())?.list_queues().await };
+    let mut queues = list.await.map_err(|error| ActionError::Unavailable(error.to_string()))?;
+    queues.retain(|queue| !queue.name.starts_with("redrive.lock."));
+    queues.sort_by_key(|queue| Reverse(queue.messages));
+    let content = html! {
+        h1 { "Queues" }
+        p.muted { "Open a dead-letter queue to see why its messages have failed. They stay in the queue." }
+        section.card #queues data-live {
+            @if queues.is_empty() { p.empty { "The broker user sees no queue. Give it read permission in a vhost." } } @else { table {
+                thead { tr { th { "Queue" } th { "Vhost" } th.number { "Messages" } } }
+                tbody { @for queue in &queues { tr {
+                    td { a.row href=(console.queue_path(&queue.vhost, &queue.name)) { (queue.name) } }
+                    td { (queue.vhost) }
+                    td.number { (queue.messages.map_or_else(|| "–".to_owned(), number)) }
+                } } }
+            } }
+        }
+    };
+    Ok(PageLayout { title: "Queues", refresh: PageRefresh::Slow, ..PageLayout::default() }.render(&content))
+}

@@ -1,0 +1,91 @@
+//! A pipeline, or a queue of a broker: its state, the causes of its dead letters, and a search.
+
+use axum::extract::{Path, Query, State};
+use axum::response::{IntoResponse, Redirect};
+use maud::{Markup, html};
+
+use super::layout::PageLayout;
+use super::parts::{ago, counted, external_link, now, readiness, seconds};
+use super::search::QueueSearch;
+use super::{ConsoleState, PageResult, diagram, lists};
+use crate::console::filter::MessageFilter;
+use crate::console::scans::ScanProgress;
+
+pub(in crate::console) async fn show(
+    State(console): ConsoleState,
+    Path((scope, name)): Path<(String, String)>,
+    Query(filter): Query<MessageFilter>,
+) -> PageResult {
+    let search = QueueSearch::open(&console, scope, name, filter).await?;
+    let (queue, progress) = (&search.queue, search.scan.progress());
+    let pipeline = queue.source.pipeline();
+    let owner = pipeline.and_then(|pipeline| pipeline.spec.owner.as_ref());
+    let content = html! {
+        div #state .stack data-live {
+            div {
+                div.title { h1 { (queue.name) } @if let Some(pipeline) = pipeline { (readiness(pipeline)) } }
+                p.meta {
+                    span { @if pipeline.is_some() { "Namespace " } @else { "Vhost " } (queue.scope) }
+                    @if let Some(pipeline) = pipeline { span { "Vhost " (pipeline.spec.vhost()) } }
+                    @if let Some(team) = owner.and_then(|owner| owner.team.as_ref()) { span { "Team " (team) } }
+                    @if let Some(contact) = owner.and_then(|owner| owner.contact.as_ref()) { span { (contact) } }
+                    @if let Some(runbook) = owner.and_then(|owner| owner.runbook.as_ref()) { span { (external_link("Runbook", runbook)) } }
+                }
+            }
+            @if let Some(pipeline) = pipeline {
+                (diagram::problems(pipeline))
+                (diagram::queues(pipeline, &queue.path, &progress.depths))
+            }
+        }
+        (search.form())
+        div #results .stack data-live { (results(&search, &progress)) }
+    };
+    let refresh = QueueSearch::refresh(&progress);
+    Ok(PageLayout { title: &queue.name, has_history: console.has_cluster(), refresh, parents: &[] }
+        .render(&content))
+}
+
+fn results(search: &QueueSearch, progress: &ScanProgress) -> Markup {
+    let rows = progress.index.as_ref().map(|index| (index, search.filter.rows(index, now())));
+    let is_filtered = MessageFilter { start: None, ..search.filter.clone() } != search.filter.cleared();
+    let status = search.queue.source.pipeline().and_then(|pipeline| pipeline.status.as_ref());
+    let survey =
+        status.and_then(|status| status.dead_letters.as_ref()).filter(|survey| !survey.causes.is_empty());
+    html! {
+        section.card {
+            div.heading { h2 { "Causes" @if let Some((index, _)) = &rows { " in " (index.queue.name) } } (search.state(progress)) }
+            @match &rows {
+                Some((_, Err(why))) => { p.notice.bad { b { "The search is invalid: " } (why) } }
+                Some((index, Ok(rows))) if !rows.is_empty() => {
+                    (lists::causes(search, index, rows))
+                    (search.actions(progress, &format!("Replay {}…", counted(rows.len(), "message"))))
+                }
+                _ if progress.result.is_none() => { p.empty { "The causes appear while the queue is read." } }
+                Some(_) if is_filtered => {
+                    p.empty { "No message matches. " a href=(search.address("", &search.filter.cleared())) { "Show all" } }
+                }
+                Some(_) => { p.empty { "There are no dead letters." } }
+                None => {
+                    @if let Some(survey) = survey.filter(|_| search.filter.from.is_empty()) {
+                        p.muted { "The operator found these causes " (ago(Some(seconds(&survey.surveyed)))) ". The search does not apply to them." }
+                        (lists::surveyed_causes(search, &survey.causes))
+                    } @else if search.may_replay.is_ok() {
+                        p.muted { "The plan of a replay lists the causes too, before any message moves." }
+                    }
+                    @if status.is_some() { (search.actions(progress, "Replay…")) }
+                }
+            }
+        }
+        @if let Some((_, Ok(rows))) = &rows { @if !rows.is_empty() { (lists::messages(search, &search.queue.path, rows)) } }
+    }
+}
+
+pub(in crate::console) async fn scan_again(
+    State(console): ConsoleState,
+    Path((scope, name)): Path<(String, String)>,
+    Query(filter): Query<MessageFilter>,
+) -> PageResult {
+    let queue = console.queue(scope, name, &filter).await?;
+    console.scans.current(&queue.source, true);
+    Ok(Redirect::to(&filter.address(&queue.path)).into_response())
+}

@@ -1,0 +1,147 @@
+//! What the pages of a queue and of a cause share: the scan's state, the search form, and the buttons.
+
+use std::sync::Arc;
+
+use maud::{Markup, html};
+
+use super::layout::PageRefresh;
+use super::parts::{ago, command, counted, link_button, now, number};
+use crate::actions::rights::is_permitted;
+use crate::console::error::PageError;
+use crate::console::filter::{MessageFilter, selection_flags};
+use crate::console::scans::{QueueScan, QueueSource, ScanProgress};
+use crate::console::state::{Console, ShownQueue};
+use crate::topology::names::shell_word;
+
+pub(super) const NO_REQUESTER: &str = "To replay you need the role redrive-requester in this namespace.";
+const NO_PIPELINE: &str = "A replay needs a pipeline for this queue. `redrive import --external` writes it.";
+const NO_PARKING_LOT: &str = "To set messages aside, the pipeline needs deadLetter.parkingLot: true.";
+const AGES: [&str; 5] = ["15m", "1h", "6h", "1d", "7d"];
+
+/// A queue with its scan, as one request sees it.
+pub(super) struct QueueSearch {
+    pub(super) queue: ShownQueue,
+    pub(super) scan: Arc<QueueScan>,
+    pub(super) filter: MessageFilter,
+    /// The user's right to replay, or why it is missing.
+    pub(super) may_replay: Result<(), &'static str>,
+    flags: String,
+}
+
+impl QueueSearch {
+    pub(super) async fn open(
+        console: &Console,
+        scope: String,
+        name: String,
+        filter: MessageFilter,
+    ) -> Result<Self, PageError> {
+        let queue = console.queue(scope, name, &filter).await?;
+        let scan = console.scans.current(&queue.source, false);
+        scan.refresh_depths();
+        let may_replay = match &queue.source {
+            QueueSource::Pipeline { cluster, .. } => {
+                is_permitted(cluster, "create", None).await?.then_some(()).ok_or(NO_REQUESTER)
+            }
+            QueueSource::Broker { .. } => Err(NO_PIPELINE),
+        };
+        Ok(Self { flags: console.flags(&queue.scope), queue, scan, filter, may_replay })
+    }
+
+    pub(super) fn refresh(progress: &ScanProgress) -> PageRefresh {
+        if progress.result.is_none() { PageRefresh::Fast } else { PageRefresh::Normal }
+    }
+
+    /// The address of a page below the queue's.
+    pub(super) fn address(&self, page: &str, filter: &MessageFilter) -> String {
+        MessageFilter { start: None, ..filter.clone() }.address(&format!("{}{page}", self.queue.path))
+    }
+
+    /// How far the scan is, or how old.
+    pub(super) fn state(&self, progress: &ScanProgress) -> Markup {
+        let (read, listed, others) = progress
+            .index
+            .as_ref()
+            .map_or((0, 0, 0), |index| (index.read, index.rows.len() as u64, index.of_other_queues));
+        html! {
+            form.scan method="post" action=(self.address("", &self.filter.cleared())) {
+                @match &progress.result {
+                    None => {
+                        span { "Reading: " (number(read)) " of " (number(progress.in_queue)) }
+                        progress value=(read) max=(progress.in_queue.max(1)) aria-label="Messages read" {}
+                    }
+                    Some(Ok(())) => { span { (counted(read, "message")) " read " (ago(Some(self.scan.started.as_second().unsigned_abs()))) } }
+                    Some(Err(_)) => {}
+                }
+                @if progress.result.is_some() { button.button.small { "Read again" } }
+            }
+            @if let Some(Err(why)) = &progress.result { p.notice.warn { b { "The messages can't be read: " } (why) } }
+            @if progress.result == Some(Ok(())) && listed + others < progress.in_queue {
+                p.notice.warn { "This page covers the oldest " (number(listed + others)) " of " (number(progress.in_queue)) " messages. A replay can select more, and its plan counts them." }
+            }
+            @if others > 0 { p.notice.plain { (counted(others, "message")) " in this queue may belong to other work queues, and are not shown." } }
+            @if progress.is_unlocked { p.notice.plain { "The broker user has no configure permission on redrive.lock.*, so messages that a replay holds may be missing." } }
+        }
+    }
+
+    pub(super) fn form(&self) -> Markup {
+        let filter = &self.filter;
+        let age = |name: &str, label: &str, chosen: &str| {
+            html! {
+                label { (label) select name=(name) {
+                    option value="" { "any age" }
+                    @for age in AGES.into_iter().filter(|age| *age != chosen) { option { (age) } }
+                    @if !chosen.is_empty() { option selected { (chosen) } }
+                } }
+            }
+        };
+        html! {
+            form.search role="search" {
+                @if !filter.from.is_empty() { input type="hidden" name="from" value=(filter.from); }
+                label.grow { "Text" input #search type="search" name="text" value=(filter.text) placeholder="in error, id, routing key or headers"; }
+                label { "Header" input name="header" value=(filter.header) placeholder="name=value"; }
+                label { "Message id" input name="id" value=(filter.id); }
+                (age("newer", "Newer than", &filter.newer))
+                (age("older", "Older than", &filter.older))
+                button.button { "Search" }
+            }
+        }
+    }
+
+    /// The buttons for the messages of the filter, with their commands.
+    pub(super) fn actions(&self, progress: &ScanProgress, label: &str) -> Markup {
+        let selection = self.filter.selection(progress.index.as_ref(), now());
+        let is_selectable = selection.as_ref().map(drop).map_err(String::as_str);
+        let replay = is_selectable.and(self.may_replay).map(|()| self.address("/replay", &self.filter));
+        let dead_letter =
+            self.queue.source.pipeline().and_then(|pipeline| pipeline.spec.dead_letter.as_ref());
+        let has_parking_lot = dead_letter.is_some_and(|dead_letter| dead_letter.parking_lot);
+        let aside = MessageFilter { to: "parking-lot".to_owned(), ..self.filter.clone() };
+        let aside = replay
+            .clone()
+            .and(has_parking_lot.then(|| self.address("/replay", &aside)).ok_or(NO_PARKING_LOT));
+        let rules = progress.index.as_ref().map(|index| &index.queue);
+        let export = is_selectable.map(|()| self.address("/export", &self.filter));
+        html! {
+            div.actions {
+                (link_button("primary replay", label, replay.clone()))
+                @if self.filter.from != "parking-lot" { (link_button("", "Set aside…", aside.clone())) }
+                @if rules.is_some() { (link_button("", "Export", export)) }
+                @if let Err(why) = replay.and(aside) { span.muted { (why) } }
+                @if rules.is_some_and(|rules| !rules.allows_bodies) { span.muted { "An export has no bodies, because replayPolicy.allowBody is false." } }
+            }
+            @if let (Ok(select), Some(_)) = (&selection, self.queue.source.pipeline()) {
+                @let (pipeline, flags, from) = (&self.queue.name, selection_flags(select), self.filter.from.as_str());
+                @let export_from = from.split_once(':').map_or_else(|| format!(" --{from}"), |(flag, category)| format!(" --{flag} {}", shell_word(category)));
+                details { summary { "Commands" }
+                    (command(&format!("redrive replay {pipeline}{}{}{flags} --watch -j JUSTIFICATION", self.flags, from_flag(from))))
+                    (command(&format!("redrive export {pipeline}{}{}{flags}", self.flags, if from.is_empty() { "" } else { &export_from })))
+                }
+            }
+        }
+    }
+}
+
+/// The flag of `redrive replay` for another queue than the dead-letter queue, after a space.
+pub(super) fn from_flag(from: &str) -> String {
+    if from.is_empty() { String::new() } else { format!(" --from {}", shell_word(from)) }
+}

@@ -1,0 +1,278 @@
+//! One scan of a queue serves all its pages. It runs in the background, and pages show it while it grows.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use futures::future::join_all;
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use super::index::MessageIndex;
+use crate::actions::cluster::Connected;
+use crate::actions::credentials;
+use crate::actions::port_forward::ReachedBroker;
+use crate::actions::readable_queue::ReadableQueue;
+use crate::api::{ReplayFrom, RetryPipeline};
+use crate::broker::Management;
+use crate::broker::replay::scanner::MessageVisitor;
+use crate::replay::message::Message;
+
+/// The maximum number of messages that a scan reads. It reads more than an index takes, because a partial read can
+/// reorder a quorum queue.
+const SCAN_LIMIT: u64 = 1_000_000;
+/// The memory of the earlier scans that is kept when a queue is read.
+const MAX_KEPT_BYTES: usize = 16 << 20;
+const MAX_SCANS: usize = 64;
+/// The time after which a page repeats a scan that has failed before it has read a message.
+const RETRY_DELAY: SignedDuration = SignedDuration::from_secs(30);
+/// The age at which a page reads the depths again.
+const DEPTH_INTERVAL: SignedDuration = SignedDuration::from_secs(3);
+
+/// Where a queue and its rules come from.
+#[derive(Clone)]
+pub(super) enum QueueSource {
+    Pipeline { cluster: Arc<Connected>, pipeline: Arc<RetryPipeline>, from: ReplayFrom },
+    Broker { broker: Arc<ReachedBroker>, vhost: String, queue: String },
+}
+
+impl QueueSource {
+    pub(super) fn pipeline(&self) -> Option<&RetryPipeline> {
+        if let Self::Pipeline { pipeline, .. } = self { Some(pipeline) } else { None }
+    }
+
+    /// Fails while a replay reads the queue.
+    pub(super) async fn open(&self) -> Result<(ReadableQueue, Arc<ReachedBroker>), String> {
+        match self {
+            Self::Broker { broker, vhost, queue } => {
+                Ok((ReadableQueue::without_pipeline(vhost.clone(), queue.clone()), broker.clone()))
+            }
+            Self::Pipeline { cluster, pipeline, from } => {
+                let queue = ReadableQueue::of_pipeline(cluster, pipeline, from)
+                    .await
+                    .map_err(|error| error.to_string())?;
+                let reach = async {
+                    let endpoint =
+                        credentials::of_broker(cluster, pipeline, &pipeline.spec.broker_for_replays())
+                            .await?;
+                    ReachedBroker::through(cluster, endpoint).await
+                };
+                Ok((queue, Arc::new(reach.await.map_err(|error| error.to_string())?)))
+            }
+        }
+    }
+
+    /// Whether a scan of one is a scan of the other. An edit of a pipeline can change what may be shown.
+    fn is_same(&self, other: &Self) -> bool {
+        let version =
+            |pipeline: &RetryPipeline| (pipeline.metadata.uid.clone(), pipeline.metadata.generation);
+        match (self, other) {
+            (
+                Self::Pipeline { pipeline, from, .. },
+                Self::Pipeline { pipeline: other, from: other_from, .. },
+            ) => version(pipeline) == version(other) && from == other_from,
+            (Self::Broker { vhost, queue, .. }, Self::Broker { vhost: other_vhost, queue: other, .. }) => {
+                (vhost, queue) == (other_vhost, other)
+            }
+            _ => false,
+        }
+    }
+
+    fn was_replayed_since(&self, time: Timestamp) -> bool {
+        let replays =
+            self.pipeline().and_then(|pipeline| pipeline.status.as_ref()).map(|status| &status.replays);
+        replays.and_then(|replays| replays.last()).is_some_and(|last| last.finished.0 > time)
+    }
+}
+
+/// What a scan has found so far.
+#[derive(Default)]
+pub(super) struct ScanProgress {
+    /// `None` before the first read, and after a failure.
+    pub(super) index: Option<MessageIndex>,
+    /// The ready messages at the start.
+    pub(super) in_queue: u64,
+    /// Whether it reads without the lock of replays.
+    pub(super) is_unlocked: bool,
+    /// `None` while it runs.
+    pub(super) result: Option<Result<(), String>>,
+    /// The messages in the pipeline's queues, including those that a reader holds; empty if the broker doesn't answer.
+    pub(super) depths: BTreeMap<String, i64>,
+    depths_read: Option<Timestamp>,
+    /// When a page repeats the failed scan. Without it only the user does.
+    retry: Option<Timestamp>,
+    broker: Option<Arc<ReachedBroker>>,
+}
+
+pub(super) struct QueueScan {
+    pub(super) started: Timestamp,
+    source: QueueSource,
+    progress: Mutex<ScanProgress>,
+}
+
+impl QueueScan {
+    pub(super) fn progress(&self) -> MutexGuard<'_, ScanProgress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Part of the addresses of its messages, so that an old address never shows another message.
+    pub(super) fn id(&self) -> i64 {
+        self.started.as_millisecond()
+    }
+
+    /// Reads the depths for later pages, unless they are recent.
+    pub(super) fn refresh_depths(self: &Arc<Self>) {
+        let (mut progress, now) = (self.progress(), Timestamp::now());
+        let is_due = progress.depths_read.is_none_or(|time| now.duration_since(time) >= DEPTH_INTERVAL);
+        let Some(broker) = progress.broker.clone().filter(|_| is_due) else { return };
+        // No other read is due until this one has ended.
+        progress.depths_read = Some(Timestamp::MAX);
+        let scan = self.clone();
+        tokio::spawn(async move {
+            let depths = scan.read_depths(&broker).await.unwrap_or_default();
+            let mut progress = scan.progress();
+            (progress.depths, progress.depths_read) = (depths, Some(Timestamp::now()));
+        });
+    }
+
+    async fn read_depths(&self, broker: &ReachedBroker) -> Option<BTreeMap<String, i64>> {
+        let pipeline = self.source.pipeline()?;
+        let management = &Management::new(&broker.endpoint, broker.guard.clone()).ok()?;
+        let reads = pipeline.status.as_ref()?.queues.iter().map(|queue| async move {
+            let totals = management.queue_totals(pipeline.spec.vhost(), &queue.name).await.ok()??;
+            Some((queue.name.clone(), totals.totals.messages?))
+        });
+        Some(join_all(reads).await.into_iter().flatten().collect())
+    }
+
+    /// Without `is_requested` it does not read a queue if that has a side effect.
+    async fn read(self: &Arc<Self>, is_requested: bool, scans: &Scans) -> Result<(), String> {
+        let (queue, broker) =
+            scans.stop.run_until_cancelled(self.source.open()).await.ok_or("the console has stopped")??;
+        self.progress().broker = Some(broker.clone());
+        self.refresh_depths();
+        let scanner =
+            queue.open(&broker, "redrive console", &scans.stop).await.map_err(|error| error.to_string())?;
+        let (consumers, ready) =
+            scanner.queue.as_ref().map_or((None, None), |facts| (facts.consumers, facts.ready));
+        let side_effect = [
+            (consumers > Some(0), "has consumers, and a read delays their messages"),
+            (
+                ready > Some(SCAN_LIMIT),
+                "has too many messages to read all, and a partial read can reorder them",
+            ),
+        ];
+        let result = if let Some((_, why)) =
+            side_effect.into_iter().find(|(applies, _)| *applies && !is_requested)
+        {
+            Err(format!("the queue {why}: choose Read again to read it anyway"))
+        } else {
+            scans.free_memory();
+            {
+                let mut progress = self.progress();
+                (progress.in_queue, progress.is_unlocked) = (ready.unwrap_or_default(), !scanner.has_lock);
+                progress.index = Some(MessageIndex::new(queue, self.id().unsigned_abs()));
+            }
+            scanner
+                .scan(SCAN_LIMIT, &scans.stop, self.clone())
+                .await
+                .map(drop)
+                .map_err(|error| error.to_string())
+        };
+        scanner.close().await;
+        result
+    }
+
+    fn end(&self, result: Result<(), String>) {
+        let progress = &mut *self.progress();
+        let has_read = progress.index.as_ref().is_some_and(|index| index.read > 0);
+        progress.retry = (result.is_err() && !has_read).then(|| Timestamp::now() + RETRY_DELAY);
+        progress.index.take_if(|_| result.is_err());
+        if let Some(index) = &mut progress.index {
+            index.is_complete = index.rows.len() as u64 + index.of_other_queues >= progress.in_queue;
+        }
+        progress.result = Some(result);
+    }
+}
+
+impl MessageVisitor for Arc<QueueScan> {
+    fn visit(&mut self, message: Message) {
+        if let Some(index) = &mut self.progress().index {
+            index.add(message);
+        }
+    }
+}
+
+/// The scans of the queues that were shown last.
+pub(super) struct Scans {
+    /// The one that a page has used last is the first.
+    recent: Mutex<Vec<Arc<QueueScan>>>,
+    /// One queue is read at a time.
+    turn: Semaphore,
+    /// A read must not be dropped with its request, because that reorders the queue.
+    pub(super) reads: TaskTracker,
+    pub(super) stop: CancellationToken,
+}
+
+impl Scans {
+    pub(super) fn new(stop: CancellationToken) -> Self {
+        Self { recent: Mutex::default(), turn: Semaphore::new(1), reads: TaskTracker::new(), stop }
+    }
+
+    /// The last scan of a queue, without starting one.
+    pub(super) fn last(&self, source: &QueueSource) -> Option<Arc<QueueScan>> {
+        self.lock().iter().find(|scan| scan.source.is_same(source)).cloned()
+    }
+
+    /// The last scan of a queue. A new one starts if the user requests it, if a replay has ended since, or some time
+    /// after a failure.
+    pub(super) fn current(self: &Arc<Self>, source: &QueueSource, is_requested: bool) -> Arc<QueueScan> {
+        let (mut recent, now) = (self.lock(), Timestamp::now());
+        let is_current = |scan: &Arc<QueueScan>| {
+            let progress = scan.progress();
+            let is_due = progress.retry.is_some_and(|retry| retry <= now);
+            progress.result.is_none() || !(is_requested || is_due || source.was_replayed_since(scan.started))
+        };
+        let last = recent
+            .iter()
+            .position(|scan| scan.source.is_same(source))
+            .map(|position| recent.remove(position));
+        let scan = last.filter(is_current).unwrap_or_else(|| {
+            let scan =
+                Arc::new(QueueScan { started: now, source: source.clone(), progress: Mutex::default() });
+            let (running, scans) = (scan.clone(), self.clone());
+            self.reads.spawn(async move {
+                let _turn = scans.turn.acquire().await;
+                running.end(running.read(is_requested, &scans).await);
+            });
+            scan
+        });
+        recent.insert(0, scan.clone());
+        recent.truncate(MAX_SCANS);
+        scan
+    }
+
+    /// The pages of a dropped index don't read their queue again, or two of them would take turns for ever.
+    fn free_memory(&self) {
+        let mut bytes = 0;
+        for scan in self.lock().iter() {
+            let mut progress = scan.progress();
+            bytes += progress.index.as_ref().map_or(0, MessageIndex::bytes);
+            if progress.index.take_if(|_| bytes > MAX_KEPT_BYTES).is_some() {
+                progress.result =
+                    Some(Err("their memory was needed for another queue: choose Read again".to_owned()));
+            }
+        }
+    }
+
+    /// Waits for the reads that `stop` has cancelled.
+    pub(super) async fn finish(&self) {
+        self.reads.close();
+        self.reads.wait().await;
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<Arc<QueueScan>>> {
+        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,194 @@
+// What users do in the console. tests/cluster/console.rs prepares the queues and the users of each scenario.
+
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { createServer, get } from "node:http";
+
+import { browser, button, check, incidents, link, open, see } from "./browser.mjs";
+
+const MARKUP = `"'><img src=x onerror=alert(1)>`;
+
+async function download(page, name) {
+  const [file] = await Promise.all([page.waitForEvent("download"), link(page, name).click()]);
+  return readFile(await file.path(), "utf8");
+}
+
+/** The incident of hack/python/incident.py, in a pipeline that requires approval. */
+async function incident(requesterAddress, approverAddress) {
+  const page = await open(requesterAddress);
+  let clicks = 0;
+  const click = (target) => target.click().then(() => clicks++);
+  await click(link(page, /^orders$/));
+  await see(page, "2,000 messages read");
+  await see(page, "header tenant = acme");
+  await check(page, "pipeline");
+  await lookAround(page);
+
+  await click(page.getByRole("row", { name: /UniqueViolation/ }).getByRole("link", { name: "Replay…" }));
+  await see(page, "320 messages at the last read");
+  await page.getByLabel("Messages per second").fill("100");
+  await page.getByLabel("Justification").fill("orders are idempotent since 4.2.1");
+  await check(page, "new-replay");
+  await click(button(page, "Make the plan"));
+  await see(page, "can't approve it");
+  assert.ok(await button(page, "Approve this plan").isDisabled());
+  await click(button(page, "Start when approved"));
+  await button(page, "Pause").waitFor();
+
+  const approver = await open(approverAddress);
+  await see(approver, "orders are idempotent since 4.2.1");
+  await check(approver, "overview");
+  await click(link(approver, /^orders-\d+/));
+  await see(approver, "320 of 2,000 messages");
+  await check(approver, "approval");
+  await click(button(approver, "Approve this plan"));
+  await page.locator(".badge", { hasText: /^Completed$/ }).waitFor();
+  assert.equal(clicks, 6);
+  await check(page, "replay");
+
+  await link(page, "Back to orders").click();
+  await see(page, "1,680 messages read");
+  await link(page, "History").click();
+  await see(page, "approved by approver@example.com");
+  await check(page, "history");
+  const [newest] = JSON.parse(await download(page, "JSON"));
+  assert.deepEqual([newest.requestedBy, newest.result, newest.moved], ["requester@example.com", "Completed", 320]);
+}
+
+/** By keyboard from the pipeline to a cause and a message, and back. */
+async function lookAround(page) {
+  const pipeline = page.url();
+  await page.keyboard.press("j");
+  await page.keyboard.press("j");
+  await page.keyboard.press("Enter");
+  await see(page, "connection.execute(INSERT_ORDER, order)");
+  await check(page, "cause");
+  await link(page, "Open this message").click();
+  await see(page, "Rejected by a consumer of orders.queue, 4 times");
+  await see(page, '"tenant": "acme"');
+  await check(page, "message");
+  await page.goto(pipeline);
+  await page.keyboard.press("/");
+  await page.keyboard.type("currency");
+  await page.keyboard.press("Enter");
+  await see(page, "1 to 25 of 60");
+  assert.equal((await download(page, "Export")).trim().split("\n").length, 60);
+  await page.goto(pipeline);
+}
+
+/** Seven dead letters and their pipeline have markup in every field. The viewer may only read resources. */
+async function markup(ownerAddress, viewerAddress, brokerAddress) {
+  const page = await open(ownerAddress);
+  const isText = async (name) => {
+    await see(page, MARKUP);
+    assert.equal(await page.locator("main img, main script, a[href^=javascript]").count(), 0, name);
+    assert.doesNotMatch(await page.content(), /hidden-value|\p{Bidi_Control}/u, name);
+  };
+  await isText("overview");
+  await link(page, "orders").click();
+  await see(page, "7 messages read");
+  await isText("pipeline");
+  await page.getByLabel("Text").fill(MARKUP);
+  await button(page, "Search").click();
+  await page.locator("a.row").first().click();
+  await link(page, "Open this message").waitFor();
+  await isText("cause");
+  await link(page, "Open this message").click();
+  await see(page, "The body is hidden");
+  await isText("message");
+  await check(page, "markup");
+
+  await link(page, "orders").click();
+  await link(page, "Replay 7 messages…").click();
+  await page.getByLabel("5 test messages first").check();
+  await page.getByLabel("Justification").fill(`=1+1 ${MARKUP}`);
+  // Both requests of a double click reach the server.
+  await page.evaluate(() => {
+    const form = document.querySelector("form");
+    return fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) }).then(() => {});
+  });
+  await button(page, "Make the plan").click();
+  await see(page, "no message has moved");
+  await isText("replay");
+
+  await withoutRights(viewerAddress, new URL(page.url()).pathname);
+  await fromOtherSites(page, ownerAddress);
+  await button(page, "Start").click();
+  await link(page, "Replay the rest…").click();
+  await page.getByLabel("Justification").fill("the test has passed");
+  await button(page, "Make the plan").click();
+  await see(page, "2 of 2 messages");
+  await button(page, "Cancel the replay").click();
+  await page.locator(".badge", { hasText: "Cancelled" }).waitFor();
+  await link(page, "History").click();
+  await isText("history");
+  const lines = (await download(page, "CSV")).trim().split("\r\n");
+  assert.equal(lines.length, 3);
+  assert.ok(lines[2].includes(`,"'=1+1 `), lines[2]);
+
+  const standalone = await open(brokerAddress);
+  await link(standalone, "orders.queue.dlq").click();
+  await see(standalone, "2 messages read");
+  assert.ok(await button(standalone, "Replay 2 messages…").isDisabled());
+  await standalone.locator("#messages a.row").first().click();
+  await see(standalone, "hidden-value");
+
+  await page.goto(new URL(ownerAddress).origin);
+  await link(page, /^orders$/).click();
+  await see(page, "2 messages read");
+  await link(page, "Set aside…").click();
+  await page.getByLabel("Justification").fill("the customer has cancelled");
+  await button(page, "Make the plan").click();
+  await see(page, "no message has moved");
+  await button(page, "Start").click();
+  await link(page, "Back to orders").click();
+  await link(page, "orders.queue.dlq.parking").click();
+  await see(page, "Causes in orders.queue.dlq.parking");
+  await see(page, "2 messages read");
+}
+
+/** Without JavaScript, too. */
+async function withoutRights(address, replay) {
+  const page = await open(address, { javaScriptEnabled: false });
+  await link(page, /^orders$/).click();
+  await see(page, 'cannot get resource "secrets"');
+  await see(page, "you need the role redrive-requester");
+  assert.ok(await button(page, "Replay…").isDisabled());
+  await page.goto(new URL(replay, address).href);
+  await see(page, "7 of 7 messages");
+  assert.ok(await button(page, "Start").isDisabled());
+  const headers = { origin: new URL(address).origin };
+  assert.equal((await page.request.post(`${page.url()}/resume`, { headers, form: { comment: "" } })).status(), 403);
+}
+
+/** `page` shows a replay that has not ended. */
+async function fromOtherSites(page, usedAddress) {
+  const form = `<form method="post" action="${page.url()}/cancel"><button>Go</button></form>`;
+  const server = createServer((_, response) => response.setHeader("content-type", "text/html").end(form));
+  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const other = await page.context().newPage();
+  await other.goto(`http://127.0.0.1:${server.address().port}`);
+  await button(other, "Go").click();
+  await see(other, "refuses requests from other pages");
+  await other.close();
+  server.close();
+
+  const [{ name, value }] = await page.context().cookies();
+  const status = (url, headers) => new Promise((resolve) => get(url, { headers }, (answer) => resolve(answer.resume().statusCode)));
+  const cookie = `${name}=${value}`;
+  const host = `example.com:${new URL(usedAddress).port}`;
+  const statuses = [status(page.url(), { cookie }), status(page.url(), { cookie, host }), status(usedAddress, {})];
+  assert.deepEqual(await Promise.all(statuses), [200, 403, 401]);
+}
+
+const [scenario, ...addresses] = process.argv.slice(2);
+try {
+  await { incident, markup }[scenario](...addresses);
+  assert.deepEqual(incidents, []);
+} catch (error) {
+  const pages = browser.contexts().flatMap((context) => context.pages());
+  for (const page of pages) console.error(`${page.url()}\n${(await page.innerText("body")).slice(0, 1500)}\n`);
+  throw error;
+} finally {
+  await browser.close();
+}

@@ -21,6 +21,7 @@ async function incident(requesterAddress, approverAddress) {
   await click(link(page, /^orders$/));
   await see(page, "2,000 messages read");
   await see(page, "header tenant = acme");
+  await page.locator(".queue", { hasText: "2,000" }).waitFor();
   await check(page, "pipeline");
   await lookAround(page);
 

@@ -1,7 +1,7 @@
 //! Surveys: the operator reads a DLQ whose depth has changed, and reports its causes in the pipeline's status.
 //!
 //! One task reads one queue at a time, outside the vhost workers. It reads a whole queue or none of it, because a
-//! partial read reorders a quorum queue (`tests/broker-facts.md`).
+//! partial read can reorder a quorum queue.
 
 mod decision;
 

@@ -10,9 +10,10 @@ use super::cluster::Cluster;
 use crate::manifests::{base, cases};
 
 /// Fields of the specification, each with the flag that takes its value.
-const FLAGS: [(&str, &str); 23] = [
+const FLAGS: [(&str, &str); 24] = [
     ("justification", "justification"),
     ("to/exchange/routingKey", "to-key"),
+    ("select/causes/0", "cause"),
     ("select/olderThan", "older-than"),
     ("select/newerThan", "newer-than"),
     ("select/expression", "expression"),

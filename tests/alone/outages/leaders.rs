@@ -12,6 +12,7 @@ use k8s_openapi::api::rbac::v1::ClusterRoleBinding;
 use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::{Value, json};
+use tokio::sync::Mutex;
 
 use crate::outages::parts::alone;
 use crate::support::proxy::Proxy;
@@ -202,8 +203,9 @@ fn in_order<T: Ord>(mut writes: Vec<(T, usize)>) -> Vec<usize> {
 }
 
 /// Edits pipelines until it is dropped, so that whoever leads has always something to write.
-async fn edit(world: &World) {
+async fn edit(world: &World, editing: &Mutex<()>) {
     for turn in 1.. {
+        let _editing = editing.lock().await;
         for number in 0..PIPELINES {
             let limit = json!({"source": {"queue": {"maxLength": 1_000 + turn}}});
             world.edit(&format!("p{number}"), limit).await;
@@ -213,10 +215,10 @@ async fn edit(world: &World) {
 }
 
 /// Everything that can end a leader, one after the other.
-async fn through_it_all(three: &mut Three, world: &World) {
+async fn through_it_all(three: &mut Three, world: &World, editing: &Mutex<()>) {
     three.writes().await;
     kill(three, world).await;
-    stop(three, world).await;
+    stop(three, world, editing).await;
     let gone = three.leader();
     three.places[gone].signal("-TERM");
     let took = three.next(Some(gone)).await;
@@ -238,10 +240,16 @@ async fn kill(three: &mut Three, world: &World) {
     three.others_follow().await;
 }
 
-/// Stopped in the middle of something, and let go on once another works.
-async fn stop(three: &mut Three, world: &World) {
-    let stopped = three.leader();
+/// Stopped while edits arrive, and continued once another works. It is idle at the signal: no Lease can hold back a write
+/// that has already passed the check of the term.
+async fn stop(three: &mut Three, world: &World, editing: &Mutex<()>) {
+    let (stopped, without_edits) = (three.leader(), editing.lock().await);
+    for number in 0..PIPELINES {
+        world.ready(&format!("p{number}")).await;
+    }
+    three.places[stopped].proxy.is_quiet().await;
     three.places[stopped].signal("-STOP");
+    drop(without_edits);
     let took = three.next(Some(stopped)).await;
     println!("after SIGSTOP: {took:?}");
     assert!(took < LEASE + Duration::from_secs(5), "{took:?}");
@@ -277,9 +285,10 @@ async fn of_three_operators_only_the_leader_writes() {
     for number in 0..PIPELINES {
         world.ready(&format!("p{number}")).await;
     }
+    let editing = Mutex::new(());
     tokio::select! {
-        () = through_it_all(&mut three, &world) => {}
-        () = edit(&world) => unreachable!("it goes on for ever"),
+        () = through_it_all(&mut three, &world, &editing) => {}
+        () = edit(&world, &editing) => unreachable!("it goes on for ever"),
     }
     assert_eq!(three.writers_on_the_broker(), three.terms);
     // The audit log is written a moment later.

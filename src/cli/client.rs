@@ -99,7 +99,7 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
     if spec.has_external_dlq() {
         return fail(
             "the pipeline has an External dead-letter queue, so that its application needs no change: \
-             docs/guides/causes.md lists the headers with which a consumer reports an error",
+             docs/reference/causes.md lists the headers with which a consumer reports an error",
         );
     }
     let mode = spec.mode();

@@ -6,18 +6,20 @@ use super::CommandOutcome;
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::output::OutputFormat;
-use super::queue_access::{QueueAccess, UNLOCKED};
+use super::queue_access::QueueAccess;
 use super::replay::text::clean;
 use super::replay::{Ending, failed};
 use crate::actions::inspect::{self, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
 
 const AFTER_HELP: &str = "\
-All messages stay in the queue, unchanged and in the same order. The output
-begins with the causes of their failures, which include error texts. It then
-counts the messages by dead-letter reason, origin, age and error type, and by
-the headers x-opt-category and x-error-stack-hash. Other headers are shown only
-if the pipeline lists them in replayPolicy.auditHeaders.
+All messages stay in the queue, unchanged. They keep their order, unless
+--scan-limit ends the read of a quorum queue early.
+
+The output begins with the causes of their failures, which include error texts.
+It then counts the messages by dead-letter reason, origin, age and error type,
+and by the headers x-opt-category and x-error-stack-hash. Other headers are
+shown only if the pipeline lists them in replayPolicy.auditHeaders.
 
 With --broker and --queue the command needs neither a cluster nor a pipeline.
 
@@ -36,6 +38,10 @@ Examples:
     --queue orders.dead --password-file ./password
   redrive inspect orders
   redrive inspect orders --quarantine poison --samples 3 --show-bodies";
+
+/// The warning for a queue that was read without its lock.
+const UNLOCKED: &str = "the broker user has no configure permission on redrive.lock.*: a replay that started meanwhile \
+    may have missed the messages that were being read";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]

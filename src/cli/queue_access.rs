@@ -12,10 +12,6 @@ use crate::broker::BrokerError;
 use crate::broker::replay::queue_read::ScanError;
 use crate::topology::names::shell_word;
 
-/// The warning for a queue that was read without its lock.
-pub(super) const UNLOCKED: &str = "the broker user has no configure permission on redrive.lock.*: a replay that started meanwhile \
-    may have missed the messages that were being read";
-
 #[derive(Debug, clap::Args)]
 pub(super) struct QueueAccess {
     /// The pipeline's name.

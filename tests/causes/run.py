@@ -32,6 +32,7 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         resource = self.path.split("/")[1]
         if resource == "reports":
+            # Longer than the clients wait, to provoke their timeout errors.
             time.sleep(1)
         elif resource != "exports":
             self.send_response({"customers": 404, "products": 404, "charges": 429, "stock": 503}[resource])

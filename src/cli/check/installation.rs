@@ -260,10 +260,10 @@ async fn broker(
     pipeline: &RetryPipeline,
     part: &str,
 ) -> CheckedPart {
-    let cure = if access.is_given() { "" } else { UNREACHABLE };
+    let remedy = if access.is_given() { "" } else { UNREACHABLE };
     match access.reach_with(cluster, pipeline, &pipeline.spec.broker).await {
         Ok(broker) => {
-            let answer = answers(&broker, pipeline.spec.vhost(), cure).await;
+            let answer = answers(&broker, pipeline.spec.vhost(), remedy).await;
             CheckedPart::of(part, answer.map_err(|error| access.explain_for(&pipeline.spec.broker, error)))
         }
         Err(ActionError::Forbidden(why)) => CheckedPart::new(part, PartState::NotChecked, why),
@@ -274,8 +274,8 @@ async fn broker(
 /// What to do if the address of the Secret can't be reached.
 const UNREACHABLE: &str = ": if only pods reach this address, forward its port and add --broker; if it is wrong, correct `uri` in the Secret";
 
-/// Whether a broker answers over HTTP and AMQP, or why not; `cure` helps if its address can't be reached.
-async fn answers(broker: &ReachedBroker, vhost: &str, cure: &str) -> Result<String, String> {
+/// Whether a broker answers over HTTP and AMQP, or why not; `remedy` helps if its address can't be reached.
+async fn answers(broker: &ReachedBroker, vhost: &str, remedy: &str) -> Result<String, String> {
     let ReachedBroker { endpoint, guard, .. } = broker;
     let management = async {
         let management = Management::new(endpoint, guard.clone())?;
@@ -286,7 +286,7 @@ async fn answers(broker: &ReachedBroker, vhost: &str, cure: &str) -> Result<Stri
     };
     let version = management.await.map_err(|error: BrokerError| {
         let is_unreachable = matches!(error, BrokerError::Unreachable { .. } | BrokerError::Timeout { .. });
-        format!("management API: {error}{}", if is_unreachable { cure } else { "" })
+        format!("management API: {error}{}", if is_unreachable { remedy } else { "" })
     })?;
     let connection = amqp::connect_small(endpoint, guard, vhost, "redrive check", amqp::SMALL_FRAME).await;
     let connection = connection.map_err(|error| {

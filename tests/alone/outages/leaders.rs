@@ -288,7 +288,7 @@ async fn of_three_operators_only_the_leader_writes() {
     let editing = Mutex::new(());
     tokio::select! {
         () = through_it_all(&mut three, &world, &editing) => {}
-        () = edit(&world, &editing) => unreachable!("it goes on for ever"),
+        () = edit(&world, &editing) => unreachable!("the loop of edits never ends"),
     }
     assert_eq!(three.writers_on_the_broker(), three.terms);
     // The audit log is written a moment later.

@@ -48,6 +48,11 @@ spec:
       name: Top cause
       priority: 1
       type: string
+    - description: The state of automatic recovery
+      jsonPath: .status.recovery.state
+      name: Recovery
+      priority: 1
+      type: string
     - description: The broker's reference
       jsonPath: .status.effective.broker
       name: Broker
@@ -261,6 +266,235 @@ spec:
                     description: The team's name.
                     maxLength: 253
                     type: string
+                type: object
+              recovery:
+                description: 'Replays dead letters automatically after an outage; {} is enough. Default: off.'
+                properties:
+                  circuitBreaker:
+                    description: 'Pauses retries while nearly all deliveries fail, so that rejected messages go straight to the dead-letter queue. Only for mode Broker. Default: off.'
+                    properties:
+                      closeAfter:
+                        description: For how long deliveries must succeed before the breaker closes. Default 30s.
+                        format: duration
+                        maxLength: 32
+                        minLength: 2
+                        pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'a duration of zero has no meaning here: write 1ms or more'
+                          rule: self >= duration('1ms')
+                      failurePercent:
+                        description: The breaker opens when this percentage of the last deliveries has failed, 50 to 100. Retries count as deliveries. Default 90.
+                        format: int32
+                        maximum: 100.0
+                        minimum: 50.0
+                        type: integer
+                      minDeliveries:
+                        description: The least number of deliveries within five minutes that the percentage refers to, 5 to 1000000. Default 20.
+                        format: int32
+                        maximum: 1000000.0
+                        minimum: 5.0
+                        type: integer
+                      mode:
+                        description: Enforce (default) pauses retries. Report only reports when it would. ForceOpen pauses retries and recovery until the mode changes.
+                        enum:
+                        - Enforce
+                        - Report
+                        - ForceOpen
+                        type: string
+                    type: object
+                  delays:
+                    description: 'The least time between replays of one message, 1 to 10 delays. The first replay has no delay. A message that fails after the last delay is given up. Default: 5m, 30m, 2h, 8h, 24h.'
+                    items:
+                      format: duration
+                      maxLength: 32
+                      minLength: 2
+                      pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                      type: string
+                      x-kubernetes-validations:
+                      - message: 'a duration of zero has no meaning here: write 1ms or more'
+                        rule: self >= duration('1ms')
+                    maxItems: 10
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  pace:
+                    description: 'The speed, as in a DlqReplay. Default: 10 messages per second, after a ramp that starts at an eighth of the rate and doubles every 10s.'
+                    properties:
+                      batch:
+                        description: Messages between two pauses, 1 to 100000. Default 50.
+                        format: int32
+                        maximum: 100000.0
+                        minimum: 1.0
+                        type: integer
+                      messagesPerSecond:
+                        description: The most messages per second, 1 to 100000. Default 10.
+                        format: int32
+                        maximum: 100000.0
+                        minimum: 1.0
+                        type: integer
+                      pauseBetweenBatches:
+                        description: 'How long to pause after each batch. Default: no pause.'
+                        format: duration
+                        maxLength: 32
+                        minLength: 2
+                        pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'a duration of zero has no meaning here: write 1ms or more'
+                          rule: self >= duration('1ms')
+                      ramp:
+                        description: 'Start slowly. Default: at full speed.'
+                        properties:
+                          every:
+                            description: How long each step lasts.
+                            format: duration
+                            maxLength: 32
+                            minLength: 2
+                            pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'a duration of zero has no meaning here: write 1ms or more'
+                              rule: self >= duration('1ms')
+                          factor:
+                            description: By how much the rate grows with each step, 2 to 100.
+                            format: int32
+                            maximum: 100.0
+                            minimum: 2.0
+                            type: integer
+                          from:
+                            description: Messages per second at the start, 1 to 100000.
+                            format: int32
+                            maximum: 100000.0
+                            minimum: 1.0
+                            type: integer
+                        required:
+                        - every
+                        - factor
+                        - from
+                        type: object
+                      window:
+                        description: Messages in flight, 1 to 10000; a crash duplicates at most that many. Default 500.
+                        format: int32
+                        maximum: 10000.0
+                        minimum: 1.0
+                        type: integer
+                    type: object
+                  select:
+                    description: 'Selects the messages to recover, as in a DlqReplay. Default: all that consumers have failed on in the last 48 hours.'
+                    properties:
+                      causes:
+                        description: 'The id of the message''s cause, as `redrive inspect` shows it: any of these, at most 64.'
+                        items:
+                          maxLength: 64
+                          type: string
+                        maxItems: 64
+                        nullable: true
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      expression:
+                        description: A CEL expression over headers, properties and, where the pipeline allows it, body; at most 1024 bytes.
+                        maxLength: 1024
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      firstDeathQueues:
+                        description: 'The queue that first dead-lettered the message: any of these, at most 64.'
+                        items:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        maxItems: 64
+                        nullable: true
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      headers:
+                        additionalProperties:
+                          maxLength: 255
+                          nullable: true
+                          type: string
+                        description: Headers and the exact value that each must have, at most 16.
+                        maxProperties: 16
+                        nullable: true
+                        type: object
+                        x-kubernetes-validations:
+                        - message: a header's name has 1 to 127 characters
+                          rule: self.all(name, name.size() > 0 && name.size() <= 127)
+                        - message: 'x-match isn''t a header but sets how headers are matched: remove it (all of them must match)'
+                          rule: '!(''x-match'' in self)'
+                      limit:
+                        description: 'The most messages to move. Default: no limit.'
+                        format: int64
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
+                      messageIds:
+                        description: 'The message id: any of these, at most 500.'
+                        items:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        maxItems: 500
+                        nullable: true
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      newerThan:
+                        description: Dead-lettered more recently than this when the replay starts.
+                        format: duration
+                        maxLength: 32
+                        minLength: 2
+                        nullable: true
+                        pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'a duration of zero has no meaning here: write 1ms or more'
+                          rule: self >= duration('1ms')
+                      olderThan:
+                        description: Dead-lettered longer ago than this when the replay starts.
+                        format: duration
+                        maxLength: 32
+                        minLength: 2
+                        nullable: true
+                        pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'a duration of zero has no meaning here: write 1ms or more'
+                          rule: self >= duration('1ms')
+                      reasons:
+                        description: 'Why the message was last dead-lettered: any of rejected, expired, maxlen, delivery_limit.'
+                        items:
+                          description: Why the broker dead-lettered a message.
+                          enum:
+                          - rejected
+                          - expired
+                          - maxlen
+                          - delivery_limit
+                          type: string
+                        maxItems: 4
+                        nullable: true
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      routingKeys:
+                        description: 'The routing key: any of these topic patterns, at most 64.'
+                        items:
+                          maxLength: 255
+                          type: string
+                        maxItems: 64
+                        nullable: true
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      scanLimit:
+                        description: The most messages to read. Default 1000000.
+                        format: int64
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
+                    type: object
+                    x-kubernetes-validations:
+                    - message: 'nothing is both older than olderThan and newer than newerThan: make newerThan the longer one'
+                      rule: '!has(self.olderThan) || !has(self.newerThan) || self.olderThan < self.newerThan'
+                    - message: 'the id of a cause has ten letters: copy it from `redrive inspect`'
+                      rule: '!has(self.causes) || self.causes.all(id, id.matches(''^[bcdfghjklmnpqrstvwxz]{10}$''))'
                 type: object
               replayPolicy:
                 description: Limits for every DlqReplay of this pipeline.
@@ -748,6 +982,12 @@ spec:
               rule: '(has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)'
             - message: 'source.queue.groupSize is fixed once declared: create a new RetryPipeline with another queue name'
               rule: '(has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)'
+            - message: 'the circuit breaker pauses the retry queues of mode Broker: leave out recovery.circuitBreaker, or use that mode'
+              rule: (!has(self.recovery) || !has(self.recovery.circuitBreaker)) || ((!has(self.retry) || !has(self.retry.mode)) || self.retry.mode == 'Broker') && ((!has(self.deadLetter) || !has(self.deadLetter.ownership)) || self.deadLetter.ownership != 'External')
+            - message: 'recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery'
+              rule: '!has(self.recovery) || (!has(self.replayPolicy) || !has(self.replayPolicy.allowedTargets)) || ''WorkQueue'' in self.replayPolicy.allowedTargets'
+            - message: 'recovery.pace.messagesPerSecond is above replayPolicy.maxRate, by default 100: lower the rate, or raise the limit'
+              rule: '(!has(self.recovery) || !has(self.recovery.pace)) || !has(self.recovery.pace.messagesPerSecond) || self.recovery.pace.messagesPerSecond <= ((!has(self.replayPolicy) || !has(self.replayPolicy.maxRate)) ? 100 : self.replayPolicy.maxRate)'
             - message: 'quorum queues have priorities without an argument: leave out source.queue.maxPriority, or make the queue classic'
               rule: '!has(self.source.queue.maxPriority) || (has(self.source.queue.type) && self.source.queue.type == ''classic'')'
             - message: 'classic queues have no delivery limit: leave out source.deliveryLimit, or make the queue quorum'
@@ -1397,6 +1637,78 @@ spec:
                 maxItems: 128
                 type: array
                 x-kubernetes-list-type: atomic
+              recovery:
+                description: The state of automatic recovery. Absent without spec.recovery.
+                properties:
+                  circuitBreaker:
+                    description: The circuit breaker's decision. status.retriesPaused shows whether the broker has it.
+                    properties:
+                      message:
+                        description: Why it is in this state.
+                        maxLength: 1024
+                        type: string
+                      since:
+                        description: Since when it is in this state.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                      state:
+                        description: Closed, Open, ForcedOpen, WouldOpen in mode Report, or Unavailable if the broker counts no deliveries.
+                        enum:
+                        - Closed
+                        - Open
+                        - ForcedOpen
+                        - WouldOpen
+                        - Unavailable
+                        type: string
+                    required:
+                    - message
+                    - since
+                    - state
+                    type: object
+                  due:
+                    description: Messages that were due when the operator last read the dead-letter queue. Absent during an outage.
+                    format: int64
+                    type: integer
+                  givenUp:
+                    description: Messages that recovery does not replay any more, in the dead-letter queue and in the quarantine queue replay-limit.
+                    format: int64
+                    type: integer
+                  lastAttempt:
+                    description: When the operator last created a replay.
+                    format: date-time
+                    maxLength: 64
+                    type: string
+                  message:
+                    description: The same in a sentence.
+                    maxLength: 1024
+                    type: string
+                  nextAttempt:
+                    description: When recovery tries next. The end of an outage makes that earlier, and a new outage later.
+                    format: date-time
+                    maxLength: 64
+                    type: string
+                  reason:
+                    description: Why recovery is in this state, as one word.
+                    maxLength: 64
+                    type: string
+                  replay:
+                    description: The name of that replay.
+                    maxLength: 63
+                    type: string
+                  state:
+                    description: 'Idle: no message is to be replayed. Waiting: for the end of an outage, or until messages are due. Replaying. Blocked: see the reason.'
+                    enum:
+                    - Idle
+                    - Waiting
+                    - Replaying
+                    - Blocked
+                    type: string
+                required:
+                - message
+                - reason
+                - state
+                type: object
               replays:
                 description: The last 50 replays of this pipeline, the newest last.
                 items:
@@ -1440,6 +1752,9 @@ spec:
                 maxItems: 50
                 type: array
                 x-kubernetes-list-type: atomic
+              retriesPaused:
+                description: Whether rejected messages skip the retry queues, because the circuit breaker is open.
+                type: boolean
               takeOverHash:
                 description: A hash of the annotation `redrive.dev/take-over`, once that is carried out. It has no further effect then.
                 maxLength: 16

@@ -108,7 +108,7 @@ rbac:
   create: true
   # Only with `watchNamespaces`: create a Role in the namespace `default`, with which the operator reads the API server's address, to refuse it as a broker. Without the Role it uses the address in the pod's environment.
   apiServerAddress: true
-  # Only with `watchNamespaces`: create a ClusterRole, with which the operator reads the four admission policies by name. Without it a replay that needs an approval ends as ApprovalUnverifiable.
+  # Only with `watchNamespaces`: create a ClusterRole, with which the operator reads the admission policies by name. Without it a replay that needs an approval ends as ApprovalUnverifiable.
   readPolicies: false
 people:
   # Whether the chart creates the roles for users: redrive-viewer, redrive-requester, redrive-approver, redrive-pipeline-editor and redrive-pipeline-guard. They are ClusterRoles, and with `watchNamespaces` also Roles in these namespaces. A release with `watchNamespaces` and neither CRDs nor admission policies has only the Roles.

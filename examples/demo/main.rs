@@ -7,6 +7,7 @@
 //! against the messages in the dead-letter and quarantine queues. Then a queue is
 //! deleted by hand, to see it repaired. At last dead orders are moved back by replays,
 //! with the commands that people type: with a fixed consumer, and with one that is not.
+//! In the last scene an outage ends, and recovery empties the dead-letter queue.
 //!
 //! It ends with an error that says what is missing unless every order is where it
 //! belongs, every wait was as long as the pipeline says, and every replay ended as it
@@ -14,6 +15,7 @@
 
 mod broker;
 mod orders;
+mod outage;
 mod redrive;
 mod repair;
 mod replays;
@@ -112,5 +114,6 @@ async fn run(arguments: &Arguments) -> Result<()> {
     show.summary();
     repair::show(&mut show, client.clone(), &arguments.namespace, &arguments.pipeline).await?;
     show.check().await?;
-    replays::show(&mut show, client, arguments).await
+    replays::show(&mut show, client.clone(), arguments).await?;
+    outage::show(&mut show, client, arguments).await
 }

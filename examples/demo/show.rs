@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
+use tokio::time::{MissedTickBehavior, interval, sleep, timeout, timeout_at};
 
 use crate::broker::{Broker, Counts};
 use crate::orders::{Book, Kind, Order, Place, Report};
@@ -124,6 +124,18 @@ impl Show {
                 Ok(News::Delivery(report, _)) => heard.push(report),
                 Ok(News::Ended(why)) => return Err(why.into()),
                 Err(_) => break,
+            }
+        }
+        Ok(heard)
+    }
+
+    /// What the consumers report within this time.
+    pub(crate) async fn listen_for(&mut self, time: Duration) -> Result<Vec<Report>> {
+        let (mut heard, end) = (Vec::new(), tokio::time::Instant::now() + time);
+        while let Ok(news) = timeout_at(end, self.workers.next()).await {
+            match news {
+                News::Delivery(report, _) => heard.push(report),
+                News::Ended(why) => return Err(why.into()),
             }
         }
         Ok(heard)

@@ -27,6 +27,10 @@ pub const REPLAY_FLOOR: &str = "redrive.dev/replay-floor";
 pub const HAS_RUN: &str = "redrive.dev/has-run";
 /// On a DlqReplay: its UID and the generation of its spec that a user has made, and that user: `UID/3 alice`.
 pub const CHANGED_BY: &str = "redrive.dev/changed-by";
+/// A label of an automatic DlqReplay: the name of its pipeline.
+pub const RECOVERY_OF: &str = "redrive.dev/recovery-of";
+/// A label of the DlqReplays that one `redrive replay --selector` or `--all` has created.
+pub const BATCH: &str = "redrive.dev/batch";
 /// A finalizer of a RetryPipeline: the operator first applies the deletion policy on the broker.
 pub const CLEANUP_FINALIZER: &str = "redrive.dev/cleanup";
 /// A finalizer of a DlqReplay: the operator first stops its worker.

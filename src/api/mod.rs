@@ -13,18 +13,24 @@
 pub mod annotations;
 pub mod conditions;
 pub mod crds;
+mod death_reason;
 mod dlq_replay;
 pub mod duration;
 mod json_object;
+mod pace;
 mod retry_pipeline;
 pub(crate) mod rules;
 mod schema;
+mod selection;
 
 pub use conditions::{Condition, Time};
+pub use death_reason::DeathReason;
 pub use dlq_replay::*;
 pub use duration::Duration;
 pub use json_object::JsonObject;
+pub use pace::*;
 pub use retry_pipeline::*;
+pub use selection::Selection;
 
 /// The API group of both resources.
 pub const GROUP: &str = "redrive.dev";

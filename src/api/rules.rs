@@ -110,7 +110,39 @@ const PIPELINE_IMMUTABLE: [(&str, &str); 6] = [
     ),
 ];
 
-const PIPELINE: [(&str, &str); 11] = [
+pub(crate) const BREAKER_NEEDS_RETRIES: &str = "the circuit breaker pauses the retry queues of mode Broker: leave out recovery.circuitBreaker, or use that mode";
+pub(crate) const RECOVERY_NEEDS_TARGET: &str =
+    "recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery";
+
+const PIPELINE: [(&str, &str); 14] = [
+    (
+        concat!(
+            unset!("recovery", "circuitBreaker"),
+            " || (",
+            unset!("retry", "mode"),
+            " || self.retry.mode == 'Broker') && (",
+            unset!("deadLetter", "ownership"),
+            " || self.deadLetter.ownership != 'External')"
+        ),
+        BREAKER_NEEDS_RETRIES,
+    ),
+    (
+        concat!(
+            "!has(self.recovery) || ",
+            unset!("replayPolicy", "allowedTargets"),
+            " || 'WorkQueue' in self.replayPolicy.allowedTargets"
+        ),
+        RECOVERY_NEEDS_TARGET,
+    ),
+    (
+        concat!(
+            unset!("recovery", "pace"),
+            " || !has(self.recovery.pace.messagesPerSecond) || self.recovery.pace.messagesPerSecond <= (",
+            unset!("replayPolicy", "maxRate"),
+            " ? 100 : self.replayPolicy.maxRate)"
+        ),
+        "recovery.pace.messagesPerSecond is above replayPolicy.maxRate, by default 100: lower the rate, or raise the limit",
+    ),
     (
         concat!("!has(self.source.queue.maxPriority) || ", classic!("self.source.queue", "type")),
         "quorum queues have priorities without an argument: leave out source.queue.maxPriority, or make the queue classic",
@@ -269,7 +301,7 @@ pub(super) fn bindings() -> Value {
 /// The message for a string in the place of a cause's id.
 pub(crate) const NO_CAUSE_ID: &str = "the id of a cause has ten letters: copy it from `redrive inspect`";
 
-/// Rules over `spec.select` of a DlqReplay.
+/// Rules over a selection.
 pub(super) fn select() -> Value {
     schema::rules(&[
         (
@@ -281,7 +313,7 @@ pub(super) fn select() -> Value {
 }
 
 /// The fields of a DlqReplay that never change and may be left out.
-const REPLAY_IMMUTABLE: [&str; 14] = [
+const REPLAY_IMMUTABLE: [&str; 15] = [
     "from",
     "to",
     "select",
@@ -295,6 +327,7 @@ const REPLAY_IMMUTABLE: [&str; 14] = [
     "notBefore",
     "deadline",
     "ttlAfterFinished",
+    "recovery",
     // Required, but compared in the same way.
     "justification",
 ];

@@ -23,6 +23,8 @@ use crate::topology::observed::{BrokerFacts, Totals};
 /// How many calls to one broker may be under way at the same time.
 pub const IN_FLIGHT: usize = 16;
 
+const TOTALS: &str = "?disable_stats=true&enable_queue_totals=true";
+
 /// The response of `/api/overview`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Overview {
@@ -252,7 +254,7 @@ impl Management {
     /// [`BrokerError::VhostNotFound`], and every error of a connection.
     pub async fn queue_totals(&self, vhost: &str, queue: &str) -> Result<Option<QueueTotals>, BrokerError> {
         let rows = futures::try_join!(
-            self.queue_row(vhost, queue, "?disable_stats=true&enable_queue_totals=true"),
+            self.queue_row(vhost, queue, TOTALS),
             self.queue_row(vhost, queue, "?columns=messages_dlx,messages_delayed"),
         );
         match rows {
@@ -264,6 +266,14 @@ impl Management {
             Err(BrokerError::NotFound { .. }) => self.explain_missing(vhost).await.map(|()| None),
             Err(error) => Err(error),
         }
+    }
+
+    /// All messages in a queue, with one request that needs no statistics; `None` if the number is unknown.
+    ///
+    /// # Errors
+    /// [`BrokerError::NotFound`] for a missing queue, and every error of a connection.
+    pub async fn depth(&self, vhost: &str, queue: &str) -> Result<Option<i64>, BrokerError> {
+        Ok(self.queue_row(vhost, queue, TOTALS).await?.totals().messages)
     }
 
     async fn queue_row(

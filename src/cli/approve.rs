@@ -1,8 +1,7 @@
 //! `redrive approve`: shows the plan of another user's replay and approves it.
 
-use std::io::{BufRead as _, IsTerminal as _, Write as _};
-
 use super::cluster::Cluster;
+use super::confirm::confirm;
 use super::output::OutputFormat;
 use super::print;
 use super::replay::follow::{Until, follow};
@@ -67,31 +66,15 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, String> {
     let PendingApproval { replay, plan, approver: me } = &pending;
     let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
     print(&format!("{}\n", text::plan(replay, plan)));
-    if !arguments.yes {
-        confirm(me, most)?;
+    if !arguments.yes
+        && !confirm(&format!("Approve as {me} that at most {} messages move?", text::number(most)))?
+    {
+        return Err("not approved".to_owned());
     }
     let approved = approve::approve(&cluster, &pending, most, arguments.comment.as_deref()).await?;
     print(&format!("approved by {me}: at most {} messages move\n", text::number(most)));
     match arguments.watch {
         true => follow(&cluster, &approved, Until::Ended, true, OutputFormat::Text).await,
         false => Ok(Ending::Good),
-    }
-}
-
-fn confirm(me: &str, most: i64) -> Result<(), String> {
-    let stdin = std::io::stdin();
-    if !stdin.is_terminal() {
-        return Err(
-            "standard input is no terminal, so you can't be asked: review the plan, and add --yes".to_owned()
-        );
-    }
-    let mut error = std::io::stderr();
-    let _ = write!(error, "Approve as {me} that at most {} messages move? [y/N] ", text::number(most));
-    let _ = error.flush();
-    let mut answer = String::new();
-    stdin.lock().read_line(&mut answer).map_err(|error| format!("the answer can't be read: {error}"))?;
-    match answer.trim().to_lowercase().as_str() {
-        "y" | "yes" => Ok(()),
-        _ => Err("not approved".to_owned()),
     }
 }

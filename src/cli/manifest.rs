@@ -13,6 +13,7 @@ use super::cluster::DefaultNamespace;
 use super::input_files::InputFiles;
 use super::yaml::{self, Lines, Segment, YamlDocument};
 use super::{rules, schema};
+use crate::api::BreakerMode;
 use crate::api::annotations::ALLOW_RECREATE;
 use crate::api::{GROUP, RetryPipelineSpec, VERSION};
 use crate::topology::names;
@@ -97,7 +98,9 @@ pub(super) struct Manifest {
 impl Manifest {
     /// The checked pipeline under an identity.
     pub(super) fn pipeline(&self, identity: Identity) -> Result<Pipeline, Vec<validate::Problem>> {
-        validate::validate(identity, self.spec.to_topology())
+        let pipeline = validate::validate(identity, self.spec.to_topology())?;
+        self.spec.recovery_run(&pipeline)?;
+        Ok(Pipeline { pauses_retries: self.spec.breaker_mode() == Some(BreakerMode::ForceOpen), ..pipeline })
     }
 }
 

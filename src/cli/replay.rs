@@ -1,5 +1,6 @@
 //! `redrive replay`: builds a DlqReplay from flags, and creates or prints it.
 
+mod batch;
 mod ending;
 mod flags;
 pub(super) mod follow;
@@ -12,6 +13,7 @@ pub(super) use ending::Ending;
 
 use k8s_openapi::jiff::Timestamp;
 
+use self::batch::BatchArguments;
 use self::flags::{QueueOrExchange, moment};
 use self::follow::{Until, follow};
 use self::selection::SelectionArguments;
@@ -33,6 +35,8 @@ Exit codes:
   7  all selected messages were moved, but some failed again
 
 Ctrl-C does not end the replay. To end it: redrive cancel NAME
+With --selector or --all, Ctrl-C deletes the replays that have not started, and
+the exit code is that of the worst result.
 
 Examples:
   redrive replay orders --dry-run --wait \\
@@ -40,14 +44,17 @@ Examples:
   redrive replay orders --limit 10 --watch \\
       --justification \"10 of ORD-1123, fixed in 4.2.1\"
   redrive replay orders --header x-tenant-id=42 --rate 20 --print \\
-      --justification \"tenant 42 asked\"";
+      --justification \"tenant 42 asked\"
+  redrive replay --selector team=payments \\
+      --justification \"the database is back\"";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct ReplayArguments {
     /// The pipeline whose dead letters to replay.
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
-    pipeline: String,
+    #[arg(required_unless_present = "pipelines", conflicts_with_all = ["pipelines", "all_namespaces", "parallel", "yes"])]
+    pipeline: Option<String>,
 
     /// Reason for the replay, 10 characters or more, such as the fix that is deployed.
     #[arg(short, long, value_name = "TEXT")]
@@ -76,6 +83,9 @@ pub(super) struct ReplayArguments {
     /// Like --watch, but return when the replay needs approval.
     #[arg(long)]
     wait: bool,
+
+    #[command(flatten)]
+    batch_of: BatchArguments,
 
     #[command(flatten)]
     cluster: Cluster,
@@ -214,10 +224,15 @@ pub(super) struct ReplayArguments {
 }
 
 pub(super) fn run(arguments: &ReplayArguments) -> Ending {
-    let manifest = match manifest::manifest(arguments, Timestamp::now()) {
+    let pipeline = arguments.pipeline.as_deref().unwrap_or_default();
+    let manifest = match manifest::manifest(arguments, pipeline, Timestamp::now()) {
         Ok(manifest) => manifest,
         Err(why) => return failed(why),
     };
+    if arguments.pipeline.is_none() {
+        let batch = batch::run(&arguments.batch_of, &arguments.cluster, manifest.spec);
+        return super::block_on(batch).unwrap_or_else(failed);
+    }
     if arguments.print {
         return show(&manifest, arguments.output);
     }

@@ -112,6 +112,9 @@ impl SchemaCheck {
             self.inside(Segment::Index(twice), |check| check.add("is listed twice: remove one"));
         }
         self.at_most(list.len(), &schema["maxItems"], "entries");
+        if list.is_empty() && schema["minItems"] == 1 {
+            self.add("is empty: add an entry, or leave the field out".to_owned());
+        }
     }
 
     fn text(&mut self, text: &str, schema: &Value) {

@@ -20,6 +20,7 @@ mod patch_status;
 mod pipeline_name;
 mod queue_metrics;
 pub(crate) mod rabbitmq_cluster;
+mod recovery;
 mod replay_settings;
 pub(crate) mod retry_pipeline;
 mod secrets;
@@ -196,11 +197,12 @@ pub async fn run(
         let replays = dlq_replay::work(parts, &shutdown, context.clone());
         let clusters =
             rabbitmq_cluster::watch::run(client, &context.settings.namespaces, wake, shutdown.clone());
-        let surveys = survey::run(context.clone(), guard.clone(), &shutdown);
+        let surveys = survey::run(context.clone(), &shutdown);
+        let recovery = recovery::run(context.clone(), &shutdown);
         let listeners = listeners(broker_events, guard, &context);
         let events = broker_events::run(listeners, &context.event_sources, shutdown.clone());
         let workers = finish_replays(&shutdown, &context);
-        futures::join!(pipelines, replays, surveys, clusters, connections, events, workers);
+        futures::join!(pipelines, replays, surveys, recovery, clusters, connections, events, workers);
         context.vhosts.finish().await;
         let _ = (&mut farewell).await;
     };

@@ -6,6 +6,7 @@ use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::rewrite::{PublishAddress, Purpose, Wire, header, replays, rewrite};
 use super::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
+use super::selection::schedule::{MessageSchedule, recoveries};
 use super::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 use crate::topology::names::MAX_NAME_BYTES;
 
@@ -87,6 +88,12 @@ impl ReplayClassifier {
         &self.unjudged
     }
 
+    /// Its selection.
+    #[must_use]
+    pub fn selection(&self) -> &CompiledSelection {
+        &self.selection
+    }
+
     /// The queues of the replay's pipeline.
     #[must_use]
     pub fn queues(&self) -> &PipelineQueues {
@@ -101,11 +108,26 @@ impl ReplayClassifier {
         death::is_after(message, fence.time).then_some(KeptReason::BehindFence)
     }
 
-    fn route(&self, message: Message) -> MessageDecision {
+    fn route(&self, mut message: Message, fence: RunFence) -> MessageDecision {
         if self.target == ReplayTarget::Discard {
             return MessageDecision::Discard;
         }
-        if replays(&message) >= u64::from(self.rewriting.max_replays) {
+        let criteria = self.selection.criteria();
+        let is_over_limit = match &criteria.recovery {
+            None => {
+                replays(&message).saturating_sub(recoveries(&message))
+                    >= u64::from(self.rewriting.max_replays)
+            }
+            Some(schedule) => match schedule.of(&message, criteria, fence.time) {
+                MessageSchedule::Due => {
+                    schedule.record_replay(&mut message, criteria);
+                    false
+                }
+                MessageSchedule::Quarantine => true,
+                _ => return MessageDecision::Leave(KeptReason::NotSelected),
+            },
+        };
+        if is_over_limit {
             let Some(queue) = &self.rewriting.replay_limit_queue else {
                 return MessageDecision::Leave(KeptReason::TooManyReplays);
             };
@@ -169,7 +191,7 @@ impl MessageClassifier for ReplayClassifier {
             return MessageDecision::Leave(left);
         }
         match self.selection.answer(&message, fence) {
-            SelectionAnswer::Yes => self.route(message),
+            SelectionAnswer::Yes => self.route(message, fence),
             SelectionAnswer::No => MessageDecision::Leave(KeptReason::NotSelected),
             SelectionAnswer::OtherQueue => MessageDecision::Leave(KeptReason::OtherQueue),
             SelectionAnswer::Unjudged(by) => {

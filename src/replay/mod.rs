@@ -30,6 +30,7 @@ pub mod outcome;
 pub mod pipeline_queues;
 pub mod plan;
 pub mod rate;
+pub mod recovery;
 pub mod relocate;
 pub mod rewrite;
 pub mod run;

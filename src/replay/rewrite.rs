@@ -18,6 +18,11 @@ pub mod header {
     /// How often the message was replayed, a whole number. The broker's own count ends when a message is
     /// published again.
     pub const COUNT: &str = "x-redrive-replay-count";
+    /// How many of those replays were automatic, a whole number. They don't count towards `maxReplaysPerMessage`.
+    pub const RECOVERIES: &str = "x-redrive-recovery-count";
+    /// `CAUSE/N`: the message's cause before its last automatic replay, and how many replays have tested that cause
+    /// while other messages succeeded.
+    pub const SAME_CAUSE: &str = "x-redrive-same-cause";
     /// When it was replayed, in milliseconds since 1970.
     pub const AT: &str = "x-redrive-replayed-at";
     /// The replay as `namespace/name`.

@@ -234,3 +234,8 @@ pub struct ReplayControls {
     /// End the run permanently.
     pub cancel: bool,
 }
+
+/// A span in the unit of a fence's time.
+pub(super) fn millis(span: Duration) -> u64 {
+    u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
+}

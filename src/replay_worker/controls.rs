@@ -1,9 +1,7 @@
 //! The controls of a running worker, from live edits of the replay and from what its pipeline allows. Pure.
 
 use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
-use crate::api::{
-    AdmittedBy, AuditLevel, Broker, DlqReplay, DlqReplaySpec, ReplayPolicy, ReplayTo, RetryPipeline,
-};
+use crate::api::{AuditLevel, Broker, DlqReplay, DlqReplaySpec, ReplayPolicy, ReplayTo, RetryPipeline};
 use crate::broker::replay::ReplayControls;
 use crate::replay::run::{RunGuard, RunPace};
 
@@ -128,8 +126,7 @@ fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> 
         return Some("the pipeline's replayPolicy.audit is Required now, and there is no audit stream");
     }
     let admission = replay.status.as_ref().and_then(|status| status.admission.as_ref());
-    let is_approved = admission.is_some_and(|admission| admission.by == AdmittedBy::Approval);
-    if is_approved {
+    if admission.is_some_and(|admission| !admission.uses_budget()) {
         return None;
     }
     if matches!(to, ReplayTo::Discard {}) {

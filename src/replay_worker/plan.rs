@@ -290,7 +290,7 @@ pub(super) struct PreflightResult {
 }
 
 /// The classifier of a run.
-pub(super) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<ReplayClassifier, String> {
+pub(crate) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<ReplayClassifier, String> {
     let selection =
         CompiledSelection::new(run.criteria.clone(), run.allow_body).map_err(|error| error.to_string())?;
     let wire = Wire { frame_max, max_body: None };
@@ -300,7 +300,7 @@ pub(super) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<Replay
 }
 
 /// Milliseconds since 1970.
-fn clock() -> u64 {
+pub(crate) fn clock() -> u64 {
     Timestamp::now().as_millisecond().max(0).unsigned_abs()
 }
 

@@ -28,6 +28,8 @@ pub struct QueueCounts {
     pub delivered: i64,
     /// Those of messages that had been delivered before, in this queue or before a retry.
     pub redelivered: i64,
+    /// All acknowledgements.
+    pub acknowledged: i64,
     /// Deliveries to consumers that don't acknowledge.
     pub without_acknowledgement: i64,
     /// Messages in the queue, wherever in it.
@@ -123,10 +125,10 @@ pub enum BlindSpot {
 }
 
 impl BlindSpot {
-    /// What is unknown, and why.
+    /// Why the statistics show nothing.
     #[must_use]
-    pub fn describe(self, queue: &str) -> String {
-        let why = match self {
+    pub fn reason(self) -> &'static str {
+        match self {
             Self::NoStatistics => "the broker keeps no statistics",
             Self::Amqp10 => "RabbitMQ does not count deliveries to AMQP 1.0 consumers",
             Self::UncountedDeliveries => {
@@ -135,7 +137,13 @@ impl BlindSpot {
             Self::ShortLivedConsumers => {
                 "they come and go, and RabbitMQ counts a retry and a redelivery after a crash alike"
             }
-        };
+        }
+    }
+
+    /// What is unknown, and why.
+    #[must_use]
+    pub fn describe(self, queue: &str) -> String {
+        let why = self.reason();
         format!("Redrive can't tell whether the consumers of {queue} settle their messages correctly: {why}")
     }
 }

@@ -30,7 +30,7 @@ use super::temporary_queues;
 use super::unmarked;
 use super::validate::Pipeline;
 pub use objects::default_type_advice;
-pub use summary::{at_most_once_queues, client_contract, policy_count};
+pub use summary::{at_most_once_queues, client_contract, has_paused_retries, policy_count};
 
 /// The result of a comparison.
 #[derive(Clone, Debug)]
@@ -57,6 +57,26 @@ pub struct Diff {
 }
 
 impl Diff {
+    /// Reduces the plan to the circuit breaker's steps that need no repair first. Returns false, and changes nothing, if
+    /// there are none.
+    pub fn keep_only_switch(&mut self, context: &ComparisonInput<'_>) -> bool {
+        let ComparisonInput { pipeline, observed, inventory, .. } = *context;
+        let exists = |object: &Destination| match object {
+            Destination::Queue(name) => observed.queues.contains_key(name),
+            Destination::Exchange(name) => observed.exchanges.contains_key(name),
+        };
+        let is_switch = |planned: &PlannedStep| {
+            matches!(&planned.step, Step::Bind(rule) | Step::Unbind(rule)
+                if pipeline.is_switching(rule) && observed.exchanges.contains_key(&rule.source) && exists(&rule.destination))
+        };
+        let has_switch = self.plan.steps.iter().any(is_switch);
+        if has_switch {
+            self.plan.steps.retain(is_switch);
+            self.inventory = inventory.clone();
+        }
+        has_switch
+    }
+
     /// What to record before the first write: all that exists or is about to. What exists already has its final
     /// state at once: its marker, which proves that it is ours or was there before, may be lost in the next moment.
     #[must_use]

@@ -149,6 +149,7 @@ impl<'a> Causes<'a> {
     fn is_cause(&self, planned: &PlannedStep) -> bool {
         match &planned.step {
             step if replaces_released_rule(step, self.context.pipeline, self.context.observed) => false,
+            Step::Bind(rule) | Step::Unbind(rule) if self.context.pipeline.is_switching(rule) => false,
             Step::Bind(binding) => {
                 let source = Destination::Exchange(binding.source.clone());
                 let follows = [&binding.destination, &source]

@@ -3,7 +3,7 @@
 //! Families of names start with the source queue's name and are reserved for its
 //! pipeline: `Q.dlx…` for the chain and `Q.return.…` for the ways back.
 
-use super::model::Args;
+use super::model::{Args, Binding};
 use super::names;
 use super::spec::{Identity, Mode, PipelineSpec};
 use std::collections::BTreeSet;
@@ -67,6 +67,10 @@ pub struct Pipeline {
     pub source_arguments: Args,
     /// Whether other queues or pipelines are known to use its External DLQ.
     pub shares_dlq: bool,
+    /// Whether rejected messages skip the retry queues, because the circuit breaker is open.
+    pub pauses_retries: bool,
+    /// Whether that has changed since the last write, so that a difference in the rules for retries is no drift.
+    pub switches_retries: bool,
 }
 
 impl Pipeline {
@@ -82,6 +86,13 @@ impl Pipeline {
     pub fn has_routing(&self) -> bool {
         !self.spec.dead_letter.is_external
             && (self.spec.mode != Mode::Application || !self.spec.dead_letter.quarantine.is_empty())
+    }
+
+    /// Whether the circuit breaker is adding or removing this rule.
+    pub(super) fn is_switching(&self, rule: &Binding) -> bool {
+        let names = self.names();
+        let is_of = |exchange: String| names::generation_of(&exchange, &rule.source).is_some();
+        self.switches_retries && [names.first(), names.ladder(), names.failed()].into_iter().any(is_of)
     }
 
     /// The quarantine categories that get a queue: the user's, and one for replays.

@@ -57,7 +57,16 @@ pub fn validate(identity: Identity, spec: PipelineSpec) -> Result<Pipeline, Vec<
 
     let dlq = names::expand(&spec.dead_letter.template, &spec.source.queue, 0, "");
     let tiers = expand::tiers(&spec, &delays, jitter);
-    let pipeline = Pipeline { identity, spec, tiers, dlq, source_arguments: Args::new(), shares_dlq: false };
+    let pipeline = Pipeline {
+        identity,
+        spec,
+        tiers,
+        dlq,
+        source_arguments: Args::new(),
+        shares_dlq: false,
+        pauses_retries: false,
+        switches_retries: false,
+    };
     uses::check_names(&pipeline, &mut problems.0);
     budget::check(&pipeline, &mut problems.0);
 

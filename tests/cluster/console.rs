@@ -141,3 +141,14 @@ async fn markup_stays_text_and_only_the_user_with_rights_changes_a_replay() {
     world.until_messages(&[(DLQ, 0), ("orders.queue.dlq.parking", 2), (SOURCE, 0)]).await;
     world.leave().await;
 }
+
+#[tokio::test]
+async fn paused_retries_show_on_the_overview_and_on_the_pipelines_page() {
+    let mut world = World::for_replays("console-outage").await;
+    world.start();
+    world.create_ready("orders", json!({"recovery": {"circuitBreaker": {"mode": "ForceOpen"}}})).await;
+    let viewer = console(&world, "viewer", &["get", "list"]).await;
+
+    browse("outage", &[&viewer]).await;
+    world.leave().await;
+}

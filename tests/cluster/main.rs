@@ -56,10 +56,12 @@ mod operator_start;
 mod outages;
 mod own;
 
+mod recovery;
 mod refused;
 mod released;
 mod replay;
 mod replay_audit;
+mod replay_batch;
 mod replay_breaker;
 mod replay_channels;
 mod replay_consent;

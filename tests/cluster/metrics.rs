@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use redrive::ops::metrics::MetricsFormat;
 use serde_json::json;
 
+use crate::support::amqp::{Wire, numbered};
 use crate::support::eventually;
 use crate::support::promtool;
 use crate::support::proxy::Action;
@@ -99,14 +100,18 @@ async fn each_number_of_the_documentation_is_there_until_its_resource_goes() {
     let text = world.until_scraped(&format!("redrive_replay_expected_messages{{{replay}}} 50")).await;
     assert!(text.contains(&format!("redrive_pipeline_condition{{{here},type=\"Ready\",status=\"True\"")));
 
-    shows_what_is_documented(&text);
+    let recovered = with_recovery(&world).await;
+    shows_what_is_documented(&(text + &recovered));
     promtool::run(&["check", "metrics"], &world.metrics.written(MetricsFormat::Prometheus).unwrap());
 
     world.edit_replay("slow", json!({"cancel": true})).await;
     world.until_phase("slow", "Cancelled").await;
     world.delete_replay("slow").await;
-    world.delete("orders").await;
-    world.until_gone("orders").await;
+    world.replays().delete_collection(&Default::default(), &Default::default()).await.unwrap();
+    for name in ["orders", "recovered"] {
+        world.delete(name).await;
+        world.until_gone(name).await;
+    }
     eventually("nothing is left of either", async || {
         let text = world.scrape();
         let left: BTreeSet<&str> = text.lines().filter(|line| line.contains(&world.namespace)).collect();
@@ -118,6 +123,13 @@ async fn each_number_of_the_documentation_is_there_until_its_resource_goes() {
     })
     .await;
     world.leave().await;
+}
+
+/// A scrape during an automatic replay of another pipeline.
+async fn with_recovery(world: &World) -> String {
+    world.create_ready("recovered", json!({"recovery": {"circuitBreaker": {}}})).await;
+    Wire::open(world).await.publish("", "recovered.queue.dlq", numbered(0..1)).await;
+    world.until_scraped("redrive_replay_automatic{").await
 }
 
 /// All numbers of the documentation, and none that is not there.

@@ -182,9 +182,18 @@ async function fromOtherSites(page, usedAddress) {
   assert.deepEqual(await Promise.all(statuses), [200, 403, 401]);
 }
 
+/** A pipeline whose circuit breaker is forced open. */
+async function outage(address) {
+  const page = await open(address);
+  await see(page, "Retries paused");
+  await link(page, /^orders$/).click();
+  await see(page, "Circuit breaker: forced open");
+  await check(page, "recovery");
+}
+
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { incident, markup }[scenario](...addresses);
+  await { incident, markup, outage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

@@ -48,6 +48,7 @@ pub(crate) fn assert_golden(name: &str, found: &str) {
 #[case("none")]
 #[case("orders")]
 #[case("rabbitkit")]
+#[case("recovery")]
 fn an_example_is_planned_offline(#[case] example: &str) {
     let ended = redrive(&["plan", "-f", &format!("examples/{example}.yaml")]);
     assert_eq!((ended.code, ended.err.as_str()), (0, ""));
@@ -75,7 +76,8 @@ fn every_example_is_among_those() {
             "native",
             "none",
             "orders",
-            "rabbitkit"
+            "rabbitkit",
+            "recovery"
         ]
     );
 }
@@ -298,4 +300,23 @@ fn the_code_for_a_client_is_also_printed_as_json() {
     let printed: serde_json::Value = serde_json::from_str(&redrive(&arguments).out).unwrap();
     assert_eq!(printed["queue"], "orders.queue");
     assert_eq!(printed["code"], redrive(&arguments[..6]).out);
+}
+
+#[rstest]
+#[case::default("recovery: {}", "up to 1d10h35m, the sum")]
+#[case::age("recovery: {delays: [1h, 7d]}", "up to 2d, because older dead letters")]
+#[case::retention("recovery: {}, deadLetter: {retention: 12h}", "up to 12h, because RabbitMQ then deletes")]
+#[case::forced("recovery: {circuitBreaker: {mode: ForceOpen}}", "are not recovered, until the mode changes")]
+#[case::invalid(
+    "recovery: {select: {expression: 'a b'}}",
+    "spec.recovery.select.expression: the expression is no CEL"
+)]
+fn a_plan_explains_the_recovery_rule(#[case] more: &str, #[case] wanted: &str) {
+    let manifest = format!(
+        "{{apiVersion: redrive.dev/v1alpha1, kind: RetryPipeline, metadata: {{name: p}}, spec: {{broker: {{secretRef: \
+         {{name: s}}}}, source: {{queue: {{name: q}}}}, {more}}}}}"
+    );
+    let output = crate::command::feed(&mut crate::command::redrive(&["plan", "-f", "-"]), manifest);
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(wanted), "{text}");
 }

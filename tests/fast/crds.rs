@@ -95,6 +95,7 @@ fn only_the_status_and_the_selectors_allow_null() {
             && !path.ends_with("DlqReplay.status")
             // The API server drops other nulls, which would widen a selection.
             && !path.contains("DlqReplay.spec.select.")
+            && !path.contains("RetryPipeline.spec.recovery.select.")
     };
     assert_eq!(findings(nullable), nothing());
 }

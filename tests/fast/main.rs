@@ -31,6 +31,7 @@ mod lab;
 mod linters;
 #[path = "../support/promtool.rs"]
 mod promtool;
+mod recovery;
 mod references;
 mod released;
 mod replay_engine;

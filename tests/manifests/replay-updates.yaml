@@ -372,3 +372,10 @@ updates:
   - {spec: {ttlAfterFinished: null}}
 refused:
   - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
+---
+case: a replay is made automatic
+base: replay
+updates:
+  - {spec: {recovery: {delays: [5m], othersSucceed: true}}}
+refused:
+  - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'

@@ -287,6 +287,44 @@ groups:
           description: "Messages may be lost or misrouted, or Redrive has not applied an edit. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: the message of the condition Ready names the next step."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedrivePipelineNotReady.md
 
+  - name: redrive-recovery
+    rules:
+      # Only the operator closes a circuit breaker, so the last known state applies while it reports nothing.
+      - alert: RedriveRetriesPaused
+        expr: |
+          max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused) == 1
+          or (
+            last_over_time((max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused))[1d:1m]) == 1
+            and on () absent(redrive_pipeline_info)
+          )
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Retries of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} are paused"
+          description: "The circuit breaker is open, so each rejected message goes straight to the dead-letter queue. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: status.recovery names the reason. Then check the dependency of the consumers, and that the operator runs."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetriesPaused.md
+
+      - alert: RedriveMessagesGivenUp
+        expr: |
+          max by (resource_namespace, pipeline, owner) (redrive_recovery_given_up_messages) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Recovery has given up {{ $value }} messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}"
+          description: "The work of these messages is not done, and Redrive does not replay them again. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find out why they fail, then replay, move or delete them."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveMessagesGivenUp.md
+
+      # After a failure recovery tries again for a moment, which max_over_time bridges.
+      - alert: RedriveRecoveryBlocked
+        expr: |
+          max by (resource_namespace, pipeline, owner) (max_over_time(redrive_recovery_state{state="Blocked"}[5m])) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Recovery of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} is blocked"
+          description: "Dead letters are not replayed automatically. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: status.recovery.message names the cause."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRecoveryBlocked.md
+
   - name: redrive-replays
     rules:
       # A replay that has ended keeps its phase until it is deleted. The alert ends after an hour.
@@ -296,6 +334,7 @@ groups:
             redrive_replay_phase{phase=~"Stopped|Unroutable|Failed|CompletedWithFailures|MessagesReturned|ScanLimitReached|DeadlineExceeded|PreflightFailed|ApprovalExpired|ApprovalMismatch|ApprovalUnverifiable"}
           ) == 1
           unless on (resource_namespace, replay) redrive_replay_phase{phase=~"Stopped|Unroutable|Failed|CompletedWithFailures|MessagesReturned|ScanLimitReached|DeadlineExceeded|PreflightFailed|ApprovalExpired|ApprovalMismatch|ApprovalUnverifiable"} offset 1h
+          unless on (resource_namespace, replay) redrive_replay_automatic
         for: 0m
         labels: {severity: warning}
         annotations:
@@ -345,6 +384,7 @@ groups:
           max by (resource_namespace, replay, pipeline, owner) (
             redrive_replay_phase{phase="Running"}
           ) == 1
+          unless on (resource_namespace, replay) redrive_replay_automatic
         for: 0m
         labels: {severity: info}
         annotations:
@@ -356,6 +396,7 @@ groups:
         expr: |
           max by (resource_namespace, replay, pipeline, owner) (redrive_replay_phase{phase="Completed"}) == 1
           unless on (resource_namespace, replay) redrive_replay_phase{phase="Completed"} offset 15m
+          unless on (resource_namespace, replay) redrive_replay_automatic
         for: 0m
         labels: {severity: info}
         annotations:

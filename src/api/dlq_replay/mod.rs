@@ -1,17 +1,13 @@
 //! `DlqReplay`: one audited, throttled run that moves dead letters.
 
+mod automatic;
 mod counts;
-mod pace;
 mod plan;
 mod run;
-mod select;
 mod status;
 
-pub use pace::*;
 pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, buckets, timestamp};
 pub use run::{ReplayRun, RunName};
-pub use select::Selection;
-use select::deserialize_selection;
 pub use status::*;
 
 use kube::CustomResource;
@@ -19,11 +15,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::conditions::{Condition, ReplayCondition, ReplayReason};
-use super::{Duration, TargetKind, Time, is_false, rules, schema};
+use super::selection::{Selection, deserialize_selection};
+use super::{Duration, Guard, Pace, TargetKind, Time, is_false, rules, schema};
 
 /// One run that moves dead letters. Everything but suspend, cancel, pace, guard and approval is
 /// immutable.
-#[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(CustomResource, Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[kube(
     group = "redrive.dev",
     version = "v1alpha1",
@@ -138,6 +135,22 @@ pub struct DlqReplaySpec {
     /// How long after its end this resource is deleted. Default: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_after_finished: Option<Duration>,
+
+    /// Marks an automatic replay, which moves only the messages that are due. Only the operator sets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<ReplayRecovery>,
+}
+
+/// The rule of an automatic replay.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ReplayRecovery {
+    /// The pipeline's recovery.delays.
+    #[schemars(length(min = 1, max = 10), extend("x-kubernetes-list-type" = "atomic"))]
+    pub delays: Vec<Duration>,
+    /// Whether consumers succeeded with other messages when the replay was created. Only then does a failure
+    /// suggest poison.
+    pub others_succeed: bool,
 }
 
 impl DlqReplay {
@@ -155,6 +168,11 @@ impl DlqReplay {
             Some(one) => format!("{}: {}", one.reason, one.message.lines().next().unwrap_or_default()),
             None => "waiting for the operator".to_owned(),
         }
+    }
+
+    /// Whether the pipeline's recovery rule has created it.
+    pub fn is_automatic(&self) -> bool {
+        self.spec.recovery.is_some()
     }
 
     /// Why the replay may move messages, once it has started.
@@ -205,7 +223,7 @@ fn justification(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 }
 
 /// A RetryPipeline in the same namespace.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PipelineRef {
     /// Its name.

@@ -1,13 +1,14 @@
 //! A specification in the replay's own terms: checked against its pipeline, every documented
 //! default filled in.
 
-mod numbers;
+pub(super) mod numbers;
 mod places;
 
 use crate::replay::pipeline_queues::{OWN_HEADERS, PipelineQueues};
 use crate::replay::plan::preflight::RequestedRun;
 use crate::replay::rewrite;
 use crate::replay::run as replay;
+use crate::replay::selection::schedule::RecoverySchedule;
 use crate::replay::selection::{CompiledSelection, Criteria};
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 use crate::topology::validate::Problem;
@@ -87,8 +88,13 @@ impl DlqReplaySpec {
         let from = places::replayed_queue(&self.from(), pipeline, listed, &mut problems);
         let target = places::target(&self.to(), from.as_deref(), pipeline, policy, &mut problems);
         let select = self.select.clone().unwrap_or_default();
-        let criteria = select.to_criteria(PipelineQueues::of(pipeline), policy.allow_body, &mut problems);
+        let mut criteria = select.to_criteria(PipelineQueues::of(pipeline), policy.allow_body, &mut problems);
         let rewriting = self.rewriting(name, from.as_deref(), pipeline, &mut problems);
+        criteria.recovery = self.recovery.as_ref().map(|recovery| RecoverySchedule {
+            delays: recovery.delays.iter().map(|delay| delay.to_std()).collect(),
+            others_succeed: recovery.others_succeed,
+            has_quarantine: rewriting.replay_limit_queue.is_some(),
+        });
         let limits = self.limits(&mut problems);
         let pace = collected(self.to_pace(policy), &mut problems);
         let guard = collected(self.to_guard(), &mut problems);
@@ -234,6 +240,7 @@ impl Selection {
             expression: self.expression.clone(),
             causes: self.causes.iter().cloned().collect(),
             queues,
+            recovery: None,
         };
         if !self.causes.iter().all(|id| cause::is_id(id)) {
             add(problems, "select.causes", rules::NO_CAUSE_ID);

@@ -71,7 +71,7 @@ pub struct ReplayChange {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Admission {
-    /// Approval, Budget or NotRequired.
+    /// Approval, Budget, NotRequired or Recovery.
     pub by: AdmittedBy,
     /// The most messages that may move; no limit without it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -80,6 +80,14 @@ pub struct Admission {
     /// When the replay was permitted.
     #[schemars(schema_with = "schema::moment")]
     pub time: Time,
+}
+
+impl Admission {
+    /// Whether the replay counts towards the messages that may move without approval.
+    #[must_use]
+    pub fn uses_budget(&self) -> bool {
+        matches!(self.by, AdmittedBy::Budget | AdmittedBy::NotRequired)
+    }
 }
 
 /// Why a replay is permitted.
@@ -91,6 +99,8 @@ pub enum AdmittedBy {
     Budget,
     /// The pipeline requires no approval.
     NotRequired,
+    /// The pipeline's recovery rule has created it.
+    Recovery,
 }
 
 /// What a replay would do.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::super::{Duration, is_false, rules, schema};
+use super::super::{DeathReason, Duration, is_false, rules, schema};
 use super::ChosenQueueType;
 
 /// The queues for messages that failed for good.
@@ -87,30 +87,4 @@ pub struct Quarantine {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "schema::headers")]
     pub headers: BTreeMap<String, String>,
-}
-
-/// Why the broker dead-lettered a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum DeathReason {
-    /// A consumer rejected it.
-    Rejected,
-    /// It waited longer than its time to live.
-    Expired,
-    /// The queue was full.
-    Maxlen,
-    /// It was delivered too often.
-    DeliveryLimit,
-}
-
-impl DeathReason {
-    /// The broker's word for it.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Rejected => "rejected",
-            Self::Expired => "expired",
-            Self::Maxlen => "maxlen",
-            Self::DeliveryLimit => "delivery_limit",
-        }
-    }
 }

@@ -2,6 +2,7 @@
 
 mod dead_letter;
 mod drift;
+mod recovery;
 mod replay_policy;
 mod retry;
 mod source;
@@ -11,6 +12,7 @@ mod topology;
 
 pub use dead_letter::*;
 pub use drift::*;
+pub use recovery::*;
 pub use replay_policy::*;
 pub use retry::*;
 pub use source::*;
@@ -46,6 +48,7 @@ use super::{is_false, rules, schema};
     printcolumn(name = "Drifted", type_ = "string", json_path = r#".status.conditions[?(@.type=="Drifted")].status"#, description = "Whether the broker differs from the pipeline"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     printcolumn(name = "Top cause", type_ = "string", json_path = ".status.deadLetters.topCause", priority = 1, description = "The largest cause in the dead-letter queue"),
+    printcolumn(name = "Recovery", type_ = "string", json_path = ".status.recovery.state", priority = 1, description = "The state of automatic recovery"),
     printcolumn(name = "Broker", type_ = "string", json_path = ".status.effective.broker", priority = 1, description = "The broker's reference"),
     printcolumn(name = "Vhost", type_ = "string", json_path = ".status.effective.vhost", priority = 1),
     printcolumn(name = "Owner", type_ = "string", json_path = ".spec.owner.team", priority = 1, description = "The team to ask"),
@@ -94,6 +97,10 @@ pub struct RetryPipelineSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay_policy: Option<ReplayPolicy>,
 
+    /// Replays dead letters automatically after an outage; {} is enough. Default: off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<Recovery>,
+
     /// What Redrive does if others change the pipeline's objects on the broker: Correct (default)
     /// repairs and reports, Report only reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -130,6 +137,30 @@ impl RetryPipeline {
             && self.metadata.deletion_timestamp.is_none()
     }
 
+    /// The state of recovery.
+    #[must_use]
+    pub fn recovery_status(&self) -> Option<&RecoveryStatus> {
+        self.status.as_ref()?.recovery.as_ref()
+    }
+
+    /// Whether the circuit breaker requires rejected messages to skip the retry queues.
+    #[must_use]
+    pub fn should_pause_retries(&self) -> bool {
+        let state = self.recovery_status().and_then(|status| Some(status.circuit_breaker.as_ref()?.state));
+        self.metadata.deletion_timestamp.is_none()
+            && match self.spec.breaker_mode() {
+                Some(BreakerMode::ForceOpen) => true,
+                Some(BreakerMode::Enforce) => state == Some(BreakerState::Open),
+                Some(BreakerMode::Report) | None => false,
+            }
+    }
+
+    /// Whether they do, by the status.
+    #[must_use]
+    pub fn has_paused_retries(&self) -> bool {
+        self.status.as_ref().is_some_and(|status| status.retries_paused)
+    }
+
     /// The queues of dead letters that the status lists, including those that were removed from the spec.
     #[must_use]
     pub fn dead_letter_queues(&self) -> Vec<&str> {
@@ -145,6 +176,12 @@ impl RetryPipelineSpec {
     pub fn broker_for_replays(&self) -> Broker {
         let own = self.replay_policy.as_ref().and_then(|policy| policy.secret_ref.clone());
         own.map_or_else(|| self.broker.clone(), Broker::SecretRef)
+    }
+
+    /// The mode of the circuit breaker, if there is one.
+    #[must_use]
+    pub fn breaker_mode(&self) -> Option<BreakerMode> {
+        Some(self.recovery.as_ref()?.circuit_breaker.as_ref()?.mode.unwrap_or_default())
     }
 
     /// The virtual host that the pipeline lives in.

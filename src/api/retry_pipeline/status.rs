@@ -12,7 +12,7 @@ use super::super::conditions::ReplayReason;
 use super::super::{Condition, Duration, JsonObject, Time, is_false, schema};
 use super::{
     AuditLevel, ChosenQueueType, DeadLetterOwnership, DeadLetterSurvey, DeletionPolicy, Drift,
-    DriftDetection, DriftPolicy, NativeRetry, Ownership, RetryMode, Settings, TargetKind,
+    DriftDetection, DriftPolicy, NativeRetry, Ownership, RecoveryStatus, RetryMode, Settings, TargetKind,
 };
 
 /// The status of a pipeline, written by the operator.
@@ -94,6 +94,15 @@ pub struct RetryPipelineStatus {
     /// The causes of the dead letters, from the last survey. Absent if the queue is empty or is not surveyed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dead_letters: Option<DeadLetterSurvey>,
+
+    /// The state of automatic recovery. Absent without spec.recovery.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<RecoveryStatus>,
+
+    /// Whether rejected messages skip the retry queues, because the circuit breaker is open.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub retries_paused: bool,
+
     /// Drift: changes that others have made on the broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drift: Option<Drift>,

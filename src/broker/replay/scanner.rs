@@ -95,6 +95,12 @@ impl Scanner {
         PreflightReader { management: &self.management, connection: &self.connection, endpoint, vhost }
     }
 
+    /// The largest frame that the broker takes.
+    #[must_use]
+    pub fn frame_max(&self) -> u32 {
+        self.connection.frame_max()
+    }
+
     /// The size of all bodies in the queue, if the broker keeps statistics.
     ///
     /// # Errors

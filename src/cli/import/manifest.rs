@@ -111,6 +111,7 @@ fn specification(
     broker: &Broker,
 ) -> Result<RetryPipelineSpec, String> {
     Ok(RetryPipelineSpec {
+        recovery: None,
         owner: None,
         broker: broker.clone(),
         vhost: (vhost != "/").then(|| vhost.to_owned()),

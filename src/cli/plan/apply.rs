@@ -129,6 +129,9 @@ fn report(manifest: &Manifest, written: usize, planned: &PlannedPipeline, observ
         0 => format!("{who} unchanged\n"),
         count => format!("{who} applied with {count} changes\n"),
     };
+    if manifest.spec.recovery.is_some() {
+        out.push_str("  spec.recovery needs the operator: without it no message is replayed\n");
+    }
     for queue in &planned.plan.draining {
         let _ = writeln!(
             out,

@@ -1,5 +1,6 @@
 //! Notes and warnings for the users of a pipeline.
 
+mod recovery;
 mod risks;
 
 use serde::Serialize;
@@ -51,6 +52,7 @@ pub(super) fn notes(circumstances: &NoteContext<'_>) -> Vec<Note> {
             spec.source.queue
         );
         notes.info("external", text);
+        notes.recovery();
         notes.warnings();
         return notes.found;
     }
@@ -59,6 +61,7 @@ pub(super) fn notes(circumstances: &NoteContext<'_>) -> Vec<Note> {
     notes.requeues();
     notes.limit();
     notes.delays();
+    notes.recovery();
     notes.warnings();
     notes.queue_types();
     notes.dead_letters();

@@ -6,6 +6,7 @@ use super::cost::Cost;
 use super::notes::{Level, Note};
 use super::report::{PlanReport, PlannedPipeline};
 use crate::cli::capacity::Capacity;
+use crate::cli::table::table;
 use crate::cli::units::{bytes, count, span};
 use crate::topology::model::Queue;
 
@@ -126,28 +127,9 @@ fn capacity(out: &mut String, capacity: &Capacity) {
         bytes(total.disk_bytes),
         String::new(),
     ]);
-    table(out, &rows);
+    out.push_str(&indented(&table(&rows, 1..head.len())));
     for assumption in &capacity.assumptions {
         paragraph(out, "  - ", assumption);
-    }
-}
-
-/// Aligns the first column to the left and all others to the right.
-fn table<const N: usize>(out: &mut String, rows: &[[String; N]]) {
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
-    let widths: [usize; N] = std::array::from_fn(width);
-    for row in rows {
-        let mut line = String::from(" ");
-        for (column, cell) in row.iter().enumerate() {
-            let padding = " ".repeat(widths[column] - cell.chars().count());
-            let _ = if column == 0 {
-                write!(line, " {cell}{padding}")
-            } else {
-                write!(line, "  {padding}{cell}")
-            };
-        }
-        out.push_str(line.trim_end());
-        out.push('\n');
     }
 }
 

@@ -4,23 +4,23 @@ use std::process::ExitCode;
 
 use crate::api::conditions::ReplayReason;
 
-/// How following a replay ended. The numbers are part of the documentation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// How following a replay ended, from the best result to the worst. The numbers are part of the documentation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::cli) enum Ending {
     /// All selected messages were moved, or the command succeeded.
     Good,
-    /// An error in the input, the cluster or the replay.
-    Failed,
     /// Completed, but some selected messages could not be moved.
     WithFailures,
     /// All selected messages were moved, but some failed again.
     Returned,
-    /// Stopped by the guard or a limit, or cancelled by a user.
-    Stopped,
     /// The replay waits for approval.
     AwaitingApproval,
+    /// Stopped by the guard or a limit, or cancelled by a user.
+    Stopped,
     /// Refused: no message was moved.
     Refused,
+    /// An error in the input, the cluster or the replay.
+    Failed,
 }
 
 impl Ending {

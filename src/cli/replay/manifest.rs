@@ -14,7 +14,11 @@ use crate::api::{
 const MIN_JUSTIFICATION: usize = 10;
 
 /// The manifest for the flags, or an error that names the wrong flag.
-pub(super) fn manifest(arguments: &ReplayArguments, now: Timestamp) -> Result<DlqReplay, String> {
+pub(super) fn manifest(
+    arguments: &ReplayArguments,
+    pipeline: &str,
+    now: Timestamp,
+) -> Result<DlqReplay, String> {
     let justification = arguments.justification.trim();
     if justification.chars().count() < MIN_JUSTIFICATION {
         return Err(
@@ -24,7 +28,7 @@ pub(super) fn manifest(arguments: &ReplayArguments, now: Timestamp) -> Result<Dl
         );
     }
     let spec = DlqReplaySpec {
-        pipeline_ref: PipelineRef { name: arguments.pipeline.clone() },
+        pipeline_ref: PipelineRef { name: pipeline.to_owned() },
         from: arguments.from.clone().map(from).transpose()?,
         to: arguments.to.clone().map(|place| to(place, arguments.to_key.as_deref())).transpose()?,
         select: given(arguments.select.to_selection()?),
@@ -47,11 +51,12 @@ pub(super) fn manifest(arguments: &ReplayArguments, now: Timestamp) -> Result<Dl
         suspend: arguments.suspend,
         cancel: false,
         ttl_after_finished: arguments.ttl,
+        recovery: None,
     };
     if arguments.to_key.is_some() && !matches!(spec.to, Some(ReplayTo::Exchange(_))) {
         return Err("--to-key needs --to exchange:NAME".to_owned());
     }
-    let name = arguments.name.clone().unwrap_or_else(|| generated_name(&arguments.pipeline, now));
+    let name = arguments.name.clone().unwrap_or_else(|| generated_name(pipeline, now));
     let mut manifest = DlqReplay::new(&name, spec);
     manifest.metadata.namespace.clone_from(&arguments.cluster.namespace);
     Ok(manifest)

@@ -191,6 +191,12 @@ pub(in crate::cli) fn is_moving(replay: &DlqReplay) -> bool {
     replay.phase() == Some(ReplayReason::Running)
 }
 
+/// The warnings of a replay's plan.
+pub(super) fn warnings(replay: &DlqReplay) -> impl Iterator<Item = String> {
+    let findings = replay.status.iter().flat_map(|status| &status.plan).flat_map(|plan| &plan.findings);
+    findings.filter(|finding| finding.severity == Severity::Warning).map(|finding| clean(&finding.message))
+}
+
 /// The phase and why: `Paused: 12 of the last 50 came back`.
 pub(in crate::cli) fn phase(replay: &DlqReplay) -> String {
     clean(&replay.describe_phase())

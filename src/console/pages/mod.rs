@@ -11,6 +11,7 @@ pub(super) mod new_replay;
 pub(super) mod overview;
 mod parts;
 pub(super) mod queue;
+mod recovery;
 pub(super) mod replay;
 mod replay_sections;
 mod search;

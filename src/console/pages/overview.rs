@@ -9,7 +9,7 @@ use maud::{Markup, html};
 use super::layout::{PageLayout, PageRefresh};
 use super::parts::{ago, command, figure, number, readiness, replay_phase, seconds};
 use super::replay_sections::expected;
-use super::{ConsoleState, PageResult, replay};
+use super::{ConsoleState, PageResult, recovery, replay};
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::conditions::ReplayReason;
@@ -77,7 +77,7 @@ fn pipeline_table(console: &Console, pipelines: &[RetryPipeline]) -> Markup {
                     td.wide { (ago(survey.and_then(|survey| survey.oldest.as_ref()).map(seconds))) }
                     td.wide { (survey.and_then(|survey| survey.top_cause.as_deref()).unwrap_or("–")) }
                     td.wide { (pipeline.spec.owner.as_ref().and_then(|owner| owner.team.as_deref()).unwrap_or("–")) }
-                    td { (readiness(pipeline)) }
+                    td { (readiness(pipeline)) (recovery::badges(pipeline)) }
                 }
             } }
         } }

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use super::layout::PageLayout;
 use super::parts::{ago, counted, external_link, now, readiness, seconds};
 use super::search::QueueSearch;
-use super::{ConsoleState, PageResult, diagram, lists};
+use super::{ConsoleState, PageResult, diagram, lists, recovery};
 use crate::console::filter::MessageFilter;
 use crate::console::scans::ScanProgress;
 
@@ -35,6 +35,7 @@ pub(in crate::console) async fn show(
             @if let Some(pipeline) = pipeline {
                 (diagram::problems(pipeline))
                 (diagram::queues(pipeline, &queue.path, &progress.depths))
+                (recovery::section(pipeline))
             }
         }
         (search.form())

@@ -24,7 +24,11 @@ use crate::console::filter::MessageFilter;
 const NO_APPROVER: &str = "To approve you need the role redrive-approver in this namespace.";
 
 pub(super) fn path(replay: &DlqReplay) -> String {
-    format!("/replays/{}/{}", replay.namespace().unwrap_or_default(), replay.name_any())
+    path_of(&replay.namespace().unwrap_or_default(), &replay.name_any())
+}
+
+pub(super) fn path_of(namespace: &str, name: &str) -> String {
+    format!("/replays/{namespace}/{name}")
 }
 
 pub(in crate::console) async fn show(

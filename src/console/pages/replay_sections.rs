@@ -110,6 +110,7 @@ pub(super) fn request(replay: &DlqReplay) -> Markup {
         "justification",
         "requestedBy",
         "approval",
+        "recovery",
         "suspend",
         "cancel",
     ];

@@ -30,9 +30,12 @@ pub(super) struct Allowance {
 }
 
 impl ApprovalState {
-    /// Whether the state relies on the API server's check of requester and approver.
+    /// Whether the state relies on the API server's check of requester and approver, or of a rule's author.
     pub(super) fn needs_verification(&self) -> bool {
-        matches!(self, Self::Given(Allowance { by: AdmittedBy::Approval, .. }) | Self::Missing(_))
+        matches!(
+            self,
+            Self::Given(Allowance { by: AdmittedBy::Approval | AdmittedBy::Recovery, .. }) | Self::Missing(_)
+        )
     }
 }
 
@@ -45,6 +48,9 @@ impl Allowance {
                 ReplayReason::WithinBudget,
                 "the replay is within the number of messages that may move without approval in 24 hours",
             ),
+            AdmittedBy::Recovery => {
+                (ReplayReason::ApprovalNotRequired, "the pipeline's recovery rule permits the replay")
+            }
             AdmittedBy::NotRequired => {
                 (ReplayReason::ApprovalNotRequired, "the pipeline requires no approval")
             }
@@ -57,6 +63,9 @@ impl Allowance {
 pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &ReplayPlan) -> ApprovalState {
     let replay = &facts.replay;
     let given = |by, max_messages| ApprovalState::Given(Allowance { by, max_messages });
+    if replay.is_automatic() {
+        return given(AdmittedBy::Recovery, None);
+    }
     // An approval binds even if none was needed, as its author expects.
     if let Some(approval) = &replay.spec.approval {
         let age = approved_since(replay).map(|since| facts.since(since)).unwrap_or_default();

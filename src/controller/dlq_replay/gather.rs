@@ -48,7 +48,7 @@ async fn before_start(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<
     match current_plan(facts, pipeline) {
         None => facts.finished = FinishedReplays::read(context).await?,
         Some(plan) if !replay.spec.dry_run && approval::state(facts, pipeline, plan).needs_verification() => {
-            facts.unverifiable = resolve::unverifiable(replay, context).await?;
+            facts.unverifiable = resolve::unverifiable(replay, pipeline, context).await?;
         }
         Some(_) => {}
     }

@@ -86,13 +86,13 @@ pub(super) fn is_copy_of_run(object: &DlqReplay) -> bool {
 }
 
 /// The pipeline's record of an ended replay, or `None` for one that could not move a message and may be created
-/// again.
+/// again. Automatic replays have none: they would displace the others, and only the operator can start them.
 pub(super) fn record(object: &DlqReplay) -> Option<ReplayRecord> {
     let status = object.status.as_ref()?;
     let summary = status.summary.as_ref()?;
     let quarantined = status.progress.as_ref().map_or(0, |progress| progress.quarantined);
     let is_approved = status.admission.as_ref().map(|admission| admission.by == AdmittedBy::Approval);
-    if is_approved.is_none() && !object.spec.cancel {
+    if object.is_automatic() || (is_approved.is_none() && !object.spec.cancel) {
         return None;
     }
     Some(ReplayRecord {

@@ -10,7 +10,7 @@ use kube::ResourceExt;
 
 use super::{finalizer, history};
 use crate::api::conditions::ReplayReason;
-use crate::api::{AdmittedBy, DlqReplay, DlqReplayStatus, ReplayTo, RetryPipelineStatus};
+use crate::api::{DlqReplay, DlqReplayStatus, ReplayTo, RetryPipelineStatus};
 
 /// Namespace and name of a pipeline.
 type ReplayedPipeline = (String, String);
@@ -85,7 +85,7 @@ pub(super) fn reserved_budget(replay: &DlqReplay, all: &[&DlqReplay], status: &R
         history::has_run(status, &other.name_any(), &history::spec_hash(&other.spec)).is_some()
     };
     let unrecorded = others(replay, all).filter(|other| is_unrecorded(other) && !has_record(other));
-    let unapproved = unrecorded.filter_map(DlqReplay::admission).filter(|one| one.by != AdmittedBy::Approval);
+    let unapproved = unrecorded.filter_map(DlqReplay::admission).filter(|one| one.uses_budget());
     unapproved.map(|admission| admission.max_messages.unwrap_or(i64::MAX)).fold(0, i64::saturating_add)
 }
 

@@ -17,7 +17,7 @@ mod gather;
 mod history;
 mod line;
 mod planning;
-mod refusal;
+pub(super) mod refusal;
 pub(super) mod resolve;
 mod step;
 mod update_status;
@@ -30,6 +30,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use kube::ResourceExt;
 use kube::runtime::controller::Action;
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -69,6 +70,11 @@ impl Replays {
     /// All replays in the watch's store.
     pub(crate) fn all(&self) -> Vec<Arc<GuardedReplay>> {
         self.store.state()
+    }
+
+    /// Whether the store has all replays.
+    pub(crate) fn is_listed(&self) -> bool {
+        self.store.wait_until_ready().now_or_never().is_some_and(|listed| listed.is_ok())
     }
 
     /// Cancels plans and stops workers of this process, so that no message stays unacknowledged.

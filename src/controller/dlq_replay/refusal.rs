@@ -3,14 +3,14 @@
 use kube::ResourceExt;
 
 use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
-use crate::api::{AuditLevel, DlqReplay, Finding, ReplayPlan, RetryPipeline, Severity};
+use crate::api::{AuditLevel, DlqReplay, Finding, RecoveryState, ReplayPlan, RetryPipeline, Severity};
 use crate::replay_worker::plan::run;
 
 /// How many findings one message names.
 const MAX_NAMED_FINDINGS: usize = 4;
 
 /// A reason and a sentence.
-pub(super) type ReplayRefusal = (ReplayReason, String);
+pub(in crate::controller) type ReplayRefusal = (ReplayReason, String);
 
 /// The pipeline, or why it can't be replayed at present. The cause may be temporary.
 pub(super) fn usable_pipeline<'a>(
@@ -26,12 +26,17 @@ pub(super) fn usable_pipeline<'a>(
         );
         return Err((ReplayReason::PipelineNotFound, text));
     };
-    let refused = |text: String| Err((ReplayReason::PreflightFailed, text));
+    why_unusable(pipeline).map_or(Ok(pipeline), |text| Err((ReplayReason::PreflightFailed, text)))
+}
+
+/// Why the dead letters of a pipeline can't be replayed at present.
+pub(in crate::controller) fn why_unusable(pipeline: &RetryPipeline) -> Option<String> {
+    let name = pipeline.name_any();
     if pipeline.metadata.deletion_timestamp.is_some() {
-        return refused(format!("the pipeline {name:?} is being deleted"));
+        return Some(format!("the pipeline {name:?} is being deleted"));
     }
     if pipeline.spec.suspend {
-        return refused(format!("the pipeline {name:?} is suspended: set its spec.suspend to false"));
+        return Some(format!("the pipeline {name:?} is suspended: set its spec.suspend to false"));
     }
     let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
     let ready = conditions.find(|one| one.type_ == PipelineCondition::Ready.as_str());
@@ -43,12 +48,12 @@ pub(super) fn usable_pipeline<'a>(
             if (ready.status == "True" || needs_replay.contains(&ready.reason.as_str()))
                 && ready.observed_generation == pipeline.metadata.generation =>
         {
-            Ok(pipeline)
+            None
         }
         Some(ready) if ready.status != "True" => {
-            refused(format!("the pipeline {name:?} is not Ready ({}): {}", ready.reason, ready.message))
+            Some(format!("the pipeline {name:?} is not Ready ({}): {}", ready.reason, ready.message))
         }
-        _ => refused(format!("the pipeline {name:?} is not Ready yet")),
+        _ => Some(format!("the pipeline {name:?} is not Ready yet")),
     }
 }
 
@@ -59,6 +64,16 @@ pub(super) fn waits_for_broker(pipeline: &RetryPipeline) -> bool {
     let ready = conditions.find(|one| one.type_ == PipelineCondition::Ready.as_str());
     let reason = ready.and_then(|ready| PipelineReason::from_word(&ready.reason));
     matches!(reason, Some(BrokerUnreachable | Progressing | Timeout | Unauthorized))
+}
+
+/// An automatic replay needs no approval, so it must be the one that the operator has announced for the current rule.
+pub(in crate::controller) fn recovery(replay: &DlqReplay, pipeline: &RetryPipeline) -> Option<ReplayRefusal> {
+    let announced = pipeline.recovery_status().filter(|status| status.state == RecoveryState::Replaying);
+    let is_announced = announced.is_some_and(|status| status.replay == replay.metadata.name);
+    let text = "the pipeline's current recovery rule has not created this replay: only the operator sets \
+                spec.recovery, so leave it out";
+    (replay.is_automatic() && !(is_announced && replay.follows_rule(pipeline)))
+        .then(|| (ReplayReason::InvalidSpec, text.to_owned()))
 }
 
 /// All fields of the spec that are invalid, or that the pipeline's policy forbids.

@@ -11,6 +11,9 @@ use super::verifiability::{self, Verifiability};
 use crate::api::conditions::PipelineReason;
 use crate::api::{DlqReplay, ReplayTo, RetryPipeline};
 use crate::broker::Endpoint;
+use crate::broker::replay::ReplayedQueue;
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::scanner::{LockPolicy, Scanner};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::retry_pipeline::{ResolveError, check_also, find, fresh_endpoint};
@@ -50,6 +53,22 @@ pub(in crate::controller) async fn endpoint(
     }
 }
 
+/// Takes the lock on a pipeline's DLQ, as the user for replays. The broker shows the connection as `name`.
+pub(in crate::controller) async fn dlq_scanner(
+    pipeline: &RetryPipeline,
+    context: &Context,
+    name: &str,
+) -> Result<Scanner, ScanError> {
+    let endpoint = endpoint(pipeline, context, false).await;
+    let from = ReplayedQueue {
+        endpoint: endpoint.map_err(|error| ScanError::Failed(error.to_string()))?,
+        guard: context.replays.guard.clone(),
+        vhost: pipeline.spec.vhost().to_owned(),
+        queue: pipeline.spec.dead_letter_name(),
+    };
+    Ok(Scanner::open(&from, name, LockPolicy::Required).await?)
+}
+
 /// Why the grants of the RabbitmqCluster forbid the replay's target, or `None` if they permit it. Objects of the
 /// pipeline itself are checked with the pipeline.
 pub(super) async fn beyond_grants(
@@ -86,10 +105,17 @@ pub(super) async fn stream(context: &Context) -> Result<Option<Stream>, ReplayEr
 /// Why an approval of this replay can't be verified, or `None` if it can.
 pub(super) async fn unverifiable(
     object: &DlqReplay,
+    pipeline: &RetryPipeline,
     context: &Context,
 ) -> Result<Option<String>, ReplayError> {
-    if context.replays.settings.allow_unverified_approval {
+    let budget =
+        pipeline.spec.replay_policy.as_ref().and_then(|policy| policy.resolved().messages_without_approval);
+    if context.replays.settings.allow_unverified_approval || (object.is_automatic() && budget.is_none()) {
         return Ok(None);
+    }
+    if object.is_automatic() {
+        let policy = verifiability::verify_recovery(&context.client).await?;
+        return Ok((!policy.is_verified()).then(|| policy.to_string()));
     }
     let policies = verifiability::verify(&context.client).await?;
     Ok(why_unverifiable(&policies, object.creation_timestamp().as_ref()))

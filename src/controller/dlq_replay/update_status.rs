@@ -40,7 +40,8 @@ pub(super) async fn save(
     if object.phase() != Some(update.reason) {
         let has_failed = update.phase == ReplayPhase::Ended && update.reason != ReplayReason::Completed;
         let warns = has_failed || matches!(update.reason, ReplayReason::Paused) && !object.spec.suspend;
-        let kind = if warns { EventKind::Warning } else { EventKind::Normal };
+        // Recovery expects some of its replays to fail, and reports its own problems.
+        let kind = if warns && !object.is_automatic() { EventKind::Warning } else { EventKind::Normal };
         context.events.publish(object, kind, update.reason.as_str(), "Replay", &update.message).await;
     }
     Ok(())

@@ -31,6 +31,8 @@ const MANIFESTS: [&str; 4] = [
     include_str!("../../../admission/pipeline-floor.yaml"),
 ];
 
+const RECOVERY_MANIFEST: &str = include_str!("../../../admission/pipeline-recovery.yaml");
+
 /// The one variable that a cluster may set to a text of its own.
 const CLUSTER_FLOOR: &str = "clusterFloor";
 
@@ -171,6 +173,11 @@ impl fmt::Display for PolicyProblem {
 /// Where the API server doesn't answer: nothing is known then, and asking again helps.
 pub async fn verify(client: &Client) -> Result<Verifiability, VerifiabilityError> {
     verify_against(client, &policies(&MANIFESTS)?).await
+}
+
+/// The same for the policy that protects recovery rules. Approvals don't depend on it.
+pub(super) async fn verify_recovery(client: &Client) -> Result<Verifiability, VerifiabilityError> {
+    verify_against(client, &policies(&[RECOVERY_MANIFEST])?).await
 }
 
 /// As [`verify`], against other policies than those of this version.

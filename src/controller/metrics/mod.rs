@@ -18,8 +18,8 @@ use super::Context;
 use super::queue_metrics::QueueNumbers;
 use super::retry_pipeline::DriftNumbers;
 use crate::api::{
-    Bucket, CauseCount, Condition, DeadLetterSurvey, DlqReplay, ProgressState, RetryPipeline, TargetKind,
-    Time,
+    Bucket, CauseCount, Condition, DeadLetterSurvey, DlqReplay, ProgressState, RecoveryStatus, RetryPipeline,
+    TargetKind, Time,
 };
 use crate::ops::metrics::family;
 use crate::topology::desired::QueuePurpose;
@@ -188,6 +188,11 @@ impl Families {
         let help = "Current differences between the broker and the pipeline";
         self.add("redrive_pipeline_drift_findings", help, labels.clone(), drift.open as f64);
         status.dead_letters.iter().for_each(|survey| self.survey(&labels, survey));
+        status.recovery.iter().for_each(|recovery| self.recovery(&labels, recovery));
+        if status.retries_paused || pipeline.spec.breaker_mode().is_some() {
+            let help = "Whether rejected messages skip the retry queues";
+            self.add("redrive_pipeline_retries_paused", help, labels.clone(), flag(status.retries_paused));
+        }
         let help = "Differences on the broker that Redrive has repaired";
         self.count("redrive_pipeline_drift_corrections", help, labels, drift.repaired);
     }
@@ -236,6 +241,33 @@ impl Families {
             ),
         ];
         self.add_known(labels, values);
+    }
+
+    fn recovery(&mut self, labels: &MetricLabels, recovery: &RecoveryStatus) {
+        let state =
+            labels.with([("state", format!("{:?}", recovery.state)), ("reason", recovery.reason.clone())]);
+        self.add("redrive_recovery_state", "The state of a pipeline's recovery", state, 1.0);
+        if let Some(breaker) = &recovery.circuit_breaker {
+            let state = labels.with([("state", format!("{:?}", breaker.state))]);
+            self.add(
+                "redrive_recovery_breaker_state",
+                "The state of a pipeline's circuit breaker",
+                state,
+                1.0,
+            );
+        }
+        let values = [
+            ("redrive_recovery_due_messages", "Dead letters that are due for a replay", recovery.due),
+            (
+                "redrive_recovery_given_up_messages",
+                "Dead letters that recovery has given up",
+                recovery.given_up,
+            ),
+        ];
+        self.add_known(
+            labels,
+            values.map(|(name, help, value)| (name, help, value.map(|value| value as f64))),
+        );
     }
 
     fn add_known<const N: usize>(
@@ -321,6 +353,14 @@ impl Families {
         let Some(status) = &replay.status else { return };
         let target = target_name(replay.spec.to().kind()).to_owned();
         self.add("redrive_replay_info", "A DlqReplay", labels.with([("target", target)]), 1.0);
+        if replay.is_automatic() {
+            self.add(
+                "redrive_replay_automatic",
+                "A DlqReplay that recovery has created",
+                labels.clone(),
+                1.0,
+            );
+        }
         let help = "Each condition of a DlqReplay with its current status";
         self.conditions("redrive_replay_condition", help, &labels, &status.conditions);
         if let Some(succeeded) = replay.succeeded() {

@@ -42,13 +42,14 @@ fn drop_unused_metadata(object: &mut GuardedPipeline) {
     }
 }
 
-/// The parts of a pipeline that trigger a reconciliation: not the status, which the operator writes itself.
+/// The parts of a pipeline that trigger a reconciliation: of the status only the circuit breaker's decision.
 fn hash_trigger_fields(object: &GuardedPipeline) -> Option<u64> {
     let meta = object.meta();
     let mut hasher = DefaultHasher::new();
     meta.generation.hash(&mut hasher);
     meta.deletion_timestamp.is_some().hash(&mut hasher);
     meta.finalizers.hash(&mut hasher);
+    object.0.as_ref().is_ok_and(|pipeline| pipeline.should_pause_retries()).hash(&mut hasher);
     let ours = meta.annotations.iter().flatten().filter(|(key, _)| key.starts_with("redrive.dev/"));
     ours.for_each(|annotation| annotation.hash(&mut hasher));
     Some(hasher.finish())

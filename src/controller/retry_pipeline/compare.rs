@@ -99,7 +99,7 @@ pub(super) fn compare(
         existing_pipelines: state.existing_pipelines.as_ref(),
         applied: pipeline.applied.as_ref(),
     };
-    let diff = diff(&context);
+    let mut diff = diff(&context);
     let differences = match context.applied.filter(|_| diff.keeps_applied) {
         Some(applied) => {
             // The steps that take back an unfinished recreation are no repairs.
@@ -114,7 +114,10 @@ pub(super) fn compare(
     let writes = unsupported.is_empty() && !report_only && !diff.plan.steps.is_empty();
     let action = if writes { DriftAction::Repaired } else { DriftAction::Reported };
     let drift = repairable_drift(differences, action, &state.changes);
-    Comparison { state: pipeline_state(pipeline, &diff, inventory, state, unsupported), diff, writes, drift }
+    let state = pipeline_state(pipeline, &diff, inventory, state, unsupported);
+    // Drift that is only reported must not keep a circuit breaker open or closed.
+    let writes = writes || (report_only && diff.keep_only_switch(&context));
+    Comparison { state, diff, writes, drift }
 }
 
 /// Compares, verifies the queues that the plan relies on, and has queues proven empty if they must be before the plan continues.
@@ -180,6 +183,7 @@ fn pipeline_state(
     PipelineState {
         is_external,
         shares_dlq: is_external && has_other_senders(&pipeline.pipeline, &vhost.observed, &vhost.policies),
+        has_paused_retries: diff::has_paused_retries(&pipeline.pipeline, &diff.desired, &vhost.observed),
         broker_id: vhost.broker.id.clone(),
         cluster_uid: None,
         // With nothing to write, the vhost holds what the comparison lists.

@@ -16,12 +16,12 @@ use crate::api::annotations::CLEANUP_FINALIZER;
 /// How often a release is tried before it waits like any failure.
 const ATTEMPTS: usize = 3;
 
-/// Adds or removes the finalizer as the deletion policy wants it.
+/// Adds or removes the finalizer as the deletion policy wants it. A deletion also resumes paused retries.
 pub(super) async fn ensure(
     object: Arc<RetryPipeline>,
     context: &Context,
 ) -> Result<Arc<RetryPipeline>, WriteError> {
-    let wanted = object.spec.cleans_up();
+    let wanted = object.spec.cleans_up() || object.should_pause_retries() || object.has_paused_retries();
     if wanted == has(&object) {
         return Ok(object);
     }

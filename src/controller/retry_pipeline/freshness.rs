@@ -18,9 +18,11 @@ use crate::api::RetryPipeline;
 pub(crate) struct LastWritten(Mutex<HashMap<String, u64>>);
 
 impl LastWritten {
-    pub(super) fn record(&self, object: &RetryPipeline) {
+    pub(crate) fn record(&self, object: &RetryPipeline) {
         if let Some(version) = version(object) {
-            self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(uid(object), version);
+            let mut written = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let last = written.entry(uid(object)).or_default();
+            *last = version.max(*last);
         }
     }
 
@@ -43,7 +45,7 @@ fn version(object: &RetryPipeline) -> Option<u64> {
 }
 
 /// The resource, asked for again where the store has not seen our last write yet.
-pub(super) async fn current(
+pub(crate) async fn current(
     object: Arc<RetryPipeline>,
     context: &Context,
 ) -> Result<Arc<RetryPipeline>, WriteError> {

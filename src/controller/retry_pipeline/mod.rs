@@ -44,6 +44,7 @@ use self::state::{DetectedDrift, PipelineState};
 use super::api_server::WriteError;
 use super::backoff;
 use super::dlq_identity::DlqIdentity;
+use super::events::EventKind;
 use super::pipeline_name::PipelineName;
 use super::vhost::{Observation, OwnObjects, VhostError, VhostReader, VhostState};
 use super::{Context, GuardedPipeline};
@@ -58,7 +59,7 @@ use crate::topology::unlisted_bindings::UnlistedRoutes;
 pub(crate) use changes::watch_pipelines;
 pub(crate) use cleanup::deleted;
 pub(crate) use connections::run as watch_connections;
-pub(crate) use freshness::LastWritten;
+pub(crate) use freshness::{LastWritten, current};
 pub(crate) use report::{DriftNumbers, Reported};
 pub(crate) use resolve::{ResolveError, check_also, find, fresh_endpoint};
 pub(crate) use unlisted_bindings::UnlistedBindings;
@@ -132,6 +133,7 @@ fn ended(reconciled: &Reconciled) -> ReconcileResult {
 /// memory of the parts that follow.
 async fn reconcile_pipeline(object: Arc<RetryPipeline>, context: &Context) -> Reconciled {
     if object.metadata.deletion_timestamp.is_some() {
+        Box::pin(resume_retries(&object, context)).await;
         return Ok(Box::pin(cleanup::run(object, context)).await);
     }
     let object = match Box::pin(bring_up_to_date(object.clone(), context)).await {
@@ -149,6 +151,20 @@ async fn reconcile_pipeline(object: Arc<RetryPipeline>, context: &Context) -> Re
         }
     };
     reported.unwrap_or_else(|error| Err(retry_later(&object, context, &error)))
+}
+
+/// Restores the routes to the retry queues of a deleted pipeline that keeps its objects. It tries once, because a
+/// deletion must end.
+async fn resume_retries(object: &Arc<RetryPipeline>, context: &Context) {
+    let may_be_paused = object.has_paused_retries() || object.spec.breaker_mode().is_some();
+    if may_be_paused && !object.spec.cleans_up() && finalizer::has(object) {
+        let declared = Box::pin(declare(object, &mut None, context)).await;
+        if declared.map_or(object.has_paused_retries(), |(_, state)| state.has_paused_retries) {
+            let note =
+                "rejected messages still skip the retry queues: create the pipeline again to resume retries";
+            context.events.publish(&**object, EventKind::Warning, "RetriesPaused", "Delete", note).await;
+        }
+    }
 }
 
 /// The resource with our own last writes, its finalizer, and a status that belongs to the present broker.

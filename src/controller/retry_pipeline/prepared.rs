@@ -31,7 +31,12 @@ impl PreparedPipeline {
         let source_arguments = source_arguments(&object);
         let check = |spec: &RetryPipelineSpec| {
             let pipeline = validate(identity(&object, cluster), spec.to_topology());
-            pipeline.map(|pipeline| Pipeline { source_arguments: source_arguments.clone(), ..pipeline })
+            pipeline.map(|pipeline| Pipeline {
+                source_arguments: source_arguments.clone(),
+                pauses_retries: object.should_pause_retries(),
+                switches_retries: object.should_pause_retries() != object.has_paused_retries(),
+                ..pipeline
+            })
         };
         let pipeline = check(&object.spec)?;
         let inventory = inventory::read(&object);

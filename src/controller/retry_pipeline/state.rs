@@ -58,6 +58,7 @@ pub(crate) struct PipelineState {
     pub(crate) is_external: bool,
     /// Whether other queues or pipelines use the External DLQ.
     pub(crate) shares_dlq: bool,
+    pub(crate) has_paused_retries: bool,
     /// What the consumers of the work queue do wrong, or why that is unknown.
     pub(crate) consumers: Option<ConsumerVerdict>,
     /// How drift is detected there, where that is known.

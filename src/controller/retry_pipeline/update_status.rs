@@ -25,8 +25,8 @@ use crate::topology::plan::PendingEdit;
 use crate::topology::spec::SettingsSpec as TopologySettings;
 use crate::topology::validate::Pipeline;
 
-/// Keys of the status that replays and surveys write, and that must not be overwritten.
-const OF_OTHERS: [&str; 4] = ["replays", "earlierReplays", "earlierUnapproved", "deadLetters"];
+/// Keys of the status that replays, surveys and recovery write, and that must not be overwritten.
+const OF_OTHERS: [&str; 5] = ["replays", "earlierReplays", "earlierUnapproved", "deadLetters", "recovery"];
 
 /// The most queues that a status lists.
 const MAX_QUEUES: usize = 112;
@@ -77,6 +77,7 @@ pub(super) fn status_after(
     // While the detection method is not yet known, the reported one is kept.
     status.drift_detection = found.detection.as_ref().map(detection).or(status.drift_detection);
     status.unlisted_bindings.clone_from(&found.unlisted);
+    status.retries_paused = found.has_paused_retries;
     status.cleanup = None;
     status
 }

@@ -75,6 +75,7 @@ fn is_at_rest(object: &RetryPipeline) -> bool {
         && has(PipelineCondition::Reconciling, "False")
         && !has(PipelineCondition::Stalled, "True")
         && !has(PipelineCondition::ConsumersHealthy, "False")
+        && object.should_pause_retries() == object.has_paused_retries()
         && status.pending_plan.is_none()
         && status.drift_detection.is_some()
 }

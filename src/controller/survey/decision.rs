@@ -48,7 +48,9 @@ pub(super) fn decide(
             .is_some_and(|(oldest, ttl)| is_over(oldest, ttl.to_std()));
         // Replayed messages may have returned with another cause.
         let last_replay = pipeline.status.as_ref().and_then(|status| status.replays.last());
-        let was_replayed = last_replay.is_some_and(|replay| replay.finished > last.surveyed);
+        let last_attempt = pipeline.recovery_status().and_then(|status| status.last_attempt.as_ref());
+        let was_replayed =
+            last_replay.map(|replay| &replay.finished).max(last_attempt) > Some(&last.surveyed);
         is_over(&last.surveyed, interval)
             && (last.depth != depth || last.not_surveyed.is_some() || has_expired || was_replayed)
     });

@@ -15,16 +15,15 @@ use tokio_util::sync::CancellationToken;
 
 use self::decision::{SurveyResult, SurveyStep};
 use super::Context;
-use super::dlq_identity::DlqIdentity;
+use super::dlq_identity::{DlqIdentity, needs_queue};
 use super::dlq_replay::resolve;
 use super::patch_status::{patch_status, set};
 use super::retry_pipeline::uid;
-use crate::api::conditions::{ReplayReason, now};
-use crate::api::{DeadLetterSurvey, DlqReplay, RetryPipeline};
-use crate::broker::replay::ReplayedQueue;
+use crate::api::conditions::now;
+use crate::api::{DeadLetterSurvey, RetryPipeline};
+use crate::broker::BrokerError;
 use crate::broker::replay::queue_read::ScanError;
-use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
-use crate::broker::{AddressGuard, BrokerError};
+use crate::broker::replay::scanner::{MessageVisitor, Scanner};
 use crate::replay::failure;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
@@ -39,24 +38,19 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 const YIELD_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Surveys until the shutdown.
-pub(super) async fn run(context: Arc<Context>, guard: AddressGuard, shutdown: &CancellationToken) {
+pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {
     while shutdown.run_until_cancelled(sleep(CHECK_INTERVAL)).await.is_some() {
         for object in context.store.state() {
             if let Ok(pipeline) = &object.0
                 && !shutdown.is_cancelled()
             {
-                check(pipeline, &context, &guard, shutdown).await;
+                check(pipeline, &context, shutdown).await;
             }
         }
     }
 }
 
-async fn check(
-    pipeline: &RetryPipeline,
-    context: &Context,
-    guard: &AddressGuard,
-    shutdown: &CancellationToken,
-) {
+async fn check(pipeline: &RetryPipeline, context: &Context, shutdown: &CancellationToken) {
     let (uid, interval) = (uid(pipeline), context.settings.survey_interval);
     match decision::decide(pipeline, context.queue_metrics.dlq_depth(&uid), interval, now().0) {
         SurveyStep::Clear => write(pipeline, None, context).await,
@@ -68,7 +62,7 @@ async fn check(
             context.survey_times.begin(&uid);
             let stop = shutdown.child_token();
             let result = tokio::select! {
-                result = survey(pipeline, context, guard, &stop) => result,
+                result = survey(pipeline, context, &stop) => result,
                 never = yield_to_replays(&users, context, &stop) => never,
             };
             let is_postponed = |error: &ScanError| {
@@ -99,37 +93,20 @@ async fn yield_to_replays<T>(users: &[Arc<RetryPipeline>], context: &Context, st
 }
 
 fn is_needed_by_replay(users: &[Arc<RetryPipeline>], context: &Context) -> bool {
-    let needs_queue = |replay: &DlqReplay| {
-        let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
-        let is_waiting =
-            matches!(replay.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
-                || (replay.spec.suspend && progress.is_none_or(|progress| progress.queue_released));
-        let is_of = |pipeline: &Arc<RetryPipeline>| {
-            pipeline.metadata.namespace == replay.metadata.namespace
-                && pipeline.metadata.name.as_ref() == Some(&replay.spec.pipeline_ref.name)
-        };
-        replay.summary().is_none() && !is_waiting && users.iter().any(is_of)
-    };
-    context.replays.all().iter().any(|replay| replay.0.as_ref().is_ok_and(needs_queue))
+    context
+        .replays
+        .all()
+        .iter()
+        .any(|replay| replay.0.as_ref().is_ok_and(|replay| needs_queue(replay, users)))
 }
 
 async fn survey(
     pipeline: &RetryPipeline,
     context: &Context,
-    guard: &AddressGuard,
     stop: &CancellationToken,
 ) -> Result<SurveyResult, ScanError> {
     let checked = pipeline.to_pipeline().map_err(|_| ScanError::Failed("the spec is invalid".to_owned()))?;
-    let open = async {
-        let endpoint = resolve::endpoint(pipeline, context, false).await;
-        let from = ReplayedQueue {
-            endpoint: endpoint.map_err(|error| ScanError::Failed(error.to_string()))?,
-            guard: guard.clone(),
-            vhost: pipeline.spec.vhost().to_owned(),
-            queue: checked.dlq.clone(),
-        };
-        Ok::<_, ScanError>(Scanner::open(&from, "redrive survey", LockPolicy::Required).await?)
-    };
+    let open = resolve::dlq_scanner(pipeline, context, "redrive survey");
     let scanner = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
     let result = scan(&scanner, pipeline, PipelineQueues::of(&checked), stop).await;
     scanner.close().await;

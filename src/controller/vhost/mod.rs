@@ -190,6 +190,12 @@ impl VhostWorkers {
         lock(&self.shared.members).get(uid).map(|member| member.worker.endpoint.clone())
     }
 
+    /// The client that a pipeline was last read with. A pipeline that is suspended or lacks a grant has none.
+    pub(crate) fn client_of(&self, uid: &str) -> Option<Management> {
+        let endpoint = self.endpoint_of(uid)?;
+        lock(&self.shared.clients).get(&endpoint).cloned()
+    }
+
     /// Forgets a pipeline, and ends the moves of its messages.
     pub(crate) fn forget(&self, uid: &str) {
         if let Some(moves) = lock(&self.shared.moving).remove(uid) {

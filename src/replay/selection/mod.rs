@@ -5,12 +5,14 @@
 //! moves at most, are the engine's.
 
 pub mod expression;
+pub mod schedule;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 pub use expression::{Expression, ExpressionError};
 
+use self::schedule::RecoverySchedule;
 use super::cause::Cause;
 use super::error_type;
 use super::failure::{self, Failure};
@@ -45,6 +47,8 @@ pub struct Criteria {
     pub newer_than: Option<Duration>,
     /// An expression in CEL.
     pub expression: Option<String>,
+    /// For an automatic replay: which of the selected messages are due.
+    pub recovery: Option<RecoverySchedule>,
 }
 
 /// Criteria, ready to be asked.
@@ -91,6 +95,12 @@ impl CompiledSelection {
         let expression = criteria.expression.as_ref().map(compile).transpose()?;
         let patterns = criteria.routing_keys.iter().map(|pattern| Pattern::new(pattern)).collect();
         Ok(Self { criteria, patterns, expression })
+    }
+
+    /// What it was compiled from.
+    #[must_use]
+    pub fn criteria(&self) -> &Criteria {
+        &self.criteria
     }
 
     /// The queues of the replay's pipeline.

@@ -18,6 +18,7 @@ fn consumer(id: &str) -> Consumer {
 
 fn queue((delivered, redelivered, held, retrying, delayed, given_back, ids): &WorkQueueFigures) -> WorkQueue {
     let counts = QueueCounts {
+        acknowledged: 0,
         delivered: *delivered,
         redelivered: *redelivered,
         without_acknowledgement: if ids.contains(&"auto") { *delivered } else { 0 },

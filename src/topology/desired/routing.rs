@@ -26,9 +26,15 @@ impl Builder<'_> {
             self.exchange(Stage::First, first.clone(), "headers", Some(&rest), generation);
             self.exchange(Stage::Guard, guard.clone(), "headers", Some(&first), generation);
             self.exchange(Stage::Ladder, ladder.clone(), "headers", Some(&guard), generation);
-            self.first_rule(&first);
+            // Without these rules a message passes on to the DLQ, so they can come and go one by one.
+            let retries = !self.pipeline.pauses_retries;
+            if retries {
+                self.first_rule(&first);
+            }
             self.guard_rules(&guard, &rest);
-            self.ladder_rules(&ladder);
+            if retries {
+                self.ladder_rules(&ladder);
+            }
             next = ladder;
         }
         for category in self.pipeline.spec.dead_letter.quarantine.iter().rev() {
@@ -67,8 +73,10 @@ impl Builder<'_> {
                 let last_attempt = match_all([("x-last-death-queue", Arg::from(queue.as_str()))]);
                 self.bind(Stage::Tier, &exchange, self.dlq(), last_attempt);
             }
-        } else if self.pipeline.spec.dead_letter.quarantine.is_empty() {
-            // With categories a copy would bypass its quarantine queue.
+        }
+        let is_last_attempt = self.pipeline.tiers.is_empty() || self.pipeline.pauses_retries;
+        // With categories a copy would bypass its quarantine queue.
+        if is_last_attempt && self.pipeline.spec.dead_letter.quarantine.is_empty() {
             self.bind(Stage::Tier, &exchange, self.dlq(), match_all([]));
         }
     }

@@ -4,6 +4,7 @@ use super::super::desired::{Desired, DesiredQueue, QueuePurpose};
 use super::super::mismatch::{mismatches_in_role, redeclared};
 use super::super::model::{Queue, QueueType};
 use super::super::observed::{Observed, ObservedQueue};
+use super::super::plan::Stage;
 use super::super::spec::{Mode, SettingsSpec};
 use super::super::validate::Pipeline;
 
@@ -54,4 +55,12 @@ pub fn policy_count(desired: &Desired, settings: SettingsSpec) -> usize {
         SettingsSpec::Policy { .. } => desired.policies.len(),
         SettingsSpec::Arguments => 0,
     }
+}
+
+/// Whether the circuit breaker has removed the rule that leads to the first retry queue.
+#[must_use]
+pub fn has_paused_retries(pipeline: &Pipeline, desired: &Desired, observed: &Observed) -> bool {
+    let mut first = desired.exchanges.iter().filter(|wanted| wanted.stage == Stage::First);
+    (pipeline.pauses_retries || pipeline.switches_retries)
+        && first.any(|wanted| observed.bindings_from(&wanted.exchange.name).next().is_none())
 }

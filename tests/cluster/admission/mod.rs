@@ -9,6 +9,7 @@ mod flags;
 mod floor;
 mod people;
 mod place;
+mod recovery;
 mod status;
 mod verified;
 mod written;

@@ -19,10 +19,11 @@ use crate::admission::{base, merged};
 use crate::support::eventually;
 use crate::support::kubernetes::{self, client_of};
 
-const MANIFESTS: [&str; 6] = [
+const MANIFESTS: [&str; 7] = [
     include_str!("../../../admission/replay-requester.yaml"),
     include_str!("../../../admission/replay-changed-by.yaml"),
     include_str!("../../../admission/pipeline-floor.yaml"),
+    include_str!("../../../admission/pipeline-recovery.yaml"),
     include_str!("../../../admission/replay-worker-status.yaml"),
     include_str!("../../../admission/replay-after-approval.yaml"),
     include_str!("../../../admission/replay-identity.yaml"),

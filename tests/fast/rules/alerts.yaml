@@ -1039,3 +1039,93 @@ tests:
             value: 1
           - labels: 'pipeline:redrive_triage_late:bool{resource_namespace="shop",pipeline="bills",owner="checkout"}'
             value: 0
+
+  # A circuit breaker stays open, one closes, and a third pipeline is deleted while its breaker is open.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_pipeline_retries_paused{resource_namespace="shop",pipeline="orders",owner="checkout"}'
+        values: '1x60'
+      - series: 'redrive_pipeline_retries_paused{resource_namespace="shop",pipeline="bills",owner="checkout"}'
+        values: '1x10 0x50'
+      - series: 'redrive_pipeline_retries_paused{resource_namespace="shop",pipeline="mails",owner="checkout"}'
+        values: '1x5'
+      - series: 'redrive_pipeline_info{resource_namespace="shop",pipeline="orders",owner="checkout",broker="secret s",vhost="/",source="q",mode="Broker"}'
+        values: '1x60'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveRetriesPaused",alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveRetriesPaused",alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveRetriesPaused",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+            value: 1
+
+  # The operator dies while one circuit breaker is open, and after another has closed.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_pipeline_retries_paused{resource_namespace="shop",pipeline="orders",owner="checkout"}'
+        values: '1x5'
+      - series: 'redrive_pipeline_retries_paused{resource_namespace="shop",pipeline="bills",owner="checkout"}'
+        values: '1x2 0x3'
+      - series: 'redrive_pipeline_info{resource_namespace="shop",pipeline="orders",owner="checkout",broker="secret s",vhost="/",source="q",mode="Broker"}'
+        values: '1x5'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveRetriesPaused",alertstate="firing"}
+        eval_time: 2h
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveRetriesPaused",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+            value: 1
+
+  # Recovery gives up messages, and is blocked apart from a short attempt.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_recovery_given_up_messages{resource_namespace="shop",pipeline="orders",owner="checkout"}'
+        values: '0x10 3x50'
+      - series: 'redrive_recovery_state{resource_namespace="shop",pipeline="orders",owner="checkout",state="Blocked",reason="ReplayFailed"}'
+        values: '1x20 stale 1x40'
+      - series: 'redrive_recovery_state{resource_namespace="shop",pipeline="bills",owner="checkout",state="Blocked",reason="ManualReplay"}'
+        values: '1x10 stale'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveMessagesGivenUp",alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveMessagesGivenUp",alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveMessagesGivenUp",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveRecoveryBlocked",alertstate="firing"}
+        eval_time: 20m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveRecoveryBlocked",alertstate="firing"}
+        eval_time: 35m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveRecoveryBlocked",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+            value: 1
+
+  # Automatic replays run, stop and complete.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_replay_phase{resource_namespace="shop",pipeline="orders",owner="checkout",replay="a",phase="Running"}'
+        values: '1x10'
+      - series: 'redrive_replay_automatic{resource_namespace="shop",pipeline="orders",owner="checkout",replay="a"}'
+        values: '1x10'
+      - series: 'redrive_replay_phase{resource_namespace="shop",pipeline="orders",owner="checkout",replay="b",phase="Stopped"}'
+        values: '1x10'
+      - series: 'redrive_replay_automatic{resource_namespace="shop",pipeline="orders",owner="checkout",replay="b"}'
+        values: '1x10'
+      - series: 'redrive_replay_phase{resource_namespace="shop",pipeline="orders",owner="checkout",replay="c",phase="Completed"}'
+        values: '1x10'
+      - series: 'redrive_replay_automatic{resource_namespace="shop",pipeline="orders",owner="checkout",replay="c"}'
+        values: '1x10'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveReplayStarted",alertstate="firing"}
+        eval_time: 5m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveReplayStopped",alertstate="firing"}
+        eval_time: 5m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveReplayFinished",alertstate="firing"}
+        eval_time: 5m
+        exp_samples: []

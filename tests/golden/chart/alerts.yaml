@@ -348,6 +348,56 @@ spec:
         labels:
           severity: warning
           team: messaging
+    - name: redrive-recovery
+      rules:
+      - alert: RedriveRetriesPaused
+        annotations:
+          description: 'The circuit breaker is open, so each rejected message goes straight
+            to the dead-letter queue. Run `kubectl -n {{ $labels.resource_namespace }}
+            describe retrypipeline {{ $labels.pipeline }}`: status.recovery names the
+            reason. Then check the dependency of the consumers, and that the operator
+            runs.'
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetriesPaused.md
+          summary: Retries of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}
+            are paused
+        expr: |
+          max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused) == 1
+          or (
+            last_over_time((max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused))[1d:1m]) == 1
+            and on () absent(redrive_pipeline_info)
+          )
+        for: 15m
+        labels:
+          severity: warning
+          team: messaging
+      - alert: RedriveMessagesGivenUp
+        annotations:
+          description: The work of these messages is not done, and Redrive does not replay
+            them again. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace
+            }}` to find out why they fail, then replay, move or delete them.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveMessagesGivenUp.md
+          summary: Recovery has given up {{ $value }} messages of {{ $labels.resource_namespace
+            }}/{{ $labels.pipeline }}
+        expr: |
+          max by (resource_namespace, pipeline, owner) (redrive_recovery_given_up_messages) > 0
+        for: 5m
+        labels:
+          severity: warning
+          team: messaging
+      - alert: RedriveRecoveryBlocked
+        annotations:
+          description: 'Dead letters are not replayed automatically. Run `kubectl -n {{
+            $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`:
+            status.recovery.message names the cause.'
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRecoveryBlocked.md
+          summary: Recovery of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}
+            is blocked
+        expr: |
+          max by (resource_namespace, pipeline, owner) (max_over_time(redrive_recovery_state{state="Blocked"}[5m])) == 1
+        for: 30m
+        labels:
+          severity: warning
+          team: messaging
     - name: redrive-replays
       rules:
       - alert: RedriveReplayStopped
@@ -364,6 +414,7 @@ spec:
             redrive_replay_phase{phase=~"Stopped|Unroutable|Failed|CompletedWithFailures|MessagesReturned|ScanLimitReached|DeadlineExceeded|PreflightFailed|ApprovalExpired|ApprovalMismatch|ApprovalUnverifiable"}
           ) == 1
           unless on (resource_namespace, replay) redrive_replay_phase{phase=~"Stopped|Unroutable|Failed|CompletedWithFailures|MessagesReturned|ScanLimitReached|DeadlineExceeded|PreflightFailed|ApprovalExpired|ApprovalMismatch|ApprovalUnverifiable"} offset 1h
+          unless on (resource_namespace, replay) redrive_replay_automatic
         for: 0m
         labels:
           severity: warning
@@ -431,6 +482,7 @@ spec:
           max by (resource_namespace, replay, pipeline, owner) (
             redrive_replay_phase{phase="Running"}
           ) == 1
+          unless on (resource_namespace, replay) redrive_replay_automatic
         for: 0m
         labels:
           severity: info
@@ -446,6 +498,7 @@ spec:
         expr: |
           max by (resource_namespace, replay, pipeline, owner) (redrive_replay_phase{phase="Completed"}) == 1
           unless on (resource_namespace, replay) redrive_replay_phase{phase="Completed"} offset 15m
+          unless on (resource_namespace, replay) redrive_replay_automatic
         for: 0m
         labels:
           severity: info

@@ -90,6 +90,7 @@ rules:
     - get
     - list
     - watch
+    - create
     - patch
     - delete
   - apiGroups:
@@ -134,6 +135,7 @@ rules:
     - replay-after-approval.redrive.dev
     - replay-worker-status.redrive.dev
     - pipeline-floor.redrive.dev
+    - pipeline-recovery.redrive.dev
     resources:
     - validatingadmissionpolicies
     - validatingadmissionpolicybindings
@@ -734,6 +736,20 @@ metadata:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  name: pipeline-recovery.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+# spec: that of the file
+---
+# Source: redrive/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
   name: replay-after-approval.redrive.dev
   labels:
     app.kubernetes.io/instance: redrive
@@ -800,6 +816,23 @@ metadata:
     helm.sh/chart: redrive-0.1.0
 spec:
   policyName: pipeline-floor.redrive.dev
+  validationActions:
+  - Deny
+---
+# Source: redrive/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pipeline-recovery.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+spec:
+  policyName: pipeline-recovery.redrive.dev
   validationActions:
   - Deny
 ---

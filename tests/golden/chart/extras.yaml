@@ -99,6 +99,7 @@ rules:
     - get
     - list
     - watch
+    - create
     - patch
     - delete
   - apiGroups:
@@ -143,6 +144,7 @@ rules:
     - replay-after-approval.redrive.dev
     - replay-worker-status.redrive.dev
     - pipeline-floor.redrive.dev
+    - pipeline-recovery.redrive.dev
     resources:
     - validatingadmissionpolicies
     - validatingadmissionpolicybindings
@@ -839,6 +841,23 @@ metadata:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  name: pipeline-recovery.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+    team: messaging
+  annotations:
+    example.com/owner: messaging
+# spec: the same
+---
+# Source: redrive/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
   name: replay-after-approval.redrive.dev
   labels:
     app.kubernetes.io/instance: redrive
@@ -920,6 +939,26 @@ metadata:
     example.com/owner: messaging
 spec:
   policyName: pipeline-floor.redrive.dev
+  validationActions:
+  - Deny
+---
+# Source: redrive/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pipeline-recovery.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+    team: messaging
+  annotations:
+    example.com/owner: messaging
+spec:
+  policyName: pipeline-recovery.redrive.dev
   validationActions:
   - Deny
 ---

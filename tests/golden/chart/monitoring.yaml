@@ -3867,6 +3867,205 @@ data:
               }
             }
           ]
+        },
+        {
+          "id": 34,
+          "type": "row",
+          "title": "Recovery (with spec.recovery)",
+          "collapsed": false,
+          "gridPos": {
+            "h": 1,
+            "w": 24,
+            "x": 0,
+            "y": 66
+          },
+          "panels": []
+        },
+        {
+          "id": 35,
+          "type": "timeseries",
+          "title": "State of recovery",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${DS_PROMETHEUS}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 8,
+            "x": 0,
+            "y": 67
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short",
+              "custom": {
+                "fillOpacity": 10,
+                "lineWidth": 1,
+                "showPoints": "never",
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "table",
+              "placement": "bottom",
+              "calcs": [
+                "lastNotNull",
+                "max"
+              ]
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "max by (state, reason) (redrive_recovery_state{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"})",
+              "legendFormat": "{{state}}: {{reason}}"
+            }
+          ]
+        },
+        {
+          "id": 36,
+          "type": "timeseries",
+          "title": "Due and given up",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${DS_PROMETHEUS}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 8,
+            "x": 8,
+            "y": 67
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short",
+              "custom": {
+                "fillOpacity": 10,
+                "lineWidth": 1,
+                "showPoints": "never",
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "table",
+              "placement": "bottom",
+              "calcs": [
+                "lastNotNull",
+                "max"
+              ]
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "max(redrive_recovery_due_messages{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"})",
+              "legendFormat": "due"
+            },
+            {
+              "refId": "B",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "max(redrive_recovery_given_up_messages{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"})",
+              "legendFormat": "given up"
+            }
+          ]
+        },
+        {
+          "id": 37,
+          "type": "timeseries",
+          "title": "Circuit breaker",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${DS_PROMETHEUS}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 8,
+            "x": 16,
+            "y": 67
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "short",
+              "custom": {
+                "fillOpacity": 10,
+                "lineWidth": 1,
+                "showPoints": "never",
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "table",
+              "placement": "bottom",
+              "calcs": [
+                "lastNotNull",
+                "max"
+              ]
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "max by (state) (redrive_recovery_breaker_state{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"})",
+              "legendFormat": "{{state}}"
+            },
+            {
+              "refId": "B",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "max(redrive_pipeline_retries_paused{resource_namespace=\"$resource_namespace\",pipeline=\"$pipeline\"})",
+              "legendFormat": "retries paused"
+            }
+          ]
         }
       ]
     }
@@ -5272,6 +5471,53 @@ spec:
         for: 15m
         labels:
           severity: warning
+    - name: redrive-recovery
+      rules:
+      - alert: RedriveRetriesPaused
+        annotations:
+          description: 'The circuit breaker is open, so each rejected message goes straight
+            to the dead-letter queue. Run `kubectl -n {{ $labels.resource_namespace }}
+            describe retrypipeline {{ $labels.pipeline }}`: status.recovery names the
+            reason. Then check the dependency of the consumers, and that the operator
+            runs.'
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetriesPaused.md
+          summary: Retries of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}
+            are paused
+        expr: |
+          max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused) == 1
+          or (
+            last_over_time((max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused))[1d:1m]) == 1
+            and on () absent(redrive_pipeline_info)
+          )
+        for: 15m
+        labels:
+          severity: warning
+      - alert: RedriveMessagesGivenUp
+        annotations:
+          description: The work of these messages is not done, and Redrive does not replay
+            them again. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace
+            }}` to find out why they fail, then replay, move or delete them.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveMessagesGivenUp.md
+          summary: Recovery has given up {{ $value }} messages of {{ $labels.resource_namespace
+            }}/{{ $labels.pipeline }}
+        expr: |
+          max by (resource_namespace, pipeline, owner) (redrive_recovery_given_up_messages) > 0
+        for: 5m
+        labels:
+          severity: warning
+      - alert: RedriveRecoveryBlocked
+        annotations:
+          description: 'Dead letters are not replayed automatically. Run `kubectl -n {{
+            $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`:
+            status.recovery.message names the cause.'
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRecoveryBlocked.md
+          summary: Recovery of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}
+            is blocked
+        expr: |
+          max by (resource_namespace, pipeline, owner) (max_over_time(redrive_recovery_state{state="Blocked"}[5m])) == 1
+        for: 30m
+        labels:
+          severity: warning
     - name: redrive-replays
       rules:
       - alert: RedriveReplayStopped
@@ -5288,6 +5534,7 @@ spec:
             redrive_replay_phase{phase=~"Stopped|Unroutable|Failed|CompletedWithFailures|MessagesReturned|ScanLimitReached|DeadlineExceeded|PreflightFailed|ApprovalExpired|ApprovalMismatch|ApprovalUnverifiable"}
           ) == 1
           unless on (resource_namespace, replay) redrive_replay_phase{phase=~"Stopped|Unroutable|Failed|CompletedWithFailures|MessagesReturned|ScanLimitReached|DeadlineExceeded|PreflightFailed|ApprovalExpired|ApprovalMismatch|ApprovalUnverifiable"} offset 1h
+          unless on (resource_namespace, replay) redrive_replay_automatic
         for: 0m
         labels:
           severity: warning
@@ -5351,6 +5598,7 @@ spec:
           max by (resource_namespace, replay, pipeline, owner) (
             redrive_replay_phase{phase="Running"}
           ) == 1
+          unless on (resource_namespace, replay) redrive_replay_automatic
         for: 0m
         labels:
           severity: info
@@ -5365,6 +5613,7 @@ spec:
         expr: |
           max by (resource_namespace, replay, pipeline, owner) (redrive_replay_phase{phase="Completed"}) == 1
           unless on (resource_namespace, replay) redrive_replay_phase{phase="Completed"} offset 15m
+          unless on (resource_namespace, replay) redrive_replay_automatic
         for: 0m
         labels:
           severity: info

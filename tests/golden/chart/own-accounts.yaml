@@ -373,6 +373,20 @@ metadata:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  name: pipeline-recovery.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: replayer
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+# spec: the same
+---
+# Source: redrive/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
   name: replay-after-approval.redrive.dev
   labels:
     app.kubernetes.io/instance: redrive
@@ -439,6 +453,23 @@ metadata:
     helm.sh/chart: redrive-0.1.0
 spec:
   policyName: pipeline-floor.redrive.dev
+  validationActions:
+  - Deny
+---
+# Source: redrive/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pipeline-recovery.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: replayer
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+spec:
+  policyName: pipeline-recovery.redrive.dev
   validationActions:
   - Deny
 ---

@@ -18,6 +18,7 @@ rules:
     - replay-after-approval.redrive.dev
     - replay-worker-status.redrive.dev
     - pipeline-floor.redrive.dev
+    - pipeline-recovery.redrive.dev
     resources:
     - validatingadmissionpolicies
     - validatingadmissionpolicybindings
@@ -249,6 +250,7 @@ rules:
     - get
     - list
     - watch
+    - create
     - patch
     - delete
   - apiGroups:
@@ -600,6 +602,7 @@ rules:
     - get
     - list
     - watch
+    - create
     - patch
     - delete
   - apiGroups:

@@ -347,6 +347,7 @@ rules:
     - get
     - list
     - watch
+    - create
     - patch
     - delete
   - apiGroups:
@@ -616,11 +617,13 @@ automountServiceAccountToken: false
 # not there: Service redrive/redrive-metrics
 # not there: ServiceAccount redrive/redrive
 # not there: ValidatingAdmissionPolicy pipeline-floor.redrive.dev
+# not there: ValidatingAdmissionPolicy pipeline-recovery.redrive.dev
 # not there: ValidatingAdmissionPolicy replay-after-approval.redrive.dev
 # not there: ValidatingAdmissionPolicy replay-changed-by.redrive.dev
 # not there: ValidatingAdmissionPolicy replay-identity.redrive.dev
 # not there: ValidatingAdmissionPolicy replay-worker-status.redrive.dev
 # not there: ValidatingAdmissionPolicyBinding pipeline-floor.redrive.dev
+# not there: ValidatingAdmissionPolicyBinding pipeline-recovery.redrive.dev
 # not there: ValidatingAdmissionPolicyBinding replay-after-approval.redrive.dev
 # not there: ValidatingAdmissionPolicyBinding replay-changed-by.redrive.dev
 # not there: ValidatingAdmissionPolicyBinding replay-identity.redrive.dev

@@ -216,6 +216,77 @@ spec:
 ---
 # Source: redrive/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: pipeline-recovery.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: has(object.spec.recovery) && (request.operation == 'CREATE' || object.spec.?recovery
+      != oldObject.spec.?recovery || object.spec.?deadLetter != oldObject.spec.?deadLetter)
+    name: the-rule-or-its-queue-changes
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - redrive.dev
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - retrypipelines
+  validations:
+  - expression: '!variables.needsApproval || request.operation == ''UPDATE'' && has(oldObject.spec.recovery)
+      && variables.keepsDelays && variables.keepsSelection && variables.keepsQueue &&
+      variables.keepsPace || authorizer.group(''redrive.dev'').resource(''retrypipelines'').namespace(object.metadata.namespace)
+      .name(object.metadata.name).check(''guard'').allowed()'
+    message: 'replays need approval here, and spec.recovery replays without it: ask
+      a user who holds the verb guard on retrypipelines to add or loosen the rule'
+  variables:
+  - expression: '''requireApproval=true,maxRate=200,allowedTargets=WorkQueue|Quarantine'''
+    name: clusterFloor
+  - expression: namespaceObject.metadata.?annotations[?'redrive.dev/replay-floor'].orValue(variables.clusterFloor)
+    name: floor
+  - expression: object.spec.?replayPolicy.?requireApproval.orValue(false) || object.spec.?replayPolicy.?messagesWithoutApproval.hasValue()
+      || size(variables.floor) > 1024 || !variables.floor.matches('^( *(requireApproval=false|(maxRate|allowedTargets|allowBody|audit)=[^,]*)
+      *(,|$))*$')
+    name: needsApproval
+  - expression: '[oldObject.spec.recovery, object.spec.recovery]'
+    name: rules
+  - expression: 'variables.rules.map(rule, rule.?delays.orValue([''5m'', ''30m'', ''2h'',
+      ''8h'', ''24h'']) .map(delay, string(delay)).map(text, duration(text.contains(''d'')
+      ? string(int(text.substring(0, text.indexOf(''d''))) * 24) + ''h'' + text.substring(text.indexOf(''d'')
+      + 1) : text)))'
+    name: delays
+  - expression: size(variables.delays[1]) <= size(variables.delays[0]) && [0, 1, 2,
+      3, 4, 5, 6, 7, 8, 9].all(i, i >= size(variables.delays[1]) || variables.delays[1][i]
+      >= variables.delays[0][i])
+    name: keepsDelays
+  - expression: variables.rules[0].?select.orValue({}).all(filter, filter in variables.rules[1].?select.orValue({})
+      && variables.rules[1].select[filter] == variables.rules[0].select[filter]) &&
+      variables.rules[1].?select.orValue({}).all(filter, filter in ['causes', 'headers',
+      'expression', 'limit'] || filter in variables.rules[0].?select.orValue({}))
+    name: keepsSelection
+  - expression: object.spec.?deadLetter.?name == oldObject.spec.?deadLetter.?name &&
+      object.spec.?deadLetter.?ownership == oldObject.spec.?deadLetter.?ownership
+    name: keepsQueue
+  - expression: variables.rules[1].?pace.?messagesPerSecond.orValue(10) <= variables.rules[0].?pace.?messagesPerSecond.orValue(10)
+      && variables.rules[1].?pace.?ramp == variables.rules[0].?pace.?ramp && variables.rules[1].?pace.?batch
+      == variables.rules[0].?pace.?batch && variables.rules[1].?pace.?pauseBetweenBatches
+      == variables.rules[0].?pace.?pauseBetweenBatches && variables.rules[1].?pace.?window
+      == variables.rules[0].?pace.?window
+    name: keepsPace
+---
+# Source: redrive/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: pipeline-floor.redrive.dev
@@ -228,6 +299,23 @@ metadata:
     helm.sh/chart: redrive-0.1.0
 spec:
   policyName: pipeline-floor.redrive.dev
+  validationActions:
+  - Warn
+---
+# Source: redrive/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pipeline-recovery.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+spec:
+  policyName: pipeline-recovery.redrive.dev
   validationActions:
   - Warn
 ---

@@ -58,7 +58,7 @@ rules:
     resources: [retrypipelines]
     verbs: [get, list, watch, create, update, patch, delete]
 ---
-# Writes pipelines with any replayPolicy.
+# Writes pipelines with any replayPolicy and any recovery rule.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -103,10 +103,10 @@ rules:
   - apiGroups: [redrive.dev]
     resources: [retrypipelines]
     verbs: [get, list, watch, patch]
-  # The operator deletes a replay when its ttlAfterFinished has passed.
+  # The operator creates the replays of recovery rules, and deletes a replay when its ttlAfterFinished has passed.
   - apiGroups: [redrive.dev]
     resources: [dlqreplays]
-    verbs: [get, list, watch, patch, delete]
+    verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [redrive.dev]
     resources: [retrypipelines/status, dlqreplays/status]
     verbs: [patch]
@@ -135,6 +135,7 @@ rules:
       - replay-after-approval.redrive.dev
       - replay-worker-status.redrive.dev
       - pipeline-floor.redrive.dev
+      - pipeline-recovery.redrive.dev
     verbs: [get]
 ---
 # The operator, only if pipelines refer to RabbitmqClusters. It reads these clusters, and their Services and Secrets by

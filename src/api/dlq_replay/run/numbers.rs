@@ -1,8 +1,8 @@
 //! Pace and guard with their defaults; both may change while a run is under way.
 
-use super::super::{Canary, DlqReplaySpec, Guard, Pace, Ramp, ReplayTo};
+use super::super::{DlqReplaySpec, ReplayTo};
 use super::add;
-use crate::api::{Duration, ReplayPolicy, TargetKind};
+use crate::api::{Canary, Duration, Guard, Pace, Ramp, ReplayPolicy, TargetKind};
 use crate::replay::run as replay;
 use crate::topology::validate::Problem;
 
@@ -13,7 +13,7 @@ const DEFAULT_WAIT_FOR_RETURNS: Duration = Duration::from_secs(10);
 const MAX_WAIT_FOR_RETURNS: Duration = Duration::from_secs(300);
 
 /// Messages per second where the replay names no number, unless the pipeline allows fewer.
-const DEFAULT_RATE: i32 = 10;
+pub(in super::super) const DEFAULT_RATE: i32 = 10;
 
 impl DlqReplaySpec {
     /// The pace, with its defaults, held against the pipeline's most messages per second.

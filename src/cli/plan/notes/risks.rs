@@ -134,7 +134,7 @@ impl Notes<'_> {
                     pipeline.spec.source.queue
                 ),
             ),
-            None if dead_letter.retention.is_none() => {
+            None if dead_letter.retention.is_none() && self.circumstances.spec.recovery.is_none() => {
                 self.info(
                     "growth",
                     format!("Messages stay in {dlq} until you replay or delete them: watch its length."),

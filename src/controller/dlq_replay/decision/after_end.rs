@@ -22,6 +22,7 @@ fn has_selected_nothing(replay: &DlqReplay) -> bool {
     matches!(replay.phase(), Some(ReplayReason::Completed | ReplayReason::ScanLimitReached))
         && replay.admission().is_none()
         && !replay.spec.dry_run
+        && !replay.is_automatic()
 }
 
 /// Marks a replay that has ended without a worker, and writes `observedGeneration` after an edit.

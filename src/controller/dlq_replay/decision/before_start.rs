@@ -79,6 +79,7 @@ pub(super) fn end_if_refused(facts: &ReplayFacts, pipeline: &RetryPipeline) -> D
     let (name, hash) = (replay.name_any(), history::spec_hash(&replay.spec));
     let recorded = pipeline.status.as_ref().and_then(|status| history::has_run(status, &name, &hash));
     end_if(recorded.map(|text| (ReplayReason::AlreadyRun, text)))?;
+    end_if(refusal::recovery(replay, pipeline))?;
     end_if(refusal::policy(replay, pipeline, facts.settings.audit.is_some()))?;
     end_if(facts.beyond_grants.as_ref().map(|text| (ReplayReason::PreflightFailed, text)))?;
     end_if(facts.finished.has_run(replay).then_some((ReplayReason::AlreadyRun, history::HAS_RUN_BEFORE)))

@@ -263,7 +263,8 @@ fn the_operators_role_may_read_these_policies_by_name() {
         .filter(|rule| rule["apiGroups"][0] == "admissionregistration.k8s.io")
         .flat_map(|rule| rule["resourceNames"].as_sequence().unwrap().clone())
         .collect();
-    assert_eq!(named, ours().iter().map(|policy| name_of(policy).into()).collect::<Vec<serde_yaml::Value>>());
+    let all = [ours(), policies(&[RECOVERY_MANIFEST]).unwrap()].concat();
+    assert_eq!(named, all.iter().map(|policy| name_of(policy).into()).collect::<Vec<serde_yaml::Value>>());
 }
 
 #[test]

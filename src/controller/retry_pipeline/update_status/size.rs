@@ -170,6 +170,7 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
     let found = PipelineState {
         is_external: false,
         shares_dlq: false,
+        has_paused_retries: true,
         warnings: Vec::new(),
         unlisted: Vec::new(),
         broker_id: Some(long("b", 255)),

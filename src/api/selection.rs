@@ -7,7 +7,8 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
-use super::super::{DeathReason, Duration, rules, schema};
+use super::death_reason::DeathReason;
+use super::{Duration, rules, schema};
 
 /// Selects the messages to move: all given conditions must match. A condition without a value ends the replay as
 /// InvalidSpec.

@@ -1,0 +1,89 @@
+//! The replay that a recovery rule creates. It follows from the rule alone, so that any other one can be refused.
+
+use super::run::numbers::DEFAULT_RATE;
+use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, ReplayRun, RunName};
+use crate::api::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
+use crate::api::{
+    Canary, Duration, Guard, Pace, Ramp, Recovery, RetryMode, RetryPipeline, RetryPipelineSpec,
+};
+use crate::topology::pipeline::Pipeline;
+use crate::topology::validate::Problem;
+
+const TIME_TO_LIVE: Duration = Duration::from_secs(24 * 3_600);
+const RAMP_STEP: Duration = Duration::from_secs(10);
+/// How long a replay waits before each test after its messages have failed again.
+const TEST_INTERVAL: Duration = Duration::from_secs(15);
+
+impl RetryPipelineSpec {
+    /// The replay of the recovery rule, if there is a rule, for the pipeline with this name.
+    #[must_use]
+    pub fn automatic_replay(&self, name: &str, others_succeed: bool) -> Option<DlqReplaySpec> {
+        let rule = self.recovery.as_ref()?;
+        let pace = rule.pace.clone().unwrap_or_default();
+        let max_rate = self.replay_policy.clone().unwrap_or_default().resolved().max_rate;
+        let rate = pace.messages_per_second.unwrap_or(DEFAULT_RATE.min(max_rate));
+        let ramp = pace.ramp.clone().unwrap_or(Ramp { from: (rate / 8).max(1), every: RAMP_STEP, factor: 2 });
+        Some(DlqReplaySpec {
+            pipeline_ref: PipelineRef { name: name.to_owned() },
+            select: rule.select.clone(),
+            pace: Some(Pace { messages_per_second: Some(rate), ramp: Some(ramp), ..pace }),
+            guard: Some(guard(rule, others_succeed)),
+            justification: "automatic recovery, by spec.recovery of the pipeline".to_owned(),
+            ttl_after_finished: Some(TIME_TO_LIVE),
+            recovery: Some(ReplayRecovery { delays: rule.delays(), others_succeed }),
+            ..DlqReplaySpec::default()
+        })
+    }
+
+    /// The run of that replay.
+    ///
+    /// # Errors
+    /// Everything that is wrong with the rule, by its field in the pipeline.
+    pub fn recovery_run(&self, pipeline: &Pipeline) -> Result<Option<ReplayRun>, Vec<Problem>> {
+        let Some(replay) = self.automatic_replay("", false) else { return Ok(None) };
+        let problem =
+            |field: &str, message: &str| Problem { field: field.to_owned(), message: message.to_owned() };
+        if self.breaker_mode().is_some() && self.mode() != RetryMode::Broker {
+            return Err(vec![problem("recovery.circuitBreaker", BREAKER_NEEDS_RETRIES)]);
+        }
+        let in_rule = |found: Problem| match found.field.as_str() {
+            "to" => problem("recovery", RECOVERY_NEEDS_TARGET),
+            field => problem(&format!("recovery.{field}"), &found.message),
+        };
+        let name = RunName { namespace: "", name: "", uid: "" };
+        let run = replay.to_run(name, pipeline, &[], &self.replay_policy.clone().unwrap_or_default());
+        run.map(Some).map_err(|problems| problems.into_iter().map(in_rule).collect())
+    }
+}
+
+impl DlqReplay {
+    /// Whether the pipeline's current rule would create this replay. Users may only suspend or cancel it.
+    #[must_use]
+    pub fn follows_rule(&self, pipeline: &RetryPipeline) -> bool {
+        let own = DlqReplaySpec { requested_by: None, suspend: false, cancel: false, ..self.spec.clone() };
+        let by_rule = |recovery: &ReplayRecovery| {
+            pipeline.spec.automatic_replay(&own.pipeline_ref.name, recovery.others_succeed)
+        };
+        own.recovery.as_ref().and_then(by_rule).as_ref() == Some(&own)
+    }
+}
+
+/// While other messages succeed, the dependency is up, and poison at the head of the DLQ must not stop the replay.
+/// Otherwise its first messages are the test.
+fn guard(rule: &Recovery, others_succeed: bool) -> Guard {
+    let (sample, percent, after, tries) = match others_succeed {
+        true => (200, 90, Duration::from_secs(5), 1),
+        false => (10, 50, TEST_INTERVAL, 3),
+    };
+    Guard {
+        sample: Some(sample),
+        stop_on_return_percent: Some(percent),
+        min_returns: Some(5),
+        canary: Some(Canary {
+            messages: Some(5),
+            after: Some(after.min(rule.first_delay())),
+            tries: Some(tries),
+        }),
+        ..Guard::default()
+    }
+}

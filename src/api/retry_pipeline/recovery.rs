@@ -1,0 +1,179 @@
+//! The recovery rule of a pipeline, and its status.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::super::selection::{Selection, deserialize_selection};
+use super::super::{Duration, Pace, Time, schema};
+use crate::replay::recovery::retry_breaker::BreakerThresholds;
+
+/// The delays of a rule that names none, in minutes.
+const DEFAULT_DELAYS: [i64; 5] = [5, 30, 120, 480, 1_440];
+
+/// Replays that the operator creates by itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Recovery {
+    /// The least time between replays of one message, 1 to 10 delays. The first replay has no delay. A message
+    /// that fails after the last delay is given up. Default: 5m, 30m, 2h, 8h, 24h.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 10), extend("x-kubernetes-list-type" = "atomic"))]
+    pub delays: Option<Vec<Duration>>,
+
+    /// Selects the messages to recover, as in a DlqReplay. Default: all that consumers have failed on in the last
+    /// 48 hours.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "deserialize_selection")]
+    pub select: Option<Selection>,
+
+    /// The speed, as in a DlqReplay. Default: 10 messages per second, after a ramp that starts at an eighth of the
+    /// rate and doubles every 10s.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pace: Option<Pace>,
+
+    /// Pauses retries while nearly all deliveries fail, so that rejected messages go straight to the dead-letter
+    /// queue. Only for mode Broker. Default: off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub circuit_breaker: Option<CircuitBreakerSpec>,
+}
+
+impl Recovery {
+    /// The delays, with their default.
+    #[must_use]
+    pub fn delays(&self) -> Vec<Duration> {
+        let default = || DEFAULT_DELAYS.map(|minutes| Duration::from_secs(minutes * 60)).to_vec();
+        self.delays.clone().unwrap_or_else(default)
+    }
+
+    /// The first delay.
+    #[must_use]
+    pub fn first_delay(&self) -> Duration {
+        self.delays().first().copied().unwrap_or_default()
+    }
+}
+
+/// The circuit breaker for the dependency of a pipeline's consumers.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CircuitBreakerSpec {
+    /// Enforce (default) pauses retries. Report only reports when it would. ForceOpen pauses retries and recovery
+    /// until the mode changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mode: Option<BreakerMode>,
+    /// The breaker opens when this percentage of the last deliveries has failed, 50 to 100. Retries count as
+    /// deliveries. Default 90.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 50, max = 100))]
+    pub failure_percent: Option<i32>,
+    /// The least number of deliveries within five minutes that the percentage refers to, 5 to 1000000. Default 20.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 5, max = 1_000_000))]
+    pub min_deliveries: Option<i32>,
+    /// For how long deliveries must succeed before the breaker closes. Default 30s.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub close_after: Option<Duration>,
+}
+
+/// What a circuit breaker does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum BreakerMode {
+    /// It pauses retries during an outage.
+    #[default]
+    Enforce,
+    /// It only reports when it would.
+    Report,
+    /// It pauses retries and recovery.
+    ForceOpen,
+}
+
+/// The state of recovery.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RecoveryStatus {
+    /// Idle: no message is to be replayed. Waiting: for the end of an outage, or until messages are due. Replaying.
+    /// Blocked: see the reason.
+    pub state: RecoveryState,
+    /// Why recovery is in this state, as one word.
+    #[schemars(length(max = 64))]
+    pub reason: String,
+    /// The same in a sentence.
+    #[schemars(length(max = 1_024))]
+    pub message: String,
+    /// Messages that were due when the operator last read the dead-letter queue. Absent during an outage.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub due: Option<i64>,
+    /// Messages that recovery does not replay any more, in the dead-letter queue and in the quarantine queue
+    /// replay-limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub given_up: Option<i64>,
+    /// When recovery tries next. The end of an outage makes that earlier, and a new outage later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub next_attempt: Option<Time>,
+    /// When the operator last created a replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub last_attempt: Option<Time>,
+    /// The name of that replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 63))]
+    pub replay: Option<String>,
+    /// The circuit breaker's decision. status.retriesPaused shows whether the broker has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub circuit_breaker: Option<BreakerStatus>,
+}
+
+/// What recovery currently does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum RecoveryState {
+    /// No message is to be replayed.
+    #[default]
+    Idle,
+    /// It waits for the end of an outage, or until messages are due.
+    Waiting,
+    /// An automatic replay exists that has not ended.
+    Replaying,
+    /// It can't replay.
+    Blocked,
+}
+
+/// The state of a circuit breaker.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BreakerStatus {
+    /// Closed, Open, ForcedOpen, WouldOpen in mode Report, or Unavailable if the broker counts no deliveries.
+    pub state: BreakerState,
+    /// Why it is in this state.
+    #[schemars(length(max = 1_024))]
+    pub message: String,
+    /// Since when it is in this state.
+    #[schemars(schema_with = "schema::moment")]
+    pub since: Time,
+}
+
+/// Whether a circuit breaker pauses retries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum BreakerState {
+    /// Messages are retried.
+    Closed,
+    /// Retries are paused because of an outage.
+    Open,
+    /// Retries are paused by the mode ForceOpen.
+    ForcedOpen,
+    /// Retries would be paused in the mode Enforce.
+    WouldOpen,
+    /// Messages are retried, and the breaker can't detect an outage.
+    Unavailable,
+}
+
+impl CircuitBreakerSpec {
+    /// The thresholds with their defaults, for a pipeline with so many retries.
+    #[must_use]
+    pub fn thresholds(&self, retries: usize) -> BreakerThresholds {
+        BreakerThresholds {
+            failure_percent: self.failure_percent.unwrap_or(90).min(100).unsigned_abs().into(),
+            min_deliveries: self.min_deliveries.unwrap_or(20).unsigned_abs().into(),
+            close_after: self.close_after.unwrap_or(Duration::from_secs(30)).to_std(),
+            attempts: retries as u64 + 1,
+        }
+    }
+}

@@ -1,0 +1,23 @@
+//! Asks the user before messages move.
+
+use std::io::{BufRead as _, IsTerminal as _, Write as _};
+
+/// Fails if the user can't be asked.
+pub(super) fn require_terminal() -> Result<(), String> {
+    let advice = "standard input is no terminal, so you can't be asked: review the plan, and add --yes";
+    if std::io::stdin().is_terminal() { Ok(()) } else { Err(advice.to_owned()) }
+}
+
+/// Whether the user answers yes.
+pub(super) fn confirm(question: &str) -> Result<bool, String> {
+    require_terminal()?;
+    let mut error = std::io::stderr();
+    let _ = write!(error, "{question} [y/N] ");
+    let _ = error.flush();
+    let mut answer = String::new();
+    std::io::stdin()
+        .lock()
+        .read_line(&mut answer)
+        .map_err(|error| format!("the answer can't be read: {error}"))?;
+    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+}

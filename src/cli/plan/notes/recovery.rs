@@ -1,0 +1,96 @@
+//! Explains a recovery rule.
+
+use super::{NoteContext, Notes};
+use crate::api::{BreakerMode, Duration, Recovery, RetryMode};
+use crate::cli::units::span;
+use crate::replay::selection::schedule::{MAX_AGE, POISON_REPLAYS};
+use crate::topology::diff::has_paused_retries;
+use crate::topology::observed::Observed;
+use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
+
+impl Notes<'_> {
+    pub(super) fn recovery(&mut self) {
+        let (spec, pipeline) = (self.circumstances.spec, self.pipeline());
+        let Some(rule) = &spec.recovery else { return };
+        let rate = spec.automatic_replay("", false).and_then(|replay| replay.pace?.messages_per_second);
+        let delays: Vec<String> = rule.delays().iter().map(|delay| span(delay.as_millis())).collect();
+        let poison = match pipeline.spec.dead_letter.quarantine.is_empty() {
+            true => "is given up".to_owned(),
+            false => format!("moves to {}", pipeline.names().quarantine(REPLAY_LIMIT_CATEGORY)),
+        };
+        let mut text = format!(
+            "When {} has stopped growing, the operator replays its messages, at most {} per second. A message that \
+             fails again is replayed after {}, and is then given up.",
+            pipeline.dlq,
+            rate.unwrap_or_default(),
+            delays.join(", ")
+        );
+        if spec.mode() != RetryMode::Application {
+            text += &format!(
+                " A message that fails in {POISON_REPLAYS} replays with the same cause while others succeed {poison}."
+            );
+        }
+        self.info("recovery", text);
+        self.longest_outage(rule);
+        self.circuit_breaker(rule);
+    }
+
+    fn longest_outage(&mut self, rule: &Recovery) {
+        let total: i64 = rule.delays().iter().map(|delay| delay.as_millis()).sum();
+        let select = rule.select.clone().unwrap_or_default();
+        let default_age = Duration::from_millis(i64::try_from(MAX_AGE.as_millis()).unwrap_or(i64::MAX));
+        let age = select.newer_than.or(select.older_than.is_none().then_some(default_age));
+        let retention = self.circumstances.spec.dead_letter.as_ref().and_then(|dlq| dlq.retention);
+        let limits = [
+            (age, "older dead letters are not replayed: raise recovery.select.newerThan"),
+            (retention, "RabbitMQ then deletes dead letters: raise deadLetter.retention"),
+        ];
+        let limits = limits.into_iter().filter_map(|(limit, why)| Some((limit?.as_millis(), why)));
+        let survives = |time| format!("Recovery survives an outage of up to {}", span(time));
+        match limits.filter(|(limit, _)| *limit < total).min() {
+            Some((limit, why)) => self.warn("longest-outage", format!("{}, because {why}.", survives(limit))),
+            None => self.info(
+                "longest-outage",
+                format!(
+                    "{}, the sum of its delays, unless it takes the messages for poison.",
+                    survives(total)
+                ),
+            ),
+        }
+    }
+
+    fn circuit_breaker(&mut self, rule: &Recovery) {
+        let Some(breaker) = &rule.circuit_breaker else { return };
+        let thresholds = breaker.thresholds(self.pipeline().tiers.len());
+        let outage = format!(
+            "{} % of the last {} deliveries fail, until deliveries have succeeded for {}",
+            thresholds.failure_percent,
+            thresholds.min_deliveries,
+            span(i64::try_from(thresholds.close_after.as_millis()).unwrap_or(i64::MAX))
+        );
+        let skip = format!("Rejected messages skip the retry queues and go to {}", self.pipeline().dlq);
+        let NoteContext { pipeline, desired, observed, .. } = *self.circumstances;
+        let switching = Pipeline { switches_retries: true, ..pipeline.clone() };
+        let is_declared = |observed: &&Observed| observed.exchanges.contains_key(&pipeline.names().head());
+        if !pipeline.pauses_retries
+            && observed
+                .filter(is_declared)
+                .is_some_and(|observed| has_paused_retries(&switching, desired, observed))
+        {
+            let text = "Retries are paused on the broker. The operator binds the retry queues when the breaker closes.";
+            self.warn("retries-paused", text);
+        }
+        match breaker.mode.unwrap_or_default() {
+            BreakerMode::Enforce => self.info("circuit-breaker", format!("{skip} when {outage}.")),
+            BreakerMode::Report => {
+                self.info("circuit-breaker", format!("The circuit breaker only reports when {outage}."));
+            }
+            BreakerMode::ForceOpen => {
+                self.warn(
+                    "circuit-breaker",
+                    format!("{skip}, and are not recovered, until the mode changes."),
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,310 @@
+//! `redrive replay --selector` and `--all`: one replay for each pipeline, a few at a time.
+//!
+//! Each replay is created suspended, which makes its plan and lets another user approve it. The command resumes them
+//! one by one, and deletes those that it has not resumed.
+
+use std::time::{Duration, Instant};
+
+use futures::future::{join_all, select_all};
+use k8s_openapi::jiff::Timestamp;
+use kube::api::{DeleteParams, ListParams};
+use kube::{Api, Client, ResourceExt};
+use tokio::signal::unix::{SignalKind, signal};
+
+use super::ending::Ending;
+use super::text;
+use crate::actions::cluster::Connected;
+use crate::actions::control::{ReplayAction, control};
+use crate::actions::create::{create, generated_name};
+use crate::actions::error::ActionError;
+use crate::api::annotations::BATCH;
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, DlqReplaySpec, PipelineRef, RetryPipeline};
+use crate::cli::cluster::Cluster;
+use crate::cli::confirm::{confirm, require_terminal};
+use crate::cli::print;
+use crate::cli::table::table;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// If no further plan is complete within this time, the remaining pipelines are left out.
+const PLAN_PATIENCE: Duration = Duration::from_secs(120);
+/// How many replays are read in parallel.
+const PARALLEL_READS: usize = 8;
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Several pipelines")]
+#[command(group(clap::ArgGroup::new("pipelines").conflicts_with_all(["name", "print", "output", "wait", "suspend"])))]
+pub(super) struct BatchArguments {
+    /// Replay each pipeline with these labels, such as team=payments. Shows all plans, asks once, and follows the
+    /// replays to their end.
+    #[arg(short = 'l', long, value_name = "LABELS", group = "pipelines", value_parser = selector)]
+    selector: Option<String>,
+
+    /// The same for all pipelines.
+    #[arg(long, group = "pipelines")]
+    all: bool,
+
+    /// Take the pipelines of all namespaces.
+    #[arg(short = 'A', long)]
+    all_namespaces: bool,
+
+    /// How many replays run at a time. Each has its own --rate.
+    #[arg(long, value_name = "REPLAYS", default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=100))]
+    parallel: u16,
+
+    /// Don't ask.
+    #[arg(short, long)]
+    yes: bool,
+}
+
+fn selector(text: &str) -> Result<String, &'static str> {
+    let advice = "an empty selector matches all pipelines: write labels such as team=payments, or use --all";
+    if text.trim().is_empty() { Err(advice) } else { Ok(text.to_owned()) }
+}
+
+struct BatchMember {
+    replay: DlqReplay,
+    is_started: bool,
+}
+
+impl BatchMember {
+    fn pipeline(&self) -> String {
+        format!("{}/{}", self.replay.namespace().unwrap_or_default(), self.replay.spec.pipeline_ref.name)
+    }
+
+    fn cluster(&self, client: &Client) -> Connected {
+        Connected { client: client.clone(), namespace: self.replay.namespace().unwrap_or_default() }
+    }
+
+    fn has_ended(&self) -> bool {
+        self.replay.summary().is_some()
+    }
+
+    /// The messages to move, once the plan is complete.
+    fn planned(&self) -> Option<i64> {
+        let plan = self.replay.status.as_ref()?.plan.as_ref()?;
+        (self.replay.phase() != Some(ReplayReason::Planning)).then(|| text::most(&self.replay, plan))
+    }
+
+    fn has_work(&self) -> bool {
+        !self.has_ended() && (self.is_started || self.planned() > Some(0))
+    }
+
+    fn awaits_approval(&self) -> bool {
+        self.replay.phase() == Some(ReplayReason::AwaitingApproval)
+    }
+
+    /// The phase, unless it only shows that the replay was created suspended.
+    fn state(&self) -> String {
+        let has_error =
+            self.replay.summary().is_some_and(|summary| summary.result != ReplayReason::Completed);
+        match self.planned() {
+            _ if has_error || self.is_started || self.awaits_approval() => text::phase(&self.replay),
+            Some(0) => "nothing to replay".to_owned(),
+            Some(_) => "ready".to_owned(),
+            None => format!("no plan yet; {}", text::phase(&self.replay)),
+        }
+    }
+}
+
+struct ReplayBatch {
+    client: Client,
+    members: Vec<BatchMember>,
+}
+
+pub(super) async fn run(
+    arguments: &BatchArguments,
+    cluster: &Cluster,
+    spec: DlqReplaySpec,
+) -> Result<Ending, String> {
+    if arguments.all_namespaces && cluster.namespace.is_some() {
+        return Err("--all-namespaces and --namespace exclude each other: keep one".to_owned());
+    }
+    if !arguments.yes && !spec.dry_run {
+        require_terminal()?;
+    }
+    let cluster = cluster.connect().await?;
+    let pipelines = pipelines(arguments, &cluster).await?;
+    let interruption = interruption().map_err(|error| format!("signals can't be received: {error}"))?;
+    let mut batch = ReplayBatch { client: cluster.client, members: Vec::new() };
+    let result = tokio::select! {
+        result = batch.run(arguments, &pipelines, spec) => result,
+        () = interruption => Err("interrupted; replays that have started continue".to_owned()),
+    };
+    let deleted = batch.delete_unstarted().await;
+    result.and_then(|ending| deleted.map(|()| ending))
+}
+
+/// Completes on Ctrl-C, on SIGTERM, or when the terminal is closed.
+fn interruption() -> std::io::Result<impl Future<Output = ()>> {
+    let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
+    let mut signals = kinds.map(signal).into_iter().collect::<Result<Vec<_>, _>>()?;
+    Ok(async move { drop(select_all(signals.iter_mut().map(|one| Box::pin(one.recv()))).await) })
+}
+
+async fn pipelines(arguments: &BatchArguments, cluster: &Connected) -> Result<Vec<(String, String)>, String> {
+    let api: Api<RetryPipeline> =
+        if arguments.all_namespaces { Api::all(cluster.client.clone()) } else { cluster.api() };
+    let labels = ListParams { label_selector: arguments.selector.clone(), ..ListParams::default() };
+    let listed = api.list_metadata(&labels).await.map_err(ActionError::from)?;
+    if listed.items.is_empty() {
+        return Err(
+            "no pipeline matches: see `kubectl get retrypipelines --all-namespaces --show-labels`".to_owned()
+        );
+    }
+    Ok(listed.iter().map(|one| (one.namespace().unwrap_or_default(), one.name_any())).collect())
+}
+
+impl ReplayBatch {
+    async fn run(
+        &mut self,
+        arguments: &BatchArguments,
+        pipelines: &[(String, String)],
+        spec: DlqReplaySpec,
+    ) -> Result<Ending, String> {
+        self.plan(pipelines, &spec).await?;
+        print(&self.plans());
+        let ready = || self.members.iter().filter(|member| member.has_work());
+        let (replays, messages) = (ready().count(), ready().filter_map(BatchMember::planned).sum());
+        if replays > 0 && !spec.dry_run {
+            let question = format!("Replay {} messages of {replays} pipelines?", text::number(messages));
+            if !arguments.yes && !ask(question).await? {
+                return Err("not confirmed; no message was moved".to_owned());
+            }
+            self.follow(arguments.parallel.into()).await?;
+            print(&format!("\n{}", self.results()));
+        }
+        let ending = |member: &BatchMember| match member.replay.summary() {
+            Some(summary) => Ending::of(summary.result),
+            None => member.planned().map_or(Ending::Refused, |_| Ending::Good),
+        };
+        Ok(self.members.iter().map(ending).max().unwrap_or(Ending::Good))
+    }
+
+    async fn plan(&mut self, pipelines: &[(String, String)], spec: &DlqReplaySpec) -> Result<(), String> {
+        let now = Timestamp::now();
+        let id = now.strftime("%Y%m%d-%H%M%S").to_string();
+        eprintln!("planning {} replays with the label {BATCH}={id}", pipelines.len());
+        for (namespace, name) in pipelines {
+            let pipeline_ref = PipelineRef { name: name.clone() };
+            let spec = DlqReplaySpec { pipeline_ref, suspend: true, ..spec.clone() };
+            let mut replay = DlqReplay::new(&generated_name(name, now), spec);
+            replay.labels_mut().insert(BATCH.to_owned(), id.clone());
+            let cluster = Connected { client: self.client.clone(), namespace: namespace.clone() };
+            self.members
+                .push(BatchMember { replay: create(&cluster, replay, true).await?, is_started: false });
+        }
+        let is_planning = |member: &BatchMember| !member.has_ended() && member.planned().is_none();
+        let (mut planning, mut since) = (self.members.len(), Instant::now());
+        while planning > 0 && since.elapsed() < PLAN_PATIENCE {
+            self.refresh(is_planning).await?;
+            let before =
+                std::mem::replace(&mut planning, self.members.iter().filter(|one| is_planning(one)).count());
+            since = if planning < before { Instant::now() } else { since };
+        }
+        Ok(())
+    }
+
+    /// A replay that waits for approval takes no place.
+    async fn follow(&mut self, parallel: usize) -> Result<(), String> {
+        while self.members.iter().any(BatchMember::has_work) {
+            let running = self.members.iter().filter(|member| member.is_started && member.has_work()).count();
+            let can_start = |member: &&mut BatchMember| {
+                !member.is_started && member.has_work() && !member.awaits_approval()
+            };
+            for member in self.members.iter_mut().filter(can_start).take(parallel - running) {
+                // An interruption must not delete a replay that may have been resumed.
+                member.is_started = true;
+                match control(&member.cluster(&self.client), &member.replay.name_any(), ReplayAction::Resume)
+                    .await
+                {
+                    Ok(_) | Err(ActionError::Conflict(_)) => {}
+                    Err(error) => {
+                        return Err(format!("{} is still suspended: {error}", member.replay.name_any()));
+                    }
+                }
+            }
+            self.refresh(|member| member.has_work() && (member.is_started || member.awaits_approval()))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Reads some replays again after a pause, and prints what has changed of those that the user waits for.
+    async fn refresh(&mut self, is_due: impl Fn(&BatchMember) -> bool) -> Result<(), String> {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        let mut due: Vec<&mut BatchMember> =
+            self.members.iter_mut().filter(|member| is_due(member)).collect();
+        for members in due.chunks_mut(PARALLEL_READS) {
+            join_all(members.iter_mut().map(|member| refresh(member, &self.client)))
+                .await
+                .into_iter()
+                .collect::<Result<(), _>>()?;
+        }
+        Ok(())
+    }
+
+    fn plans(&self) -> String {
+        let row = |member: &BatchMember| {
+            let plan = member.replay.status.as_ref().and_then(|status| status.plan.as_ref());
+            let cause = plan.and_then(|plan| plan.causes.first()).map(|cause| text::clean(&cause.summary));
+            let planned = member.planned().map(text::number);
+            [member.pipeline(), planned.unwrap_or_default(), cause.unwrap_or_default(), member.state()]
+        };
+        let head = ["PIPELINE", "MESSAGES", "TOP CAUSE", "STATE"].map(str::to_owned);
+        let mut out =
+            table(&[head].into_iter().chain(self.members.iter().map(row)).collect::<Vec<_>>(), 1..2);
+        for member in self.members.iter().filter(|member| member.has_work()) {
+            out.extend(
+                text::warnings(&member.replay).map(|warning| format!("! {}: {warning}\n", member.pipeline())),
+            );
+        }
+        out
+    }
+
+    fn results(&self) -> String {
+        let row = |member: &BatchMember| {
+            let summary = member.replay.summary().filter(|_| member.is_started)?;
+            let counts = [summary.replayed, summary.returned.unwrap_or_default()].map(text::number);
+            let [moved, returned] = counts;
+            Some([member.pipeline(), member.replay.name_any(), moved, returned, summary.result.to_string()])
+        };
+        let head = ["PIPELINE", "REPLAY", "MOVED", "FAILED AGAIN", "RESULT"].map(str::to_owned);
+        table(&[head].into_iter().chain(self.members.iter().filter_map(row)).collect::<Vec<_>>(), 2..4)
+    }
+
+    /// A suspended replay would block the recovery of its pipeline.
+    async fn delete_unstarted(&self) -> Result<(), String> {
+        let mut result = Ok(());
+        for member in
+            self.members.iter().filter(|member| !member.is_started && member.replay.admission().is_none())
+        {
+            let (api, name) = (member.cluster(&self.client).api::<DlqReplay>(), member.replay.name_any());
+            match api.delete(&name, &DeleteParams::default()).await.map_err(ActionError::from) {
+                Ok(_) | Err(ActionError::NotFound(_)) => {}
+                Err(error) => result = Err(format!("delete the suspended replay {name} yourself: {error}")),
+            }
+        }
+        result
+    }
+}
+
+async fn refresh(member: &mut BatchMember, client: &Client) -> Result<(), String> {
+    let before = member.state();
+    match member.cluster(client).api().get(&member.replay.name_any()).await.map_err(ActionError::from) {
+        Ok(replay) => member.replay = replay,
+        Err(ActionError::Unavailable(why)) => eprintln!("trying again: {why}"),
+        Err(error) => return Err(error.into()),
+    }
+    if member.is_started && member.state() != before {
+        eprintln!("{}: {}", member.pipeline(), member.state());
+    }
+    Ok(())
+}
+
+/// Asks on a thread of its own, which the process does not wait for after Ctrl-C.
+async fn ask(question: String) -> Result<bool, String> {
+    let (sender, answer) = tokio::sync::oneshot::channel();
+    std::thread::spawn(move || sender.send(confirm(&question)));
+    answer.await.unwrap_or(Ok(false))
+}

@@ -1,0 +1,50 @@
+//! The state of a pipeline's recovery and of its circuit breaker.
+
+use maud::{Markup, html};
+
+use super::parts::{ago, badge, date, figure, number, seconds, words};
+use crate::api::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
+
+/// Badges for the overview. Nothing without a rule.
+pub(super) fn badges(pipeline: &RetryPipeline) -> Markup {
+    html! {
+        @if pipeline.has_paused_retries() { " " (badge("warn", "Retries paused")) }
+        @if let Some(status) = pipeline.recovery_status() { " " (state(status)) }
+    }
+}
+
+fn state(status: &RecoveryStatus) -> Markup {
+    match status.state {
+        RecoveryState::Idle if status.given_up > Some(0) => badge("warn", "Messages given up"),
+        RecoveryState::Idle => badge("plain", "Recovery idle"),
+        RecoveryState::Waiting if status.reason == "Outage" => badge("warn", "Outage"),
+        RecoveryState::Waiting => badge("plain", "Recovery waiting"),
+        RecoveryState::Replaying => badge("busy", "Recovering"),
+        RecoveryState::Blocked => badge("bad", "Recovery blocked"),
+    }
+}
+
+pub(super) fn section(pipeline: &RetryPipeline) -> Markup {
+    let Some(status) = pipeline.recovery_status() else { return html! {} };
+    let count = |count: Option<i64>| count.map_or_else(|| "–".to_owned(), number);
+    let namespace = pipeline.metadata.namespace.as_deref().unwrap_or_default();
+    html! {
+        section.card #recovery {
+            div.heading { h2 { "Recovery" } span { (badges(pipeline)) } }
+            p { b { (words(&status.reason)) ": " } (status.message) }
+            @if let Some(breaker) = status.circuit_breaker.as_ref().filter(|one| one.state != BreakerState::Closed) {
+                p.notice.warn {
+                    b { "Circuit breaker: " (words(&format!("{:?}", breaker.state)).to_lowercase()) ", " (ago(Some(seconds(&breaker.since)))) ": " }
+                    (breaker.message)
+                }
+            }
+            div.figures { (figure("Due", count(status.due))) (figure("Given up", count(status.given_up))) }
+            p.meta {
+                @if let Some(time) = &status.next_attempt { span { "Next attempt " (date(Some(seconds(time)))) } }
+                @if let Some(name) = &status.replay {
+                    span { "Last attempt " a href=(super::replay::path_of(namespace, name)) { (ago(status.last_attempt.as_ref().map(seconds))) } }
+                }
+            }
+        }
+    }
+}

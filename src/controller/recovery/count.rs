@@ -1,0 +1,60 @@
+//! Reads a DLQ, to count the messages that are due.
+
+use std::time::{Duration, Instant};
+
+use tokio_util::sync::CancellationToken;
+
+use crate::api::{ReplayRun, RetryPipeline};
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::scanner::{MessageVisitor, Scanner};
+use crate::controller::Context;
+use crate::controller::dlq_replay::resolve;
+use crate::controller::retry_pipeline::uid;
+use crate::replay::classifier::ReplayClassifier;
+use crate::replay::message::Message;
+use crate::replay::recovery::count::RecoveryCount;
+use crate::replay_worker::plan::{build_classifier, clock};
+
+/// The count, and how long the read has taken.
+pub(super) type CountResult = Result<(RecoveryCount, Duration), ScanError>;
+
+pub(super) async fn count(
+    pipeline: &RetryPipeline,
+    context: &Context,
+    stop: &CancellationToken,
+) -> CountResult {
+    let run = pipeline.to_pipeline().and_then(|checked| pipeline.spec.recovery_run(&checked));
+    // The decision reports an invalid rule.
+    let run = run.ok().flatten().ok_or(ScanError::Cancelled)?;
+    let open = resolve::dlq_scanner(pipeline, context, "redrive recovery");
+    let scanner = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
+    context.survey_times.begin(&uid(pipeline));
+    let result = scan(&scanner, &run, stop).await;
+    scanner.close().await;
+    context.survey_times.end(&uid(pipeline), Duration::ZERO);
+    result
+}
+
+async fn scan(scanner: &Scanner, run: &ReplayRun, stop: &CancellationToken) -> CountResult {
+    let limit = run.limits.scan;
+    if scanner.queue.as_ref().and_then(|queue| queue.ready) > Some(limit) {
+        let why = format!("the queue has more than {limit} messages: raise recovery.select.scanLimit");
+        return Err(ScanError::Unsafe(why));
+    }
+    let classifier = build_classifier(run, scanner.frame_max()).map_err(ScanError::Failed)?;
+    let began = Instant::now();
+    let counter = RecoveryCounter { classifier, now: clock(), count: RecoveryCount::default() };
+    Ok((scanner.scan(limit, stop, counter).await?.count, began.elapsed()))
+}
+
+struct RecoveryCounter {
+    classifier: ReplayClassifier,
+    now: u64,
+    count: RecoveryCount,
+}
+
+impl MessageVisitor for RecoveryCounter {
+    fn visit(&mut self, message: Message) {
+        self.count.add(message, &mut self.classifier, self.now);
+    }
+}

@@ -1,0 +1,173 @@
+//! Tables of facts and the step that follows from them.
+
+use std::time::Duration;
+
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::controller::dlq_replay::refusal;
+use crate::replay::recovery::count::RecoveryCount;
+use crate::replay::recovery::traffic::{TrafficHistory, TrafficSample};
+
+const NOW: u64 = 1_800_000_000_000;
+const TIME: &str = "2027-01-15T08:00:00Z";
+const NAME: &str = "orders-recovery-20270115-080000";
+
+fn patched<T: serde::de::DeserializeOwned>(mut object: Value, patch: &Value) -> T {
+    json_patch::merge(&mut object, patch);
+    serde_json::from_value(object).unwrap()
+}
+
+fn pipeline(patch: &Value) -> RetryPipeline {
+    let ready = json!({
+        "type": "Ready", "status": "True", "reason": "Reconciled", "message": "", "lastTransitionTime": TIME,
+        "observedGeneration": 1,
+    });
+    let object = json!({
+        "apiVersion": "redrive.dev/v1alpha1", "kind": "RetryPipeline",
+        "metadata": {"name": "orders", "namespace": "shop", "generation": 1, "uid": "u"},
+        "spec": {"broker": {"secretRef": {"name": "s"}}, "source": {"queue": {"name": "q"}}, "recovery": {}},
+        "status": {"conditions": [ready]},
+    });
+    patched(object, patch)
+}
+
+/// Consumers succeed, and seven messages are due.
+fn decided(pipeline: &RetryPipeline, replays: &[DlqReplay]) -> (RecoveryStep, Option<RecoveryStatus>) {
+    let (mut traffic, mut timing) = (TrafficHistory::default(), RecoveryTiming::default());
+    for (time, count) in [(NOW - 10_000, 0), (NOW, 50)] {
+        traffic.add(TrafficSample { time, delivered: count, acknowledged: count, held: 0, dead_letters: 9 });
+    }
+    timing.observe(&traffic);
+    timing.on_count(RecoveryCount { depth: 9, due: 7, given_up: 2, next_due: None }, Duration::ZERO, NOW);
+    let replays: Vec<&DlqReplay> = replays.iter().collect();
+    decide(&RecoveryFacts { pipeline, replays: &replays, timing: &timing, failure: None, now: NOW })
+}
+
+fn describe((step, status): (RecoveryStep, Option<RecoveryStatus>)) -> String {
+    let step = format!("{step:?}");
+    let status = status.map_or("none".to_owned(), |status| format!("{:?} {}", status.state, status.reason));
+    format!("{}: {status}", step.split('(').next().unwrap())
+}
+
+/// The replay that the default rule creates, and the pipeline that has announced it, each with a merge patch.
+fn recovering(replay: &Value, change: &Value) -> (DlqReplay, RetryPipeline) {
+    let (RecoveryStep::Create(created), status) = decided(&pipeline(&json!({})), &[]) else {
+        panic!("no replay")
+    };
+    let announced = json!(pipeline(&json!({"status": {"recovery": status}})));
+    (patched(json!(created), replay), patched(announced, change))
+}
+
+fn admitted() -> Value {
+    json!({"status": {"admission": {"by": "Recovery", "time": TIME}}})
+}
+
+fn ended() -> Value {
+    json!({"status": {"summary": {
+        "result": "Completed", "message": "", "finished": TIME, "matched": 0, "replayed": 0, "failed": 0, "skipped": 0,
+        "duplicatesPossible": 0,
+    }}})
+}
+
+fn of_user(patch: &Value) -> DlqReplay {
+    patched(json!(DlqReplay::new("mine", crate::api::DlqReplaySpec::default())), patch)
+}
+
+#[rstest]
+#[case::due(json!({}), "Create: Replaying MessagesDue")]
+#[case::no_rule(json!({"spec": {"recovery": null}}), "StandBack: none")]
+#[case::suspended(json!({"spec": {"suspend": true}}), "StandBack: Blocked Suspended")]
+#[case::edited(json!({"metadata": {"generation": 2}}), "StandBack: Blocked PipelineNotReady")]
+#[case::forced(json!({"spec": {"recovery": {"circuitBreaker": {"mode": "ForceOpen"}}}}), "StandBack: Blocked ForcedOpen")]
+#[case::no_cel(json!({"spec": {"recovery": {"select": {"expression": "a b"}}}}), "StandBack: Blocked InvalidRule")]
+#[case::empty_filter(json!({"spec": {"recovery": {"select": {"causes": []}}}}), "StandBack: Blocked InvalidRule")]
+fn a_replay_is_created_only_for_a_valid_rule_of_a_ready_pipeline(
+    #[case] change: Value,
+    #[case] expected: &str,
+) {
+    assert_eq!(describe(decided(&pipeline(&change), &[])), expected);
+}
+
+#[rstest]
+#[case::unchanged(json!({}), "Wait: Replaying MessagesDue")]
+#[case::breaker_added(json!({"spec": {"recovery": {"circuitBreaker": {}}}}), "Wait: Replaying MessagesDue")]
+#[case::suspended(json!({"spec": {"suspend": true}}), "Wait: Blocked Suspended")]
+#[case::edited(json!({"spec": {"recovery": {"delays": ["1h"]}}}), "Cancel: Replaying MessagesDue")]
+#[case::removed(json!({"spec": {"recovery": null}}), "Cancel: Replaying MessagesDue")]
+#[case::forced(json!({"spec": {"recovery": {"circuitBreaker": {"mode": "ForceOpen"}}}}), "Cancel: Replaying MessagesDue")]
+fn a_running_replay_ends_with_its_rule(#[case] change: Value, #[case] expected: &str) {
+    let (replay, pipeline) = recovering(&admitted(), &change);
+    assert_eq!(describe(decided(&pipeline, &[replay])), expected);
+}
+
+#[test]
+fn a_replay_of_a_user_has_priority_until_it_ends() {
+    let (automatic, pipeline) = recovering(&admitted(), &json!({}));
+    let paused = of_user(&json!({"spec": {"suspend": true}}));
+    assert_eq!(decided(&pipeline, &[automatic, paused.clone()]).0, RecoveryStep::Cancel(NAME.to_owned()));
+    assert_eq!(describe(decided(&pipeline, &[paused])), "StandBack: Blocked ManualReplay");
+    assert_eq!(describe(decided(&pipeline, &[of_user(&ended())])), "Create: Replaying MessagesDue");
+}
+
+#[rstest]
+#[case::announced(json!({}), true)]
+#[case::suspended(json!({"spec": {"suspend": true}}), true)]
+#[case::another_name(json!({"metadata": {"name": "forged"}}), false)]
+#[case::faster(json!({"spec": {"pace": {"messagesPerSecond": 11}}}), false)]
+#[case::unguarded(json!({"spec": {"guard": null}}), false)]
+#[case::elsewhere(json!({"spec": {"to": {"parkingLot": {}}}}), false)]
+#[case::without_delays(json!({"spec": {"recovery": {"delays": ["1ms"]}}}), false)]
+fn only_the_announced_replay_needs_no_approval(#[case] change: Value, #[case] is_accepted: bool) {
+    let (replay, pipeline) = recovering(&change, &json!({}));
+    assert_eq!(refusal::recovery(&replay, &pipeline).is_none(), is_accepted);
+}
+
+#[test]
+fn a_copy_of_an_earlier_replay_is_not_announced_again() {
+    let (copy, pipeline) = recovering(&json!({}), &json!({"status": {"recovery": {"state": "Idle"}}}));
+    assert!(refusal::recovery(&copy, &pipeline).is_some());
+    assert_eq!(decided(&pipeline, &[copy]).1.as_ref(), pipeline.recovery_status());
+}
+
+#[test]
+fn acknowledgements_prove_no_success_in_mode_application() {
+    for (mode, others_succeed) in [("Broker", true), ("Application", false)] {
+        let (step, _) = decided(&pipeline(&json!({"spec": {"retry": {"mode": mode}}})), &[]);
+        let RecoveryStep::Create(replay) = step else { panic!("{step:?}") };
+        assert_eq!(replay.spec.recovery.unwrap().others_succeed, others_succeed);
+    }
+}
+
+#[test]
+fn quarantined_messages_count_as_given_up() {
+    let queue = json!({"role": "Quarantine", "name": "q.dlq.quarantine.replay-limit", "ready": 3});
+    let status = decided(&pipeline(&json!({"status": {"queues": [queue]}})), &[]).1.unwrap();
+    assert_eq!((status.due, status.given_up), (Some(7), Some(5)));
+}
+
+#[test]
+fn only_the_last_ten_replays_are_kept() {
+    let finished = |number: usize| {
+        let mut patch = ended();
+        patch["metadata"] = json!({"name": format!("r{number}"), "creationTimestamp": format!("2027-01-01T00:00:{number:02}Z")});
+        recovering(&patch, &json!({})).0
+    };
+    let replays: Vec<DlqReplay> = (0..11).rev().map(finished).chain([of_user(&ended())]).collect();
+    let replays: Vec<&DlqReplay> = replays.iter().collect();
+    assert_eq!(delete_oldest(&replays), RecoveryStep::Delete("r0".to_owned()));
+    assert_eq!(delete_oldest(&replays[1..]), RecoveryStep::Wait);
+}
+
+#[test]
+fn the_longest_pipeline_name_gives_a_valid_name() {
+    let (step, _) = decided(&pipeline(&json!({"metadata": {"name": "a".repeat(63)}})), &[]);
+    assert!(matches!(step, RecoveryStep::Create(replay) if replay.name_any().len() == 63));
+}
+
+#[test]
+fn a_replay_that_can_not_start_is_cancelled() {
+    let (replay, pipeline) = recovering(&json!({}), &json!({"spec": {"suspend": true}}));
+    assert_eq!(decided(&pipeline, &[replay]).0, RecoveryStep::Cancel(NAME.to_owned()));
+}

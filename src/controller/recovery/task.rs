@@ -1,0 +1,317 @@
+//! The recovery of one pipeline: reads the facts, and carries out the decision.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use k8s_openapi::api::authentication::v1::SelfSubjectReview;
+use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
+use kube::{Api, ResourceExt};
+use serde_json::json;
+use tokio::sync::Semaphore;
+use tokio::task::JoinHandle;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::count::{CountResult, count};
+use super::decision::{Blockage, RecoveryFacts, RecoveryStep, UNREADABLE, decide};
+use super::sampling::{self, SampleTurns};
+use super::{breaker, report};
+use crate::api::conditions::{ReplayReason, now};
+use crate::api::{BreakerStatus, DlqReplay, RecoveryStatus, RetryPipeline};
+use crate::broker::replay::queue_read::ScanError;
+use crate::controller::Context;
+use crate::controller::api_server::{WriteError, written};
+use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
+use crate::controller::pipeline_name::PipelineName;
+use crate::controller::retry_pipeline::{current, uid};
+use crate::replay::recovery::count::RecoveryCount;
+use crate::replay::recovery::retry_breaker::RetryBreaker;
+use crate::replay::recovery::timing::RecoveryTiming;
+use crate::replay::recovery::traffic::TrafficHistory;
+use crate::replay_worker::plan::clock;
+
+/// The broker updates its counters at this interval.
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
+/// With a circuit breaker, every second of delay lets retries through.
+const BREAKER_INTERVAL: Duration = Duration::from_secs(1);
+/// How many DLQs are read in parallel.
+const PARALLEL_COUNTS: usize = 2;
+/// For how long a failure that can pass is not reported, and the wait after a reported one, in milliseconds.
+const RETRY_DELAY: u64 = 60_000;
+
+/// Limits that all tasks share.
+pub(super) struct RecoveryLimits {
+    samples: SampleTurns,
+    counts: Semaphore,
+}
+
+impl Default for RecoveryLimits {
+    fn default() -> Self {
+        Self { samples: SampleTurns::default(), counts: Semaphore::new(PARALLEL_COUNTS) }
+    }
+}
+
+pub(super) struct RecoveryTask {
+    context: Arc<Context>,
+    limits: Arc<RecoveryLimits>,
+    shutdown: CancellationToken,
+    name: PipelineName,
+    uid: String,
+    api: Api<DlqReplay>,
+    /// The generation of the pipeline that `timing` and `failure` are for.
+    generation: Option<i64>,
+    traffic: TrafficHistory,
+    timing: RecoveryTiming,
+    breaker: RetryBreaker,
+    failure: Option<Blockage>,
+    /// Since when all samples have failed, and all counts.
+    unsampled_since: Option<u64>,
+    unread_since: Option<u64>,
+    count: Option<(JoinHandle<CountResult>, CancellationToken)>,
+    /// The automatic replay whose end was not seen yet.
+    replay: Option<String>,
+}
+
+impl RecoveryTask {
+    pub(super) fn new(
+        pipeline: &RetryPipeline,
+        context: Arc<Context>,
+        limits: Arc<RecoveryLimits>,
+        shutdown: CancellationToken,
+    ) -> Self {
+        Self {
+            api: Api::namespaced(context.client.clone(), &pipeline.namespace().unwrap_or_default()),
+            context,
+            limits,
+            shutdown,
+            name: PipelineName::of(pipeline),
+            uid: uid(pipeline),
+            generation: pipeline.metadata.generation,
+            traffic: TrafficHistory::default(),
+            timing: RecoveryTiming::default(),
+            breaker: RetryBreaker::new(clock()),
+            failure: None,
+            unsampled_since: None,
+            unread_since: None,
+            count: None,
+            replay: None,
+        }
+    }
+
+    /// Returns at the shutdown, or when the pipeline or its rule is gone.
+    pub(super) async fn run(mut self) {
+        let shutdown = self.shutdown.clone();
+        while let Some(pipeline) = self.stored() {
+            let interval =
+                if pipeline.spec.breaker_mode().is_some() { BREAKER_INTERVAL } else { SAMPLE_INTERVAL };
+            let pass = async {
+                if let Err(error) = self.pass(pipeline).await {
+                    tracing::info!(pipeline = ?self.name, %error, "a step of recovery failed, and is retried");
+                }
+                sleep(interval).await;
+            };
+            if shutdown.run_until_cancelled(pass).await.is_none() {
+                break;
+            }
+        }
+        self.stop_count().await;
+    }
+
+    fn stored(&self) -> Option<Arc<RetryPipeline>> {
+        let pipeline = self.context.store.get(&self.name.reference())?.0.as_ref().ok()?.0.clone();
+        let is_recovered = pipeline.spec.recovery.is_some() || pipeline.recovery_status().is_some();
+        (is_recovered && uid(&pipeline) == self.uid).then_some(pipeline)
+    }
+
+    async fn pass(&mut self, seen: Arc<RetryPipeline>) -> Result<(), WriteError> {
+        // The first reconciliation of a pipeline comes first.
+        if seen.status.as_ref().is_none_or(|status| status.conditions.is_empty()) {
+            return Ok(());
+        }
+        self.failure.take_if(|failure| failure.until.is_none_or(|until| until <= clock()));
+        let is_sampled = self.sample(&seen).await;
+        let pipeline = current(self.stored().ok_or(WriteError::Gone)?, &self.context).await?;
+        if std::mem::replace(&mut self.generation, pipeline.metadata.generation) != self.generation {
+            self.stand_back().await;
+        }
+        self.collect_count().await;
+        let replays = self.replays(&pipeline).await?;
+        let replays: Vec<&DlqReplay> = replays.iter().collect();
+        self.track_replay(&replays);
+        if replays.iter().any(|replay| breaker::is_testing(replay)) {
+            self.breaker.distrust(clock());
+        }
+        let circuit_breaker = self.next_breaker(&pipeline, is_sampled).await;
+        let (timing, failure) = (&self.timing, self.failure.as_ref());
+        let (step, status) =
+            decide(&RecoveryFacts { pipeline: &pipeline, replays: &replays, timing, failure, now: clock() });
+        let status = status.map(|status| RecoveryStatus { circuit_breaker, ..status });
+        report::save(&pipeline, status.as_ref(), &self.context).await?;
+        self.execute(step, pipeline).await
+    }
+
+    /// Returns whether there is a new sample.
+    async fn sample(&mut self, pipeline: &RetryPipeline) -> bool {
+        self.limits.samples.wait(pipeline).await;
+        let sample = match self.context.vhosts.client_of(&self.uid) {
+            Some(management) => sampling::sample(pipeline, &management).await,
+            None => Ok(None),
+        };
+        match &sample {
+            Ok(Some(sample)) => self.traffic.add(*sample),
+            Ok(None) => self.traffic = TrafficHistory::default(),
+            Err(error) if has_lasted(&mut self.unsampled_since) => {
+                self.fail("BrokerError", error.to_string(), None)
+            }
+            Err(_) => {}
+        }
+        self.unsampled_since.take_if(|_| sample.is_ok());
+        self.timing.observe(&self.traffic);
+        matches!(sample, Ok(Some(_)))
+    }
+
+    async fn next_breaker(&mut self, pipeline: &RetryPipeline, is_sampled: bool) -> Option<BreakerStatus> {
+        let next = breaker::next(pipeline, &mut self.breaker, is_sampled.then_some(&self.traffic), now());
+        if breaker::is_tripped(next.as_ref())
+            && !breaker::is_tripped(breaker::current(pipeline))
+            && let Some(management) = self.context.vhosts.client_of(&self.uid)
+            && !sampling::has_retries(pipeline, &management).await
+        {
+            return breaker::next(pipeline, &mut self.breaker, None, now());
+        }
+        next
+    }
+
+    /// The pipeline's replays that matter. The store may lack one that was just created.
+    async fn replays(&self, pipeline: &RetryPipeline) -> Result<Vec<DlqReplay>, WriteError> {
+        let is_own = |replay: &&DlqReplay| {
+            pipeline.metadata.name.as_ref() == Some(&replay.spec.pipeline_ref.name)
+                && replay.metadata.namespace == pipeline.metadata.namespace
+                && (replay.is_automatic() || replay.summary().is_none())
+        };
+        let sharing = match pipeline.spec.has_external_dlq() {
+            true => DlqIdentity::of(pipeline).pipelines(&self.context.store),
+            false => Vec::new(),
+        };
+        let matters =
+            |replay: &&DlqReplay| is_own(replay) || (!replay.is_automatic() && needs_queue(replay, &sharing));
+        let stored = self.context.replays.all();
+        let mut own: Vec<DlqReplay> =
+            stored.iter().filter_map(|one| one.0.as_ref().ok()).filter(matters).cloned().collect();
+        if let Some(name) =
+            self.replay.as_ref().filter(|name| !own.iter().any(|one| one.name_any() == **name))
+        {
+            own.extend(written(self.api.get_opt(name)).await?.filter(|replay| is_own(&replay)));
+        }
+        Ok(own)
+    }
+
+    /// Notices the end of an automatic replay.
+    fn track_replay(&mut self, replays: &[&DlqReplay]) {
+        use ReplayReason::{
+            ApprovalUnverifiable, DeadlineExceeded, Failed, PreflightFailed, Stopped, Unroutable,
+        };
+        let running = replays.iter().find(|replay| replay.is_automatic() && replay.summary().is_none());
+        let before = std::mem::replace(&mut self.replay, running.map(|replay| replay.name_any()));
+        let Some(name) = before.filter(|_| self.replay.is_none()) else { return };
+        let summary =
+            replays.iter().find(|replay| replay.name_any() == name).and_then(|replay| replay.summary());
+        // Messages that it has not reached are still due.
+        let is_cut_short =
+            summary.is_some_and(|summary| matches!(summary.result, Stopped | DeadlineExceeded));
+        self.timing.restart(is_cut_short, clock());
+        if let Some(summary) = summary
+            && matches!(summary.result, Failed | PreflightFailed | Unroutable | ApprovalUnverifiable)
+        {
+            let message = format!("the replay {name} ended as {}: {}", summary.result, summary.message);
+            self.fail("ReplayFailed", message, Some(5 * RETRY_DELAY));
+        }
+    }
+
+    /// Without a delay, the next pass tries again.
+    fn fail(&mut self, reason: &'static str, message: String, delay: Option<u64>) {
+        self.failure.get_or_insert(Blockage { reason, message, until: delay.map(|delay| clock() + delay) });
+    }
+
+    async fn execute(&mut self, step: RecoveryStep, pipeline: Arc<RetryPipeline>) -> Result<(), WriteError> {
+        match step {
+            RecoveryStep::Wait => {}
+            RecoveryStep::StandBack => self.stand_back().await,
+            RecoveryStep::Count => self.start_count(pipeline),
+            RecoveryStep::Create(replay) => {
+                self.replay = Some(replay.name_any());
+                if let Err(error) = written(self.create(*replay)).await {
+                    let message = format!("the operator can't create a DlqReplay; check its role: {error}");
+                    self.fail("ReplayFailed", message, Some(RETRY_DELAY));
+                }
+            }
+            RecoveryStep::Cancel(name) => {
+                let cancel = Patch::Merge(json!({"spec": {"cancel": true}}));
+                written(self.api.patch(&name, &PatchParams::default(), &cancel)).await?;
+            }
+            RecoveryStep::Delete(name) => {
+                drop(written(self.api.delete(&name, &DeleteParams::default())).await?)
+            }
+        }
+        Ok(())
+    }
+
+    /// Creates the replay with the operator as its requester, which the admission policies require.
+    async fn create(&self, mut replay: DlqReplay) -> Result<DlqReplay, kube::Error> {
+        let (reviews, params) = (Api::all(self.context.client.clone()), PostParams::default());
+        let review = reviews.create(&params, &SelfSubjectReview::default()).await?;
+        replay.spec.requested_by = review.status.and_then(|status| status.user_info?.username);
+        self.api.create(&params, &replay).await
+    }
+
+    async fn stand_back(&mut self) {
+        self.stop_count().await;
+        self.timing.restart(true, clock());
+        self.failure = None;
+    }
+
+    /// Counts in a task of its own, so that the circuit breaker keeps getting samples.
+    fn start_count(&mut self, pipeline: Arc<RetryPipeline>) {
+        if self.count.is_some() {
+            return;
+        }
+        if self.traffic.last().is_some_and(|sample| sample.dead_letters == 0) {
+            return self.timing.on_count(RecoveryCount::default(), Duration::ZERO, clock());
+        }
+        let (context, limits, stop) =
+            (self.context.clone(), self.limits.clone(), self.shutdown.child_token());
+        let token = stop.clone();
+        let read = async move {
+            let _turn = stop.run_until_cancelled(limits.counts.acquire()).await;
+            count(&pipeline, &context, &stop).await
+        };
+        self.count = Some((tokio::spawn(read), token));
+    }
+
+    async fn collect_count(&mut self) {
+        let Some((task, _)) = self.count.take_if(|(task, _)| task.is_finished()) else { return };
+        let result = task.await.unwrap_or_else(|panic| Err(ScanError::Failed(panic.to_string())));
+        self.unread_since.take_if(|_| result.is_ok());
+        match result {
+            Ok((count, took)) => self.timing.on_count(count, took, clock()),
+            Err(ScanError::Cancelled) => {}
+            // Such as a survey, which has the lock for some seconds.
+            Err(error) if error.can_pass() && !has_lasted(&mut self.unread_since) => {}
+            Err(error) => self.fail(UNREADABLE, error.to_string(), Some(RETRY_DELAY)),
+        }
+    }
+
+    /// Waits until the scan has requeued its messages in their order.
+    async fn stop_count(&mut self) {
+        if let Some((task, stop)) = &mut self.count {
+            stop.cancel();
+            let _ = task.await;
+        }
+        self.count = None;
+    }
+}
+
+/// Records a failure, and returns whether failures have lasted long enough to be reported.
+fn has_lasted(since: &mut Option<u64>) -> bool {
+    clock().saturating_sub(*since.get_or_insert_with(clock)) >= RETRY_DELAY
+}

@@ -1,0 +1,76 @@
+//! When the circuit breaker of a pipeline pauses its retries, and when it resumes them.
+
+use std::time::Duration;
+
+use super::super::run::millis;
+use super::traffic::{HISTORY, TrafficHistory, TrafficWindow};
+
+/// The thresholds of a circuit breaker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BreakerThresholds {
+    /// The share of failed deliveries that opens it.
+    pub failure_percent: u64,
+    /// The number of last deliveries that the share refers to.
+    pub min_deliveries: u64,
+    /// For how long deliveries must succeed before it closes.
+    pub close_after: Duration,
+    /// How often a failing message is delivered while the breaker is closed.
+    pub attempts: u64,
+}
+
+impl BreakerThresholds {
+    /// Whether failures would come near the threshold if they were retried. The breaker closes only at half the odds
+    /// at which it opens, so that the retries themselves don't open it again.
+    fn is_unhealthy(&self, window: TrafficWindow) -> bool {
+        let with_retries = window.failures.saturating_mul(self.attempts);
+        window.failures > 0
+            && with_retries.saturating_mul(2 * (100 - self.failure_percent))
+                >= window.successes.saturating_mul(self.failure_percent)
+    }
+}
+
+/// The memory of a circuit breaker. Whether it is open is in the pipeline's status.
+#[derive(Clone, Copy, Debug)]
+pub struct RetryBreaker {
+    /// Earlier deliveries don't count towards opening.
+    last_open: u64,
+    last_unhealthy: u64,
+}
+
+impl RetryBreaker {
+    /// A breaker that knows nothing of the time before `now`.
+    #[must_use]
+    pub fn new(now: u64) -> Self {
+        Self { last_open: 0, last_unhealthy: now }
+    }
+
+    /// For a closed breaker: the deliveries that open it.
+    pub fn opens(
+        &mut self,
+        traffic: &TrafficHistory,
+        thresholds: &BreakerThresholds,
+    ) -> Option<TrafficWindow> {
+        self.last_unhealthy = traffic.last()?.time;
+        traffic.last_deliveries(thresholds.min_deliveries, self.last_open).filter(|window| {
+            window.failures.saturating_mul(100)
+                >= (window.failures + window.successes) * thresholds.failure_percent
+        })
+    }
+
+    /// Counts the traffic until now as failing. A consumer that publishes a failed test message to the DLQ again
+    /// acknowledges it, and leaves the depth unchanged, which looks like a success.
+    pub fn distrust(&mut self, now: u64) {
+        self.last_unhealthy = now;
+    }
+
+    /// For an open breaker: whether deliveries succeed again, or none has failed for five minutes.
+    pub fn closes(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
+        let Some((window, last)) = traffic.recent(0).zip(traffic.last()) else { return false };
+        self.last_open = last.time;
+        if thresholds.is_unhealthy(window) {
+            self.last_unhealthy = last.time;
+        }
+        let required = millis(thresholds.close_after).max(if window.successes > 0 { 1 } else { HISTORY });
+        last.time.saturating_sub(self.last_unhealthy) >= required
+    }
+}

@@ -1,0 +1,262 @@
+//! Recovery and the circuit breaker. `hack/bench outage` has the full drills.
+
+mod service;
+
+use kube::ResourceExt;
+use kube::api::ListParams;
+use redrive::api::{BreakerState, DlqReplay, RecoveryStatus, RetryPipeline};
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use self::service::Service;
+use crate::kill::Process;
+use crate::support::amqp::{Wire, numbered};
+use crate::support::eventually;
+use crate::support::replays::{DLQ, SOURCE, moved, text_of};
+use crate::support::world::{World, is_ready};
+
+fn breaker(pipeline: &RetryPipeline) -> Option<BreakerState> {
+    Some(pipeline.recovery_status()?.circuit_breaker.as_ref()?.state)
+}
+
+impl World {
+    async fn until_recovery(&self, what: &str, holds: impl Fn(&RecoveryStatus) -> bool) -> RecoveryStatus {
+        eventually(&format!("recovery: {what}"), async || {
+            let status = self.get("orders").await.recovery_status().cloned();
+            status
+                .clone()
+                .filter(&holds)
+                .ok_or_else(|| format!("{:?}", status.map(|one| (one.reason, one.message))))
+        })
+        .await
+    }
+
+    async fn until_recovery_is(&self, reason: &str) -> RecoveryStatus {
+        self.until_recovery(reason, |status| status.reason == reason).await
+    }
+
+    /// Waits until an automatic replay that has not ended has moved a message.
+    async fn until_recovering(&self) -> String {
+        eventually("an automatic replay moves messages", async || {
+            let replays =
+                self.replays().list(&ListParams::default().labels("redrive.dev/recovery-of=orders")).await;
+            let is_moving = |one: &DlqReplay| moved(one) > 0 && one.summary().is_none() && !one.spec.cancel;
+            let replays = replays.unwrap().items;
+            let found = replays.iter().find(|one| is_moving(one)).map(ResourceExt::name_any);
+            found.ok_or_else(|| {
+                format!("{:?}", replays.iter().map(DlqReplay::describe_phase).collect::<Vec<_>>())
+            })
+        })
+        .await
+    }
+}
+
+#[rstest]
+#[tokio::test]
+async fn an_outage_ends_without_a_person_although_the_operator_is_killed_in_each_state(
+    #[values("43", "40")] version: &str,
+) {
+    let world = World::for_replays_on(version, "rc-drill").await;
+    let start = || Process::start(&world, &std::env::var("KUBECONFIG").unwrap());
+    let mut operator = start();
+    let rule = json!({"delays": ["2s", "5s", "5s", "5s"], "pace": {"messagesPerSecond": 50}, "circuitBreaker": {"closeAfter": "5s"}});
+    world.create_ready("orders", json!({"recovery": rule, "driftPolicy": "Report"})).await;
+    let closed = world.broker.bindings(&world.vhost).await;
+    let service = Service::start(&world).await;
+    world.until_recovery_is("NothingToReplay").await;
+    operator.kill();
+    operator = start();
+
+    service.set_down(true);
+    let open = world.until("orders", "retries are paused", RetryPipeline::has_paused_retries).await;
+    assert!(is_ready(&open) && breaker(&open) == Some(BreakerState::Open));
+    world.until_recovery_is("Outage").await;
+    operator.kill();
+    assert_eq!(service.attempts_of_next(40).await, 1, "retries stay paused without an operator");
+    operator = start();
+
+    service.set_down(false);
+    let replay = world.until_recovering().await;
+    operator.kill();
+    operator = start();
+    world.until_replay(&replay, "has ended", |replay| replay.summary().is_some()).await;
+    world.until("orders", "retries are resumed", |pipeline| !pipeline.has_paused_retries()).await;
+    service.finish().await;
+    world
+        .until_recovery("all is done", |status| {
+            status.reason == "NothingToReplay" && status.given_up == Some(0)
+        })
+        .await;
+
+    assert_eq!(world.broker.bindings(&world.vhost).await, closed);
+    let status = world.get("orders").await.status.unwrap();
+    assert_eq!((status.drift, status.replays), (None, Vec::new()));
+    let events = world.events("orders").await;
+    let count = |text: &str| events.iter().filter(|event| event.contains(text)).count();
+    assert!(
+        count("CircuitBreakerOpen") <= 1 && count("CircuitBreakerClosed") == 1 && count("Drift") == 0,
+        "{events:#?}"
+    );
+    drop(operator);
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn a_user_overrules_recovery_and_no_message_is_lost() {
+    let world = World::for_replays("rc-user").await;
+    let start = || Process::start(&world, &std::env::var("KUBECONFIG").unwrap());
+    let mut operator = start();
+    let rule =
+        |rate: u32| json!({"recovery": {"delays": ["1s"], "pace": {"messagesPerSecond": rate, "batch": 1}}});
+    world.create_ready("orders", json!({})).await;
+    let wire = Wire::open(&world).await;
+    wire.publish("", DLQ, numbered(0..300)).await;
+    let consumer = wire.keep(SOURCE).await;
+    world.edit("orders", rule(1)).await;
+
+    let first = world.until_recovering().await;
+    world.edit("orders", rule(2)).await;
+    world.until_phase(&first, "Cancelled").await;
+
+    let second = world.until_recovering().await;
+    world.replay("mine", json!({"suspend": true})).await;
+    world.until_phase(&second, "Cancelled").await;
+    world.until_phase("mine", "Paused").await;
+    let blocked = world.until_recovery_is("ManualReplay").await;
+    operator.kill();
+    operator = start();
+    assert_eq!(world.get("orders").await.recovery_status(), Some(&blocked));
+    world.delete_replay("mine").await;
+
+    let third = world.until_recovering().await;
+    world.edit("orders", json!({"suspend": true})).await;
+    world.until_phase(&third, "Paused").await;
+    world.until_recovery_is("Suspended").await;
+    world.edit("orders", json!({"suspend": false, "recovery": null})).await;
+    world.until_phase(&third, "Cancelled").await;
+    world.until("orders", "has no status.recovery", |pipeline| pipeline.recovery_status().is_none()).await;
+
+    consumer.close(200, "done".into()).await.unwrap();
+    wire.collect(&[DLQ, SOURCE], 300).await;
+    drop(operator);
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn poison_moves_to_quarantine_without_approval_budget_or_records() {
+    let mut world = World::for_replays("rc-poison").await;
+    world.start();
+    let spec = json!({
+        "retry": {"mode": "None", "delays": null},
+        "deadLetter": {"quarantine": [{"category": "crash", "reasons": ["delivery_limit"]}]},
+        "replayPolicy": {"messagesWithoutApproval": 0},
+        "recovery": {"delays": vec!["1s"; 10]},
+    });
+    world.create_ready("orders", spec).await;
+    let service = Service::start(&world).await;
+    service.publish_poison().await;
+    world.until_event("orders", "MessagesGivenUp").await;
+    world.until_messages(&[(DLQ, 0), ("orders.queue.dlq.quarantine.replay-limit", 1)]).await;
+    // A replay that begins before the broker has counted an acknowledgement proves nothing.
+    assert!((4..=6).contains(&service.poison_deliveries()), "{}", service.poison_deliveries());
+    assert_eq!(world.get("orders").await.status.unwrap().replays, []);
+    world.leave().await;
+}
+
+/// An application's work queue and classic DLQ with so many messages.
+async fn external(world: &World, messages: usize, policy: Value) {
+    let route = json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": DLQ});
+    world.broker.put(&["queues", &world.vhost, DLQ], json!({"durable": true})).await;
+    world.broker.put(&["queues", &world.vhost, SOURCE], json!({"durable": true, "arguments": route})).await;
+    Wire::open(world).await.publish("", DLQ, numbered(0..messages)).await;
+    let spec = json!({
+        "source": {"ownership": "External", "queue": {"type": "classic"}, "exchange": null, "bindings": null},
+        "retry": null, "deadLetter": {"ownership": "External", "queueType": "classic"}, "recovery": {},
+        "replayPolicy": policy,
+    });
+    world.create_ready("orders", spec).await;
+}
+
+#[tokio::test]
+async fn an_external_queue_is_recovered_and_then_left_alone() {
+    let mut world = World::for_replays("rc-external").await;
+    world.start();
+    external(&world, 5, Value::Null).await;
+    let _consumer = Wire::open(&world).await.succeed(SOURCE).await;
+    world
+        .until_recovery("idle after a replay", |status| {
+            status.reason == "NothingToReplay" && status.replay.is_some()
+        })
+        .await;
+    world.until_messages(&[(DLQ, 0), (SOURCE, 0)]).await;
+    let before = world.get("orders").await.recovery_status().cloned();
+    world.looked_at(1).await;
+    assert_eq!(world.get("orders").await.recovery_status().cloned(), before);
+    assert_eq!(world.replays().list(&ListParams::default()).await.unwrap().items.len(), 1);
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn nothing_moves_without_approval_if_the_rule_is_unprotected_or_the_replay_is_forged() {
+    let mut world = World::for_replays("rc-consent").await;
+    world.settings.replays.allow_unverified_approval = false;
+    world.start();
+    external(&world, 5, json!({"requireApproval": true})).await;
+    let blocked = world.until_recovery_is("ReplayFailed").await;
+    assert!(blocked.message.contains("the policy pipeline-recovery.redrive.dev is missing"), "{blocked:?}");
+
+    let mut copy = json!(world.replays().get(&blocked.replay.unwrap()).await.unwrap().spec);
+    copy["guard"]["requireConsumers"] = Value::Null;
+    world.replay("forged", copy).await;
+    let forged = world.until_phase("forged", "InvalidSpec").await;
+    assert!(text_of(&forged, "Succeeded").contains("only the operator sets spec.recovery"));
+    world.until_messages(&[(DLQ, 5)]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn the_breaker_can_only_report_and_can_be_forced_open() {
+    let mut world = World::for_replays("rc-modes").await;
+    world.start();
+    let mode = |mode: &str| json!({"recovery": {"circuitBreaker": {"mode": mode}}});
+    world.create_ready("orders", mode("Report")).await;
+    let closed = world.broker.bindings(&world.vhost).await;
+    let service = Service::start(&world).await;
+    service.set_down(true);
+    world.until_event("orders", "CircuitBreakerWouldOpen").await;
+    assert_eq!(world.broker.bindings(&world.vhost).await, closed);
+
+    world.edit("orders", mode("ForceOpen")).await;
+    world.until("orders", "retries are paused", RetryPipeline::has_paused_retries).await;
+    world.until_recovery_is("ForcedOpen").await;
+    assert_eq!(service.attempts_of_next(40).await, 1);
+
+    // The queues are retained, so they must not be left without their retries.
+    world.delete("orders").await;
+    world.until_gone("orders").await;
+    assert_eq!(world.broker.bindings(&world.vhost).await, closed);
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn drift_that_is_only_reported_does_not_freeze_the_breaker() {
+    let mut world = World::for_replays("rc-drift").await;
+    world.start();
+    world
+        .create_ready(
+            "orders",
+            json!({"recovery": {"circuitBreaker": {"closeAfter": "1s"}}, "driftPolicy": "Report"}),
+        )
+        .await;
+    world.broker.unbind(&world.vhost, "orders.exchange", "q", SOURCE).await;
+    let drifted = world.broker.bindings(&world.vhost).await;
+    let service = Service::start(&world).await;
+    for is_down in [true, false] {
+        service.set_down(is_down);
+        world
+            .until("orders", "the breaker switches", |pipeline| pipeline.has_paused_retries() == is_down)
+            .await;
+    }
+    assert_eq!(world.broker.bindings(&world.vhost).await, drifted);
+    world.leave().await;
+}

@@ -1,0 +1,97 @@
+//! `redrive replay --selector` and `--all`.
+
+use std::process::{Output, Stdio};
+
+use kube::api::ListParams;
+use redrive::api::DlqReplay;
+use serde_json::json;
+
+use crate::support::eventually;
+use crate::support::replays::phase_of;
+use crate::support::world::World;
+
+/// Pipelines with a team, and with dead letters.
+async fn with_pipelines(
+    purpose: &str,
+    pipelines: &[(&str, &str, usize)],
+    policy: serde_json::Value,
+) -> World {
+    let mut world = World::for_replays(purpose).await;
+    world.start();
+    for (name, team, messages) in pipelines {
+        world.create_ready(name, json!({"replayPolicy": policy})).await;
+        world.patch(name, json!({"metadata": {"labels": {"team": team}}})).await;
+        world.broker.fill(&world.vhost, &format!("{name}.queue.dlq"), *messages).await;
+    }
+    world
+}
+
+fn spawn(world: &World, flags: &[&str]) -> std::process::Child {
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_redrive"));
+    command
+        .args(["replay", "-n", &world.namespace, "-j", "the database is back", "--without-consumers"])
+        .args(flags);
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+}
+
+/// The exit code, and both outputs with single spaces.
+async fn finish(child: std::process::Child) -> (i32, String) {
+    let Output { status, stdout, stderr } =
+        tokio::task::spawn_blocking(|| child.wait_with_output()).await.unwrap().unwrap();
+    let text = String::from_utf8([stdout, stderr].concat()).unwrap();
+    (status.code().unwrap(), text.split(' ').filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" "))
+}
+
+async fn replays(world: &World) -> Vec<DlqReplay> {
+    let mut replays = world.replays().list(&ListParams::default()).await.unwrap().items;
+    replays.retain(|replay| replay.metadata.deletion_timestamp.is_none());
+    replays
+}
+
+#[tokio::test]
+async fn the_selected_pipelines_are_replayed_one_after_the_other() {
+    let pipelines =
+        [("cards", "payments", 20), ("mail", "crm", 4), ("refunds", "payments", 15), ("sepa", "payments", 0)];
+    let world = with_pipelines("batch", &pipelines, json!({})).await;
+    let (code, text) = finish(spawn(&world, &["--all"])).await;
+    assert!(code == 1 && text.contains("add --yes"), "{text}");
+    let (code, text) = finish(spawn(&world, &["-l", "team=nobody", "--yes"])).await;
+    assert!(code == 1 && text.contains("no pipeline matches"), "{text}");
+    let (code, text) = finish(spawn(&world, &["--all", "--dry-run"])).await;
+    assert!(code == 0 && text.contains("/mail 4 published by a client ready\n"), "{text}");
+    assert_eq!(replays(&world).await, []);
+
+    let (code, text) = finish(spawn(&world, &["-l", "team=payments", "--yes", "--parallel", "1"])).await;
+    assert!(
+        code == 0 && text.contains("/sepa 0 nothing to replay\n") && text.contains(" 15 0 Completed\n"),
+        "{text}"
+    );
+    let [cards, refunds] = &replays(&world).await[..] else { panic!("{text}") };
+    assert!(cards.summary().unwrap().finished <= refunds.admission().unwrap().time);
+    world.until_messages(&[("cards.queue", 20), ("refunds.queue", 15), ("mail.queue.dlq", 4)]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn an_interruption_deletes_the_replays_that_wait_for_approval() {
+    let pipelines = [("cards", "payments", 9), ("refunds", "payments", 2)];
+    let world = with_pipelines("batch-stop", &pipelines, json!({"messagesWithoutApproval": 5})).await;
+    let child = spawn(&world, &["--all", "--yes", "--parallel", "1"]);
+    let phases = async || replays(&world).await.iter().map(phase_of).collect::<Vec<_>>();
+    eventually("the replay within the budget passes the other", async || {
+        let phases = phases().await;
+        if phases == ["AwaitingApproval", "Completed"] { Ok(()) } else { Err(format!("{phases:?}")) }
+    })
+    .await;
+    assert!(
+        std::process::Command::new("kill")
+            .args(["-INT", &child.id().to_string()])
+            .status()
+            .unwrap()
+            .success()
+    );
+    let (code, text) = finish(child).await;
+    assert!(code == 1 && text.contains("redrive approve cards-"), "{text}");
+    assert_eq!(phases().await, ["Completed"]);
+    world.leave().await;
+}

@@ -1,0 +1,121 @@
+//! The circuit breaker, on counters that the broker updates every five seconds.
+
+use redrive::api::CircuitBreakerSpec;
+use redrive::replay::recovery::retry_breaker::RetryBreaker;
+use redrive::replay::recovery::traffic::{TrafficHistory, TrafficSample};
+use rstest::rstest;
+
+use super::{SECOND, START};
+
+const RETRIES: u64 = 4;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Consumer {
+    Rejects,
+    /// After the last attempt it publishes a copy to the DLQ, and acknowledges the original.
+    ReportsErrors,
+}
+
+/// The seconds at which the breaker opens and closes. `traffic` gives the good and the failing messages of a second.
+fn switches(consumer: Consumer, seconds: u64, traffic: impl Fn(u64) -> (u64, u64)) -> Vec<u64> {
+    let thresholds = CircuitBreakerSpec::default().thresholds(RETRIES as usize);
+    let (mut breaker, mut history) = (RetryBreaker::new(START), TrafficHistory::default());
+    let (mut real, mut shown, mut switches) =
+        (TrafficSample::default(), TrafficSample::default(), Vec::new());
+    for second in 0..seconds {
+        let is_open = switches.len() % 2 == 1;
+        // The depth is updated at another moment than the counters.
+        match second % 5 {
+            0 => shown = TrafficSample { dead_letters: shown.dead_letters, ..real },
+            2 => shown.dead_letters = real.dead_letters,
+            _ => {}
+        }
+        history.add(TrafficSample { time: START + second * SECOND, ..shown });
+        if if is_open {
+            breaker.closes(&history, &thresholds)
+        } else {
+            breaker.opens(&history, &thresholds).is_some()
+        } {
+            switches.push(second);
+        }
+        let (good, failing) = traffic(second);
+        real.delivered += good + failing * if is_open { 1 } else { RETRIES + 1 };
+        real.acknowledged += good + if consumer == Consumer::ReportsErrors { failing } else { 0 };
+        real.dead_letters += failing;
+    }
+    switches
+}
+
+#[rstest]
+fn it_opens_during_an_outage_and_closes_after_it(
+    #[values(Consumer::Rejects, Consumer::ReportsErrors)] consumer: Consumer,
+) {
+    let found =
+        switches(consumer, 1_000, |second| if (100..400).contains(&second) { (0, 20) } else { (20, 0) });
+    assert!(matches!(found[..], [100..=110, 430..=450]), "{found:?}");
+}
+
+#[rstest]
+fn one_tenant_of_five_does_not_open_it(
+    #[values(Consumer::Rejects, Consumer::ReportsErrors)] consumer: Consumer,
+) {
+    assert_eq!(switches(consumer, 3_600, |_| (16, 4)), [0; 0]);
+}
+
+#[test]
+fn it_opens_if_nothing_has_ever_succeeded() {
+    assert_eq!(switches(Consumer::Rejects, 3_600, |_| (0, 1)), [5]);
+}
+
+#[test]
+fn a_few_failures_without_other_traffic_dont_open_it() {
+    assert_eq!(switches(Consumer::Rejects, 3_600, |second| (0, u64::from(second % 120 == 0))), [0; 0]);
+}
+
+#[rstest]
+fn no_steady_share_of_failures_makes_it_flap(
+    #[values(Consumer::Rejects, Consumer::ReportsErrors)] consumer: Consumer,
+) {
+    for failing in 0..=20 {
+        let found =
+            switches(consumer, 1_800, |second| if second < 60 { (0, 20) } else { (20 - failing, failing) });
+        assert!(found.len() <= 2, "{failing} of 20: {found:?}");
+    }
+}
+
+#[test]
+fn a_dependency_that_flaps_keeps_it_open() {
+    let found = switches(Consumer::Rejects, 3_600, |second| if second % 40 < 15 { (0, 20) } else { (20, 0) });
+    assert_eq!(found.len(), 1, "{found:?}");
+}
+
+#[test]
+fn it_closes_five_minutes_after_the_last_delivery() {
+    let found = switches(Consumer::Rejects, 3_600, |second| (0, if second < 60 { 20 } else { 0 }));
+    assert!(matches!(found[..], [5, 360..=380]), "{found:?}");
+}
+
+#[test]
+fn failures_from_before_it_closed_dont_open_it_again() {
+    let found =
+        switches(
+            Consumer::Rejects,
+            900,
+            |second| if second < 60 { (0, 20) } else { (u64::from(second == 120), 0) },
+        );
+    assert!(matches!(found[..], [5, 120..=130]), "{found:?}");
+}
+
+#[test]
+fn counters_that_start_again_show_no_failures() {
+    let (mut history, thresholds) = (TrafficHistory::default(), CircuitBreakerSpec::default().thresholds(4));
+    for (second, count) in [(0, 9_000), (5, 100), (10, 200)] {
+        history.add(TrafficSample {
+            time: second * SECOND,
+            delivered: count,
+            acknowledged: count,
+            ..TrafficSample::default()
+        });
+        assert_eq!(RetryBreaker::new(0).opens(&history, &thresholds), None);
+    }
+}

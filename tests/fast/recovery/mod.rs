@@ -1,0 +1,80 @@
+//! The pure parts of recovery.
+
+mod breaker;
+mod model;
+mod routing;
+mod schedule;
+
+use redrive::api::{ReplayPolicy, RetryPipelineSpec, RunName};
+use redrive::replay::classifier::{MessageClassifier, ReplayClassifier};
+use redrive::replay::message::{HeaderValue, Message};
+use redrive::replay::recovery::count::RecoveryCount;
+use redrive::replay::rewrite::Wire;
+use redrive::replay::run::{MessageDecision, RunFence};
+use redrive::replay::selection::CompiledSelection;
+use serde_json::{Value, json};
+
+use crate::lab::checked;
+
+const SECOND: u64 = 1_000;
+const MINUTE: u64 = 60 * SECOND;
+const HOUR: u64 = 60 * MINUTE;
+const START: u64 = 1_800_000_000 * SECOND;
+
+fn pipeline(more: &Value) -> RetryPipelineSpec {
+    let mut spec = json!({"broker": {"secretRef": {"name": "s"}}, "source": {"queue": {"name": "orders"}}, "recovery": {}});
+    json_patch::merge(&mut spec, more);
+    serde_json::from_value(spec).unwrap()
+}
+
+fn with_quarantine() -> Value {
+    json!({"deadLetter": {"quarantine": [{"category": "crash", "reasons": ["delivery_limit"]}]}})
+}
+
+/// The message after a consumer has reported this error.
+fn failed(mut message: Message, error: &str, now: u64) -> Message {
+    message.properties.headers.get_or_insert_default().extend([
+        ("x-error-type".to_owned(), HeaderValue::from(error)),
+        ("x-error-time".to_owned(), HeaderValue::Timestamp(now / SECOND)),
+    ]);
+    message
+}
+
+fn count<'a>(
+    spec: &RetryPipelineSpec,
+    messages: impl IntoIterator<Item = &'a Message>,
+    now: u64,
+) -> RecoveryCount {
+    let Replay(mut classifier, _) = Replay::new(spec, Some(false), now);
+    let mut count = RecoveryCount::default();
+    messages.into_iter().for_each(|message| count.add(message.clone(), &mut classifier, now));
+    count
+}
+
+/// A replay that began at some time, with the classifier of its worker.
+struct Replay(ReplayClassifier, RunFence);
+
+impl Replay {
+    /// `others_succeed` is `None` for a user's replay.
+    fn new(spec: &RetryPipelineSpec, others_succeed: Option<bool>, now: u64) -> Self {
+        let replay =
+            others_succeed.and_then(|succeed| spec.automatic_replay("orders", succeed)).unwrap_or_default();
+        let name = RunName { namespace: "shop", name: &now.to_string(), uid: "u" };
+        let run = replay.to_run(name, &checked(&spec.to_topology()), &[], &ReplayPolicy::default()).unwrap();
+        let selection = CompiledSelection::new(run.criteria, false).unwrap();
+        let wire = Wire { frame_max: 0, max_body: None };
+        let classifier =
+            ReplayClassifier::new(selection, run.target, run.rewriting, wire, Box::new(move || now));
+        Self(classifier, RunFence { count: 0, time: now })
+    }
+
+    /// The message as it is published, and whether it goes to quarantine. `None` if it stays.
+    fn take(&mut self, message: &Message) -> Option<(Message, bool)> {
+        match self.0.classify(message.clone(), self.1) {
+            MessageDecision::Publish { message, over_limit } => {
+                Some((Message { properties: message.properties, ..Message::default() }, over_limit))
+            }
+            _ => None,
+        }
+    }
+}

@@ -6,8 +6,8 @@ import time
 from collections import Counter, deque
 from dataclasses import dataclass
 
-import pika  # type: ignore[import-untyped]
-from pika.adapters.blocking_connection import BlockingChannel  # type: ignore[import-untyped]
+import pika  # type: ignore[import-not-found]
+from pika.adapters.blocking_connection import BlockingChannel  # type: ignore[import-not-found]
 
 RATE = 20
 TENANTS = 5

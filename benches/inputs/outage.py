@@ -60,7 +60,8 @@ def vhost(broker: str) -> Iterator[None]:
     http, amqp = address(broker, "URI"), address(broker, "AMQP_URI")
     lab.API = f"http://{http.hostname}:{http.port}"
     lab.management("PUT", f"vhosts/{lab.NAME}")
-    lab.management("PUT", f"permissions/{lab.NAME}/{http.username}", dict.fromkeys(("configure", "write", "read"), ".*"))
+    rights = dict.fromkeys(("configure", "write", "read"), ".*")
+    lab.management("PUT", f"permissions/{lab.NAME}/{http.username}", rights)
     keys = {"uri": lab.API, "amqpUri": f"amqp://{amqp.hostname}:{amqp.port}"}
     keys |= {"username": str(http.username), "password": str(http.password)}
     lab.kubectl("create", "secret", "generic", f"rabbit-{broker}", *(f"--from-literal={k}={keys[k]}" for k in keys))

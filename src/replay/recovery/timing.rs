@@ -59,6 +59,8 @@ pub struct RecoveryTiming {
     /// Whether deliveries have failed, and none has succeeded since.
     has_only_failures: bool,
     follows_outage: bool,
+    /// Whether an outage has shown since the last read of the DLQ, for example during a replay.
+    has_new_outage: bool,
     last_count: Option<LastCount>,
     last_replay: u64,
 }
@@ -73,8 +75,9 @@ impl RecoveryTiming {
         let is_outage = growth > NOISE.max(self.peak / 4).max(successes / SUCCESSES_PER_FAILURE)
             || (failures > NOISE && successes == 0);
         self.outage_since = is_outage.then(|| self.outage_since.unwrap_or(sample.time));
-        self.follows_outage |=
+        self.has_new_outage |=
             (is_outage && growth >= LARGE_GROWTH) || (self.has_only_failures && successes > 0);
+        self.follows_outage |= self.has_new_outage;
         self.has_only_failures = successes == 0 && (self.has_only_failures || failures > 0);
         if let Some(last) = &mut self.last_count {
             last.is_outdated |= last.count.depth != sample.dead_letters;
@@ -84,6 +87,7 @@ impl RecoveryTiming {
     /// Takes the result of a read of the DLQ.
     pub fn on_count(&mut self, count: RecoveryCount, took: Duration, now: u64) {
         self.last_count = Some(LastCount { count, ended: now, took: millis(took), is_outdated: false });
+        self.has_new_outage = false;
         if count.due == 0 {
             (self.peak, self.outage_since, self.follows_outage) = (0, None, false);
         }
@@ -93,7 +97,7 @@ impl RecoveryTiming {
     pub fn restart(&mut self, continues_soon: bool, now: u64) {
         let (has_only_failures, peak) = (self.has_only_failures, if continues_soon { self.peak } else { 0 });
         *self = Self {
-            follows_outage: continues_soon,
+            follows_outage: continues_soon || self.has_new_outage,
             last_replay: now,
             has_only_failures,
             peak,

@@ -137,14 +137,18 @@ impl Model {
         }
     }
 
+    fn sample(&mut self) {
+        let dead_letters = self.dlq.len() as u64;
+        self.traffic.add(TrafficSample { time: START + self.time, dead_letters, ..self.counters });
+        self.timing.observe(&self.traffic);
+    }
+
     /// Calls `each_tick` for the traffic.
     fn run_until(&mut self, end: u64, mut each_tick: impl FnMut(&mut Self)) {
         while self.time < end {
             self.time += TICK;
             each_tick(self);
-            let dead_letters = self.dlq.len() as u64;
-            self.traffic.add(TrafficSample { time: START + self.time, dead_letters, ..self.counters });
-            self.timing.observe(&self.traffic);
+            self.sample();
             match self.running.take() {
                 Some(running) => self.continue_replay(running),
                 None => self.decide(),
@@ -281,4 +285,22 @@ fn the_usual_poison_of_a_busy_pipeline_is_no_outage() {
     assert!(
         model.dlq.iter().all(|message| message.properties.message_id.as_ref().unwrap().starts_with("poison"))
     );
+}
+
+#[test]
+fn an_outage_that_begins_and_ends_during_a_replay_is_recovered_as_fast() {
+    let mut model = Model::new(20 * SECOND..MINUTE);
+    model.publish("poison", 1);
+    model.run_until(15 * SECOND, |model| model.publish("good", 100));
+    let mut running = model.running.take().unwrap();
+    // It waits for returns until the outage is over.
+    while model.time < 80 * SECOND {
+        model.time += TICK;
+        model.publish("good", 100);
+        model.sample();
+    }
+    running.unread = 0;
+    model.continue_replay(running);
+    model.run_until(3 * MINUTE, |model| model.publish("good", 100));
+    assert!(model.replays.len() > 1 && model.reaction() <= MINUTE, "{:?}", model.replays);
 }

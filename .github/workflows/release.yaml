@@ -18,8 +18,8 @@ jobs:
       - name: publish the image and the chart
         run: |
           echo "$GH_TOKEN" | skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          skopeo copy --all "oci-archive:dist/redrive-${TAG#v}-image.tar:${TAG#v}" "docker://ghcr.io/redrive/redrive:${TAG#v}"
+          skopeo copy --all "oci-archive:dist/redrive-${TAG#v}-image.tar:${TAG#v}" "docker://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/redrive:${TAG#v}"
           echo "$GH_TOKEN" | helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          helm push "dist/redrive-chart-${TAG#v}.tgz" oci://ghcr.io/redrive/charts
+          helm push "dist/redrive-chart-${TAG#v}.tgz" "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
       - name: publish the files
         run: gh release create "$TAG" --title "$TAG" --notes-file CHANGELOG.md dist/*

@@ -24,7 +24,7 @@ use redrive::replay::run::ReadResources;
 use table::{Figure, Verdict};
 
 /// As a worker: the system's allocator keeps what was needed for a moment.
-#[cfg(feature = "jemalloc")]
+#[cfg(all(feature = "jemalloc", target_os = "linux"))]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

@@ -321,6 +321,7 @@ mod any {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn a_regular_expression_is_not_compiled_for_each_message() {
     let ticks = || procfs::process::Process::myself().unwrap().stat().unwrap().utime;
     let start = ticks();

@@ -19,11 +19,15 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [redrive.dev]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
         resources: [retrypipelines]
+        scope: "*"
   matchConditions:
     # The other fields of a pipeline that is older than the floor can still be edited.
     - name: the-guardrails-change

@@ -11,11 +11,15 @@ spec:
   # The API server refuses requests that it can't evaluate. Accepting them would allow forged approvals.
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [redrive.dev]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
         resources: [dlqreplays]
+        scope: "*"
   matchConditions:
     # Changes of labels, finalizers and owner references approve nothing, so the policy ignores them. The operator,
     # garbage collection and GitOps tools therefore need no exceptions.

@@ -10,11 +10,15 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [redrive.dev]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
         resources: [dlqreplays, dlqreplays/status]
+        scope: "*"
   matchConditions:
     # Matches the service account by its name, because the operator can run in any namespace. The policy only removes
     # rights, so another account with this name gains none.

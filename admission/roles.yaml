@@ -178,6 +178,10 @@ rules:
   - apiGroups: [""]
     resources: [pods, events]
     verbs: [list]
+  # To end a pod that a sidecar keeps running after its replay worker has failed.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [patch]
   # The Lease for leader election.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

@@ -102,7 +102,7 @@ spec:
                     - name
                     type: object
                   secretRef:
-                    description: A Secret in the same namespace with the keys uri, username and password, and optionally amqpUri, ca.crt, tls.crt and tls.key.
+                    description: A Secret in the same namespace with the keys uri, username and password (or token instead of both), and optionally amqpUri, ca.crt, tls.crt and tls.key.
                     properties:
                       name:
                         description: Its name.
@@ -1755,6 +1755,13 @@ spec:
               retriesPaused:
                 description: Whether rejected messages skip the retry queues, because the circuit breaker is open.
                 type: boolean
+              stretchedPollInterval:
+                description: The approximate time between two polls, if it is longer than the operator's poll interval because polls would take too much of the broker's time. The counts and conditions in this status can be that old.
+                format: duration
+                maxLength: 32
+                minLength: 2
+                pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                type: string
               takeOverHash:
                 description: A hash of the annotation `redrive.dev/take-over`, once that is carried out. It has no further effect then.
                 maxLength: 16

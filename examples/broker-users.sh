@@ -23,6 +23,8 @@ broker-users.sh [OPTIONS] operator|replay|audit USER
   --monitoring       the operator may see whose a consumer on a retry queue is
   --configure        the replay user may also declare and delete the queues that it reads: RabbitMQ 4.2.6
                      and 4.3.0 count a queue only for such a user
+  --broker URL       use the management API instead of rabbitmqctl, such as https://ADMIN@HOST. The
+                     administrator's password is read from REDRIVE_BROKER_PASSWORD. Needs curl
   --print            print the commands and run none
 
 The password is read from REDRIVE_PASSWORD. RABBITMQCTL is the command to run (default rabbitmqctl),
@@ -45,10 +47,10 @@ either() {
     if [ -n "$1" ]; then printf '%s|%s' "$1" "$2"; else printf '%s' "$2"; fi
 }
 
-vhost=/ prefixes='' exchanges='' default='' lock='' monitoring='' counted='' print=''
+vhost=/ prefixes='' exchanges='' default='' lock='' monitoring='' counted='' print='' broker=''
 while [ $# -gt 0 ]; do
     case $1 in
-        --vhost | --prefix | --exchange) [ $# -ge 2 ] || fail "$1 needs a value" ;;
+        --vhost | --prefix | --exchange | --broker) [ $# -ge 2 ] || fail "$1 needs a value" ;;
     esac
     case $1 in
         --vhost) vhost=$2 && shift 2 ;;
@@ -59,6 +61,7 @@ while [ $# -gt 0 ]; do
         --monitoring) monitoring=,monitoring && shift ;;
         --configure) counted=yes && shift ;;
         --operator-policies) echo "broker-users.sh: $1 is not needed: every user may read operator policies" >&2 && shift ;;
+        --broker) broker=${2%/} && broker=${broker:-none} && shift 2 ;;
         --print) print=yes && shift ;;
         -h | --help) usage && exit 0 ;;
         -*) fail "$1 is no option: see --help" ;;
@@ -95,6 +98,53 @@ case $kind in
         ;;
     *) fail "$kind is none of operator, replay, audit" ;;
 esac
+
+# A string of JSON, which is also a value in curl's configuration.
+string() {
+    printf '"%s"' "$(printf '%s' "$1" | sed 's/[\\"]/\\&/g')"
+}
+
+# A segment of a URL's path.
+segment() {
+    printf '%s' "$1" | od -An -v -tx1 | tr -d '\n' | sed 's/  */%/g; s/%$//'
+}
+
+# put PATH JSON. curl reads both passwords from standard input, so that no list of processes shows them.
+put() {
+    if [ -n "$print" ]; then
+        printf 'PUT %s/api/%s %s\n' "$url" "$1" "$2"
+        return
+    fi
+    answer=$(printf 'user = %s\ndata = %s\n' "$(string "$admin:$REDRIVE_BROKER_PASSWORD")" "$(string "$2")" |
+        curl --config - --silent --show-error --max-time 60 --request PUT --header 'content-type: application/json' \
+            --write-out ' %{http_code}' "$url/api/$1") || fail "$url can't be reached"
+    case $answer in
+        *' 201' | *' 204') ;;
+        *) fail "the broker refuses to write ${1%%/*}: $answer" ;;
+    esac
+}
+
+if [ -n "$broker" ]; then
+    case $broker in
+        http*://*:*@*) fail '--broker contains a password: put it into REDRIVE_BROKER_PASSWORD' ;;
+        http://?*@?* | https://?*@?*) ;;
+        *) fail '--broker names no administrator: write https://ADMIN@HOST' ;;
+    esac
+    admin=${broker#*://} && admin=${admin%@*} url=${broker%%://*}://${broker##*@} password='<password>'
+    [ "$user" != "$admin" ] || fail "$admin would lose its rights as an administrator: name another user"
+    if [ -z "$print" ]; then
+        [ -n "${REDRIVE_PASSWORD:-}" ] || fail 'REDRIVE_PASSWORD is not set: put the password there'
+        [ -n "${REDRIVE_BROKER_PASSWORD:-}" ] || fail "REDRIVE_BROKER_PASSWORD is not set: put the password of $admin there"
+        password=$REDRIVE_PASSWORD
+    fi
+    case $password${REDRIVE_BROKER_PASSWORD:-}$admin$configure$write$read in
+        *[[:cntrl:]]*) fail 'a password or a name contains a line break or another control character' ;;
+    esac
+    put "users/$(segment "$user")" "{\"password\": $(string "$password"), \"tags\": \"$tags\"}"
+    put "permissions/$(segment "$vhost")/$(segment "$user")" \
+        "{\"configure\": $(string "$configure"), \"write\": $(string "$write"), \"read\": $(string "$read")}"
+    exit
+fi
 
 # Quotes a word, so that you can paste the printed commands.
 quoted() {

@@ -6,7 +6,8 @@
 #
 # Without the command redrive:
 #
-#   kubectl patch dlqreplay orders-rest --type merge -p '{"spec": {"suspend": false}}'
+#   kubectl patch dlqreplay orders-rest --field-manager=flux-client-side-apply \
+#     --type merge -p '{"spec": {"suspend": false}}'
 #
 # A moved message that fails again returns to the dead-letter queue at once, without retries (onFailure). You
 # therefore see failures within seconds.

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use crate::Result;
 use crate::changes::is_small;
 use crate::figures::{Bench, VHOST, rest, settle};
+use crate::meter::Meter;
 use crate::process::Operator;
 use crate::shapes::Shape;
 use crate::table::Figure;
@@ -28,9 +29,9 @@ impl Bench {
             took,
             None,
         ));
-        rest().await;
+        self.poll_load("with the default budget", Duration::from_secs(300)).await;
         operator.stop().await?;
-        let (operator, took) = restart(&cluster.namespace, pipelines).await?;
+        let (operator, took) = restart(&cluster.namespace, pipelines, &["--poll-interval", "1h"]).await?;
         self.add(Figure::time(format!("restart with {pipelines} settled pipelines"), took, None));
         self.add(Figure::quantity("… processor time of the operator", operator.cpu()?, "s", None));
         rest().await;
@@ -43,18 +44,35 @@ impl Bench {
             None,
         ));
         self.edit(&cluster, &pipelines.to_string()).await?;
+        operator.stop().await?;
+        let (operator, _) = restart(&cluster.namespace, pipelines, &["--broker-time-percent", "100"]).await?;
+        self.poll_load("without a budget", Duration::from_secs(120)).await;
         self.clean(operator, cluster, &vhosts).await
+    }
+
+    /// The broker's CPU time while the operator only polls, as a share of one core.
+    async fn poll_load(&mut self, case: &str, time: Duration) {
+        rest().await;
+        let meter = Meter::start(None);
+        tokio::time::sleep(time).await;
+        let share =
+            meter.used().get("broker-43").map_or(f64::NAN, |seconds| seconds / time.as_secs_f64() * 100.0);
+        self.add(Figure::quantity(
+            format!("CPU of the broker during polls {case}"),
+            share,
+            "% of a core",
+            None,
+        ));
     }
 }
 
-/// Starts the operator without polls, and waits until it has reconciled so many pipelines. That it is idle would show
+/// Starts the operator, and waits until it has reconciled so many pipelines. That it is idle would show
 /// nothing: it may wait a minute for the broker.
-async fn restart(namespace: &str, pipelines: usize) -> Result<(Operator, Duration)> {
+async fn restart(namespace: &str, pipelines: usize, flags: &[&str]) -> Result<(Operator, Duration)> {
     let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string();
     let client = reqwest::Client::builder().no_proxy().build()?;
     let began = Instant::now();
-    let operator =
-        Operator::start_with(namespace, &["--poll-interval", "1h", "--metrics-address", &address])?;
+    let operator = Operator::start_with(namespace, &[flags, &["--metrics-address", &address]].concat())?;
     while began.elapsed() < PATIENCE {
         tokio::time::sleep(Duration::from_secs(2)).await;
         if let Ok(metrics) = client.get(format!("http://{address}/metrics")).send().await

@@ -28,7 +28,7 @@ crds:
 ## Image
 
 image:
-  # The registry. No image is published yet: build it, and name your own registry. Empty: the default registry of the container runtime.
+  # The registry. No image is published yet: build it, and name your own registry. With the default name, pods use only an image that is on their node, and pull none. Empty: the default registry of the container runtime.
   registry: ghcr.io
   # The name of the image in the registry.
   repository: redrive/redrive
@@ -49,6 +49,8 @@ watchNamespaces: []
 clusterId: ""
 # How often the operator compares each vhost with the specs of its pipelines.
 pollInterval: 60s
+# The share of each broker's time that polls and surveys may take, in percent. Beyond it their intervals stretch. 100 switches the limit off.
+brokerTimePercent: 5
 # How long a deletion waits for a broker or a Secret that can't be reached. The operator then removes the finalizer, and lists the objects left on the broker in an event.
 releaseAfter: 10m
 # How long a queue may hold dead letters without passing one on, before the pipeline reports DeadLettersStuck.
@@ -81,6 +83,8 @@ replays:
   memory: ""
   # Run replay workers on the node's network, for clusters without a pod network.
   hostNetwork: false
+  # A pod template that is merged into the pod of each replay worker, whose container is named `worker`. It starts with the operator's `nodeSelector`, `tolerations`, node affinity, `priorityClassName`, `podLabels`, `commonLabels` and `podAnnotations`. Labels and annotations here are added, and other fields replace the operator's.
+  podTemplate: {}
   audit:
     # The vhost of the stream `redrive.audit`, which keeps a record of each moved message. Empty: each DlqReplay keeps its first records in its status.
     vhost: ""
@@ -144,12 +148,9 @@ resources:
     memory: 96Mi
   limits:
     memory: 256Mi
-# Security context of the operator's pods. The defaults comply with the Pod Security Standard `restricted`.
+# Security context of the operator's pods. The defaults comply with the Pod Security Standard `restricted` and OpenShift's `restricted-v2`. The image's user is 65532.
 podSecurityContext:
   runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
   seccompProfile:
     type: RuntimeDefault
 # Security context of the operator's container.
@@ -270,9 +271,10 @@ networkPolicy:
   # Whether the chart creates NetworkPolicies for the pods of the operator and the replay workers. Off by default, because they would block a broker that uses an unusual port.
   enabled: false
   dns:
-    # Ports of the DNS servers, for UDP and TCP.
+    # Ports of the DNS servers, for UDP and TCP. OpenShift's listen on 5353.
     ports:
       - 53
+      - 5353
     # Addresses of the DNS servers, as `to` in a NetworkPolicy. Empty: all.
     to: []
   apiServer:
@@ -283,8 +285,9 @@ networkPolicy:
     # Addresses of the API server. Empty: all.
     to: []
   brokers:
-    # Ports of the brokers: the management API and AMQP, each without and with TLS.
+    # Ports of the brokers: the management API and AMQP, each without and with TLS. Managed brokers serve the management API on 443.
     ports:
+      - 443
       - 15672
       - 15671
       - 5672

@@ -1,7 +1,7 @@
 //! Approves another user's replay: [`review`] returns what the approval covers, and [`approve`] gives it.
 
 use kube::ResourceExt;
-use kube::api::{Patch, PatchParams};
+use kube::api::Patch;
 use serde_json::json;
 
 use super::cluster::Connected;
@@ -50,7 +50,7 @@ pub(crate) async fn approve(
     let patch = json!({"metadata": {"uid": replay.metadata.uid}, "spec": {"approval": approval}});
     Ok(cluster
         .api::<DlqReplay>()
-        .patch(&replay.name_any(), &PatchParams::default(), &Patch::Merge(patch))
+        .patch(&replay.name_any(), &super::patch_parameters(), &Patch::Merge(patch))
         .await?)
 }
 

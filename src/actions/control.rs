@@ -1,6 +1,6 @@
 //! Suspends, resumes and cancels a replay.
 
-use kube::api::{Patch, PatchParams};
+use kube::api::Patch;
 use serde_json::json;
 
 use super::cluster::Connected;
@@ -43,6 +43,6 @@ pub(crate) async fn control(
             json!({CHANGED_BY: format!("{uid}/{generation} {}", cluster.own_name().await?)});
     }
     Ok(api
-        .patch(name, &PatchParams::default(), &Patch::Merge(json!({"metadata": metadata, "spec": spec})))
+        .patch(name, &super::patch_parameters(), &Patch::Merge(json!({"metadata": metadata, "spec": spec})))
         .await?)
 }

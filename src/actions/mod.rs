@@ -16,3 +16,8 @@ pub(crate) mod list;
 pub(crate) mod port_forward;
 pub(crate) mod readable_queue;
 pub(crate) mod rights;
+
+/// Names the field manager of a user's change. Flux removes the fields of managers whose name begins with `kubectl`.
+pub(crate) fn patch_parameters() -> kube::api::PatchParams {
+    kube::api::PatchParams { field_manager: Some("redrive".to_owned()), ..Default::default() }
+}

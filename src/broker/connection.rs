@@ -46,8 +46,20 @@ impl EndpointError {
 pub struct Credentials {
     /// The user's name; it can't contain a colon (HTTP Basic).
     pub username: String,
-    /// The password.
+    /// The password, or the token.
     pub password: String,
+}
+
+/// The user name that stands for a token. The colon excludes it as the name of a user with a password.
+pub(super) const TOKEN_USER: &str = "oauth2:token";
+
+impl Credentials {
+    /// The OAuth 2 access token, if these credentials are one. Over AMQP it is the password, and RabbitMQ ignores the
+    /// user name.
+    #[must_use]
+    pub fn token(&self) -> Option<&str> {
+        (self.username == TOKEN_USER).then_some(&self.password)
+    }
 }
 
 impl fmt::Debug for Credentials {
@@ -141,7 +153,7 @@ impl Endpoint {
         self.amqp.to_string()
     }
 
-    /// Reads the keys `uri`, `username`, `password`, and optionally `amqpUri`,
+    /// Reads the keys `uri`, `username` and `password` or else `token`, and optionally `amqpUri`,
     /// `ca.crt`, `tls.crt`, `tls.key` of a Secret's data. Optional keys count
     /// as absent when empty. Other keys are ignored.
     ///
@@ -157,15 +169,18 @@ impl Endpoint {
                 })
                 .transpose()
         };
-        Self::new(EndpointParts {
+        let password = text("password")?;
+        let token = if password.is_none() { text("token")? } else { None };
+        let parts = EndpointParts {
             uri: text("uri")?.unwrap_or_default(),
             amqp_uri: text("amqpUri")?,
             username: text("username")?.unwrap_or_default(),
-            password: text("password")?.unwrap_or_default(),
+            password: password.unwrap_or_default(),
             ca: bytes("ca.crt"),
             certificate: bytes("tls.crt"),
             key: bytes("tls.key"),
-        })
+        };
+        Self::with_token(parts, token)
     }
 
     /// Checks the parts and puts them together. Blanks and line breaks around
@@ -177,6 +192,11 @@ impl Endpoint {
     /// Secret. Credentials inside a URI are refused: `username` and `password`
     /// alone count, and URIs get printed.
     pub fn new(parts: EndpointParts<'_>) -> Result<Self, EndpointError> {
+        Self::with_token(parts, None)
+    }
+
+    /// As [`Endpoint::new`]. An OAuth 2 access token replaces the user and the password.
+    pub(crate) fn with_token(parts: EndpointParts<'_>, token: Option<&str>) -> Result<Self, EndpointError> {
         let (management, path_prefix) = parse_management(parts.uri.trim())?;
         let amqp = match parts.amqp_uri.map(str::trim).filter(|uri| !uri.is_empty()) {
             Some(uri) => parse_amqp(uri)?,
@@ -186,7 +206,10 @@ impl Endpoint {
                 port: default_amqp_port(management.tls),
             },
         };
-        let credentials = parse_credentials(parts.username, parts.password)?;
+        let credentials = match token {
+            Some(token) => parse_token(token)?,
+            None => parse_credentials(parts.username, parts.password)?,
+        };
         let ca = parts.ca.map(parse_ca).transpose()?;
         let identity = parse_identity(parts.certificate, parts.key)?;
         Ok(Self { management, path_prefix, amqp, credentials, ca, identity })
@@ -325,6 +348,18 @@ fn parse_credentials(username: &str, password: &str) -> Result<Credentials, Endp
         ));
     }
     Ok(Credentials { username: username.to_owned(), password: password.to_owned() })
+}
+
+fn parse_token(token: &str) -> Result<Credentials, EndpointError> {
+    let token = token.trim();
+    if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
+        return Err(EndpointError::invalid(
+            "token",
+            "is no access token",
+            "write only the token, without the word Bearer",
+        ));
+    }
+    Ok(Credentials { username: TOKEN_USER.to_owned(), password: token.to_owned() })
 }
 
 fn parse_ca(pem: &[u8]) -> Result<Vec<u8>, EndpointError> {

@@ -49,7 +49,7 @@ pub enum BrokerError {
         kind: &'static str,
     },
     /// User or password are wrong (API-06). Read the Secret again, once.
-    #[error("{address} refuses the user {username:?}: check username and password")]
+    #[error("{address} refuses {}", refused_credentials(username))]
     Unauthorized {
         /// Host and port.
         address: String,
@@ -201,6 +201,15 @@ pub enum BrokerError {
 /// IMM-02: `30000` and `"30000"` look alike in the broker's sentence.
 fn same_text(wanted: &str, found: &str) -> &'static str {
     if wanted == found { " (of another type)" } else { "" }
+}
+
+fn refused_credentials(username: &str) -> String {
+    match username {
+        super::connection::TOKEN_USER => {
+            "the token: check its expiry, its audience and its scopes".to_owned()
+        }
+        _ => format!("the user {username:?}: check username and password"),
+    }
 }
 
 fn late_request(action: &str) -> String {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode, header};
 use serde::de::DeserializeOwned;
-use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{Mutex, OnceCell, OwnedSemaphorePermit, Semaphore};
 use tracing::{Instrument as _, Span};
 
 use super::connection::{BrokerAddress, Credentials, Endpoint};
@@ -140,6 +140,8 @@ pub(crate) struct ManagementHttp {
     supervision: WriteSupervision,
     /// Set once `/api/overview` has shown a RabbitMQ.
     pub(crate) proved: OnceCell<()>,
+    /// Whether encoded slashes are known to reach the broker unchanged.
+    pub(crate) keeps_slashes: Mutex<bool>,
 }
 
 impl ManagementHttp {
@@ -165,6 +167,7 @@ impl ManagementHttp {
             read_timeouts: AtomicU32::new(1),
             supervision: WriteSupervision::default(),
             proved: OnceCell::new(),
+            keeps_slashes: Mutex::new(false),
         })
     }
 
@@ -194,6 +197,9 @@ impl ManagementHttp {
         call: ManagementCall<'_>,
         also: &[u16],
     ) -> Result<ManagementAnswer, BrokerError> {
+        if call.path.contains("%2F") {
+            self.check_slashes(&call.about).await?;
+        }
         let about = call.about.clone();
         let is_good = |status: StatusCode| status.is_success() || also.contains(&status.as_u16());
         let answer = self.exchange(call, is_good).await?;
@@ -206,11 +212,40 @@ impl ManagementHttp {
                 answer.not_rabbit("it redirects, which is not followed: put the final address into uri")
             );
         }
+        Err(self.refusal(answer, &about).await)
+    }
+
+    async fn refusal(&self, answer: ManagementAnswer, about: &CallDescription<'_>) -> BrokerError {
+        let status = answer.status();
         // A body that can't be read must not hide the HTTP status.
         let body = answer.bytes(MAX_REFUSAL).await.unwrap_or_default();
         let caller =
             Caller { address: self.address(), username: self.username(), proved: self.proved.initialized() };
-        Err(refusal::classify(&caller, status.as_u16(), &body, &about))
+        refusal::classify(&caller, status.as_u16(), &body, about)
+    }
+
+    /// Refuses a proxy that decodes `%2F`: the broker would answer for another vhost, or report that an existing object
+    /// is missing. The path of this check exists only when it is decoded.
+    async fn check_slashes(&self, about: &CallDescription<'_>) -> Result<(), BrokerError> {
+        let mut is_known = self.keeps_slashes.lock().await;
+        if *is_known {
+            return Ok(());
+        }
+        let call = ManagementCall::get("/api/whoami%2F".to_owned(), "", about.clone());
+        let is_conclusive = |status: StatusCode| !matches!(status.as_u16(), 401 | 429 | 500..);
+        let answer = self.exchange(call, is_conclusive).await?;
+        let status = answer.status();
+        if !is_conclusive(status) {
+            return Err(self.refusal(answer, about).await);
+        }
+        let body = answer.bytes(MAX_REFUSAL).await?;
+        if status.is_success()
+            && serde_json::from_slice::<serde_json::Value>(&body).is_ok_and(|user| user["tags"].is_array())
+        {
+            return Err(BrokerError::NotRabbit { address: self.address(), why: refusal::DECODING_PROXY });
+        }
+        *is_known = true;
+        Ok(())
     }
 
     async fn exchange(
@@ -270,8 +305,11 @@ impl ManagementHttp {
             .client
             .request(call.method.clone(), url)
             .timeout(self.timeout * timeouts)
-            .basic_auth(&self.credentials.username, Some(&self.credentials.password))
             .header(header::ACCEPT, "application/json");
+        let request = match self.credentials.token() {
+            Some(token) => request.bearer_auth(token),
+            None => request.basic_auth(&self.credentials.username, Some(&self.credentials.password)),
+        };
         match &call.body {
             Some(body) => request.json(body),
             None => request,

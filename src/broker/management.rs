@@ -173,6 +173,8 @@ impl Management {
         let overview = self.probe().await?;
         // It may have been set before; both times it is the same answer.
         let _ = self.http.proved.set(());
+        // The configuration of a proxy may have changed since.
+        *self.http.keeps_slashes.lock().await = false;
         Ok(overview)
     }
 

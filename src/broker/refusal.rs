@@ -11,6 +11,9 @@ use super::error::BrokerError;
 /// The most characters of a broker's reason that a message includes.
 const MAX_REASON: usize = 500;
 
+/// The cause and the remedy, if `%2F` does not reach the broker.
+pub(crate) const DECODING_PROXY: &str = "a proxy in front of it decodes %2F in paths: configure the proxy to pass paths unchanged, or connect to the broker directly";
+
 /// What a call is about, for messages.
 #[derive(Clone, Debug)]
 pub(crate) struct CallDescription<'a> {
@@ -83,6 +86,10 @@ pub(crate) fn classify(
         (404, refusal) => not_found(caller, refusal.as_ref(), about),
         (429 | 500.., _) => BrokerError::ServerError { action: about.to_string(), status },
         (400, Some(refusal)) if proved => bad_request(caller, &refusal.reason, about),
+        (405 | 406, None) if proved => {
+            let reason = "a proxy in front of it may change paths or methods".to_owned();
+            BrokerError::Refused { action: about.to_string(), status, reason }
+        }
         (_, refusal) if proved => {
             let reason =
                 refusal.as_ref().map_or_else(|| "(without a reason)".to_owned(), |r| r.reason.clone());
@@ -102,7 +109,7 @@ fn unauthorized(
 ) -> BrokerError {
     // `rabbit_web_dispatch_access_control:is_authorized/3`
     if refusal.reason.contains("basic auth disabled") {
-        let reason = "the broker accepts no passwords over HTTP: set management.disable_basic_auth to false";
+        let reason = "the broker accepts no passwords over HTTP: use a bearer token, or set management.disable_basic_auth to false";
         return forbidden(caller, Some(reason.to_owned()), about);
     }
     if refusal.error == "not_authorised" {

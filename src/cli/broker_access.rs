@@ -35,6 +35,10 @@ pub(super) struct BrokerAccess {
     #[arg(long, value_name = "FILE", help_heading = "Broker")]
     password_file: Option<PathBuf>,
 
+    /// The file with an OAuth 2 access token, instead of a user and a password.
+    #[arg(long, value_name = "FILE", help_heading = "Broker", conflicts_with_all = ["username", "password_file"])]
+    token_file: Option<PathBuf>,
+
     /// The only certificate authorities to trust, as a PEM file. Default: the system's.
     #[arg(long, value_name = "FILE", help_heading = "Broker")]
     ca: Option<PathBuf>,
@@ -65,6 +69,7 @@ impl BrokerAccess {
                 ("--amqp", self.amqp.is_some()),
                 ("--username", self.username.is_some()),
                 ("--password-file", self.password_file.is_some()),
+                ("--token-file", self.token_file.is_some()),
             ];
             return match others.into_iter().find(|(_, is_given)| *is_given) {
                 Some((flag, _)) => Err(format!("{flag} needs --broker")),
@@ -124,17 +129,12 @@ impl BrokerAccess {
         let with_scheme = if uri.contains("://") { uri.to_owned() } else { format!("http://{uri}") };
         let mut url = Url::parse(&with_scheme)
             .map_err(|_| "--broker is not a URL: write one such as http://USER@HOST:15672".to_owned())?;
-        let decoded = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
-        let user = self.username.clone().unwrap_or_else(|| decoded(url.username()));
-        if user.is_empty() {
-            return Err("--broker names no user: write one such as http://USER@HOST:15672".to_owned());
+        let token = self.token_file.as_ref().map(|file| read_secret("--token-file", file)).transpose()?;
+        if token.is_some() && !url.username().is_empty() {
+            return Err("--broker names a user, and --token-file replaces it: remove one of them".to_owned());
         }
-        let password = match &self.password_file {
-            Some(file) => password(file)?,
-            None => variable(PASSWORD)
-                .or_else(|| url.password().map(decoded))
-                .ok_or_else(|| format!("there is no password: use --password-file, or set {PASSWORD}"))?,
-        };
+        let (user, password) =
+            if token.is_some() { Default::default() } else { self.user_and_password(&url)? };
         let ca = self.ca.as_ref().map(|file| {
             std::fs::read(file).map_err(|error| format!("--ca {} can't be read: {error}", file.display()))
         });
@@ -150,7 +150,22 @@ impl BrokerAccess {
             ca: ca.as_deref(),
             ..EndpointParts::default()
         };
-        Endpoint::new(parts).map_err(|error| explained(&error))
+        Endpoint::with_token(parts, token.as_deref()).map_err(|error| explained(&error))
+    }
+
+    fn user_and_password(&self, url: &Url) -> Result<(String, String), String> {
+        let decoded = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
+        let user = self.username.clone().unwrap_or_else(|| decoded(url.username()));
+        if user.is_empty() {
+            return Err("--broker names no user: write one such as http://USER@HOST:15672".to_owned());
+        }
+        let password = match &self.password_file {
+            Some(file) => read_secret("--password-file", file)?,
+            None => variable(PASSWORD)
+                .or_else(|| url.password().map(decoded))
+                .ok_or_else(|| format!("there is no password: use --password-file, or set {PASSWORD}"))?,
+        };
+        Ok((user, password))
     }
 }
 
@@ -160,10 +175,10 @@ fn variable(name: &str) -> Option<String> {
 }
 
 /// Editors and `echo` end the file with a line break.
-fn password(file: &PathBuf) -> Result<String, String> {
+fn read_secret(flag: &str, file: &PathBuf) -> Result<String, String> {
     std::fs::read_to_string(file)
         .map(|text| text.trim_end_matches(['\r', '\n']).to_owned())
-        .map_err(|error| format!("--password-file {} can't be read: {error}", file.display()))
+        .map_err(|error| format!("{flag} {} can't be read: {error}", file.display()))
 }
 
 /// An endpoint's error names keys of a Secret; here they come from flags.
@@ -178,6 +193,7 @@ fn explained(error: &EndpointError) -> String {
     let flag = match key {
         "ca.crt" => "--ca",
         "username" => "the broker user",
+        "token" => "--token-file",
         "password" => "the password",
         "amqpUri" => "--amqp",
         _ => "--broker",

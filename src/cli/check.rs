@@ -2,6 +2,8 @@
 
 mod consumers;
 mod installation;
+mod part;
+mod worker;
 
 use super::broker_access::BrokerAccess;
 use super::cluster::{Cluster, answered};
@@ -16,7 +18,9 @@ consumers. It lists what it can't see.
 Without a pipeline it checks the installation: CRDs, admission policies, your
 rights, the operator, its audit stream, and the brokers of the pipelines in the
 namespace. It connects to brokers from this machine, with the Secrets that you
-may read, and forwards the ports of a broker that only pods can reach.
+may read, and forwards the ports of a broker that only pods can reach. If you
+may create Jobs in the operator's namespace, it starts a replay worker's pod
+there, which reads no queue, and deletes it again.
 
 Exit codes:
   0  no problem was found
@@ -57,8 +61,8 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, String> {
         // Without it every part would be reported as a problem.
         answered(cluster.client.apiserver_version()).await?;
         let parts = installation::check(&cluster, &arguments.broker).await;
-        let printed = arguments.output.print(&parts, &installation::text(&parts));
-        return Ok(installation::outcome(&parts).max(printed));
+        let printed = arguments.output.print(&parts, &part::text(&parts));
+        return Ok(part::outcome(&parts).max(printed));
     };
     let pipeline = answered(cluster.api::<RetryPipeline>().get(name)).await?;
     let broker = arguments.broker.reach(&cluster, &pipeline).await?;

@@ -18,9 +18,11 @@ use super::{CommandOutcome, fail};
 use crate::actions::error::chain;
 use crate::api::Duration;
 use crate::controller::{
-    AuditStream, EventSettings, OperatorSettings, PROOF_INTERVAL, ReplaySettings, WorkerMode,
+    AuditStream, BROKER_TIME_PERCENT, EventSettings, OperatorSettings, PROOF_INTERVAL, ReplaySettings,
+    WorkerMode,
 };
 use crate::ops::traces::Traces;
+use crate::replay_worker::job::WorkerPodTemplate;
 
 /// Polling a vhost more often only costs the broker.
 const SHORTEST_POLL: Duration = Duration::from_secs(1);
@@ -57,6 +59,11 @@ pub(super) struct ControllerArguments {
     /// How often the operator compares each vhost with the specs of its pipelines.
     #[arg(long, value_name = "DURATION", env = "REDRIVE_POLL_INTERVAL", default_value = "60s", value_parser = poll_interval)]
     poll_interval: Duration,
+
+    /// The share of each broker's time that polls and surveys may take, in percent. Beyond it their intervals stretch.
+    /// 100 switches the limit off.
+    #[arg(long, value_name = "PERCENT", env = "REDRIVE_BROKER_TIME_PERCENT", default_value_t = BROKER_TIME_PERCENT, value_parser = clap::value_parser!(u32).range(1..=100))]
+    broker_time_percent: u32,
 
     /// The minimum time between two surveys of a dead-letter queue; 0s switches all surveys off.
     #[arg(long, value_name = "DURATION", env = "REDRIVE_SURVEY_INTERVAL", default_value = "5m", value_parser = survey_interval)]
@@ -135,6 +142,11 @@ struct ControllerReplayArguments {
     #[arg(long, env = "REDRIVE_REPLAY_HOST_NETWORK", value_parser = FalseyValueParser::new())]
     replay_host_network: bool,
 
+    /// A pod template, as YAML or JSON, that is merged into the pod of each replay worker. The worker's container is
+    /// named worker.
+    #[arg(long, value_name = "TEMPLATE", env = "REDRIVE_REPLAY_POD_TEMPLATE", value_parser = WorkerPodTemplate::from_str)]
+    replay_pod_template: Option<WorkerPodTemplate>,
+
     /// The vhost of the stream redrive.audit, which keeps a record of each moved message.
     /// Without it, workers write the records to standard output only.
     #[arg(long, value_name = "VHOST", env = "REDRIVE_AUDIT_VHOST", requires = "audit_secret")]
@@ -164,6 +176,10 @@ impl ControllerReplayArguments {
         let texts = [&self.replay_namespace, &self.replay_image, &self.replay_service_account];
         std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
             || self.replay_host_network
+            || self
+                .replay_pod_template
+                .as_ref()
+                .is_some_and(|template| *template != WorkerPodTemplate::default())
             || texts.into_iter().flatten().any(|text| !text.is_empty())
     }
 
@@ -183,6 +199,7 @@ impl ControllerReplayArguments {
             service_account: given(&self.replay_service_account).unwrap_or(defaults.service_account),
             memory: self.replay_memory.unwrap_or(defaults.memory),
             host_network: self.replay_host_network,
+            pod_template: self.replay_pod_template.clone().unwrap_or_default(),
             audit: audit.map(|(vhost, secret)| AuditStream { vhost, secret }),
             print_records: defaults.print_records,
             allow_unverified_approval: self.allow_unverified_approval,
@@ -247,6 +264,7 @@ impl ControllerArguments {
             cluster_wide_rights: self.cluster_wide_rights,
             poll_interval: self.poll_interval.to_std(),
             survey_interval: self.survey_interval,
+            broker_time_percent: self.broker_time_percent,
             proof_interval: PROOF_INTERVAL,
             release_after: self.release_after.to_std(),
             stuck_after: self.stuck_after.to_std(),

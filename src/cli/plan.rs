@@ -2,6 +2,7 @@
 //! It never writes to a broker.
 
 pub(super) mod apply;
+mod asyncapi;
 mod broker;
 mod compare;
 mod cost;
@@ -113,6 +114,8 @@ enum PlanOutput {
     Yaml,
     /// A definitions file of RabbitMQ, for a broker without the operator.
     Definitions,
+    /// An AsyncAPI 3 document in JSON, for API catalogues.
+    Asyncapi,
 }
 
 /// Validated arguments.
@@ -177,18 +180,19 @@ pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
         }
         PlanOutput::Json => print_json(&report),
         PlanOutput::Yaml => OutputFormat::Yaml.print(&report, ""),
-        PlanOutput::Definitions => print_definitions(&report),
+        PlanOutput::Definitions => print_whole(&report, definitions::definitions),
+        PlanOutput::Asyncapi => print_whole(&report, asyncapi::document),
     };
     report.outcome.max(printed)
 }
 
-/// Prints the whole topology, or its errors: a broker would silently load an incomplete one.
-fn print_definitions(report: &PlanReport) -> CommandOutcome {
+/// Prints a document of the whole topology, or the errors: its reader would silently load an incomplete one.
+fn print_whole(report: &PlanReport, document: fn(&PlanReport) -> serde_json::Value) -> CommandOutcome {
     let errors = report.errors.iter().map(ToString::to_string);
     let blocked = report.pipelines.iter().flat_map(|planned| &planned.plan.blocked).map(ToString::to_string);
     match errors.chain(blocked).map(fail).max() {
         Some(failed) => failed,
-        None => print_json(&definitions::definitions(report)),
+        None => print_json(&document(report)),
     }
 }
 

@@ -1,7 +1,7 @@
 //! `redrive reconcile`: asks the operator to compare a pipeline with its broker at once.
 
 use jiff::Timestamp;
-use kube::api::{Patch, PatchParams};
+use kube::api::Patch;
 use serde_json::json;
 
 use super::cluster::{Cluster, answered};
@@ -30,5 +30,7 @@ async fn request(arguments: &ReconcileArguments) -> Result<(), String> {
     let cluster = arguments.cluster.connect().await?;
     let patch = json!({"metadata": {"annotations": {REQUESTED_AT: Timestamp::now().to_string()}}});
     let api = cluster.api::<RetryPipeline>();
-    answered(api.patch(&arguments.pipeline, &PatchParams::default(), &Patch::Merge(patch))).await.map(drop)
+    answered(api.patch(&arguments.pipeline, &crate::actions::patch_parameters(), &Patch::Merge(patch)))
+        .await
+        .map(drop)
 }

@@ -32,8 +32,8 @@ pub(super) struct ReplayWorkerArguments {
     #[arg(long)]
     uid: String,
 
-    /// The directory with the files uri, amqpUri, username, password, and optionally ca.crt,
-    /// tls.crt and tls.key.
+    /// The directory with the files uri and amqpUri, username and password or else token, and optionally
+    /// ca.crt, tls.crt and tls.key.
     #[arg(long, value_name = "DIRECTORY")]
     connection: PathBuf,
 
@@ -83,6 +83,21 @@ pub(super) fn run(arguments: ReplayWorkerArguments) -> ExitCode {
     code
 }
 
+/// Waits up to a minute for the API server: the proxy of a service mesh may start after the worker.
+async fn await_network(client: &kube::Client) {
+    let retry = async {
+        while let Err(error) = client.apiserver_version().await {
+            if matches!(&error, kube::Error::Api(status) if status.code < 500) {
+                break;
+            }
+            tracing::info!(error = chain(&error), "the API server can't be reached yet");
+            tokio::time::sleep(Duration::from_secs(2)).await;
+        }
+    };
+    // After the timeout the next call reports the error.
+    let _ = tokio::time::timeout(Duration::from_secs(60), retry).await;
+}
+
 async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, String> {
     let stop = CancellationToken::new();
     stop_on_signals(stop.clone())?;
@@ -96,6 +111,7 @@ async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, String> {
         }
         None => None,
     };
+    stop.run_until_cancelled(await_network(&client)).await;
     // The API server is asked only if its addresses are refused.
     let refused = match arguments.allow_local_brokers {
         true => Vec::new(),

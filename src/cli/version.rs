@@ -69,12 +69,14 @@ pub(super) async fn deployments(cluster: &Connected) -> Result<Vec<Deployment>, 
 
 /// The vhost of an operator's audit stream, and the name of its Secret.
 pub(super) fn audit_settings(deployment: &Deployment) -> Option<(String, String)> {
+    variable(deployment, "REDRIVE_AUDIT_VHOST").zip(variable(deployment, "REDRIVE_AUDIT_SECRET"))
+}
+
+/// An environment variable of an operator, unless it is empty.
+pub(super) fn variable(deployment: &Deployment, name: &str) -> Option<String> {
     let pod = deployment.spec.as_ref()?.template.spec.as_ref()?;
-    let variable = |name: &str| {
-        let mut variables = pod.containers.iter().flat_map(|one| one.env.iter().flatten());
-        variables.find(|variable| variable.name == name)?.value.clone().filter(|value| !value.is_empty())
-    };
-    variable("REDRIVE_AUDIT_VHOST").zip(variable("REDRIVE_AUDIT_SECRET"))
+    let mut variables = pod.containers.iter().flat_map(|one| one.env.iter().flatten());
+    variables.find(|variable| variable.name == name)?.value.clone().filter(|value| !value.is_empty())
 }
 
 impl Operator {

@@ -8,6 +8,7 @@
 
 mod api_server;
 mod backoff;
+mod broker_budget;
 mod broker_events;
 mod claims;
 mod crds;
@@ -55,13 +56,14 @@ use crate::broker::{AddressGuard, BrokerMeter, WriteSupervision};
 use crate::ops::metrics::{Metrics, Reconciles};
 use crate::ops::term::Term;
 
+pub use crate::replay_worker::job::WorkerPodTemplate;
 pub use broker_events::EventSettings;
 pub use crds::check as check_crds;
 pub(crate) use crds::check_once as check_crds_once;
 pub(crate) use kubernetes_cluster::api_server_addresses;
 pub use replay_settings::{AuditStream, ReplaySettings, WorkerMode};
 pub use settings::OperatorSettings;
-pub(crate) use settings::PROOF_INTERVAL;
+pub(crate) use settings::{BROKER_TIME_PERCENT, PROOF_INTERVAL};
 
 /// A pipeline as it is watched: one that can't be read does not stop the others.
 type GuardedPipeline = DeserializeGuard<SharedPipeline>;
@@ -273,6 +275,7 @@ fn context(
         triggers,
         settings: vhost::WorkerSettings {
             poll_interval: settings.poll_interval,
+            broker_time_percent: settings.broker_time_percent,
             proof_interval: settings.proof_interval,
             stuck_after: settings.stuck_after,
             shutdown: shutdown.clone(),

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::replay::run::ReadResources;
+use crate::replay_worker::job::{JobTemplate, WorkerPodTemplate};
 
 /// Where workers run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -38,6 +39,8 @@ pub struct ReplaySettings {
     pub memory: u32,
     /// Whether workers use the node's network.
     pub host_network: bool,
+    /// What is merged into the pods of workers.
+    pub pod_template: WorkerPodTemplate,
     /// The durable audit trail.
     pub audit: Option<AuditStream>,
     /// Whether workers inside the operator print audit records on standard output; those in Jobs
@@ -53,6 +56,21 @@ pub struct ReplaySettings {
     pub worker_environment: Vec<(String, String)>,
 }
 
+impl ReplaySettings {
+    pub(crate) fn job_template(&self, namespace: String, allow_local_brokers: bool) -> JobTemplate {
+        JobTemplate {
+            namespace,
+            image: self.image.clone(),
+            service_account: self.service_account.clone(),
+            memory: self.memory,
+            host_network: self.host_network,
+            environment: self.worker_environment.clone(),
+            allow_local_brokers,
+            pod: self.pod_template.clone(),
+        }
+    }
+}
+
 impl Default for ReplaySettings {
     fn default() -> Self {
         Self {
@@ -62,6 +80,7 @@ impl Default for ReplaySettings {
             service_account: "redrive-replay-worker".to_owned(),
             memory: ReadResources::DEFAULT_MEMORY,
             host_network: false,
+            pod_template: WorkerPodTemplate::default(),
             audit: None,
             print_records: true,
             allow_unverified_approval: false,

@@ -8,6 +8,9 @@ use super::{EventSettings, ReplaySettings};
 /// quorum queue.
 pub(crate) const PROOF_INTERVAL: Duration = Duration::from_secs(10);
 
+/// The default of [`OperatorSettings::broker_time_percent`].
+pub(crate) const BROKER_TIME_PERCENT: u32 = 5;
+
 /// Settings of the operator, which don't change while it runs.
 #[derive(Clone, Debug)]
 pub struct OperatorSettings {
@@ -22,6 +25,8 @@ pub struct OperatorSettings {
     pub cluster_wide_rights: bool,
     /// How often a vhost is compared with what its pipelines want.
     pub poll_interval: Duration,
+    /// The share of each broker's time that polls and surveys may take; 100 is no limit.
+    pub broker_time_percent: u32,
     /// The time between the two checks that prove a queue empty. It has no flag: with less than the default, the
     /// broker's totals may be too old to show a message in flight.
     pub proof_interval: Duration,
@@ -46,6 +51,7 @@ impl Default for OperatorSettings {
             allow_local_brokers: false,
             cluster_wide_rights: false,
             poll_interval: Duration::from_secs(60),
+            broker_time_percent: BROKER_TIME_PERCENT,
             proof_interval: PROOF_INTERVAL,
             release_after: Duration::from_secs(600),
             stuck_after: Duration::from_secs(300),

@@ -30,6 +30,10 @@ impl SurveyTimes {
             .and_modify(|time| *time = SurveyTime { ended: Some(Instant::now()), pause });
     }
 
+    pub(super) fn last_end(&self, uid: &str) -> Option<Instant> {
+        self.lock().get(uid)?.ended
+    }
+
     /// Whether the pause after the last survey is over.
     pub(super) fn may_begin(&self, uid: &str) -> bool {
         self.lock().get(uid).is_none_or(|time| time.ended.is_some_and(|ended| ended.elapsed() >= time.pause))

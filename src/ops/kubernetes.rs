@@ -13,6 +13,7 @@ use kube::client::{Body, ClientBuilder};
 use kube::config::InferConfigError;
 use kube::{Client, Config};
 use tower::{BoxError, Layer, Service};
+use tower_http::timeout::TimeoutBody;
 
 use super::metrics::Calls;
 use super::term::Term;
@@ -41,9 +42,12 @@ pub fn apply_no_proxy(mut config: Config) -> Config {
     config
 }
 
-/// How long the API server may take until it begins to answer. kube alone repeats a call for minutes. An answer that
-/// stops in the middle ends by kube's own read timeout.
+/// How long the API server may be silent, before its response and within it. kube alone retries a call for minutes,
+/// and has no read timeout.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The same within a watch, which the API server ends after at most 295 seconds.
+const WATCH_TIMEOUT: Duration = Duration::from_secs(330);
 
 /// The API server did not answer.
 #[derive(Debug, thiserror::Error)]
@@ -101,9 +105,9 @@ where
     S::Error: Into<BoxError>,
     B: 'static,
 {
-    type Response = Response<B>;
+    type Response = Response<TimeoutBody<B>>;
     type Error = BoxError;
-    type Future = BoxFuture<'static, Result<Response<B>, BoxError>>;
+    type Future = BoxFuture<'static, Result<Self::Response, BoxError>>;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
         self.inner.poll_ready(context).map_err(Into::into)
@@ -113,6 +117,9 @@ where
         let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
         let term = if is_read { Term::unlimited() } else { self.term.clone() };
         let (calls, host, method) = (self.calls.clone(), self.host.clone(), request.method().to_string());
+        let is_watch =
+            request.uri().query().is_some_and(|query| query.split('&').any(|pair| pair == "watch=true"));
+        let silence = if is_watch { WATCH_TIMEOUT } else { ANSWER_TIMEOUT };
         let answer = self.inner.call(request);
         Box::pin(async move {
             let answer = tokio::time::timeout(ANSWER_TIMEOUT, while_it_holds(&term, answer)).await;
@@ -120,7 +127,7 @@ where
             let code =
                 answer.as_ref().map_or("<error>".to_owned(), |answer| answer.status().as_str().to_owned());
             calls.count(code, method, host);
-            answer
+            Ok(answer?.map(|body| TimeoutBody::new(silence, body)))
         })
     }
 }

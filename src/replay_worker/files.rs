@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::broker::{Endpoint, EndpointError};
+use crate::broker::{Credentials, Endpoint, EndpointError};
 
 /// The keys of a connection, which are the names of its files too.
-const KEYS: [&str; 7] = ["uri", "amqpUri", "username", "password", "ca.crt", "tls.crt", "tls.key"];
+pub(super) const KEYS: [&str; 8] =
+    ["uri", "amqpUri", "username", "password", "token", "ca.crt", "tls.crt", "tls.key"];
 
 /// Why a directory holds no connection.
 #[derive(Debug, thiserror::Error)]
@@ -37,9 +38,12 @@ pub(crate) fn data(endpoint: &Endpoint) -> BTreeMap<&'static str, Vec<u8>> {
     let mut data = BTreeMap::from([
         ("uri", endpoint.base_url().into_bytes()),
         ("amqpUri", format!("{scheme}://{}", endpoint.amqp).into_bytes()),
-        ("username", endpoint.credentials.username.clone().into_bytes()),
-        ("password", endpoint.credentials.password.clone().into_bytes()),
     ]);
+    let Credentials { username, password } = &endpoint.credentials;
+    match endpoint.credentials.token() {
+        Some(token) => data.extend([("token", token.into())]),
+        None => data.extend([("username", username.as_str().into()), ("password", password.as_str().into())]),
+    }
     if let Some(ca) = &endpoint.ca {
         data.insert("ca.crt", ca.clone());
     }

@@ -4,9 +4,10 @@
 //! another user's wildcard policy can break a pipeline's guarantees. Redrive refuses to
 //! write while such a policy applies, and reports one that appears later.
 
-use super::desired::{DEFAULT_DELIVERY_LIMIT, DesiredQueue, QueuePurpose};
+use super::desired::{DEFAULT_DELIVERY_LIMIT, Desired, DesiredQueue, QueuePurpose};
 use super::effective::{PolicyIndex, Subject, top_priority};
 use super::model::{Arg, Args, Policy, QueueType};
+use super::observed::Observed;
 use super::ownership::is_policy_of;
 use super::spec::Identity;
 
@@ -23,6 +24,30 @@ pub struct UnsafePolicyKey {
     pub value: String,
     /// What it would do.
     pub effect: &'static str,
+}
+
+impl UnsafePolicyKey {
+    /// Whether it is a length limit that loses no message of this queue. A full quorum queue refuses a dead letter,
+    /// and a quorum queue that dead-letters keeps the message until there is room.
+    #[must_use]
+    pub fn is_backpressure(&self, queue: &DesiredQueue, desired: &Desired, observed: &Observed) -> bool {
+        let is_quorum = |wanted: &DesiredQueue| wanted.queue.kind == QueueType::Quorum;
+        let dead_letters =
+            |wanted: &&DesiredQueue| matches!(wanted.role, QueuePurpose::Source | QueuePurpose::Retry { .. });
+        // An earlier generation of a queue may still pass messages on.
+        let was_classic = |source: &DesiredQueue| {
+            let (name, retries) = (&source.queue.name, format!("{}.retry.", source.queue.name));
+            let mut existing =
+                observed.queues.range(name.clone()..).take_while(|(other, _)| other.starts_with(name));
+            existing.any(|(other, found)| {
+                (other == name || other.starts_with(&retries)) && found.kind != QueueType::Quorum
+            })
+        };
+        matches!(self.key.as_str(), "max-length" | "max-length-bytes")
+            && is_quorum(queue)
+            && desired.queues.iter().filter(dead_letters).all(is_quorum)
+            && !desired.queues.iter().filter(|wanted| wanted.role == QueuePurpose::Source).any(was_classic)
+    }
 }
 
 impl std::fmt::Display for UnsafePolicyKey {

@@ -162,11 +162,16 @@ impl ConsumerChecks {
 #[derive(Clone, Debug, Default)]
 pub struct HeldDeadLetters(BTreeMap<String, HeldCount>);
 
+/// Fewer reads can find the same number by chance, however far apart they are.
+const MIN_READS: u32 = 5;
+
 #[derive(Clone, Copy, Debug)]
 struct HeldCount {
     count: i64,
     /// When the count last fell, or was first seen.
     since: Duration,
+    /// The reads since then.
+    reads: u32,
     /// Whether they were stuck before anything was counted here.
     recalled: bool,
 }
@@ -182,7 +187,8 @@ impl HeldDeadLetters {
                 let held = before.get(&name).filter(|held| held.count <= count);
                 let since = held.map_or(now, |held| held.since);
                 let recalled = held.is_some_and(|held| held.recalled);
-                (name, HeldCount { count, since, recalled })
+                let reads = held.map_or(1, |held| held.reads.saturating_add(1));
+                (name, HeldCount { count, since, reads, recalled })
             })
             .collect();
     }
@@ -198,7 +204,9 @@ impl HeldDeadLetters {
     /// Queues of which none has left for so long.
     #[must_use]
     pub fn stuck(&self, now: Duration, after: Duration) -> BTreeSet<String> {
-        let is_old = |held: &HeldCount| held.recalled || now.saturating_sub(held.since) >= after;
+        let is_old = |held: &HeldCount| {
+            held.recalled || (held.reads >= MIN_READS && now.saturating_sub(held.since) >= after)
+        };
         let old = self.0.iter().filter(|(_, held)| is_old(held));
         old.map(|(name, _)| name.clone()).collect()
     }
@@ -233,6 +241,15 @@ mod tests {
         }
         let end = u64::try_from(counts.len()).unwrap().saturating_sub(1) * 60;
         waiting.stuck(at(end), LONG).into_iter().collect()
+    }
+
+    #[test]
+    fn two_reads_an_hour_apart_prove_nothing() {
+        let mut waiting = HeldDeadLetters::default();
+        for second in [0, 3_600] {
+            waiting.update(at(second), [("orders".to_owned(), 1)]);
+        }
+        assert!(waiting.stuck(at(3_600), LONG).is_empty());
     }
 
     #[test]

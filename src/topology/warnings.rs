@@ -7,6 +7,7 @@ use super::external;
 use super::model::{Arg, BindingSpec, Policy, Queue, QueueType};
 use super::observed::{BrokerFacts, Observed};
 use super::ownership::is_policy_of;
+use super::policy_check::dangers;
 use super::spec::SettingsSpec;
 use super::validate::Pipeline;
 
@@ -42,6 +43,7 @@ pub fn warnings(
     bindings
         .map(warning("binding"))
         .chain(overridden.map(warning("overridden-policy")))
+        .chain(foreign_limit(pipeline, desired, observed, policies).map(warning("foreign-limit")))
         .chain(external::warnings(pipeline, observed).into_iter().map(warning("external")))
         .chain(ineffective.map(warning("ineffective")))
         .collect()
@@ -123,6 +125,25 @@ fn overridden_keys(
                 off.join(", ")
             )
         })
+    })
+}
+
+/// The first length limit that another user's policy sets, and that loses no messages.
+fn foreign_limit(
+    pipeline: &Pipeline,
+    desired: &Desired,
+    observed: &Observed,
+    policies: &PolicyIndex,
+) -> Option<String> {
+    desired.queues.iter().filter(|_| !pipeline.spec.dead_letter.is_external).find_map(|wanted| {
+        let name = &wanted.queue.name;
+        let mut keys = dangers(&pipeline.identity, wanted, desired.policy_of(name), policies).into_iter();
+        let limit = keys.find(|key| key.is_backpressure(wanted, desired, observed))?;
+        Some(format!(
+            "the policy {:?} sets {}: {} for queues such as {name}. A full queue delays dead letters and refuses \
+             publishers, which need publisher confirms to notice that",
+            limit.policy, limit.key, limit.value
+        ))
     })
 }
 

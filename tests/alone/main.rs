@@ -8,6 +8,7 @@ mod approvals;
 mod chart;
 mod drained;
 mod e2e;
+mod oauth;
 mod outages;
 #[allow(dead_code, reason = "written for more tests than these")]
 #[path = "../cluster/support/mod.rs"]

@@ -269,8 +269,56 @@ async fn the_script_run_again_sets_everything_again() {
 }
 
 #[tokio::test]
+async fn the_management_api_creates_the_same_user_as_rabbitmqctl() {
+    let world = World::new("users-api").await;
+    let (broker, vhost) = (&world.broker, format!("/{} é", world.vhost));
+    broker.create_vhost(&vhost).await;
+    let users = ["ctl", "api"].map(|way| format!("{}-{way}", world.vhost));
+    let options = ["--vhost", &vhost, "--prefix", "a+\"b.", "--monitoring"];
+    make_user("43", &[&options[..], &["operator", &users[0]]].concat()).await;
+    let by_api = async |password: &str| {
+        let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/broker-users.sh"));
+        command
+            .args(["--broker", &format!("http://{}@{}/", broker.user, broker.address)])
+            .args(options)
+            .args(["operator", &users[1]]);
+        command.envs([
+            ("REDRIVE_PASSWORD", PASSWORD),
+            ("REDRIVE_BROKER_PASSWORD", password),
+            ("RABBITMQCTL", "false"),
+        ]);
+        tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap()
+    };
+    let refused = by_api("wrong").await;
+    assert!(!refused.status.success() && refused.stderr.ends_with(b" 401\n"), "{refused:?}");
+    for _ in 0..2 {
+        let output = by_api(&broker.password).await;
+        assert!(output.status.success(), "{output:?}");
+    }
+    let rights = async |user: &str| {
+        let (account, rights) =
+            (broker.get(&["users", user]).await, broker.get(&["permissions", &vhost, user]).await);
+        json!([account["tags"], rights["configure"], rights["write"], rights["read"]])
+    };
+    assert_eq!(rights(&users[1]).await, rights(&users[0]).await);
+    assert_eq!(as_user(&world, &users[1], Method::GET, "whoami", Value::Null).await, StatusCode::OK);
+    broker.delete(&["vhosts", &vhost]).await;
+    leave(world, &[&users[0], &users[1]]).await;
+}
+
+#[tokio::test]
 async fn the_script_says_what_is_missing() {
-    let cases: [(&[&str], Option<&str>, &str); 5] = [
+    let cases: [(&[&str], Option<&str>, &str); 7] = [
+        (
+            &["--broker", "", "operator", "u"],
+            Some("p"),
+            "--broker names no administrator: write https://ADMIN@HOST",
+        ),
+        (
+            &["--broker", "http://u@127.0.0.1:1", "operator", "u"],
+            Some("p"),
+            "u would lose its rights as an administrator: name another user",
+        ),
         (&["operator", "u"], None, "REDRIVE_PASSWORD is not set: put the password there"),
         (&["operator"], Some("p"), "say for what, and the name of the user: see --help"),
         (&["admin", "u"], Some("p"), "admin is none of operator, replay, audit"),

@@ -299,9 +299,7 @@ async fn dangerous_policies_are_refused_before_the_first_write_and_reported_afte
     broker.delete(&["policies", &vhost, "wildcard"]).await;
     world.ready("orders").await;
 
-    for definition in
-        [json!({"message-ttl": 1_000}), json!({"overflow": "drop-head"}), json!({"max-length": 1})]
-    {
+    for definition in [json!({"message-ttl": 1_000}), json!({"overflow": "drop-head"})] {
         wildcard(definition.clone()).await;
         let pipeline = world.until_reason("orders", "PolicyShadowed").await;
         assert_eq!(verdict(&pipeline, "Drifted"), "True PolicyShadowed", "{definition}");

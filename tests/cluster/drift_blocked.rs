@@ -22,8 +22,6 @@ async fn policies_of_others_are_blocked_and_named_key_by_key(#[values("43", "40"
         ("policies", r"^orders\.queue$", json!({"consumer-timeout": 3_600_000}), "overrides that of Redrive"),
         ("policies", r"retry\.0$", json!({"expires": 3_600_000}), "sets expires"),
         ("policies", r"retry\.0$", json!({"message-ttl": 999}), "sets message-ttl"),
-        ("policies", r"retry\.0$", json!({"max-length": 100_000}), "sets max-length"),
-        ("policies", r"retry\.0$", json!({"max-length-bytes": 1_000_000}), "sets max-length-bytes"),
         ("policies", r"retry\.0$", json!({"overflow": "drop-head"}), "sets overflow"),
         ("policies", r"retry\.0$", json!({"delivery-limit": 5}), "sets delivery-limit"),
         ("policies", r"retry\.0$", json!({"dead-letter-routing-key": "x"}), "sets dead-letter-routing-key"),

@@ -55,6 +55,7 @@ mod operator_roles;
 mod operator_start;
 mod outages;
 mod own;
+mod platforms;
 
 mod recovery;
 mod refused;

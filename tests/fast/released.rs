@@ -100,8 +100,14 @@ fn exists(values: &Value, path: &str) -> bool {
 #[test]
 fn every_value_of_the_chart_is_accepted() {
     let values: Value = serde_yaml::from_str(&read("charts/redrive/values.yaml")).unwrap();
-    let missing: Vec<String> =
-        released("chart-values.txt").into_iter().filter(|path| !exists(&values, path)).collect();
+    // A number without a default.
+    let is_rendered = |path: &str| {
+        crate::helm::Helm::Four.template(&["--set", &format!("{path}=765432")]).contains(": 765432")
+    };
+    let missing: Vec<String> = released("chart-values.txt")
+        .into_iter()
+        .filter(|path| !exists(&values, path) && !is_rendered(path))
+        .collect();
     assert_none("values", &missing);
 }
 

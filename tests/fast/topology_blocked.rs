@@ -99,6 +99,30 @@ fn a_recreation_ends_although_a_policy_blocks_its_queue(
     assert!(queues.contains_key(queue) && !queues.keys().any(|name| name.ends_with(".moving")), "{queues:?}");
 }
 
+#[rstest]
+#[case::quorum_queues(QueueType::Quorum, QueueType::Quorum, false)]
+#[case::classic_retries(QueueType::Classic, QueueType::Classic, true)]
+#[case::classic_retries_that_drain(QueueType::Classic, QueueType::Quorum, true)]
+fn a_foreign_length_limit_blocks_only_if_it_can_lose_messages(
+    #[case] before: QueueType,
+    #[case] after: QueueType,
+    #[case] is_blocked: bool,
+) {
+    let retries = |kind| checked(&with(|spec| spec.retry_type = kind));
+    let mut lab = Lab::with(NEW, &retries(before));
+    let definition = [("max-length".to_owned(), 5.into())].into();
+    let policy = Policy {
+        name: "p".into(),
+        pattern: "^orders$".into(),
+        apply_to: ApplyTo::Queues,
+        priority: 0,
+        definition,
+    };
+    lab.world.observed.operator_policies = Some(vec![policy]);
+    let plan = lab.diff(&retries(after)).plan;
+    assert_eq!(!plan.blocked.is_empty(), is_blocked, "{plan}");
+}
+
 /// A pipeline whose queue was deleted, and whose repair was interrupted before the marker.
 fn interrupted_repair(queue: &str) -> Lab {
     let mut lab = Lab::with(NEW, &checked(&orders()));

@@ -1,4 +1,4 @@
-# Scheduling, update strategy and resources of the operator's pods.
+# Scheduling, update strategy and resources of the operator's pods, and what replay workers inherit.
 replicas: 3
 priorityClassName: system-cluster-critical
 podDisruptionBudget:
@@ -33,3 +33,13 @@ resources:
     memory: 1Gi
     cpu: "1"
 terminationGracePeriodSeconds: 60
+replays:
+  podTemplate:
+    metadata:
+      annotations: {linkerd.io/inject: disabled}
+    spec:
+      priorityClassName: ""
+      containers:
+        - name: worker
+          resources:
+            limits: {cpu: 1}

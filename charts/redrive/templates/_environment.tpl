@@ -5,6 +5,7 @@
   "REDRIVE_WATCH_NAMESPACES" (.Values.watchNamespaces | uniq | join ",")
   "REDRIVE_CLUSTER_ID" .Values.clusterId
   "REDRIVE_POLL_INTERVAL" .Values.pollInterval
+  "REDRIVE_BROKER_TIME_PERCENT" (.Values.brokerTimePercent | default "" | toString)
   "REDRIVE_RELEASE_AFTER" .Values.releaseAfter
   "REDRIVE_STUCK_AFTER" .Values.stuckAfter
   "REDRIVE_SURVEY_INTERVAL" .Values.surveyInterval
@@ -21,6 +22,7 @@
   "REDRIVE_REPLAY_MEMORY" (.Values.replays.memory | default "")
   "REDRIVE_REPLAY_SERVICE_ACCOUNT" (include "redrive.workerAccount" .)
   "REDRIVE_REPLAY_HOST_NETWORK" (.Values.replays.hostNetwork | ternary "true" "")
+  "REDRIVE_REPLAY_POD_TEMPLATE" (include "redrive.workerPod" .)
   "REDRIVE_AUDIT_VHOST" .Values.replays.audit.vhost
   "REDRIVE_AUDIT_SECRET" .Values.replays.audit.secret
   "REDRIVE_ALLOW_UNVERIFIED_APPROVAL" (.Values.replays.allowUnverifiedApproval | ternary "true" "")
@@ -39,6 +41,32 @@
 {{- end -}}
 {{- end -}}
 {{- concat $variables .Values.extraEnv | toYaml -}}
+{{- end -}}
+
+{{/*
+The pod template of replay workers, as JSON. Of the operator's affinity they get only the part about nodes: a rule that
+separates the operator's pods could leave no node for a worker.
+*/}}
+{{- define "redrive.workerPod" -}}
+{{- $labels := omit (mustMerge (dict) .Values.podLabels .Values.commonLabels) "app.kubernetes.io/name" "app.kubernetes.io/component" -}}
+{{- /* Workers serve no metrics. */ -}}
+{{- $annotations := omit (.Values.podAnnotations | default dict) "prometheus.io/scrape" -}}
+{{- $inherited := dict
+  "nodeSelector" .Values.nodeSelector
+  "tolerations" .Values.tolerations
+  "affinity" (pick (.Values.affinity | default dict) "nodeAffinity")
+  "priorityClassName" .Values.priorityClassName
+-}}
+{{- $template := deepCopy (.Values.replays.podTemplate | default dict) -}}
+{{- $spec := $template.spec | default dict -}}
+{{- range $field, $value := $inherited -}}
+{{- if and $value (not (hasKey $spec $field)) -}}
+{{- $_ := set $spec $field $value -}}
+{{- end -}}
+{{- end -}}
+{{- $metadata := mustMerge ($template.metadata | default dict) (dict "labels" $labels "annotations" $annotations) -}}
+{{- /* Kubernetes would expand $(NAME) in the variable. */ -}}
+{{- set (set $template "metadata" $metadata) "spec" $spec | toJson | replace "$" "\\u0024" -}}
 {{- end -}}
 
 {{/* Refuses values that contradict each other. The JSON schema can't express these rules. */}}

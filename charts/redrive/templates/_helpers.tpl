@@ -61,6 +61,14 @@ annotations:
 {{- if $image.digest }}@{{ $image.digest }}{{ else }}:{{ $image.tag | default .Chart.AppVersion }}{{ end -}}
 {{- end -}}
 
+{{/*
+No image is published under the default name, and whoever holds that account could supply any program. An image of
+that name therefore runs only if it is on the node. The operator has the same rule for replay workers.
+*/}}
+{{- define "redrive.pullPolicy" -}}
+{{- regexMatch "^(ghcr\\.io/)?redrive/redrive:[^@]*$" (include "redrive.image" .) | ternary "Never" .Values.image.pullPolicy -}}
+{{- end -}}
+
 {{/* All pull secrets, including the global ones, as objects and without duplicates. */}}
 {{- define "redrive.pullSecrets" -}}
 {{- $secrets := list -}}

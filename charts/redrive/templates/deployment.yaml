@@ -50,7 +50,7 @@ spec:
       containers:
         - name: controller
           image: {{ include "redrive.image" . | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          imagePullPolicy: {{ include "redrive.pullPolicy" . }}
           terminationMessagePolicy: FallbackToLogsOnError
           args:
             - controller

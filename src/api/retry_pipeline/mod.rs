@@ -244,7 +244,7 @@ pub struct Owner {
 pub enum Broker {
     /// A RabbitmqCluster (rabbitmq.com/v1beta1), used with its default user.
     ClusterRef(ClusterRef),
-    /// A Secret in the same namespace with the keys uri, username and password, and optionally
+    /// A Secret in the same namespace with the keys uri, username and password (or token instead of both), and optionally
     /// amqpUri, ca.crt, tls.crt and tls.key.
     SecretRef(SecretRef),
 }

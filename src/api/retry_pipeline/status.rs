@@ -110,6 +110,10 @@ pub struct RetryPipelineStatus {
     /// How soon Redrive detects drift.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drift_detection: Option<DriftDetection>,
+    /// The approximate time between two polls, if it is longer than the operator's poll interval because polls would
+    /// take too much of the broker's time. The counts and conditions in this status can be that old.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stretched_poll_interval: Option<Duration>,
 
     /// The last 50 replays of this pipeline, the newest last.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -142,3 +142,11 @@ fn fingerprints_differ_with_every_part_and_are_stable() {
     let moved = secret(&[("username", "redrivep"), ("password", "ass-word-1")]).unwrap();
     assert_ne!(base, moved.fingerprint());
 }
+
+#[test]
+fn a_token_is_used_only_without_a_password() {
+    let token = |pairs| secret(pairs).map(|endpoint| endpoint.credentials.token().map(str::to_owned));
+    assert_eq!(token(&[("token", "a.b.c")]), Ok(None));
+    assert_eq!(token(&[("token", "a.b.c\n"), ("password", "")]), Ok(Some("a.b.c".to_owned())));
+    assert_eq!(key_of(&token(&[("token", "Bearer a.b.c"), ("password", "")]).unwrap_err()), "token");
+}

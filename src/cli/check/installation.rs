@@ -1,7 +1,6 @@
 //! Checks that all parts of an installation exist and work together.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::sync::Arc;
 
 use k8s_openapi::api::apps::v1::Deployment;
@@ -11,8 +10,8 @@ use k8s_openapi::api::authorization::v1::{
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{ListParams, PostParams};
 use kube::{Api, ResourceExt as _};
-use serde::Serialize;
 
+use super::part::{CheckedPart, PartState};
 use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
 use crate::actions::error::chain;
@@ -20,10 +19,8 @@ use crate::actions::error::explain;
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::{GROUP, RetryPipeline};
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, amqp};
-use crate::cli::CommandOutcome;
 use crate::cli::broker_access::{BrokerAccess, with_advice};
 use crate::cli::cluster::answered;
-use crate::cli::replay::text::clean;
 use crate::cli::version;
 use crate::controller::check_crds_once;
 use crate::controller::dlq_replay::verifiability;
@@ -40,36 +37,6 @@ const RIGHTS: [(&str, &str, &str); 4] = [
     ("approve", "dlqreplays", "redrive-approver"),
 ];
 
-/// One part of the installation.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct CheckedPart {
-    part: String,
-    state: PartState,
-    message: String,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
-enum PartState {
-    Works,
-    Problem,
-    /// It is optional, or the caller may not read it.
-    NotChecked,
-}
-
-impl CheckedPart {
-    fn new(part: &str, state: PartState, message: impl Into<String>) -> Self {
-        Self { part: part.to_owned(), state, message: message.into() }
-    }
-
-    fn of(part: &str, result: Result<String, String>) -> Self {
-        match result {
-            Ok(message) => Self::new(part, PartState::Works, message),
-            Err(message) => Self::new(part, PartState::Problem, message),
-        }
-    }
-}
-
 pub(super) async fn check(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPart> {
     let (crds, policies, rights, operators, brokers) = futures::join!(
         crds(cluster),
@@ -79,26 +46,6 @@ pub(super) async fn check(cluster: &Connected, access: &BrokerAccess) -> Vec<Che
         brokers(cluster, access)
     );
     [crds, policies, rights].into_iter().chain(operators).chain(brokers).collect()
-}
-
-pub(super) fn text(parts: &[CheckedPart]) -> String {
-    let mut out = String::new();
-    for CheckedPart { part, state, message } in parts {
-        let state = match state {
-            PartState::Works => "ok",
-            PartState::Problem => "problem",
-            PartState::NotChecked => "-",
-        };
-        let _ = writeln!(out, "{state:<8} {}: {}", clean(part), clean(message));
-    }
-    out
-}
-
-pub(super) fn outcome(parts: &[CheckedPart]) -> CommandOutcome {
-    match parts.iter().any(|part| part.state == PartState::Problem) {
-        true => CommandOutcome::Changes,
-        false => CommandOutcome::Nothing,
-    }
 }
 
 async fn crds(cluster: &Connected) -> CheckedPart {
@@ -160,7 +107,7 @@ async fn is_allowed(cluster: &Connected, verb: &str, resource: &str) -> Result<b
     Ok(review.status.is_some_and(|status| status.allowed))
 }
 
-/// Each operator that the chart has installed, and its audit stream.
+/// Each operator that the chart has installed, its audit stream and its replay workers.
 async fn operators(cluster: &Connected) -> Vec<CheckedPart> {
     match version::deployments(cluster).await {
         Err(why) => vec![CheckedPart::new("operator", PartState::NotChecked, why)],
@@ -173,6 +120,7 @@ async fn operators(cluster: &Connected) -> Vec<CheckedPart> {
             for deployment in &found {
                 parts.push(operator(deployment));
                 parts.push(audit_stream(cluster, deployment).await);
+                parts.push(super::worker::check(cluster, deployment).await);
             }
             parts
         }

@@ -46,15 +46,7 @@ pub(crate) fn parts(
         WorkerMode::InProcess => ReplayWorkers::InProcess(in_process::InProcessWorkers::default()),
         WorkerMode::Job => ReplayWorkers::Jobs(job::Jobs::new(
             client.clone(),
-            job::JobTemplate {
-                namespace: namespace.clone(),
-                image: settings.replays.image.clone(),
-                service_account: settings.replays.service_account.clone(),
-                memory: settings.replays.memory,
-                host_network: settings.replays.host_network,
-                environment: settings.replays.worker_environment.clone(),
-                allow_local_brokers: settings.allow_local_brokers,
-            },
+            settings.replays.job_template(namespace.clone(), settings.allow_local_brokers),
         )),
     };
     let replays = Replays {

@@ -203,6 +203,7 @@ fn pipeline_state(
         retired_queues: retired_queues::list(diff, &vhost.observed),
         contract: diff::client_contract(&pipeline.pipeline, &diff.desired, &vhost.observed),
         detection: None,
+        stretched_interval: None,
         unlisted: Vec::new(),
         consumers: match vhost.broker.has_statistics {
             true => seen.verdicts.get(&pipeline.pipeline.spec.source.queue).copied(),

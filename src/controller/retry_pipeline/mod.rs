@@ -218,7 +218,15 @@ async fn declare(
     let detection =
         context.broker_events.detection(&reconciliation.endpoint.base_url(), broker.cluster.is_some());
     let unlisted = unlisted_bindings::write(&reconciliation.unlisted);
-    let state = PipelineState { detection, unlisted, cluster_uid: broker.cluster_uid(), ..result? };
+    let stretched_interval =
+        context.vhosts.budget_of(&uid(object)).and_then(|budget| budget.stretched_interval());
+    let state = PipelineState {
+        detection,
+        stretched_interval,
+        unlisted,
+        cluster_uid: broker.cluster_uid(),
+        ..result?
+    };
     Ok((reconciliation.pipeline, state))
 }
 

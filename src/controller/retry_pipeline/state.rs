@@ -63,6 +63,8 @@ pub(crate) struct PipelineState {
     pub(crate) consumers: Option<ConsumerVerdict>,
     /// How drift is detected there, where that is known.
     pub(crate) detection: Option<Detection>,
+    /// The interval of polls, if the budget of the broker stretches it.
+    pub(crate) stretched_interval: Option<std::time::Duration>,
 }
 
 impl PipelineState {

@@ -76,6 +76,8 @@ pub(super) fn status_after(
     status.pending_plan = found.pending.as_ref().map(pending_plan);
     // While the detection method is not yet known, the reported one is kept.
     status.drift_detection = found.detection.as_ref().map(detection).or(status.drift_detection);
+    let millis = found.stretched_interval.and_then(|interval| i64::try_from(interval.as_millis()).ok());
+    status.stretched_poll_interval = millis.map(crate::api::Duration::from_millis);
     status.unlisted_bindings.clone_from(&found.unlisted);
     status.retries_paused = found.has_paused_retries;
     status.cleanup = None;

@@ -6,7 +6,7 @@
 mod decision;
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use kube::ResourceExt;
 use serde_json::json;
@@ -40,7 +40,10 @@ const YIELD_INTERVAL: Duration = Duration::from_millis(50);
 /// Surveys until the shutdown.
 pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {
     while shutdown.run_until_cancelled(sleep(CHECK_INTERVAL)).await.is_some() {
-        for object in context.store.state() {
+        let mut objects = context.store.state();
+        // The longest wait first, because the budget of a broker may not be enough for all.
+        objects.sort_by_cached_key(|object| object.uid().and_then(|uid| context.survey_times.last_end(&uid)));
+        for object in objects {
             if let Ok(pipeline) = &object.0
                 && !shutdown.is_cancelled()
             {
@@ -55,16 +58,22 @@ async fn check(pipeline: &RetryPipeline, context: &Context, shutdown: &Cancellat
     match decision::decide(pipeline, context.queue_metrics.dlq_depth(&uid), interval, now().0) {
         SurveyStep::Clear => write(pipeline, None, context).await,
         SurveyStep::Read(depth) if context.survey_times.may_begin(&uid) => {
+            let Some(budget) = context.vhosts.budget_of(&uid).filter(|budget| budget.may_survey()) else {
+                return;
+            };
             let users = DlqIdentity::of(pipeline).pipelines(&context.store);
             if is_needed_by_replay(&users, context) {
                 return;
             }
             context.survey_times.begin(&uid);
-            let stop = shutdown.child_token();
+            let (stop, began) = (shutdown.child_token(), Instant::now());
             let result = tokio::select! {
                 result = survey(pipeline, context, &stop) => result,
                 never = yield_to_replays(&users, context, &stop) => never,
             };
+            if !matches!(&result, Err(ScanError::Broker(error)) if error.concerns_connection()) {
+                budget.charge_survey(began.elapsed());
+            }
             let is_postponed = |error: &ScanError| {
                 matches!(error, ScanError::Cancelled | ScanError::Broker(BrokerError::InUse { .. }))
             };

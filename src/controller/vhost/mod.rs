@@ -33,7 +33,7 @@ pub(crate) use state::VhostState;
 pub(crate) use writer::write_plan;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
@@ -43,6 +43,7 @@ use tracing::Span;
 
 use self::gathering::Arrivals;
 use self::worker::VhostWorker;
+use super::broker_budget::BrokerBudget;
 use super::broker_events::BrokerEvents;
 use super::claims::QueueClaims;
 use super::pipeline_name::PipelineName;
@@ -90,6 +91,7 @@ pub(crate) enum VhostError {
 #[derive(Clone, Debug)]
 pub(crate) struct WorkerSettings {
     pub(crate) poll_interval: Duration,
+    pub(crate) broker_time_percent: u32,
     pub(crate) proof_interval: Duration,
     /// How long dead letters may be held before they count as stuck.
     pub(crate) stuck_after: Duration,
@@ -119,6 +121,7 @@ struct WorkerKey {
 struct PipelineRegistration {
     name: PipelineName,
     worker: WorkerKey,
+    budget: Arc<BrokerBudget>,
 }
 
 /// What all workers share.
@@ -133,6 +136,8 @@ struct SharedByWorkers {
     /// Whether each vhost could be read, by the address of the management API and the vhost's name.
     reachable: Mutex<HashMap<(String, String), bool>>,
     arrivals: Mutex<Arrivals>,
+    /// By the address of the management API.
+    budgets: Mutex<HashMap<String, Weak<BrokerBudget>>>,
 }
 
 /// All vhost workers.
@@ -151,6 +156,7 @@ impl VhostWorkers {
             moving: Mutex::default(),
             reachable: Mutex::default(),
             arrivals: Mutex::default(),
+            budgets: Mutex::default(),
         };
         Self { shared: Arc::new(shared), open: Mutex::default(), running: Mutex::default() }
     }
@@ -168,7 +174,11 @@ impl VhostWorkers {
         reader: VhostReader,
     ) -> Result<Observation, VhostError> {
         let key = WorkerKey { endpoint: endpoint.fingerprint(), vhost: vhost.to_owned() };
-        let member = PipelineRegistration { name: reader.name.clone(), worker: key.clone() };
+        let member = PipelineRegistration {
+            name: reader.name.clone(),
+            worker: key.clone(),
+            budget: self.shared.budget(endpoint),
+        };
         let is_new = lock(&self.shared.members).insert(reader.uid.clone(), member).is_none();
         if !reader.deletes && !reader.is_settled {
             lock(&self.shared.arrivals).record(is_new, tokio::time::Instant::now());
@@ -194,6 +204,20 @@ impl VhostWorkers {
     pub(crate) fn client_of(&self, uid: &str) -> Option<Management> {
         let endpoint = self.endpoint_of(uid)?;
         lock(&self.shared.clients).get(&endpoint).cloned()
+    }
+
+    /// The budget of the broker that a pipeline was last read from.
+    pub(crate) fn budget_of(&self, uid: &str) -> Option<Arc<BrokerBudget>> {
+        lock(&self.shared.members).get(uid).map(|member| member.budget.clone())
+    }
+
+    /// The time between two polls of a vhost, by the address of the management API.
+    pub(crate) fn poll_intervals(&self) -> Vec<(String, Duration)> {
+        let budgets = lock(&self.shared.budgets);
+        budgets
+            .iter()
+            .filter_map(|(address, budget)| Some((address.clone(), budget.upgrade()?.interval())))
+            .collect()
     }
 
     /// Forgets a pipeline, and ends the moves of its messages.
@@ -249,6 +273,18 @@ impl SharedByWorkers {
         let client = Management::supervised(endpoint, guard.clone(), supervision.clone())?;
         clients.insert(fingerprint, client.clone());
         Ok(client)
+    }
+
+    fn budget(&self, endpoint: &Endpoint) -> Arc<BrokerBudget> {
+        let (mut budgets, address) = (lock(&self.budgets), endpoint.management.to_string());
+        if let Some(budget) = budgets.get(&address).and_then(Weak::upgrade) {
+            return budget;
+        }
+        let settings = &self.worker_context.settings;
+        let budget = Arc::new(BrokerBudget::new(settings.broker_time_percent, settings.poll_interval));
+        budgets.retain(|_, budget| budget.strong_count() > 0);
+        budgets.insert(address, Arc::downgrade(&budget));
+        budget
     }
 
     /// What ends the moves of a pipeline when it is suspended.

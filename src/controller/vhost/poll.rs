@@ -3,6 +3,7 @@
 
 use super::polled::{PolledRead, PolledVhost};
 use super::worker::VhostWorker;
+use crate::broker::BrokerError;
 use crate::controller::pipeline_name::PipelineName;
 
 /// If more queues than this have other counts, it is as quick to reconcile all pipelines.
@@ -12,16 +13,20 @@ impl VhostWorker {
     /// Reads the vhost, and returns those of its pipelines that must be reconciled. Their reconciliations get the same
     /// read, or its error.
     pub(super) async fn poll(&mut self, members: Vec<(String, PipelineName)>) -> Vec<(String, PipelineName)> {
-        let before = self.seen.take();
+        let (before, began) = (self.seen.take(), std::time::Instant::now());
         let state = match self.read_vhost().await {
             Ok(state) => state,
             Err(error) => {
+                if matches!(error, BrokerError::Unreachable { .. } | BrokerError::Timeout { .. }) {
+                    self.budget.record_silence();
+                }
                 self.polled = Some(PolledRead::new(Err(error)));
                 return members;
             }
         };
+        self.budget.charge_poll(began.elapsed());
         let detection = self.shared.worker_context.broker_events.detection(&self.endpoint.base_url(), true);
-        let seen = PolledVhost::new(&state, format!("{detection:?}"));
+        let seen = PolledVhost::new(&state, (format!("{detection:?}"), self.budget.stretched_interval()));
         let due = match &before {
             Some(before) if before.state == seen.state => self.due(members, &before.changed_queues(&state)),
             _ => members,

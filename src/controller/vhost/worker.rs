@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::OptionFuture;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
@@ -16,6 +17,7 @@ use super::state::KnownBroker;
 use super::{SharedByWorkers, VhostWorkerContext, WorkerKey};
 use crate::broker::{Endpoint, Management};
 use crate::controller::backoff::jittered;
+use crate::controller::broker_budget::BrokerBudget;
 use crate::controller::broker_events::{ChangeFeed, ChangedPipelines};
 use crate::controller::pipeline_name::PipelineName;
 
@@ -33,6 +35,7 @@ pub(super) struct VhostWorker {
     pub(super) key: WorkerKey,
     pub(super) endpoint: Arc<Endpoint>,
     pub(super) management: Management,
+    pub(super) budget: Arc<BrokerBudget>,
     pub(super) broker: Option<KnownBroker>,
     pub(super) proofs: Proofs,
     pub(super) activity: ActivityWatch,
@@ -59,6 +62,7 @@ impl VhostWorker {
         let proofs = Proofs::new(shared.worker_context.settings.proof_interval);
         let changes = shared.worker_context.broker_events.change_feed(&endpoint.base_url(), &key.vhost);
         Self {
+            budget: shared.budget(&endpoint),
             shared,
             key,
             endpoint,
@@ -87,6 +91,7 @@ impl VhostWorker {
         let mut next_check = next_poll;
         let mut next_trigger = Instant::now();
         let changes = self.changes.clone();
+        let mut requested_turn = None;
         loop {
             tokio::select! {
                 request = requests.recv() => {
@@ -97,7 +102,11 @@ impl VhostWorker {
                         next_trigger = Instant::now() + BETWEEN_TRIGGERS;
                     }
                 }
-                () = sleep_until(next_poll) => {
+                () = sleep_until(next_poll), if requested_turn.is_none() => {
+                    requested_turn = Some(self.budget.request_turn());
+                }
+                Some(turn) = OptionFuture::from(requested_turn.as_mut()) => {
+                    requested_turn = None;
                     next_poll = Instant::now() + jittered(interval);
                     next_check = Instant::now() + interval / CHECKS;
                     let members = self.shared.members_of(&self.key);
@@ -107,6 +116,7 @@ impl VhostWorker {
                     }
                     self.changes.keep_pipelines(&members.iter().map(|(uid, _)| uid.clone()).collect());
                     let due = self.poll(members).await;
+                    drop(turn);
                     self.trigger(due).await;
                 }
                 () = changes.wait_for_changes(next_trigger) => {
@@ -115,7 +125,11 @@ impl VhostWorker {
                 }
                 () = sleep_until(next_check), if self.activity.is_waiting() => {
                     next_check = Instant::now() + interval / CHECKS;
-                    self.recheck_activity().await;
+                    if self.budget.has_time() {
+                        let began = Instant::now();
+                        self.recheck_activity().await;
+                        self.budget.charge_poll(began.elapsed().min(interval / CHECKS));
+                    }
                     if self.activity.has_new_verdicts() {
                         next_poll = Instant::now();
                     }

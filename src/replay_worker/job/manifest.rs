@@ -1,10 +1,13 @@
 //! The manifest of a worker's Job: its pod, and the files of the run's Secret in it.
 
+use k8s_openapi::DeepMerge;
+use k8s_openapi::api::batch::v1::Job;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 
 use super::super::audit::Stream;
-use super::super::{INTERRUPTED, MEMORY};
+use super::super::{INTERRUPTED, MEMORY, files};
+use super::pod_template::{CONTAINER, WorkerPodTemplate};
 use crate::api::DlqReplay;
 
 /// The replay's namespace.
@@ -26,8 +29,12 @@ const BEYOND_DEADLINE: i64 = 600;
 /// How long a pod may take to settle its messages after SIGTERM, in seconds.
 const GRACE: i64 = 30;
 
-/// The user that the image runs as.
-const USER: i64 = 65_532;
+/// Names under which no image is published. Whoever holds the account could supply any program, so an image of such a
+/// name runs only if it is on the node. `redrive.pullPolicy` in the chart has the same rule.
+const UNPUBLISHED: [&str; 2] = ["ghcr.io/redrive/redrive:", "redrive/redrive:"];
+
+/// How long the Job of a check may run, and how long it is kept, in seconds.
+const CHECK_LIFETIME: i64 = 120;
 
 /// The settings from which Jobs are created.
 #[derive(Clone, Debug)]
@@ -40,6 +47,7 @@ pub(crate) struct JobTemplate {
     pub(crate) host_network: bool,
     pub(crate) environment: Vec<(String, String)>,
     pub(crate) allow_local_brokers: bool,
+    pub(crate) pod: WorkerPodTemplate,
 }
 
 /// The name of a replay's Job and Secret.
@@ -52,40 +60,56 @@ pub(super) fn key_of(directory: &str, file: &str) -> String {
     format!("{directory}.{file}")
 }
 
-pub(super) fn manifest(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>) -> Value {
+/// The Job of a replay.
+pub(super) fn manifest(
+    template: &JobTemplate,
+    replay: &DlqReplay,
+    stream: Option<&Stream>,
+) -> serde_json::Result<Job> {
     let name = name(replay);
     let deadline = replay.spec.time_limit().as_secs();
-    let labels = json!({
-        "app.kubernetes.io/name": "redrive",
-        "app.kubernetes.io/component": "replay-worker",
-        LABEL_NAMESPACE: replay.namespace(),
-        LABEL_NAME: replay.name_any(),
-        LABEL_UID: replay.uid(),
+    let labels =
+        json!({LABEL_NAMESPACE: replay.namespace(), LABEL_NAME: replay.name_any(), LABEL_UID: replay.uid()});
+    let directories = if stream.is_some() { &["connection", "audit"][..] } else { &["connection"][..] };
+    let spec = json!({
+        "backoffLimit": BACKOFF_LIMIT,
+        "activeDeadlineSeconds": i64::try_from(deadline).unwrap_or(i64::MAX).saturating_add(BEYOND_DEADLINE),
+        // Never two at a time: the second would only wait for the lock.
+        "podReplacementPolicy": "Failed",
+        "podFailurePolicy": {"rules": [
+            {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
+            {"action": "Ignore", "onExitCodes": {"containerName": CONTAINER, "operator": "In", "values": [INTERRUPTED]}},
+        ]},
+        "template": {"spec": pod(template, &arguments(template, replay, stream), directories, &name)},
     });
-    json!({
-        "apiVersion": "batch/v1",
-        "kind": "Job",
-        "metadata": {"name": name, "namespace": template.namespace, "labels": labels},
-        "spec": {
-            "completions": 1,
-            "parallelism": 1,
-            "backoffLimit": BACKOFF_LIMIT,
-            "activeDeadlineSeconds": i64::try_from(deadline).unwrap_or(i64::MAX).saturating_add(BEYOND_DEADLINE),
-            // Never two at a time: the second would only wait for the lock.
-            "podReplacementPolicy": "Failed",
-            "podFailurePolicy": {"rules": [
-                {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
-                {"action": "Ignore", "onExitCodes": {"containerName": "worker", "operator": "In", "values": [INTERRUPTED]}},
-            ]},
-            "template": {
-                "metadata": {"labels": labels},
-                "spec": pod(template, replay, stream, &name),
-            },
-        },
-    })
+    job(template, json!({"name": name, "labels": labels}), spec)
 }
 
-fn pod(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secret: &str) -> Value {
+/// A Job with the pod of a worker that only prints its version. Kubernetes deletes it if its creator doesn't.
+pub(super) fn check_manifest(template: &JobTemplate) -> serde_json::Result<Job> {
+    let spec = json!({
+        "backoffLimit": 0,
+        "activeDeadlineSeconds": CHECK_LIFETIME,
+        "ttlSecondsAfterFinished": CHECK_LIFETIME,
+        "template": {"spec": pod(template, &["--version".to_owned()], &[], "")},
+    });
+    job(template, json!({"generateName": "redrive-check-"}), spec)
+}
+
+/// Merges the installation's template into the pod. The Job and its pod get the same labels.
+fn job(template: &JobTemplate, mut metadata: Value, mut spec: Value) -> serde_json::Result<Job> {
+    metadata["namespace"] = json!(template.namespace);
+    metadata["labels"]["app.kubernetes.io/name"] = json!("redrive");
+    metadata["labels"]["app.kubernetes.io/component"] = json!("replay-worker");
+    spec["template"]["metadata"] = json!({"labels": metadata["labels"]});
+    let mut job: Job = serde_json::from_value(json!({"metadata": metadata, "spec": spec}))?;
+    let pod = &mut job.spec.get_or_insert_default().template;
+    pod.merge_from((*template.pod.0).clone());
+    job.metadata.labels = pod.metadata.as_ref().and_then(|metadata| metadata.labels.clone());
+    Ok(job)
+}
+
+fn arguments(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>) -> Vec<String> {
     let mut arguments = vec![
         "replay-worker".to_owned(),
         format!("--namespace={}", replay.namespace().unwrap_or_default()),
@@ -100,7 +124,11 @@ fn pod(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secr
         arguments.push(format!("--audit={MOUNT}/audit"));
         arguments.push(format!("--audit-vhost={}", stream.vhost));
     }
-    let directories = if stream.is_some() { &["connection", "audit"][..] } else { &["connection"][..] };
+    arguments
+}
+
+/// The pod names no user or group: the image has a numeric user, and OpenShift assigns its own.
+fn pod(template: &JobTemplate, arguments: &[String], directories: &[&str], secret: &str) -> Value {
     let volumes: Vec<Value> = directories.iter().map(|directory| volume(directory, secret)).collect();
     let mounts = directories.iter().map(
         |directory| json!({"name": directory, "mountPath": format!("{MOUNT}/{directory}"), "readOnly": true}),
@@ -109,20 +137,20 @@ fn pod(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secr
     // A variable and no flag, which the image of an earlier version would refuse.
     let memory = format!("{}Mi", template.memory);
     let environment = environment.chain([json!({"name": MEMORY, "value": memory})]);
+    let is_unpublished =
+        UNPUBLISHED.iter().any(|name| template.image.starts_with(name)) && !template.image.contains('@');
     json!({
         "restartPolicy": "Never",
         "serviceAccountName": template.service_account,
         "terminationGracePeriodSeconds": GRACE,
         "hostNetwork": template.host_network,
+        "dnsPolicy": if template.host_network { "ClusterFirstWithHostNet" } else { "ClusterFirst" },
         "enableServiceLinks": false,
-        "securityContext": {
-            "runAsNonRoot": true, "runAsUser": USER, "runAsGroup": USER, "fsGroup": USER,
-            "seccompProfile": {"type": "RuntimeDefault"},
-        },
+        "securityContext": {"runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}},
         "containers": [{
-            "name": "worker",
+            "name": CONTAINER,
             "image": template.image,
-            "imagePullPolicy": "IfNotPresent",
+            "imagePullPolicy": if is_unpublished { "Never" } else { "IfNotPresent" },
             "args": arguments,
             "env": environment.collect::<Vec<_>>(),
             "terminationMessagePolicy": "FallbackToLogsOnError",
@@ -141,17 +169,17 @@ fn pod(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>, secr
     })
 }
 
-/// One directory of the run's Secret. All keys are optional, since not every broker has them all,
-/// except the user's name: pods wait until the Secret exists.
+/// One directory of the run's Secret. Its addresses are required, so that pods wait until the Secret exists.
 fn volume(directory: &str, secret: &str) -> Value {
+    let (addresses, others) = files::KEYS.split_at(2);
     json!({
         "name": directory,
         "projected": {
-            "defaultMode": 0o440,
+            // The user of the pod is not known. Only the worker's container mounts the files.
+            "defaultMode": 0o444,
             "sources": [
-                secret_projection(directory, secret, &["uri", "amqpUri", "username", "password"], false),
-                secret_projection(directory, secret, &["ca.crt"], true),
-                secret_projection(directory, secret, &["tls.crt", "tls.key"], true),
+                secret_projection(directory, secret, addresses, false),
+                secret_projection(directory, secret, others, true),
             ],
         },
     })
@@ -165,8 +193,6 @@ fn secret_projection(directory: &str, secret: &str, files: &[&str], optional: bo
 
 #[cfg(test)]
 mod tests {
-    use k8s_openapi::api::batch::v1::Job;
-
     use super::super::stream;
     use super::*;
     use crate::broker::Endpoint;
@@ -189,6 +215,7 @@ mod tests {
             host_network: false,
             environment: vec![("REDRIVE_LOG_FORMAT".to_owned(), "json".to_owned())],
             allow_local_brokers: false,
+            pod: WorkerPodTemplate::default(),
         }
     }
 
@@ -201,7 +228,7 @@ mod tests {
 
     #[test]
     fn a_job_is_what_kubernetes_reads_and_runs_a_little_longer_than_the_replay_may() {
-        let job: Job = serde_json::from_value(manifest(&template(), &replay(), None)).unwrap();
+        let job = manifest(&template(), &replay(), None).unwrap();
         assert_eq!(job.metadata.name.as_deref(), Some("redrive-replay-dcb4e07b-1e86-4c1f-8d55-9ab2a4a6d3e1"));
         assert_eq!(job.spec.unwrap().active_deadline_seconds, Some(7_200 + 600));
     }
@@ -209,7 +236,7 @@ mod tests {
     #[test]
     fn no_credential_is_in_the_job() {
         let stream = stream(endpoint(), "audit".to_owned());
-        let text = manifest(&template(), &replay(), Some(&stream)).to_string();
+        let text = json!(manifest(&template(), &replay(), Some(&stream)).unwrap()).to_string();
         assert!(text.contains("--audit-vhost=audit"), "{text}");
         assert!(!text.contains("geheim"), "{text}");
         assert!(text.contains(r#""env":[{"name":"REDRIVE_LOG_FORMAT","value":"json"},"#), "{text}");
@@ -217,9 +244,34 @@ mod tests {
     }
 
     #[test]
+    fn a_pod_template_adds_to_the_pod() {
+        let pod = "{metadata: {labels: {team: a}}, spec: {containers: [{name: worker, resources: {limits: {cpu: 1}}}]}}";
+        let template = JobTemplate { pod: pod.parse().unwrap(), host_network: true, ..template() };
+        let job = json!(manifest(&template, &replay(), None).unwrap());
+        let (labels, pod) = (&job["metadata"]["labels"], &job["spec"]["template"]["spec"]);
+        assert_eq!((&labels["team"], &labels[LABEL_NAME]), (&json!("a"), &json!("r")));
+        assert_eq!(pod["containers"][0]["resources"]["limits"], json!({"cpu": "1", "memory": "512Mi"}));
+        assert_eq!(
+            (&pod["containers"][0]["image"], &pod["restartPolicy"]),
+            (&json!("redrive:1"), &json!("Never"))
+        );
+        assert_eq!(pod["dnsPolicy"], "ClusterFirstWithHostNet");
+    }
+
+    #[rstest::rstest]
+    #[case("ghcr.io/redrive/redrive:0.1.0", "Never")]
+    #[case("redrive/redrive:0.1.0", "Never")]
+    #[case("ghcr.io/redrive/redrive:0.1.0@sha256:0123", "IfNotPresent")]
+    #[case("registry.example.com/redrive/redrive:0.1.0", "IfNotPresent")]
+    fn an_unpublished_image_is_never_pulled(#[case] image: &str, #[case] policy: &str) {
+        let template = JobTemplate { image: image.to_owned(), ..template() };
+        assert_eq!(pod(&template, &[], &[], "")["containers"][0]["imagePullPolicy"], policy);
+    }
+
+    #[test]
     fn every_file_of_a_connection_is_mounted() {
         let text = volume("audit", "s").to_string();
-        for key in ["uri", "amqpUri", "username", "password", "ca.crt", "tls.crt", "tls.key"] {
+        for key in ["uri", "amqpUri", "username", "password", "token", "ca.crt", "tls.crt", "tls.key"] {
             assert!(text.contains(&format!("\"audit.{key}\"")), "{key}: {text}");
         }
     }

@@ -4,7 +4,9 @@
 //! cross namespaces: labels lead back to the replay, and its finalizer ends the Job. A pod that
 //! is evicted, drained or dies is followed by another one, which continues from the checkpoint.
 
+mod check;
 mod manifest;
+mod pod_template;
 mod pods;
 
 use std::collections::BTreeMap;
@@ -18,6 +20,7 @@ use kube::{Api, Client, Resource, ResourceExt};
 
 pub(crate) use self::manifest::{JobTemplate, LABEL_NAME, LABEL_NAMESPACE, name};
 use self::manifest::{key_of, manifest};
+pub use self::pod_template::WorkerPodTemplate;
 use super::audit::Stream;
 use super::{WorkerState, files};
 use crate::api::{DlqReplay, ProgressState};
@@ -56,7 +59,7 @@ impl Jobs {
         Self { client, template }
     }
 
-    /// The state of a replay's Job and its pods.
+    /// The state of a replay's Job and its pods. Ends a pod that only its sidecars keep running.
     pub(crate) async fn state(&self, replay: &DlqReplay) -> Result<WorkerState, JobError> {
         let name = name(replay);
         let Some(job) = call("Job", "read", self.jobs().get_opt(&name)).await? else {
@@ -123,12 +126,7 @@ impl Jobs {
     }
 
     async fn create(&self, replay: &DlqReplay, stream: Option<&Stream>) -> Result<Job, JobError> {
-        let job = serde_json::from_value(manifest(&self.template, replay, stream));
-        let job: Job = job.map_err(|error| JobError::Refused {
-            what: "Job",
-            verb: "described",
-            source: Box::new(kube::Error::SerdeError(error)),
-        })?;
+        let job = manifest(&self.template, replay, stream).map_err(undescribed)?;
         match call("Job", "created", self.jobs().create(&PostParams::default(), &job)).await {
             Err(JobError::Refused { source, .. }) if is(&source, 409) => {
                 call("Job", "read", self.jobs().get(&name(replay))).await
@@ -195,6 +193,10 @@ async fn call<T>(
     call: impl Future<Output = Result<T, kube::Error>>,
 ) -> Result<T, JobError> {
     call.await.map_err(|source| JobError::Refused { what, verb, source: Box::new(source) })
+}
+
+fn undescribed(error: serde_json::Error) -> JobError {
+    JobError::Refused { what: "Job", verb: "described", source: Box::new(kube::Error::SerdeError(error)) }
 }
 
 fn is(error: &kube::Error, code: u16) -> bool {

@@ -5,10 +5,12 @@ use std::time::Duration;
 use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, Event, Pod};
 use k8s_openapi::jiff::Timestamp;
-use kube::api::ListParams;
+use kube::api::{ListParams, Patch, PatchParams};
 use kube::{Api, ResourceExt};
+use serde_json::json;
 
-use super::{JobError, Jobs, WorkerState, call};
+use super::pod_template::CONTAINER;
+use super::{JobError, Jobs, WorkerState, call, is};
 
 /// A pod usually runs after this time.
 const START: Duration = Duration::from_secs(5);
@@ -29,7 +31,21 @@ impl Jobs {
         if ready > 0 || !is_late {
             return None;
         }
-        self.find_problem(&job.name_any()).await.unwrap_or_else(|error| {
+        let name = job.name_any();
+        let find = async {
+            match self.newest_pod(&name).await? {
+                Some(pod) if is_kept_by_sidecar(&pod) => match self.end_pod(&pod).await {
+                    Err(JobError::Refused { source, .. }) if is(&source, 403) => Ok(Some(format!(
+                        "a sidecar keeps the pod {} of the last worker running, and the operator may not patch pods: \
+                         delete the pod",
+                        pod.name_any()
+                    ))),
+                    result => result.map(|()| None),
+                },
+                pod => self.find_problem(&name, pod.as_ref()).await,
+            }
+        };
+        find.await.unwrap_or_else(|error| {
             tracing::debug!(%error, "can't read why the replay worker doesn't start");
             None
         })
@@ -58,7 +74,18 @@ impl Jobs {
         }
     }
 
-    async fn newest_pod(&self, job: &str) -> Result<Option<Pod>, JobError> {
+    /// Lets the kubelet fail a pod, so that its Job creates the next one. A deleted pod would no longer show how its
+    /// worker ended.
+    async fn end_pod(&self, pod: &Pod) -> Result<(), JobError> {
+        if pod.spec.as_ref().and_then(|spec| spec.active_deadline_seconds) == Some(1) {
+            return Ok(());
+        }
+        let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.template.namespace);
+        let deadline = Patch::Merge(json!({"spec": {"activeDeadlineSeconds": 1}}));
+        call("pod", "ended", pods.patch(&pod.name_any(), &PatchParams::default(), &deadline)).await.map(drop)
+    }
+
+    pub(super) async fn newest_pod(&self, job: &str) -> Result<Option<Pod>, JobError> {
         Ok(self.pods(job).await?.pop())
     }
 
@@ -71,14 +98,25 @@ impl Jobs {
         Ok(pods)
     }
 
-    async fn find_problem(&self, job: &str) -> Result<Option<String>, JobError> {
-        if let Some(newest) = self.newest_pod(job).await? {
-            return Ok(pod_problem(&newest));
+    pub(super) async fn find_problem(
+        &self,
+        job: &str,
+        newest: Option<&Pod>,
+    ) -> Result<Option<String>, JobError> {
+        if let Some(newest) = newest.filter(|pod| termination(pod).is_none()) {
+            return Ok(pod_problem(newest));
         }
         let events: Api<Event> = Api::namespaced(self.client.clone(), &self.template.namespace);
         let refused = ListParams::default().fields(&format!("involvedObject.name={job},reason=FailedCreate"));
         let events = call("events", "listed", events.list(&refused)).await?;
-        Ok(events.items.into_iter().rev().find_map(|event| event.message))
+        // A refusal from before the last pod is outdated.
+        let since = newest.and_then(ResourceExt::creation_timestamp);
+        Ok(events
+            .items
+            .into_iter()
+            .rev()
+            .filter(|event| since.is_none() || event.last_timestamp > since)
+            .find_map(|event| event.message))
     }
 }
 
@@ -89,20 +127,35 @@ fn pod_problem(pod: &Pod) -> Option<String> {
     if let Some(condition) = unscheduled {
         return condition.message.clone();
     }
-    status.container_statuses.iter().flatten().find_map(|container| {
+    status.init_container_statuses.iter().chain(&status.container_statuses).flatten().find_map(|container| {
         let waiting = container.state.as_ref()?.waiting.as_ref()?;
         let reason = waiting.reason.as_deref().filter(|reason| !STARTING.contains(reason))?;
         // Kubernetes alternates between the two, and each change would be written.
         if matches!(reason, "ErrImagePull" | "ImagePullBackOff") {
             return Some(format!("its image {} can't be pulled", container.image));
         }
+        if reason == "ErrImageNeverPull" {
+            return Some(format!(
+                "its image {} is not on the node: set the chart value image.registry",
+                container.image
+            ));
+        }
         Some(format!("{reason}: {}", waiting.message.as_deref().unwrap_or("no message")))
     })
 }
 
-fn termination(pod: &Pod) -> Option<&ContainerStateTerminated> {
+/// How the worker's container has ended.
+pub(super) fn termination(pod: &Pod) -> Option<&ContainerStateTerminated> {
     let mut containers = pod.status.as_ref()?.container_statuses.iter().flatten();
-    containers.find_map(|container| container.state.as_ref()?.terminated.as_ref())
+    containers.find(|container| container.name == CONTAINER)?.state.as_ref()?.terminated.as_ref()
+}
+
+/// Whether the worker has failed, and another container keeps its pod from failing.
+fn is_kept_by_sidecar(pod: &Pod) -> bool {
+    let mut containers = pod.status.iter().flat_map(|status| &status.container_statuses).flatten();
+    termination(pod).is_some_and(|ended| ended.exit_code != 0)
+        && containers
+            .any(|container| container.state.as_ref().is_some_and(|state| state.terminated.is_none()))
 }
 
 /// Why a worker ended without settling its messages.
@@ -118,7 +171,7 @@ fn kill_reason(pod: &Pod) -> Option<&'static str> {
 }
 
 /// The message is the end of the worker's log, since the pod asks for it (`terminationMessagePolicy`).
-fn pod_end(pod: &Pod) -> Option<String> {
+pub(super) fn pod_end(pod: &Pod) -> Option<String> {
     if let Some(why) = kill_reason(pod) {
         return Some(format!("the replay worker was killed: {why}"));
     }

@@ -31,7 +31,11 @@ impl DiffBuilder<'_> {
         let mut queues: BTreeMap<UnsafePolicyKey, Vec<&str>> = BTreeMap::new();
         for queue in &desired.queues {
             let ours = desired.policy_of(&queue.queue.name);
-            for danger in policy_check::dangers(owner, queue, ours, self.context.policies) {
+            let dangers = policy_check::dangers(owner, queue, ours, self.context.policies);
+            for danger in dangers
+                .into_iter()
+                .filter(|danger| !danger.is_backpressure(queue, desired, self.context.observed))
+            {
                 queues.entry(danger).or_default().push(&queue.queue.name);
                 if queue.declared {
                     self.avoid_if_new(Destination::Queue(queue.queue.name.clone()));

@@ -5,6 +5,7 @@
 //! takes the image.
 
 mod node;
+mod platform;
 mod program;
 mod release;
 mod strict;

@@ -26,6 +26,13 @@ const WORKER: &str = "redrive-replay-worker";
 const UNSEEN: &[(&str, &str)] = &[
     ("/configmaps/redrive-finished-replays update", "from the second replay on"),
     ("/pods/* list", "asked for where a worker doesn't start"),
+    ("redrive.dev/dlqreplays/* create", RECOVERY),
+    ("admissionregistration.k8s.io/validatingadmissionpolicies/pipeline-recovery.redrive.dev get", RECOVERY),
+    (
+        "admissionregistration.k8s.io/validatingadmissionpolicybindings/pipeline-recovery.redrive.dev get",
+        RECOVERY,
+    ),
+    ("/pods/* patch", "asked for where a worker has failed beside a sidecar"),
     ("/events/* list", "asked for where a worker has no pod"),
     ("/secrets/* create", "a patch that applies what isn't there yet needs it, and is logged as a patch"),
     (
@@ -38,6 +45,7 @@ const UNSEEN: &[(&str, &str)] = &[
     ("coordination.k8s.io/leases/* delete", LEASES),
 ];
 
+const RECOVERY: &str = "asked for by automatic replays";
 const LEASES: &str = "one operator of several leads, and workers of earlier versions lock their queue";
 
 /// The accounts and rights of a release in this world's namespace, which the operator uses from

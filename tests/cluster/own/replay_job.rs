@@ -122,6 +122,10 @@ impl Drop for Cordoned {
 
 /// A worker that can do its work only in a pod, with a durable trail that it can't do without.
 async fn with_pods(purpose: &str) -> World {
+    with_pods_of(purpose, "").await
+}
+
+async fn with_pods_of(purpose: &str, template: &str) -> World {
     make_image();
     let mut world = World::for_replays(purpose).await;
     make_account(&world).await;
@@ -132,6 +136,7 @@ async fn with_pods(purpose: &str) -> World {
     replays.image = IMAGE.to_owned();
     replays.host_network = true;
     replays.audit = Some(audit);
+    replays.pod_template = template.parse().unwrap();
     world.start();
     world.create_ready("orders", json!({"replayPolicy": {"audit": "Required"}})).await;
     world
@@ -248,8 +253,7 @@ async fn mark_as_evicted(world: &World) {
     }
 }
 
-async fn killed_twice(purpose: &str, by_eviction: bool) -> World {
-    let world = with_pods(purpose).await;
+async fn killed_twice(world: World, by_eviction: bool) -> World {
     world.broker.fill(&world.vhost, DLQ, 100).await;
     world
         .replay("r", json!({"pace": {"messagesPerSecond": 1, "batch": 1, "pauseBetweenBatches": "10s"}}))
@@ -272,16 +276,28 @@ async fn killed_twice(purpose: &str, by_eviction: bool) -> World {
 
 #[tokio::test]
 async fn a_replay_that_is_cancelled_after_two_evictions_counts_what_stayed() {
-    let world = killed_twice("rj-killcancel", true).await;
+    let world = killed_twice(with_pods("rj-killcancel").await, true).await;
     world.edit_replay("r", json!({"cancel": true})).await;
     let summary = world.until_phase("r", "Cancelled").await.status.unwrap().summary.unwrap();
     world.until_messages(&[(DLQ, summary.stayed.unwrap().unsigned_abs())]).await;
     world.leave().await;
 }
 
+/// The sidecar is an ordinary container, as Istio injects it before 1.27.
+#[tokio::test]
+async fn a_worker_that_dies_beside_a_sidecar_is_replaced_and_can_be_cancelled() {
+    let template = "spec: {containers: [{name: proxy, image: 'localhost/pause:dev'}]}";
+    let world = killed_twice(with_pods_of("rj-sidecar", template).await, false).await;
+    world.edit_replay("r", json!({"cancel": true})).await;
+    let summary = world.until_phase("r", "Cancelled").await.status.unwrap().summary.unwrap();
+    world.until_messages(&[(DLQ, summary.stayed.unwrap().unsigned_abs())]).await;
+    until_nothing_is_left(&world).await;
+    world.leave().await;
+}
+
 #[tokio::test]
 async fn a_replay_whose_worker_is_killed_twice_pauses_until_it_is_edited() {
-    let world = killed_twice("rj-killed", false).await;
+    let world = killed_twice(with_pods("rj-killed").await, false).await;
     world.edit_replay("r", json!({"pace": {"messagesPerSecond": 100, "pauseBetweenBatches": null}})).await;
     world.until_phase("r", "Completed").await;
     world.until_messages(&[(DLQ, 0)]).await;

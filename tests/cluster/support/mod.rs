@@ -8,6 +8,8 @@ pub(crate) mod broker;
 pub(crate) mod clusters;
 #[path = "../../support/command.rs"]
 pub(crate) mod command;
+#[path = "../../support/fake.rs"]
+pub(crate) mod fake;
 #[path = "../../support/full.rs"]
 pub(crate) mod full;
 #[path = "../../support/helm.rs"]

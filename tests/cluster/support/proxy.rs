@@ -49,6 +49,8 @@ impl Request {
 pub(crate) enum Action {
     /// It is answered.
     Pass,
+    /// It is passed on with this path.
+    Rewrite(String),
     /// It is answered, later.
     Delay(Duration),
     /// Nobody ever answers.
@@ -244,7 +246,7 @@ struct Incoming {
 async fn serve(mut stream: TcpStream, upstream: &Upstream, shared: &Shared) -> std::io::Result<()> {
     let mut buffer = Vec::new();
     while let Some(incoming) = read_request(&mut stream, &mut buffer).await? {
-        let (request, place, action) = {
+        let (mut request, place, action) = {
             // One at a time, so that a rule may count.
             let mut seen = shared.seen.lock().unwrap();
             let request = parse(&incoming, upstream, &seen);
@@ -265,6 +267,7 @@ async fn serve(mut stream: TcpStream, upstream: &Upstream, shared: &Shared) -> s
         };
         match action {
             Action::Pass => {}
+            Action::Rewrite(path) => request.path = path,
             Action::Delay(time) => tokio::time::sleep(time).await,
             // Until the client has had enough.
             Action::Silence => return drain(&mut stream).await,

@@ -90,6 +90,8 @@ impl World {
                 namespaces: vec![namespace.clone()],
                 allow_local_brokers: true,
                 poll_interval: POLL,
+                // Tests poll far more often than the default, and share their broker.
+                broker_time_percent: 100,
                 release_after: Duration::from_secs(4),
                 ..OperatorSettings::default()
             },

@@ -187,3 +187,39 @@ fn a_parent_chart_may_switch_it_on_and_share_what_it_likes() {
     }
     fs::remove_dir_all(parent).unwrap();
 }
+
+fn operator_container(values: &str) -> Value {
+    let rendered = objects(&Helm::Four.template(&["--show-only=templates/deployment.yaml", "--set", values]));
+    rendered[0]["spec"]["template"]["spec"]["containers"][0].clone()
+}
+
+#[rstest::rstest]
+#[case("image.pullPolicy=Always", "Never")]
+#[case("image.registry=", "Never")]
+#[case("image.registry=registry.example.com", "IfNotPresent")]
+#[case("global.imageRegistry=registry.example.com,image.pullPolicy=Always", "Always")]
+fn the_unpublished_image_is_never_pulled(#[case] values: &str, #[case] policy: &str) {
+    assert_eq!(operator_container(values)["imagePullPolicy"], policy);
+}
+
+#[test]
+fn workers_inherit_the_operators_scheduling_unless_their_template_replaces_it() {
+    let values = [
+        "tolerations[0].operator=Exists,priorityClassName=high,podLabels.team=a,podLabels.app\\.kubernetes\\.io/name=b",
+        "affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution[0].weight=1,affinity.podAntiAffinity.a=b",
+        "replays.podTemplate.spec.nodeSelector.pool=batch,replays.podTemplate.metadata.annotations.cost=$(A)",
+    ];
+    let container = operator_container(&values.join(","));
+    let variable =
+        container["env"].as_array().unwrap().iter().find(|one| one["name"] == "REDRIVE_REPLAY_POD_TEMPLATE");
+    let text = variable.unwrap()["value"].as_str().unwrap();
+    assert!(!text.contains('$') && text.parse::<redrive::controller::WorkerPodTemplate>().is_ok(), "{text}");
+    let expected = serde_json::json!({
+        "metadata": {"labels": {"team": "a"}, "annotations": {"cost": "$(A)"}},
+        "spec": {
+            "tolerations": [{"operator": "Exists"}], "priorityClassName": "high", "nodeSelector": {"pool": "batch"},
+            "affinity": {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1}]}},
+        },
+    });
+    assert_eq!(serde_json::from_str::<Value>(text).unwrap(), expected);
+}

@@ -172,6 +172,8 @@
   values: '1x60'
 
 # The broker, as the operator sees it.
+- series: 'redrive_broker_poll_interval_seconds{broker="rabbit.messaging.svc:15672",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
+  values: '60x60'
 - series: 'redrive_broker_up{broker="rabbit.messaging.svc:15672",vhost="/",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'
   values: '1x60'
 - series: 'redrive_broker_up{broker="other.messaging.svc:15672",vhost="/",job="redrive",instance="10.0.0.1:8080",pod="redrive-0",namespace="redrive"}'

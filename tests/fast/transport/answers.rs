@@ -104,8 +104,11 @@ async fn a_path_prefix_precedes_every_path() {
         let management = redrive::broker::Management::new(&endpoint, local()).unwrap();
         management.delete_queue("/", "a/b").await.unwrap();
     }
-    assert_eq!(fake.requests()[1], "DELETE /rmq/a%20b/api/queues/%2F/a%2Fb");
-    assert_eq!(fake.requests()[3], fake.requests()[1]);
+    assert_eq!(
+        fake.requests()[1..3],
+        ["GET /rmq/a%20b/api/whoami%2F", "DELETE /rmq/a%20b/api/queues/%2F/a%2Fb"]
+    );
+    assert_eq!(fake.requests()[3..], fake.requests()[..3]);
 }
 
 /// An ingress whose broker is down answers 404 as well.
@@ -182,7 +185,7 @@ async fn operator_policies_that_may_not_be_read_are_unknown() {
     });
     let observed = client(fake.address).snapshot("/").await.unwrap();
     assert_eq!(observed.operator_policies, None);
-    assert_eq!(fake.requests().len(), 6, "the probe and five lists");
+    assert_eq!(fake.requests().len(), 7, "the probe, the check of slashes and five lists");
 }
 
 /// QQ-07: what 4.0.5 and 4.3.6 answer while a queue has lost too many of its nodes.

@@ -55,9 +55,9 @@ async fn a_call_whose_connection_ends_unanswered_is_repeated_once(#[case] closed
         call if call < closed => Answer::Raw(Vec::new()),
         _ => Answer::json(204, ""),
     });
-    let deleted = client(fake.address).delete_queue("/", "q").await;
+    let deleted = client(fake.address).delete_queue("v", "q").await;
     assert_eq!(deleted.is_ok(), well, "{deleted:?}");
-    assert_eq!(fake.requests()[1..], ["DELETE /api/queues/%2F/q", "DELETE /api/queues/%2F/q"]);
+    assert_eq!(fake.requests()[1..], ["DELETE /api/queues/v/q", "DELETE /api/queues/v/q"]);
 }
 
 #[tokio::test]
@@ -97,7 +97,7 @@ async fn no_more_calls_than_allowed_are_under_way() {
         Answer::json(204, "")
     });
     let management = client(fake.address);
-    let calls = (0..20).map(|_| management.delete_queue("/", "q"));
+    let calls = (0..20).map(|_| management.delete_queue("v", "q"));
     for result in futures::future::join_all(calls).await {
         result.unwrap();
     }

@@ -38,10 +38,7 @@ spec:
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       securityContext:
-        fsGroup: 65532
-        runAsGroup: 65532
         runAsNonRoot: true
-        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
@@ -54,6 +51,8 @@ spec:
           env:
             - name: REDRIVE_ALLOW_LOCAL_BROKERS
               value: "true"
+            - name: REDRIVE_BROKER_TIME_PERCENT
+              value: "5"
             - name: REDRIVE_HEALTH_ADDRESS
               value: 127.0.0.1:19081
             - name: REDRIVE_LEADER_ELECT
@@ -74,6 +73,8 @@ spec:
               value: "true"
             - name: REDRIVE_REPLAY_IMAGE
               value: localhost/redrive:dev
+            - name: REDRIVE_REPLAY_POD_TEMPLATE
+              value: '{"metadata":{"annotations":{},"labels":{}},"spec":{"nodeSelector":{"kubernetes.io/os":"linux"}}}'
             - name: REDRIVE_REPLAY_RUNNER
               value: job
             - name: REDRIVE_REPLAY_SERVICE_ACCOUNT

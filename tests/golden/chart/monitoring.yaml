@@ -1580,7 +1580,7 @@ data:
           },
           "gridPos": {
             "h": 8,
-            "w": 6,
+            "w": 5,
             "x": 0,
             "y": 58
           },
@@ -1636,8 +1636,8 @@ data:
           },
           "gridPos": {
             "h": 8,
-            "w": 6,
-            "x": 6,
+            "w": 5,
+            "x": 5,
             "y": 58
           },
           "fieldConfig": {
@@ -1692,8 +1692,8 @@ data:
           },
           "gridPos": {
             "h": 8,
-            "w": 6,
-            "x": 12,
+            "w": 5,
+            "x": 10,
             "y": 58
           },
           "fieldConfig": {
@@ -1749,8 +1749,8 @@ data:
           },
           "gridPos": {
             "h": 8,
-            "w": 6,
-            "x": 18,
+            "w": 5,
+            "x": 15,
             "y": 58
           },
           "fieldConfig": {
@@ -1792,6 +1792,62 @@ data:
                 "uid": "${DS_PROMETHEUS}"
               },
               "expr": "max by (broker) (redrive_broker_events_connected)",
+              "legendFormat": "{{broker}}"
+            }
+          ]
+        },
+        {
+          "id": 37,
+          "type": "timeseries",
+          "title": "Time between polls",
+          "datasource": {
+            "type": "prometheus",
+            "uid": "${DS_PROMETHEUS}"
+          },
+          "gridPos": {
+            "h": 8,
+            "w": 4,
+            "x": 20,
+            "y": 58
+          },
+          "fieldConfig": {
+            "defaults": {
+              "unit": "s",
+              "custom": {
+                "fillOpacity": 10,
+                "lineWidth": 1,
+                "showPoints": "never",
+                "stacking": {
+                  "mode": "none",
+                  "group": "A"
+                }
+              },
+              "min": 0
+            },
+            "overrides": []
+          },
+          "options": {
+            "legend": {
+              "displayMode": "table",
+              "placement": "bottom",
+              "calcs": [
+                "lastNotNull",
+                "max"
+              ]
+            },
+            "tooltip": {
+              "mode": "multi",
+              "sort": "desc"
+            }
+          },
+          "targets": [
+            {
+              "refId": "A",
+              "datasource": {
+                "type": "prometheus",
+                "uid": "${DS_PROMETHEUS}"
+              },
+              "expr": "max by (broker) (redrive_broker_poll_interval_seconds)",
               "legendFormat": "{{broker}}"
             }
           ]
@@ -5018,22 +5074,21 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:
-        fsGroup: 65532
-        runAsGroup: 65532
         runAsNonRoot: true
-        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
         - name: controller
           image: "ghcr.io/redrive/redrive:0.1.0"
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           terminationMessagePolicy: FallbackToLogsOnError
           args:
             - controller
           env:
             - name: OTEL_EXPORTER_OTLP_ENDPOINT
               value: http://collector.observability:4318
+            - name: REDRIVE_BROKER_TIME_PERCENT
+              value: "5"
             - name: REDRIVE_HEALTH_ADDRESS
               value: 0.0.0.0:8081
             - name: REDRIVE_LEADER_ELECT
@@ -5052,6 +5107,8 @@ spec:
               value: 10m
             - name: REDRIVE_REPLAY_IMAGE
               value: ghcr.io/redrive/redrive:0.1.0
+            - name: REDRIVE_REPLAY_POD_TEMPLATE
+              value: '{"metadata":{"annotations":{},"labels":{}},"spec":{"nodeSelector":{"kubernetes.io/os":"linux"}}}'
             - name: REDRIVE_REPLAY_RUNNER
               value: job
             - name: REDRIVE_REPLAY_SERVICE_ACCOUNT

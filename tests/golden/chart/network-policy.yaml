@@ -36,22 +36,21 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:
-        fsGroup: 65532
-        runAsGroup: 65532
         runAsNonRoot: true
-        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
         - name: controller
           image: "ghcr.io/redrive/redrive:0.1.0"
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           terminationMessagePolicy: FallbackToLogsOnError
           args:
             - controller
           env:
             - name: OTEL_EXPORTER_OTLP_ENDPOINT
               value: http://collector.observability:4318
+            - name: REDRIVE_BROKER_TIME_PERCENT
+              value: "5"
             - name: REDRIVE_HEALTH_ADDRESS
               value: 0.0.0.0:8081
             - name: REDRIVE_LEADER_ELECT
@@ -68,6 +67,8 @@ spec:
               value: 10m
             - name: REDRIVE_REPLAY_IMAGE
               value: ghcr.io/redrive/redrive:0.1.0
+            - name: REDRIVE_REPLAY_POD_TEMPLATE
+              value: '{"metadata":{"annotations":{},"labels":{}},"spec":{"nodeSelector":{"kubernetes.io/os":"linux"}}}'
             - name: REDRIVE_REPLAY_RUNNER
               value: job
             - name: REDRIVE_REPLAY_SERVICE_ACCOUNT
@@ -155,7 +156,11 @@ spec:
     - ports:
         - port: 53
           protocol: UDP
+        - port: 5353
+          protocol: UDP
         - port: 53
+          protocol: TCP
+        - port: 5353
           protocol: TCP
     - ports:
         - port: 443
@@ -163,6 +168,8 @@ spec:
         - port: 6443
           protocol: TCP
     - ports:
+        - port: 443
+          protocol: TCP
         - port: 15672
           protocol: TCP
         - port: 15671
@@ -203,7 +210,11 @@ spec:
     - ports:
         - port: 53
           protocol: UDP
+        - port: 5353
+          protocol: UDP
         - port: 53
+          protocol: TCP
+        - port: 5353
           protocol: TCP
     - ports:
         - port: 443
@@ -211,6 +222,8 @@ spec:
         - port: 6443
           protocol: TCP
     - ports:
+        - port: 443
+          protocol: TCP
         - port: 15672
           protocol: TCP
         - port: 15671

@@ -214,20 +214,19 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:
-        fsGroup: 65532
-        runAsGroup: 65532
         runAsNonRoot: true
-        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
         - name: controller
           image: "ghcr.io/redrive/redrive:0.1.0"
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           terminationMessagePolicy: FallbackToLogsOnError
           args:
             - controller
           env:
+            - name: REDRIVE_BROKER_TIME_PERCENT
+              value: "5"
             - name: REDRIVE_HEALTH_ADDRESS
               value: 0.0.0.0:8081
             - name: REDRIVE_LEADER_ELECT
@@ -246,6 +245,8 @@ spec:
               value: 10m
             - name: REDRIVE_REPLAY_IMAGE
               value: ghcr.io/redrive/redrive:0.1.0
+            - name: REDRIVE_REPLAY_POD_TEMPLATE
+              value: '{"metadata":{"annotations":{},"labels":{}},"spec":{"nodeSelector":{"kubernetes.io/os":"linux"}}}'
             - name: REDRIVE_REPLAY_RUNNER
               value: job
             - name: REDRIVE_REPLAY_SERVICE_ACCOUNT

@@ -39,10 +39,7 @@ spec:
         - name: other
       terminationGracePeriodSeconds: 30
       securityContext:
-        fsGroup: 65532
-        runAsGroup: 65532
         runAsNonRoot: true
-        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
@@ -53,6 +50,8 @@ spec:
           args:
             - controller
           env:
+            - name: REDRIVE_BROKER_TIME_PERCENT
+              value: "5"
             - name: REDRIVE_HEALTH_ADDRESS
               value: 0.0.0.0:8081
             - name: REDRIVE_LEADER_ELECT
@@ -71,6 +70,8 @@ spec:
               value: 10m
             - name: REDRIVE_REPLAY_IMAGE
               value: mirror.example.com:5000/redrive/redrive@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
+            - name: REDRIVE_REPLAY_POD_TEMPLATE
+              value: '{"metadata":{"annotations":{},"labels":{}},"spec":{"nodeSelector":{"kubernetes.io/os":"linux"}}}'
             - name: REDRIVE_REPLAY_RUNNER
               value: job
             - name: REDRIVE_REPLAY_SERVICE_ACCOUNT

@@ -84,16 +84,13 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:
-        fsGroup: 65532
-        runAsGroup: 65532
         runAsNonRoot: true
-        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
         - name: controller
           image: "ghcr.io/redrive/redrive:0.1.0"
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           terminationMessagePolicy: FallbackToLogsOnError
           args:
             - controller
@@ -102,6 +99,8 @@ spec:
               value: audit-connection
             - name: REDRIVE_AUDIT_VHOST
               value: audit
+            - name: REDRIVE_BROKER_TIME_PERCENT
+              value: "5"
             - name: REDRIVE_EVENTS_SECRET
               value: messaging/events-a,messaging/events-b,shop/events
             - name: REDRIVE_EVENTS_VHOST
@@ -124,6 +123,8 @@ spec:
               value: 10m
             - name: REDRIVE_REPLAY_IMAGE
               value: ghcr.io/redrive/redrive:0.1.0
+            - name: REDRIVE_REPLAY_POD_TEMPLATE
+              value: '{"metadata":{"annotations":{},"labels":{}},"spec":{"nodeSelector":{"kubernetes.io/os":"linux"}}}'
             - name: REDRIVE_REPLAY_RUNNER
               value: job
             - name: REDRIVE_REPLAY_SERVICE_ACCOUNT

@@ -36,10 +36,7 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:
-        fsGroup: 65532
-        runAsGroup: 65532
         runAsNonRoot: true
-        runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
@@ -50,6 +47,8 @@ spec:
           args:
             - controller
           env:
+            - name: REDRIVE_BROKER_TIME_PERCENT
+              value: "5"
             - name: REDRIVE_CLUSTER_ID
               value: 7f3f2a7e-4a4e-4f61-9f0c-0d7c4b1d0c11
             - name: REDRIVE_HEALTH_ADDRESS
@@ -70,6 +69,8 @@ spec:
               value: 10m
             - name: REDRIVE_REPLAY_IMAGE
               value: ghcr.io/redrive/redrive@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
+            - name: REDRIVE_REPLAY_POD_TEMPLATE
+              value: '{"metadata":{"annotations":{},"labels":{}},"spec":{"nodeSelector":{"kubernetes.io/os":"linux"}}}'
             - name: REDRIVE_REPLAY_RUNNER
               value: job
             - name: REDRIVE_REPLAY_SERVICE_ACCOUNT
@@ -167,7 +168,11 @@ spec:
     - ports:
         - port: 53
           protocol: UDP
+        - port: 5353
+          protocol: UDP
         - port: 53
+          protocol: TCP
+        - port: 5353
           protocol: TCP
       to:
         - namespaceSelector:
@@ -215,7 +220,11 @@ spec:
     - ports:
         - port: 53
           protocol: UDP
+        - port: 5353
+          protocol: UDP
         - port: 53
+          protocol: TCP
+        - port: 5353
           protocol: TCP
       to:
         - namespaceSelector:

@@ -44,6 +44,9 @@ spec:
   - expression: object.spec != oldObject.spec
     name: the-spec-changes
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
     - apiGroups:
       - redrive.dev
@@ -53,6 +56,7 @@ spec:
       - UPDATE
       resources:
       - dlqreplays
+      scope: '*'
   mutations:
   - jsonPatch:
       expression: |-
@@ -83,6 +87,9 @@ spec:
   - expression: has(object.spec) && !has(object.spec.requestedBy)
     name: the-requester-is-left-out
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
     - apiGroups:
       - redrive.dev
@@ -92,6 +99,7 @@ spec:
       - CREATE
       resources:
       - dlqreplays
+      scope: '*'
   mutations:
   - jsonPatch:
       expression: '[JSONPatch{op: ''add'', path: ''/spec/requestedBy'', value: request.userInfo.username}]'
@@ -146,6 +154,9 @@ spec:
   - expression: request.operation == 'CREATE' || object.spec.?replayPolicy != oldObject.spec.?replayPolicy
     name: the-guardrails-change
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
     - apiGroups:
       - redrive.dev
@@ -156,6 +167,7 @@ spec:
       - UPDATE
       resources:
       - retrypipelines
+      scope: '*'
   validations:
   - expression: variables.isReadable || variables.mayWeaken
     message: 'the floor of this namespace can''t be read: correct the annotation redrive.dev/replay-floor'
@@ -233,6 +245,9 @@ spec:
       != oldObject.spec.?recovery || object.spec.?deadLetter != oldObject.spec.?deadLetter)
     name: the-rule-or-its-queue-changes
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
     - apiGroups:
       - redrive.dev
@@ -243,6 +258,7 @@ spec:
       - UPDATE
       resources:
       - retrypipelines
+      scope: '*'
   validations:
   - expression: '!variables.needsApproval || request.operation == ''UPDATE'' && has(oldObject.spec.recovery)
       && variables.keepsDelays && variables.keepsSelection && variables.keepsQueue &&

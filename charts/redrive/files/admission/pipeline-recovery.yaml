@@ -10,11 +10,15 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [redrive.dev]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
         resources: [retrypipelines]
+        scope: "*"
   matchConditions:
     - name: the-rule-or-its-queue-changes
       expression: >-

@@ -10,11 +10,15 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [redrive.dev]
         apiVersions: ["*"]
         operations: [UPDATE]
         resources: [dlqreplays]
+        scope: "*"
   matchConditions:
     - name: an-approved-spec-changes
       expression: has(object.spec.approval) && object.spec != oldObject.spec

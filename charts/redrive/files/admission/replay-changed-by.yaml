@@ -7,11 +7,15 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [redrive.dev]
         apiVersions: ["*"]
         operations: [UPDATE]
         resources: [dlqreplays]
+        scope: "*"
   matchConditions:
     - name: the-annotation-changes
       expression: >-

@@ -11,11 +11,15 @@ spec:
   # One invocation is enough, because no other admission plugin changes this field.
   reinvocationPolicy: Never
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [redrive.dev]
         apiVersions: ["*"]
         operations: [CREATE]
         resources: [dlqreplays]
+        scope: "*"
   matchConditions:
     # A wrong name is not corrected here: replay-identity.yaml refuses it, so that the user notices the mistake. The
     # schema refuses a replay without a spec.
@@ -44,11 +48,15 @@ spec:
   failurePolicy: Fail
   reinvocationPolicy: Never
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [redrive.dev]
         apiVersions: ["*"]
         operations: [UPDATE]
         resources: [dlqreplays]
+        scope: "*"
   matchConditions:
     - name: the-spec-changes
       expression: object.spec != oldObject.spec

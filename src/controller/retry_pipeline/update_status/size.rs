@@ -193,6 +193,7 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         at_most_once: Vec::new(),
         consumers: None,
         detection: Some(Detection::Polling(long("", MAX_MESSAGE))),
+        stretched_interval: Some(std::time::Duration::from_secs(86_400)),
     };
     let mut status = status_after(&task.object, &task.pipeline, &found);
     let message = long("", MAX_MESSAGE);

@@ -1,0 +1,58 @@
+//! The result of checking one part of an installation.
+
+use std::fmt::Write as _;
+
+use serde::Serialize;
+
+use crate::cli::CommandOutcome;
+use crate::cli::replay::text::clean;
+
+/// One part of the installation.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct CheckedPart {
+    part: String,
+    state: PartState,
+    message: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+pub(super) enum PartState {
+    Works,
+    Problem,
+    /// It is optional, or the caller may not read it.
+    NotChecked,
+}
+
+impl CheckedPart {
+    pub(super) fn new(part: &str, state: PartState, message: impl Into<String>) -> Self {
+        Self { part: part.to_owned(), state, message: message.into() }
+    }
+
+    pub(super) fn of(part: &str, result: Result<String, String>) -> Self {
+        match result {
+            Ok(message) => Self::new(part, PartState::Works, message),
+            Err(message) => Self::new(part, PartState::Problem, message),
+        }
+    }
+}
+
+pub(super) fn text(parts: &[CheckedPart]) -> String {
+    let mut out = String::new();
+    for CheckedPart { part, state, message } in parts {
+        let state = match state {
+            PartState::Works => "ok",
+            PartState::Problem => "problem",
+            PartState::NotChecked => "-",
+        };
+        let _ = writeln!(out, "{state:<8} {}: {}", clean(part), clean(message));
+    }
+    out
+}
+
+pub(super) fn outcome(parts: &[CheckedPart]) -> CommandOutcome {
+    match parts.iter().any(|part| part.state == PartState::Problem) {
+        true => CommandOutcome::Changes,
+        false => CommandOutcome::Nothing,
+    }
+}

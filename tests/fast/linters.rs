@@ -38,3 +38,11 @@ fn tests_need_no_types(#[case] path: &str, #[case] content: &str) {
     let Ended { code, out, err } = lint(path, content);
     assert_eq!(code, 0, "{out}{err}");
 }
+
+#[test]
+fn a_checkout_on_windows_keeps_the_line_endings_of_scripts() {
+    let mut git = Command::new("git");
+    git.args(["-c", "core.autocrlf=true", "cat-file", "--filters", "HEAD:hack/release-binary"]);
+    let ended: Ended = git.current_dir(env!("CARGO_MANIFEST_DIR")).output().unwrap().into();
+    assert!(ended.out.starts_with("#!/usr/bin/env bash\n"), "{}{}", ended.out, ended.err);
+}

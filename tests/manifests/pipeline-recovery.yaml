@@ -46,4 +46,4 @@ case: recovery without a delay
 base: pipeline
 manifest: {spec: {recovery: {delays: []}}}
 refused:
-  - 'spec.recovery.delays: should have at least 1 items'
+  - 'spec.recovery.delays: spec.recovery.delays in body should have at least 1 items'

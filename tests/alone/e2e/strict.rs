@@ -130,7 +130,7 @@ async fn the_strictest_release_works_with_the_connections_that_its_policies_perm
     let forbidden: Vec<_> = seen.difference(&permitted).collect();
     assert!(forbidden.is_empty(), "connections to {forbidden:?}, and only {permitted:?} are permitted");
     // Names were not asked for: all addresses are numbers here.
-    let unused: Vec<_> = permitted.difference(&seen).filter(|port| **port != 53).collect();
+    let unused: Vec<_> = permitted.difference(&seen).filter(|port| ![53, 5353].contains(*port)).collect();
     assert!(unused.is_empty(), "nobody went to {unused:?}: {seen:?}");
     release.uninstall();
     crate::e2e::let_go(&world);

@@ -107,7 +107,7 @@ async fn a_worker_with_too_many_rights_is_held_to_progress_all_the_same() {
 }
 
 #[tokio::test]
-async fn the_operator_goes_on_with_replays_that_it_may_not_ask_for() {
+async fn the_operator_goes_on_with_replays_that_it_may_not_approve() {
     let place = Place::new("operator").await;
     let requester = place.person(REQUESTER, &["redrive-requester"]).await;
     let approver = place.person(APPROVER, &["redrive-approver"]).await;
@@ -122,9 +122,9 @@ async fn the_operator_goes_on_with_replays_that_it_may_not_ask_for() {
     assert_eq!(written["status"], status);
     operator.edit("orders", json!({"metadata": {"finalizers": null}})).await.unwrap();
 
-    // It can't ask or approve itself.
-    let found = operator.create(&replay("mine", json!({"requestedBy": operator.name}))).await.unwrap_err();
-    assert!(found.contains("cannot create resource \"dlqreplays\""), "{found}");
+    // It requests automatic replays only in its own name, and approves none.
+    let found = operator.create(&replay("other", json!({"requestedBy": REQUESTER}))).await.unwrap_err();
+    assert!(found.contains("requestedBy") && found.contains(&operator.name), "{found}");
     requester.create(&replay("second", json!({}))).await.unwrap();
     let expected = format!(
         "{0} may not approve replays in namespace {1}: ask a user who may, or let the role redrive-approver be \

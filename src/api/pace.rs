@@ -9,7 +9,7 @@ use super::Duration;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Pace {
-    /// The most messages per second, 1 to 100000. Default 10.
+    /// The maximum number of messages per second, 1 to 100000. Default 10.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub messages_per_second: Option<i32>,

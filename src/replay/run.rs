@@ -126,11 +126,11 @@ pub struct RunCanary {
 /// The limits of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The most messages to move: of the selection, and of the approval.
+    /// The maximum number of messages to move: of the selection, and of the approval.
     pub messages: Option<u64>,
     /// Messages in the queue that the plan did not select.
     pub unselected: u64,
-    /// The most messages to read.
+    /// The maximum number of messages to read.
     pub scan: u64,
     /// The longest time from the first message on.
     pub deadline: Duration,

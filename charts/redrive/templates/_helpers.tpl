@@ -62,7 +62,7 @@ annotations:
 {{- end -}}
 
 {{/*
-No image is published under the default name, and whoever holds that account could supply any program. An image of
+No image is published under the default name, and the owner of that account could supply any binary. An image of
 that name therefore runs only if it is on the node. The operator has the same rule for replay workers.
 */}}
 {{- define "redrive.pullPolicy" -}}

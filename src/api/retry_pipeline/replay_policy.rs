@@ -10,7 +10,7 @@ use crate::replay::error_text::is_error_text;
 /// Messages per 24 hours that need no approval where approval is required.
 const DEFAULT_BUDGET: i64 = 50;
 
-/// The most messages per second.
+/// The maximum number of messages per second.
 const DEFAULT_MAX_RATE: i32 = 100;
 
 /// Where a replay may move messages to.
@@ -32,7 +32,7 @@ pub struct ReplayPolicy {
     #[schemars(range(min = 0))]
     pub messages_without_approval: Option<i64>,
 
-    /// The most messages per second, 1 to 100000. Default 100.
+    /// The maximum number of messages per second, 1 to 100000. Default 100.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub max_rate: Option<i32>,

@@ -243,7 +243,7 @@ pub struct EffectiveReplayPolicy {
     /// Messages that may move without approval within 24 hours; no limit without it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub messages_without_approval: Option<i64>,
-    /// The most messages per second.
+    /// The maximum number of messages per second.
     pub max_rate: i32,
     /// Where a replay may move messages to.
     #[schemars(length(max = 7), extend("x-kubernetes-list-type" = "atomic"))]

@@ -47,7 +47,7 @@ pub struct PlanInput<'a> {
     pub guard: &'a RunGuard,
     /// What bears on the findings.
     pub asked: RequestedRun,
-    /// The most messages to move.
+    /// The maximum number of messages to move.
     pub limit: Option<u64>,
 }
 

@@ -29,7 +29,7 @@ const BEYOND_DEADLINE: i64 = 600;
 /// How long a pod may take to settle its messages after SIGTERM, in seconds.
 const GRACE: i64 = 30;
 
-/// Names under which no image is published. Whoever holds the account could supply any program, so an image of such a
+/// Names under which no image is published. The owner of the account could supply any binary, so an image of such a
 /// name runs only if it is on the node. `redrive.pullPolicy` in the chart has the same rule.
 const UNPUBLISHED: [&str; 2] = ["ghcr.io/redrive/redrive:", "redrive/redrive:"];
 

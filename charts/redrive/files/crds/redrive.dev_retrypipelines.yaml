@@ -328,7 +328,7 @@ spec:
                         minimum: 1.0
                         type: integer
                       messagesPerSecond:
-                        description: The most messages per second, 1 to 100000. Default 10.
+                        description: The maximum number of messages per second, 1 to 100000. Default 10.
                         format: int32
                         maximum: 100000.0
                         minimum: 1.0
@@ -423,7 +423,7 @@ spec:
                         - message: 'x-match isn''t a header but sets how headers are matched: remove it (all of them must match)'
                           rule: '!(''x-match'' in self)'
                       limit:
-                        description: 'The most messages to move. Default: no limit.'
+                        description: 'The maximum number of messages to move. Default: no limit.'
                         format: int64
                         minimum: 1.0
                         nullable: true
@@ -484,7 +484,7 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       scanLimit:
-                        description: The most messages to read. Default 1000000.
+                        description: The maximum number of messages to read. Default 1000000.
                         format: int64
                         minimum: 1.0
                         nullable: true
@@ -534,7 +534,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   maxRate:
-                    description: The most messages per second, 1 to 100000. Default 100.
+                    description: The maximum number of messages per second, 1 to 100000. Default 100.
                     format: int32
                     maximum: 100000.0
                     minimum: 1.0
@@ -1449,7 +1449,7 @@ spec:
                         - Required
                         type: string
                       maxRate:
-                        description: The most messages per second.
+                        description: The maximum number of messages per second.
                         format: int32
                         type: integer
                       messagesWithoutApproval:

@@ -97,15 +97,15 @@ enum Command {
     Suspend(steer::ReplayControlArguments),
     /// Resume a paused replay.
     Resume(steer::ReplayControlArguments),
-    /// Compare a pipeline with its broker at once.
+    /// Compare a pipeline with its broker immediately.
     Reconcile(reconcile::ReconcileArguments),
     /// Print the custom resource definitions (CRDs).
     Crds(crds::CrdsArguments),
     /// Print the audit records of a DlqReplay.
     Audit(audit::AuditArguments),
-    /// Print the script with which a shell completes commands and names.
+    /// Print a shell completion script for commands and resource names.
     Completion(completion::CompletionArguments),
-    /// Print the versions of this program and of the operator.
+    /// Print the versions of this binary and of the operator.
     Version(version::VersionArguments),
     /// Run the operator.
     Controller(Box<controller::ControllerArguments>),

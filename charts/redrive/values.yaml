@@ -49,25 +49,25 @@ watchNamespaces: []
 clusterId: ""
 # How often the operator compares each vhost with the specs of its pipelines.
 pollInterval: 60s
-# The share of each broker's time that polls and surveys may take, in percent. Beyond it their intervals stretch. 100 switches the limit off.
+# The share of each broker's time that polls and surveys may take, in percent. Above this limit they run less often. 100 disables the limit.
 brokerTimePercent: 5
 # How long a deletion waits for a broker or a Secret that can't be reached. The operator then removes the finalizer, and lists the objects left on the broker in an event.
 releaseAfter: 10m
 # How long a queue may hold dead letters without passing one on, before the pipeline reports DeadLettersStuck.
 stuckAfter: 5m
-# The minimum time between two surveys of a dead-letter queue, which report the causes of its messages. 0s switches all surveys off.
+# The minimum time between two surveys of a dead-letter queue, which report the causes of its messages. 0s disables all surveys.
 surveyInterval: 5m
 # Allow brokers at loopback, link-local, metadata and API server addresses. For development only: every user who may write a Secret can then reach these addresses through the operator.
 allowLocalBrokers: false
 rabbitmqClusters:
   # Whether pipelines may refer to RabbitmqClusters. The operator then has the right to read them, and Services and Secrets in the same namespaces.
   enabled: true
-  # The namespaces of the RabbitmqClusters. Empty: those in which the operator manages pipelines. With a list, the operator may read them only there. In namespaces that `watchNamespaces` doesn't list, it then detects a change at the next poll instead of at once.
+  # The namespaces of the RabbitmqClusters. Empty: those in which the operator manages pipelines. With a list, the operator may read them only there. In namespaces that `watchNamespaces` doesn't list, it then detects a change at the next poll instead of immediately.
   namespaces: []
   # Ignore the annotation `redrive.dev/grants`: every namespace that a RabbitmqCluster lists in `rabbitmq.com/topology-allowed-namespaces` may use the whole cluster.
   clusterWideRights: false
 brokerEvents:
-  # Connection Secrets, as `NAMESPACE/NAME`, with which the operator reads broker events, to detect changes at once. RabbitmqClusters need none. Never use a tenant's Secret: events show all vhosts.
+  # Connection Secrets, as `NAMESPACE/NAME`, with which the operator reads broker events, to detect changes immediately. RabbitmqClusters need none. Never use a tenant's Secret: events show all vhosts.
   secrets: []
   # The vhost of the exchange `amq.rabbitmq.event` on these brokers.
   vhost: /

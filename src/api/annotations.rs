@@ -2,14 +2,14 @@
 
 /// On a RetryPipeline: the hash of the pending plan that may recreate the work queue or the dead-letter queue.
 pub const ALLOW_RECREATE: &str = "redrive.dev/allow-recreate";
-/// On a RetryPipeline under deletion: `"true"` removes the finalizer although the broker can't be cleaned up, or
-/// although queues still hold messages. They stay on the broker.
+/// On a RetryPipeline under deletion: `"true"` removes the finalizer even if the broker can't be cleaned up
+/// or queues still contain messages. The queues stay on the broker.
 pub const RELEASE: &str = "redrive.dev/release";
 /// On a RetryPipeline: the `internal_cluster_id` of the broker that replaces the former one.
 pub const ACCEPT_BROKER: &str = "redrive.dev/accept-broker";
 /// On a RetryPipeline: `CLUSTER/NAMESPACE/NAME` of the pipeline whose objects it takes over, once.
 pub const TAKE_OVER: &str = "redrive.dev/take-over";
-/// On a RetryPipeline: a new value lets the operator compare it with its broker at once.
+/// On a RetryPipeline: a new value makes the operator compare it with its broker immediately.
 pub const REQUESTED_AT: &str = "redrive.dev/requested-at";
 /// On a RabbitmqCluster: which namespaces may use which vhosts and name prefixes.
 pub const GRANTS: &str = "redrive.dev/grants";

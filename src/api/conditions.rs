@@ -128,7 +128,7 @@ words! {
         InvalidSpec,
         /// Consumers take messages without acknowledgement: those that fail are lost.
         AutoAcknowledging,
-        /// Consumers requeue failed messages, which are redelivered at once.
+        /// Consumers requeue failed messages, which are redelivered immediately.
         Requeueing,
         /// Consumers end while they hold messages.
         Crashing,

@@ -52,7 +52,7 @@ impl Duration {
 
 /// Why a text is no duration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no duration: write whole numbers with d, h, m, s or ms, such as 5s, 1h30m or 14d")]
+#[error("{0:?} is not a duration: write whole numbers with d, h, m, s or ms, such as 5s, 1h30m or 14d")]
 pub struct NotADuration(String);
 
 impl FromStr for Duration {
@@ -213,7 +213,7 @@ mod tests {
     fn a_refusal_says_what_to_write() {
         assert_eq!(
             "2w".parse::<Duration>().unwrap_err().to_string(),
-            "\"2w\" is no duration: write whole numbers with d, h, m, s or ms, such as 5s, 1h30m or 14d"
+            "\"2w\" is not a duration: write whole numbers with d, h, m, s or ms, such as 5s, 1h30m or 14d"
         );
     }
 }

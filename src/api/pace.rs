@@ -38,7 +38,7 @@ pub struct Ramp {
     pub from: i32,
     /// How long each step lasts.
     pub every: Duration,
-    /// By how much the rate grows with each step, 2 to 100.
+    /// The factor by which each step increases the rate, 2 to 100.
     #[schemars(range(min = 2, max = 100))]
     pub factor: i32,
 }
@@ -51,7 +51,8 @@ pub struct Guard {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100))]
     pub stop_on_return_percent: Option<i32>,
-    /// The number of last moved messages that the percentage refers to, 1 to 100000. Default 50.
+    /// The number of recently moved messages over which the percentage is calculated, 1 to 100000. Default
+    /// 50.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub sample: Option<i32>,
@@ -62,7 +63,7 @@ pub struct Guard {
     /// Test messages (canary), which check after a pause whether the failures are over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<Canary>,
-    /// Pause while the target holds more messages than this. Default: no limit.
+    /// Pause while the target has more messages than this. Default: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub pause_above_target_depth: Option<i64>,

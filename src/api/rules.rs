@@ -198,14 +198,14 @@ const PIPELINE: [(&str, &str); 14] = [
     ),
     (
         "!has(self.deleteAdopted) || !self.deleteAdopted || (has(self.adopt) && self.adopt)",
-        "deleteAdopted means nothing without adopt: set adopt as well, or leave it out",
+        "deleteAdopted has no effect without adopt: set adopt as well, or leave it out",
     ),
 ];
 
 /// Rules over `spec.retry`.
 pub(super) fn retry() -> Value {
     schema::rules(&[
-        ("!has(self.delays) || !has(self.backoff)", "delays and backoff exclude each other: keep one"),
+        ("!has(self.delays) || !has(self.backoff)", "delays and backoff are mutually exclusive: keep one"),
         (
             "!has(self.delays) || self.delays.size() > 0 || (has(self.mode) && self.mode == 'Application')",
             "delays is empty: list at least one, or choose mode None, or Application if the client never retries",
@@ -216,7 +216,7 @@ pub(super) fn retry() -> Value {
         ),
         (
             "!has(self.jitter) || (has(self.delays) ? self.delays.size() : has(self.backoff) ? self.backoff.steps : 4) * self.jitter.shards <= 64",
-            "retries times jitter.shards is more than 64 queues: take fewer retries or fewer shards",
+            "retries times jitter.shards is more than 64 queues: use fewer retries or fewer shards",
         ),
         (
             "has(self.native) == (has(self.mode) && self.mode == 'Native')",
@@ -266,7 +266,7 @@ pub(super) fn dead_letter() -> Value {
 pub(super) fn quarantine() -> Value {
     schema::rules(&[(
         "self.all(one, self.exists_one(other, other.category == one.category))",
-        "a category stands in quarantine twice: give each entry a category of its own",
+        "a category is listed twice in quarantine: give each entry a category of its own",
     )])
 }
 

@@ -19,7 +19,7 @@ pub(super) fn rules(rules: &[(&str, &str)]) -> Value {
 const NAME_RULES: [(&str, &str); 4] = [
     ("size(bytes(self)) <= 255", "the name is longer than 255 bytes, the broker's limit: shorten it"),
     ("!self.matches('\\\\p{Cc}')", "the name contains a control character: remove it"),
-    ("self == self.trim()", "the name starts or ends with a blank: remove it"),
+    ("self == self.trim()", "the name starts or ends with whitespace: remove it"),
     ("self != '.' && self != '..'", "the management API can't address . and ..: choose another name"),
 ];
 
@@ -67,7 +67,7 @@ pub(super) fn own_name(_: &mut SchemaGenerator) -> Schema {
 pub(super) fn dead_letter_name(_: &mut SchemaGenerator) -> Schema {
     name_with(&[
         OWN_NAME_RULE,
-        ("!self.replace('{queue}', '').matches('[{}]')", "only {queue} may stand in braces here"),
+        ("!self.replace('{queue}', '').matches('[{}]')", "only {queue} may appear in braces here"),
     ])
 }
 
@@ -77,7 +77,7 @@ pub(super) fn retry_name_template(_: &mut SchemaGenerator) -> Schema {
         OWN_NAME_RULE,
         (
             "!self.replace('{queue}', '').replace('{attempt}', '').replace('{delay}', '').matches('[{}]')",
-            "only {queue}, {attempt} and {delay} may stand in braces here",
+            "only {queue}, {attempt} and {delay} may appear in braces here",
         ),
     ])
 }

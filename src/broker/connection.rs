@@ -293,7 +293,7 @@ fn parse_amqp(uri: &str) -> Result<BrokerAddress, EndpointError> {
         _ => {
             return Err(EndpointError::invalid(
                 "amqpUri",
-                "has another scheme than amqp or amqps",
+                "has a scheme other than amqp or amqps",
                 AMQP_ADVICE,
             ));
         }
@@ -355,7 +355,7 @@ fn parse_token(token: &str) -> Result<Credentials, EndpointError> {
     if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(EndpointError::invalid(
             "token",
-            "is no access token",
+            "is not an access token",
             "write only the token, without the word Bearer",
         ));
     }
@@ -373,7 +373,7 @@ fn certificates(key: &'static str, pem: &[u8]) -> Result<(), EndpointError> {
         Ok(found) if !found.is_empty() => Ok(()),
         _ => Err(EndpointError::invalid(
             key,
-            "holds no certificate",
+            "contains no certificate",
             "write PEM with one or more BEGIN CERTIFICATE blocks",
         )),
     }
@@ -391,7 +391,7 @@ fn parse_identity(
         (Some(chain), Some(key)) => {
             certificates("tls.crt", chain)?;
             PrivateKeyDer::from_pem_slice(key).map_err(|_| {
-                EndpointError::invalid("tls.key", "holds no private key", "write an unencrypted PEM key")
+                EndpointError::invalid("tls.key", "contains no private key", "write an unencrypted PEM key")
             })?;
             Ok(Some(ClientCertificate { chain: chain.to_vec(), key: key.to_vec() }))
         }

@@ -79,7 +79,7 @@ pub enum BrokerError {
         source: Option<ErrorSource>,
     },
     /// Something answers that is no RabbitMQ, or not in the way it should.
-    #[error("{address} does not answer like a RabbitMQ: {why}")]
+    #[error("{address} does not answer like a RabbitMQ broker: {why}")]
     NotRabbit {
         /// Host and port.
         address: String,

@@ -96,14 +96,14 @@ impl ManagementAnswer {
         let address = self.address.clone();
         let body = self.bytes(MAX_ANSWER).await?;
         serde_json::from_slice(&body)
-            .map_err(|_| BrokerError::NotRabbit { address, why: "its answer has another shape" })
+            .map_err(|_| BrokerError::NotRabbit { address, why: "its response has an unexpected format" })
     }
 
     /// Decodes a JSON list row by row while it arrives; no more than one row
     /// and one chunk of it is in memory at a time.
     pub(crate) async fn rows<T: Row>(mut self, mut each: impl FnMut(T)) -> Result<(), BrokerError> {
         let mut splitter = RowSplitter::default();
-        let shape = "its list has another shape";
+        let shape = "its list has an unexpected format";
         while let Some(chunk) = self.chunk().await? {
             splitter
                 .feed(&chunk, |row| {

@@ -346,7 +346,7 @@ fn parse_overview(answer: &Value) -> Result<Overview, &'static str> {
     if text("product_name").is_some_and(|name| !name.contains("RabbitMQ")) {
         return Err("it is another product");
     }
-    let numbers = parse_version(version).ok_or("its rabbitmq_version is no version")?;
+    let numbers = parse_version(version).ok_or("its rabbitmq_version is not a version number")?;
     let types = answer
         .get("exchange_types")
         .and_then(Value::as_array)

@@ -48,7 +48,7 @@ impl BrokerMeter {
         );
         registry.register(
             "redrive_broker_request_duration_seconds",
-            "How long a broker takes for the head of its answer",
+            "Time until a broker sends the response headers",
             self.time.clone(),
         );
         registry.register(

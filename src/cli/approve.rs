@@ -67,7 +67,7 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, String> {
     let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
     print(&format!("{}\n", text::plan(replay, plan)));
     if !arguments.yes
-        && !confirm(&format!("Approve as {me} that at most {} messages move?", text::number(most)))?
+        && !confirm(&format!("As {me}, approve moving at most {} messages?", text::number(most)))?
     {
         return Err("not approved".to_owned());
     }

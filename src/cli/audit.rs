@@ -33,11 +33,12 @@ Examples:
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct AuditArguments {
-    /// The replay's name. With an audit stream the DlqReplay may have been deleted.
+    /// The replay's name. With an audit stream, this works even if the DlqReplay was deleted.
     #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
     name: String,
 
-    /// The vhost of the audit stream. Default: that of the installed operator, whose Secret is the default of --broker.
+    /// The vhost of the audit stream. Default: the installed operator's audit vhost. Without --broker, the
+    /// command uses that operator's audit Secret.
     #[arg(long, value_name = "VHOST", env = "REDRIVE_AUDIT_VHOST")]
     audit_vhost: Option<String>,
 

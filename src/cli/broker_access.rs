@@ -31,7 +31,7 @@ pub(super) struct BrokerAccess {
     #[arg(long, value_name = "NAME", help_heading = "Broker")]
     username: Option<String>,
 
-    /// The file with the user's password. Default: the variable REDRIVE_BROKER_PASSWORD.
+    /// The file with the user's password. Default: the environment variable REDRIVE_BROKER_PASSWORD.
     #[arg(long, value_name = "FILE", help_heading = "Broker")]
     password_file: Option<PathBuf>,
 

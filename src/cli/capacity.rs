@@ -211,7 +211,8 @@ impl Sizing<'_> {
                 .to_owned(),
             format!(
                 "Disk: the message, {OVERHEAD:.0} bytes of properties and log, {DEATH:.0} bytes of x-death for each \
-                 queue it died in; the log is compacted some time after messages leave, so plan for twice as much."
+                 queue that dead-lettered it; the log is compacted some time after messages leave, so plan \
+                 for twice as much."
             ),
         ];
         let retries = match spec.mode {

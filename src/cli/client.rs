@@ -98,7 +98,7 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
     };
     if spec.has_external_dlq() {
         return fail(
-            "the pipeline has an External dead-letter queue, so that its application needs no change: \
+            "the pipeline has an External dead-letter queue, so its application needs no change: \
              docs/reference/causes.md lists the headers with which a consumer reports an error",
         );
     }

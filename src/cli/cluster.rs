@@ -15,7 +15,7 @@ use crate::ops::kubernetes::{self, apply_no_proxy};
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Cluster")]
 pub(super) struct Cluster {
-    /// The namespace. Default: that of the kubeconfig's context.
+    /// The namespace. Default: the namespace of the kubeconfig context.
     #[arg(short, long, value_name = "NAMESPACE")]
     pub(super) namespace: Option<String>,
 
@@ -27,7 +27,7 @@ pub(super) struct Cluster {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Cluster")]
 pub(super) struct ClusterAccess {
-    /// The kubeconfig's context. Default: its current one.
+    /// The kubeconfig context to use. Default: the current context.
     #[arg(long, value_name = "NAME")]
     context: Option<String>,
 
@@ -119,7 +119,8 @@ impl ClusterAccess {
         let mut config = apply_no_proxy(self.configured().await?);
         let _ = API_SERVER.set(config.cluster_url.to_string());
         if let Some(user) = &self.impersonated {
-            let user = HeaderValue::from_str(user).map_err(|_| format!("--as: {user:?} is no user name"))?;
+            let user =
+                HeaderValue::from_str(user).map_err(|_| format!("--as: {user:?} is not a user name"))?;
             config.headers.push((HeaderName::from_static("impersonate-user"), user));
         }
         Ok(config)

@@ -31,7 +31,7 @@ Add one of these lines to the configuration of your shell:
   source <(redrive completion zsh)
   redrive completion fish | source
 
-They complete the command `redrive`. To complete the plugin of kubectl, save the
+They complete the command `redrive`. To complete the kubectl plugin, save the
 script for `kubectl` on the PATH as the executable kubectl_complete-redrive.";
 
 /// kubectl passes the words after the plugin's name, and reads candidates in the format of fish.

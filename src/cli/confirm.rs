@@ -4,7 +4,7 @@ use std::io::{BufRead as _, IsTerminal as _, Write as _};
 
 /// Fails if the user can't be asked.
 pub(super) fn require_terminal() -> Result<(), String> {
-    let advice = "standard input is no terminal, so you can't be asked: review the plan, and add --yes";
+    let advice = "standard input is not a terminal, so the command can't ask for confirmation: review the plan, and add --yes";
     if std::io::stdin().is_terminal() { Ok(()) } else { Err(advice.to_owned()) }
 }
 

@@ -60,12 +60,12 @@ pub(super) struct ControllerArguments {
     #[arg(long, value_name = "DURATION", env = "REDRIVE_POLL_INTERVAL", default_value = "60s", value_parser = poll_interval)]
     poll_interval: Duration,
 
-    /// The share of each broker's time that polls and surveys may take, in percent. Beyond it their intervals stretch.
-    /// 100 switches the limit off.
+    /// The share of each broker's time that polls and surveys may take, in percent. Above this limit they run
+    /// less often. 100 disables the limit.
     #[arg(long, value_name = "PERCENT", env = "REDRIVE_BROKER_TIME_PERCENT", default_value_t = BROKER_TIME_PERCENT, value_parser = clap::value_parser!(u32).range(1..=100))]
     broker_time_percent: u32,
 
-    /// The minimum time between two surveys of a dead-letter queue; 0s switches all surveys off.
+    /// The minimum time between two surveys of a dead-letter queue; 0s disables all surveys.
     #[arg(long, value_name = "DURATION", env = "REDRIVE_SURVEY_INTERVAL", default_value = "5m", value_parser = survey_interval)]
     survey_interval: std::time::Duration,
 
@@ -79,7 +79,7 @@ pub(super) struct ControllerArguments {
     #[arg(long, value_name = "DURATION", env = "REDRIVE_STUCK_AFTER", default_value = "5m", value_parser = Duration::from_str)]
     stuck_after: Duration,
 
-    /// Read broker events with this connection Secret, to detect changes at once instead of at the
+    /// Read broker events with this connection Secret, to detect changes immediately instead of at the
     /// next poll. RabbitmqClusters that pipelines refer to need no Secret here. Repeat the flag for
     /// several brokers. Never use a tenant's Secret: events show all vhosts.
     #[arg(long, value_name = "NAMESPACE/NAME", env = "REDRIVE_EVENTS_SECRET", value_delimiter = ',', value_parser = secret)]
@@ -130,7 +130,8 @@ struct ControllerReplayArguments {
     #[arg(long, value_name = "IMAGE", env = "REDRIVE_REPLAY_IMAGE")]
     replay_image: Option<String>,
 
-    /// The memory limit of a replay worker. An eighth of it holds selected messages. Default: 256Mi.
+    /// The memory limit of a replay worker. The worker uses an eighth of it to buffer selected messages.
+    /// Default: 256Mi.
     #[arg(long, value_name = "SIZE", env = crate::replay_worker::MEMORY, value_parser = super::units::worker_memory)]
     replay_memory: Option<u32>,
 
@@ -222,7 +223,9 @@ fn secret(text: &str) -> Result<Secret, String> {
         Some((namespace, name)) if !namespace.is_empty() && !name.is_empty() && !name.contains('/') => {
             Ok(Secret(Some((namespace.to_owned(), name.to_owned()))))
         }
-        _ => Err(format!("{text:?} is no Secret: write its namespace and its name, such as redrive/events")),
+        _ => Err(format!(
+            "{text:?} does not name a Secret: write its namespace and its name, such as redrive/events"
+        )),
     }
 }
 
@@ -234,7 +237,7 @@ fn collector(text: &str) -> Result<Collector, String> {
     match text.parse::<http::Uri>() {
         _ if text.is_empty() => Ok(Collector(None)),
         Ok(uri) if matches!(uri.scheme_str(), Some("http" | "https")) => Ok(Collector(Some(text.to_owned()))),
-        _ => Err(format!("{text:?} is no URL of a collector: write http://HOST:4318")),
+        _ => Err(format!("{text:?} is not a collector URL: write http://HOST:4318")),
     }
 }
 

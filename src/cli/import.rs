@@ -25,8 +25,8 @@ The command recognises three structures:
 - pipelines that Redrive has created, by their ownership markers;
 - work queues that dead-letter directly to a queue, with retry queues that
   return messages directly, as rabbitkit and many applications declare them;
-  - any other work queue with one dead-letter queue. Its pipeline has
-    deadLetter.ownership External, and changes neither queue.
+- any other work queue with one dead-letter queue. Its pipeline has
+  deadLetter.ownership External, and changes neither queue.
 
 Consumers, traffic, bindings, TTLs and names show which queue is the work queue.
 If they contradict each other, the queue is reported: name it with --work-queue.
@@ -61,7 +61,8 @@ pub(super) struct ImportArguments {
     #[arg(long = "queue", value_name = "GLOB")]
     queues: Vec<String>,
 
-    /// Name a work queue where the command can't tell it from its retry queue. Repeat it for several.
+    /// Treat this queue as a work queue, if the command can't tell it from its retry queue. Repeat it for
+    /// several.
     #[arg(long = "work-queue", value_name = "NAME")]
     work_queues: Vec<String>,
 
@@ -178,7 +179,7 @@ fn pattern(glob: &str) -> Result<fancy_regex::Regex, String> {
     };
     let text: String = glob.chars().map(literal).collect();
     fancy_regex::Regex::new(&format!("^{text}$"))
-        .map_err(|_| format!("--queue {glob:?} is no pattern: use * and ?"))
+        .map_err(|_| format!("--queue {glob:?} is not a valid pattern: use * and ?"))
 }
 
 fn cluster_ref(text: &str) -> ClusterRef {

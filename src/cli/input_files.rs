@@ -42,7 +42,7 @@ fn read(argument: &str, recursive: bool) -> Vec<(String, Result<String, String>)
         return vec![(argument.to_owned(), file(path))];
     }
     let problem = match files_in(path, recursive) {
-        Ok(files) if files.is_empty() => "holds no file that ends with .yaml, .yml or .json".to_owned(),
+        Ok(files) if files.is_empty() => "contains no file that ends with .yaml, .yml or .json".to_owned(),
         Ok(files) => return files.iter().map(|path| (path.display().to_string(), file(path))).collect(),
         Err(error) => format!("can't be read: {error}"),
     };

@@ -49,7 +49,8 @@ pub(super) struct InspectArguments {
     #[command(flatten)]
     queue: QueueAccess,
 
-    /// With --queue: show this header too, and whether it sets a cause apart. Repeat the flag for several.
+    /// With --queue: show this header too, and whether its value is typical of a cause. Repeat the flag for
+    /// several.
     #[arg(long = "show-header", value_name = "NAME", conflicts_with = "pipeline")]
     headers: Vec<String>,
 
@@ -57,11 +58,11 @@ pub(super) struct InspectArguments {
     #[arg(long, value_name = "MESSAGES", default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     scan_limit: u64,
 
-    /// Number of messages to show one by one, oldest first.
+    /// Number of sample messages to show, oldest first.
     #[arg(long, value_name = "MESSAGES", default_value_t = 5, value_parser = clap::value_parser!(u32).range(0..=1_000))]
     samples: u32,
 
-    /// Show their bodies too. The pipeline's replayPolicy.allowBody must be true.
+    /// Show the bodies of the sample messages. The pipeline's replayPolicy.allowBody must be true.
     #[arg(long)]
     show_bodies: bool,
 

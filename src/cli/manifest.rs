@@ -124,7 +124,9 @@ impl Manifests {
         }
         manifests.find_doubles();
         if manifests.pipelines.is_empty() && manifests.problems.is_empty() {
-            manifests.problems.push(ManifestProblem::of_no_file("no file holds a RetryPipeline".to_owned()));
+            manifests
+                .problems
+                .push(ManifestProblem::of_no_file("no file contains a RetryPipeline".to_owned()));
         }
         manifests
     }
@@ -150,7 +152,9 @@ impl Manifests {
     /// Reads a resource, or all that a List holds, as `kubectl get` prints it.
     fn resource(&mut self, place: &DocumentPlace<'_>, resource: Value) {
         let Value::Object(mut document) = resource else {
-            return self.problems.push(place.problem(&[], "is no resource: a resource is a map".to_owned()));
+            return self
+                .problems
+                .push(place.problem(&[], "is not a resource: a resource is a map".to_owned()));
         };
         let is_list = document.get("kind").and_then(Value::as_str).is_some_and(|kind| kind.ends_with("List"));
         let Some(Value::Array(items)) = document.get_mut("items").filter(|_| is_list).map(Value::take) else {
@@ -244,7 +248,7 @@ fn pipeline(
     for key in document.keys() {
         if !["apiVersion", "kind", "metadata", "spec", "status"].contains(&key.as_str()) {
             problems.push(
-                place.problem(&[Segment::Key(key.clone())], "is no field of a RetryPipeline".to_owned()),
+                place.problem(&[Segment::Key(key.clone())], "is not a field of a RetryPipeline".to_owned()),
             );
         }
     }

@@ -12,9 +12,9 @@ pub(super) enum OutputFormat {
     /// Plain text.
     #[default]
     Text,
-    /// JSON, for programs.
+    /// JSON, for scripts.
     Json,
-    /// The same as YAML.
+    /// YAML, with the same fields as JSON.
     Yaml,
 }
 

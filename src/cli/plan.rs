@@ -60,7 +60,7 @@ pub(super) struct PlanArguments {
     #[command(flatten)]
     files: InputFiles,
 
-    /// Without a broker: the version of RabbitMQ to plan for. Default: 4.3.
+    /// Without a broker: the RabbitMQ version to plan for. Default: 4.3.
     #[arg(long, value_name = "VERSION", conflicts_with = "broker")]
     rabbitmq: Option<Version>,
 
@@ -81,11 +81,11 @@ pub(super) struct PlanArguments {
     #[arg(long, value_name = "SIZE", requires = "capacity")]
     message_size: Option<Size>,
 
-    /// Share of the messages that fail at the first attempt.
+    /// Percentage of messages that fail at the first attempt.
     #[arg(long, value_name = "P", default_value = "100", requires = "capacity")]
     failure_percent: Percent,
 
-    /// Share of the retried messages that fail again, at each retry.
+    /// Percentage of retried messages that fail again, at each retry.
     #[arg(long, value_name = "P", default_value = "100", requires = "capacity")]
     retry_failure_percent: Percent,
 
@@ -108,11 +108,11 @@ pub(super) struct PlanArguments {
 enum PlanOutput {
     /// Plain text.
     Text,
-    /// JSON, for programs.
+    /// JSON, for scripts.
     Json,
-    /// The same as YAML.
+    /// YAML, with the same fields as JSON.
     Yaml,
-    /// A definitions file of RabbitMQ, for a broker without the operator.
+    /// A RabbitMQ definitions file, for a broker without the operator.
     Definitions,
     /// An AsyncAPI 3 document in JSON, for API catalogues.
     Asyncapi,

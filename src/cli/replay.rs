@@ -76,7 +76,7 @@ pub(super) struct ReplayArguments {
     #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t, hide_possible_values = true)]
     output: OutputFormat,
 
-    /// Show the plan and the progress until the replay has ended, also while it waits for approval.
+    /// Show the plan and the progress until the replay has ended, even while it waits for approval.
     #[arg(long, conflicts_with = "wait")]
     watch: bool,
 
@@ -149,7 +149,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(i32).range(1..=100), help_heading = "Guard")]
     stop_on_return_percent: Option<i32>,
 
-    /// Number of last moved messages that the percentage refers to. Default: 50.
+    /// Number of recently moved messages over which the percentage is calculated. Default: 50.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Guard")]
     sample: Option<i32>,
 
@@ -169,7 +169,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "TIMES", value_parser = clap::value_parser!(i32).range(1..=100), help_heading = "Guard")]
     canary_tries: Option<i32>,
 
-    /// Pause while the target holds more messages than this.
+    /// Pause while the target has more messages than this.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Guard")]
     pause_above_target_depth: Option<i64>,
 
@@ -185,8 +185,8 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "DURATION", help_heading = "Guard")]
     wait_for_returns: Option<Duration>,
 
-    /// Retry moved messages that fail again. Default: they are dead-lettered at once, so that the
-    /// guard detects them.
+    /// Retry moved messages that fail again. Default: they are dead-lettered immediately, so that the
+    /// circuit breaker detects them.
     #[arg(long, help_heading = "Messages")]
     retry_failures: bool,
 
@@ -194,7 +194,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, help_heading = "Messages")]
     keep_expiration: bool,
 
-    /// How often one message may be replayed. Default: 3.
+    /// How many times a message may be replayed. Default: 3.
     #[arg(long, value_name = "TIMES", value_parser = clap::value_parser!(i32).range(1..=100), help_heading = "Messages")]
     max_replays_per_message: Option<i32>,
 
@@ -218,7 +218,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, help_heading = "Time")]
     suspend: bool,
 
-    /// Delete the DlqReplay this long after its end. Default: never.
+    /// Delete the DlqReplay this long after it ends. Default: never.
     #[arg(long, value_name = "DURATION", help_heading = "Time")]
     ttl: Option<Duration>,
 }

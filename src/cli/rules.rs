@@ -16,7 +16,7 @@ pub(super) fn check(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
     found.extend(dead_letter(spec));
     found.extend(external_dlq(spec));
     if spec.delete_adopted && !spec.adopt {
-        found.push(("deleteAdopted", "means nothing without adopt: set adopt as well, or leave it out"));
+        found.push(("deleteAdopted", "has no effect without adopt: set adopt as well, or leave it out"));
     }
     found
 }
@@ -73,7 +73,7 @@ fn retry(retry: &Retry) -> Vec<RuleViolation> {
         || retry.group_size.is_some();
     let mut found = Vec::new();
     if retry.delays.is_some() && retry.backoff.is_some() {
-        found.push(("retry", "delays and backoff exclude each other: keep one"));
+        found.push(("retry", "delays and backoff are mutually exclusive: keep one"));
     }
     if (mode == RetryMode::Native) != retry.native.is_some() {
         found.push((
@@ -115,7 +115,7 @@ fn template(retry: &Retry) -> Option<RuleViolation> {
         .iter()
         .fold(template.clone(), |rest, name| rest.replace(name, ""));
     rest.contains(['{', '}'])
-        .then_some(("retry.naming.template", "only {queue}, {attempt} and {delay} may stand in braces here"))
+        .then_some(("retry.naming.template", "only {queue}, {attempt} and {delay} may appear in braces here"))
 }
 
 fn dead_letter(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
@@ -137,7 +137,7 @@ fn dead_letter(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
     }
     let braces = |name: &str| name.replace("{queue}", "").contains(['{', '}']);
     if dead_letter.name.as_deref().is_some_and(braces) {
-        found.push(("deadLetter.name", "only {queue} may stand in braces here"));
+        found.push(("deadLetter.name", "only {queue} may appear in braces here"));
     }
     let headers = || dead_letter.quarantine.iter().flat_map(|entry| entry.headers.keys());
     if headers().any(|name| name == "x-match") {

@@ -175,9 +175,9 @@ fn unknown(field: &str, known: Option<&Map<String, Value>>) -> String {
     let names: Vec<&str> = known.into_iter().flatten().map(|(name, _)| name.as_str()).collect();
     match names.iter().min_by_key(|name| distance(&plain(name), &plain(field))) {
         Some(near) if distance(&plain(near), &plain(field)) <= 2 => {
-            format!("is no field: did you mean {near}?")
+            format!("is not a known field: did you mean {near}?")
         }
-        _ => format!("is no field: there are {}", names.join(", ")),
+        _ => format!("is not a known field: the fields are {}", names.join(", ")),
     }
 }
 
@@ -258,7 +258,7 @@ mod tests {
         let found = found(spec);
         for wanted in [
             "spec.source.queue.name: is missing",
-            "spec.source.queue.tpye: is no field: did you mean type?",
+            "spec.source.queue.tpye: is not a known field: did you mean type?",
             "spec.source.queue.maxLength: 0 is too small: write 1 or more",
             "spec.source.queue.groupSize: 3000000000 is too large: write 15 or less",
             "spec.retry.mode: \"broker\" is none of Broker, Application, Native, None",
@@ -268,7 +268,9 @@ mod tests {
         ] {
             assert!(found.iter().any(|line| line == wanted), "{wanted} is not among {found:#?}");
         }
-        assert!(found.iter().any(|line| line.starts_with("spec.retry.delays[2]: \"2w\" is no duration")));
-        assert!(found.iter().any(|line| line.starts_with("spec.colour: is no field: there are")));
+        assert!(found.iter().any(|line| line.starts_with("spec.retry.delays[2]: \"2w\" is not a duration")));
+        assert!(
+            found.iter().any(|line| line.starts_with("spec.colour: is not a known field: the fields are"))
+        );
     }
 }

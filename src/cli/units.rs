@@ -15,7 +15,7 @@ impl FromStr for Version {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("{text:?} is no version: write 4.3 or 4.3.6");
+        let wrong = || format!("{text:?} is not a version: write 4.3 or 4.3.6");
         let parts: Vec<u32> =
             text.split('.').map(str::parse).collect::<Result<_, _>>().map_err(|_| wrong())?;
         let numbers = match parts[..] {
@@ -53,7 +53,7 @@ impl FromStr for MessageRate {
         };
         positive(number)
             .map(|number| Self(number / seconds))
-            .ok_or_else(|| format!("{text:?} is no rate: write messages per s, m, h or d, such as 50/s"))
+            .ok_or_else(|| format!("{text:?} is not a rate: write messages per s, m, h or d, such as 50/s"))
     }
 }
 
@@ -78,7 +78,7 @@ impl FromStr for Size {
         let unit = UNITS.into_iter().find(|(unit, _)| text.ends_with(unit)).unwrap_or(("", 1.0));
         positive(text.strip_suffix(unit.0).unwrap_or(text))
             .map(|number| Self(number * unit.1))
-            .ok_or_else(|| format!("{text:?} is no size: write bytes, kB, KiB, MB or MiB, such as 4KiB"))
+            .ok_or_else(|| format!("{text:?} is not a size: write bytes, kB, KiB, MB or MiB, such as 4KiB"))
     }
 }
 
@@ -105,7 +105,7 @@ impl FromStr for Percent {
             .ok()
             .filter(|number| (0.0..=100.0).contains(number))
             .map(Self)
-            .ok_or_else(|| format!("{text:?} is no percentage: write a number from 0 to 100"))
+            .ok_or_else(|| format!("{text:?} is not a percentage: write a number from 0 to 100"))
     }
 }
 
@@ -117,7 +117,9 @@ impl FromStr for Days {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        positive(text).map(Self).ok_or_else(|| format!("{text:?} is no number of days: write one such as 14"))
+        positive(text)
+            .map(Self)
+            .ok_or_else(|| format!("{text:?} is not a number of days: write one such as 14"))
     }
 }
 

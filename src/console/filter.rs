@@ -157,7 +157,7 @@ impl MessageFilter {
             .map(|message_ids| Selection { message_ids, ..exact.clone() });
         let causes = || values(|row| Some(&row.cause), MAX_CAUSES).filter(|_| index.is_complete);
         by_id.or_else(|| causes().map(|causes| Selection { causes, ..exact })).ok_or_else(|| {
-            format!("this text finds neither whole causes nor 1 to {MAX_IDS} messages with their own ids: filter by cause, header or age")
+            format!("this search matches neither whole causes nor 1 to {MAX_IDS} messages with their own ids: filter by cause, header or age")
         })
     }
 }

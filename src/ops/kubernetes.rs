@@ -56,7 +56,7 @@ pub struct AnswerTimeout;
 
 /// Another process may have taken over, so nothing is written any more.
 #[derive(Debug, thiserror::Error)]
-#[error("this process is no longer the leader, so that it writes nothing")]
+#[error("this process is no longer the leader, so it writes nothing")]
 pub struct TermOver;
 
 /// A client whose calls fail with [`AnswerTimeout`] if the API server does not answer.

@@ -166,7 +166,7 @@ impl Reconciles {
         registry.register(name("active_workers"), "Reconciliations in progress", self.active.clone());
         registry.register(
             name("max_concurrent_reconciles"),
-            "Most reconciliations at the same time",
+            "Maximum number of concurrent reconciliations",
             self.most.clone(),
         );
     }

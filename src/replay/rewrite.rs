@@ -13,7 +13,7 @@ use super::size;
 
 /// Headers that a replay adds to each message.
 pub mod header {
-    /// The message's id, a text: consumers recognise by it what a crash has published twice.
+    /// The message's id, a string. Consumers use it to detect duplicates after a crash.
     pub const ID: &str = "x-redrive-replay-id";
     /// How often the message was replayed, a whole number. The broker's own count ends when a message is
     /// published again.

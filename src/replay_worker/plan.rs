@@ -105,7 +105,7 @@ async fn check_audit(audit: Option<&Result<Stream, String>>, guard: &AddressGuar
         Err(why) => why.clone(),
     };
     let message = format!(
-        "the audit stream takes no records ({why}): repair it first, or messages wait (replayPolicy.audit: \
+        "the audit stream accepts no records ({why}): repair it first, or messages wait (replayPolicy.audit: \
          Required) or move without a durable record"
     );
     let check = ReplayReason::AuditStreamUnavailable.to_string();
@@ -246,7 +246,7 @@ pub(super) async fn check_again(
     let danger = dangers(run, &facts).or_else(|| {
         (routes != planned).then(|| {
             format!(
-                "the target reaches other queues than when the plan was made ({} and not {}): make a new replay",
+                "the target reaches different queues than when the plan was made ({} and not {}): make a new replay",
                 routes.join(", "),
                 planned.join(", ")
             )

@@ -91,11 +91,11 @@ impl ConsumerMistake {
     pub fn describe(self, queue: &str) -> String {
         let (what, cure) = match self {
             Self::AutoAcknowledging => (
-                "take messages with automatic acknowledgement, so that each message that fails is lost",
+                "take messages with automatic acknowledgement, so each message that fails is lost",
                 "turn that off (noAck, autoAck), acknowledge after the work, and reject failed messages",
             ),
             Self::Requeueing => (
-                "requeue messages that fail, which are redelivered at once and never retried with a delay",
+                "requeue messages that fail, which are redelivered immediately and never retried with a delay",
                 "reject them with requeue=false",
             ),
             Self::Crashing => (
@@ -135,7 +135,7 @@ impl BlindSpot {
                 "one has disconnected while it held messages, and RabbitMQ has counted no delivery, as with AMQP 1.0 or after a restart"
             }
             Self::ShortLivedConsumers => {
-                "they come and go, and RabbitMQ counts a retry and a redelivery after a crash alike"
+                "they keep reconnecting, and RabbitMQ does not distinguish a retry from a redelivery after a crash"
             }
         }
     }

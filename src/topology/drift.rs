@@ -70,7 +70,7 @@ pub fn findings(context: &ComparisonInput<'_>, comparison: &Diff) -> Vec<Differe
 
 fn missing(key: &ObjectKey) -> Option<Difference> {
     match key {
-        ObjectKey::Queue(_) => Some(Difference::new(key, "is missing; the messages that it held are gone")),
+        ObjectKey::Queue(_) => Some(Difference::new(key, "is missing; its messages are lost")),
         ObjectKey::Exchange(_) => Some(Difference::new(key, "is missing")),
         // These are derived from the steps.
         ObjectKey::Policy(_) | ObjectKey::Binding { .. } => None,
@@ -326,9 +326,7 @@ fn is_bare(object: &Destination, desired: &Desired, observed: &Observed) -> bool
 
 fn declared_again(object: &Destination) -> Difference {
     let what = match object {
-        Destination::Queue(_) => {
-            "was deleted and declared again by another user; the messages that it held are gone"
-        }
+        Destination::Queue(_) => "was deleted and declared again by another user; its messages are lost",
         Destination::Exchange(_) => "was deleted and declared again by another user, without its bindings",
     };
     Difference::new(object, what)
@@ -337,7 +335,7 @@ fn declared_again(object: &Destination) -> Difference {
 fn without_marker(object: &Destination) -> Difference {
     let what = match object {
         Destination::Queue(_) => {
-            "has lost its ownership marker; if it was deleted and declared again, the messages that it held are gone"
+            "has lost its ownership marker; if it was deleted and declared again, its messages are lost"
         }
         Destination::Exchange(_) => "has lost its ownership marker",
     };
@@ -355,7 +353,7 @@ fn replacement(
         ObjectKey::Queue(name) => {
             let wanted = before.queues.iter().find(|queue| queue.queue.name == *name)?;
             let mismatches = mismatches_in_role(wanted, observed.queues.get(name)?);
-            (Destination::Queue(name.clone()), mismatches, "; the messages that it held are gone")
+            (Destination::Queue(name.clone()), mismatches, "; its messages are lost")
         }
         ObjectKey::Exchange(name) => {
             let wanted = before.exchanges.iter().find(|exchange| exchange.exchange.name == *name)?;

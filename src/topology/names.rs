@@ -114,7 +114,7 @@ pub fn problem(what: &str, name: &str) -> Option<String> {
         ));
     }
     if name.trim() != name {
-        return Some(format!("{what} {name:?} begins or ends with a blank: remove it"));
+        return Some(format!("{what} {name:?} begins or ends with whitespace: remove it"));
     }
     if name == "." || name == ".." {
         return Some(format!("{what} {name:?} can't be addressed over HTTP: use another name"));

@@ -156,7 +156,7 @@ impl<'a> WantedPolicy<'a> {
             }
             // Where we declare the queue, its argument wins.
             "dead-letter-strategy" if external => (*value != Arg::from("at-least-once"))
-                .then_some("loses dead letters that can't be delivered at once"),
+                .then_some("loses dead letters that can't be delivered immediately"),
             "overflow" if self.queue.queue.kind == QueueType::Quorum => {
                 (*value != Arg::from("reject-publish")).then_some("switches at-least-once dead-lettering off")
             }

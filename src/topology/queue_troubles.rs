@@ -68,7 +68,7 @@ fn consumed(queue: &str, users: &BTreeSet<String>) -> QueueTrouble {
     let by = (!known.is_empty()).then(|| known.join(", "));
     let who = by.as_ref().map_or_else(|| "a client".to_owned(), |users| format!("the user {users}"));
     let why = format!(
-        "{who} consumes from this retry queue, so that its messages are not retried: let that consumer read the work queue instead"
+        "{who} consumes from this retry queue, so its messages are not retried: let that consumer read the work queue instead"
     );
     QueueTrouble { blocked: Blocked { by: BlockedBy::Consumer, object: format!("queue {queue}"), why }, by }
 }

@@ -68,9 +68,7 @@ impl Recreation<'_> {
         }
         let kept = self.going.iter().find(|queue| !self.is_deletable(queue));
         if let Some(queue) = kept {
-            return Some(format!(
-                "queue {queue} was adopted or is shared, so that Redrive may not delete it"
-            ));
+            return Some(format!("queue {queue} was adopted or is shared, so Redrive may not delete it"));
         }
         let stranger = self.inflow().find(|binding| !self.comes_back(binding))?;
         Some(format!(

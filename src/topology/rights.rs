@@ -169,10 +169,10 @@ fn read_vhost(text: &str) -> Result<GrantedVhost, &'static str> {
 
 /// A name without its encoding.
 fn decode(text: &str) -> Result<String, &'static str> {
-    const ENCODING: &str = "holds a % that is no encoded byte: write % itself as %25";
+    const ENCODING: &str = "contains a % that is not an encoded byte: write % itself as %25";
     let text = text.trim();
     if text.is_empty() {
-        return Err("holds an empty vhost or prefix: leave out the separator before it");
+        return Err("contains an empty vhost or prefix: leave out the separator before it");
     }
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.bytes();
@@ -186,16 +186,16 @@ fn decode(text: &str) -> Result<String, &'static str> {
                 u8::try_from(high * 16 + low).map_err(|_| ENCODING)?
             }
             b'=' | b':' | b'+' | b',' | b';' => {
-                return Err("holds a separator inside of a name: write , ; : = + as %2C %3B %3A %3D %2B");
+                return Err("contains a separator inside a name: write , ; : = + as %2C %3B %3A %3D %2B");
             }
             byte if byte.is_ascii_whitespace() || byte.is_ascii_control() => {
-                return Err("holds a blank inside of a name: write it as %20");
+                return Err("contains a space inside a name: write it as %20");
             }
             byte => byte,
         };
         bytes.push(decoded);
     }
-    String::from_utf8(bytes).map_err(|_| "holds encoded bytes that are no text in UTF-8: correct them")
+    String::from_utf8(bytes).map_err(|_| "contains encoded bytes that are not valid UTF-8: correct them")
 }
 
 /// Encodes a name for a text of grants.

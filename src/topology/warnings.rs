@@ -90,7 +90,7 @@ fn binding_problem(binding: &BindingSpec, kind: &str) -> Option<&'static str> {
              because YAML reads # as a comment"
         }
         "direct" if routing_key.split('.').any(|word| matches!(word, "#" | "*")) => {
-            "matches only exactly its routingKey, because wildcards need a topic exchange"
+            "matches only its exact routingKey, because wildcards need a topic exchange"
         }
         _ => return None,
     })

@@ -51,7 +51,7 @@ async fn a_topology_is_declared_changed_and_deleted_without_an_operator(
 
         let refused = run(version, &["delete"], changed.clone()).await;
         assert_eq!(refused.code, 1);
-        assert!(refused.err.contains("these queues hold messages: orders.dlq. "), "{}", refused.err);
+        assert!(refused.err.contains("these queues contain messages: orders.dlq. "), "{}", refused.err);
         v.wait_ready("orders.dlq", 1).await;
         let deleted = run(version, &["delete", "--with-messages"], changed.clone()).await;
         assert_eq!((deleted.code, deleted.out.as_str()), (0, "shop/orders deleted\n"), "{}", deleted.err);

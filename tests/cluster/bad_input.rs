@@ -28,7 +28,7 @@ async fn a_secret_that_can_not_be_used_is_told_key_by_key() {
         ("uri", "", "the key uri "),
         ("uri", "amqp://rabbit:5672", "uri is an AMQP address"),
         ("amqpUri", "rabbit:5672", "amqpUri"),
-        ("ca.crt", "LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0t", "ca.crt holds no certificate: write PEM"),
+        ("ca.crt", "LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0t", "ca.crt contains no certificate: write PEM"),
         ("tls.crt", "no certificate", "tls.key"),
         ("username", "a:b", "username"),
         ("password", "secret\n", "password ends with a line break"),
@@ -72,7 +72,12 @@ async fn annotations_of_a_cluster_that_can_not_be_read_are_named() {
         (list, json!("shop;billing"), "NamespaceNotAllowed", "adds it to the annotation"),
         (list, json!(""), "NamespaceNotAllowed", "adds it to the annotation"),
         (grants, json!("everything"), "NamespaceNotAllowed", "its entry 1 names no vhost"),
-        (grants, json!(without_prefix), "NamespaceNotAllowed", "its entry 1 holds an empty vhost or prefix"),
+        (
+            grants,
+            json!(without_prefix),
+            "NamespaceNotAllowed",
+            "its entry 1 contains an empty vhost or prefix",
+        ),
     ];
     for (annotation, value, reason, text) in cases {
         let mut all = world.addresses();
@@ -110,7 +115,7 @@ async fn a_cluster_without_its_pieces_is_told_piece_by_piece() {
     owner.set_status(CLUSTER, json!({"binding": {"name": "rmq-default-user"}})).await;
     let tls = json!({"spec": {"tls": {"secretName": "certificate", "caSecretName": "authority"}}});
     owner.patch(CLUSTER, tls).await;
-    told(&world, "SecretNotFound", "ca.crt holds no certificate: write PEM").await;
+    told(&world, "SecretNotFound", "ca.crt contains no certificate: write PEM").await;
     owner.write_secret("empty", json!({"other": "x"})).await;
     owner.patch(CLUSTER, json!({"spec": {"tls": {"caSecretName": "empty"}}})).await;
     told(&world, "SecretNotFound", "has no key ca.crt: write the authority's certificate there").await;

@@ -91,7 +91,7 @@ async fn every_queue_that_is_deleted_comes_back_with_one_event() {
     for queue in world.broker.names("queues", &world.vhost).await {
         let before = drift(&world.get("orders").await).0;
         world.broker.delete(&["queues", &world.vhost, &queue]).await;
-        let finding = format!("DriftFound: queue {queue} is missing; the messages that it held are gone");
+        let finding = format!("DriftFound: queue {queue} is missing; its messages are lost");
         let by_hand = ByHand { finding: Box::leak(finding.into_boxed_str()), events: 1 };
         repaired(&world, &contents, before, &by_hand).await;
     }
@@ -309,7 +309,7 @@ async fn dangerous_policies_are_refused_before_the_first_write_and_reported_afte
     // Harmless keys that hide our numbers are told as well.
     wildcard(json!({"consumer-timeout": 3_600_000})).await;
     let pipeline = world.until_reason("orders", "PolicyShadowed").await;
-    assert!(message(&pipeline, "Ready").contains("overrides that of Redrive"), "{}", describe(&pipeline));
+    assert!(message(&pipeline, "Ready").contains("overrides Redrive's policy"), "{}", describe(&pipeline));
     world.leave().await;
 }
 

@@ -19,7 +19,12 @@ async fn policies_of_others_are_blocked_and_named_key_by_key(#[values("43", "40"
     let shadowed = Blocked("PolicyShadowed");
     let keys = [
         // What only hides our numbers.
-        ("policies", r"^orders\.queue$", json!({"consumer-timeout": 3_600_000}), "overrides that of Redrive"),
+        (
+            "policies",
+            r"^orders\.queue$",
+            json!({"consumer-timeout": 3_600_000}),
+            "overrides Redrive's policy",
+        ),
         ("policies", r"retry\.0$", json!({"expires": 3_600_000}), "sets expires"),
         ("policies", r"retry\.0$", json!({"message-ttl": 999}), "sets message-ttl"),
         ("policies", r"retry\.0$", json!({"overflow": "drop-head"}), "sets overflow"),
@@ -111,7 +116,7 @@ async fn what_was_replaced_by_another_type_is_blocked_or_gets_a_successor(
     // Names that nobody else knows get a successor, and what is there is left alone.
     table.again("queues", "orders.queue.retry.0", json!({"arguments": {"x-queue-type": "classic"}})).await;
     table
-        .finds("queue orders.queue.retry.0 was replaced by another user; the messages that it held are gone: x-queue-type is classic", Repaired)
+        .finds("queue orders.queue.retry.0 was replaced by another user; its messages are lost: x-queue-type is classic", Repaired)
         .await;
     table.again("exchanges", "orders.queue.dlx.guard", json!({"type": "direct"})).await;
     table
@@ -200,7 +205,7 @@ async fn dead_letters_that_do_not_move_are_told(#[values("43", "40")] version: &
     assert_eq!(table.events().await.len(), table.findings);
     // They are in the source: who deletes it loses them, and then nothing is held any more.
     table.delete("queues", "orders.queue").await;
-    table.finds("queue orders.queue is missing; the messages that it held are gone", Repaired).await;
+    table.finds("queue orders.queue is missing; its messages are lost", Repaired).await;
     table.world.leave().await;
 }
 
@@ -228,7 +233,7 @@ async fn an_external_source_that_its_application_changes_is_told(#[values("43", 
     broker.put(&["policies", &vhost, "own"], own).await;
     table
         .finds(
-            "has the policy \"own\" with max-length, which the policy of Redrive would override",
+            "has the policy \"own\" with max-length, which Redrive's policy would override",
             Blocked("PolicyConflict"),
         )
         .await;
@@ -238,7 +243,7 @@ async fn an_external_source_that_its_application_changes_is_told(#[values("43", 
     table.delete("queues", "orders.queue").await;
     table.finds("queue orders.queue: does not exist", Blocked("Blocked")).await;
     declare(json!({"x-queue-type": "quorum"})).await;
-    let text = "queue orders.queue was deleted and declared again by another user; the messages that it held are gone";
+    let text = "queue orders.queue was deleted and declared again by another user; its messages are lost";
     table.finds(text, Repaired).await;
     assert_eq!(broker.contents(&vhost).await, contents);
 

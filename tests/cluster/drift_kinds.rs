@@ -138,12 +138,13 @@ async fn what_was_deleted_or_declared_again_comes_back_with_what_it_lost(
 
     broker.fill(&vhost, "orders.queue.dlq", 3).await;
     table.delete("queues", "orders.queue.dlq").await;
-    table.finds("queue orders.queue.dlq is missing; the messages that it held are gone", Repaired).await;
+    table.finds("queue orders.queue.dlq is missing; its messages are lost", Repaired).await;
     assert_eq!(table.contents().await, contents);
 
     broker.fill(&vhost, "orders.queue.retry.1", 1).await;
     table.again("queues", "orders.queue.retry.1", json!({})).await;
-    let text = "queue orders.queue.retry.1 was deleted and declared again by another user; the messages that it held are gone";
+    let text =
+        "queue orders.queue.retry.1 was deleted and declared again by another user; its messages are lost";
     table.finds(text, Repaired).await;
     for exchange in ["orders.queue.dlx", "orders.queue.return.0", "orders.exchange"] {
         table.again("exchanges", exchange, json!({})).await;

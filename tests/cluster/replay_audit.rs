@@ -119,7 +119,7 @@ async fn nothing_moves_while_a_required_stream_takes_no_records() {
     let world = with_broken_stream("ra-away", 2).await;
     world.replay("r", json!({})).await;
     let held = world.until_phase("r", "Paused").await;
-    assert!(text_of(&held, "Succeeded").contains("the audit stream takes no records"), "{held:?}");
+    assert!(text_of(&held, "Succeeded").contains("the audit stream accepts no records"), "{held:?}");
     world.until_messages(&[(DLQ, 2), (SOURCE, 0)]).await;
     world.edit_replay("r", json!({"cancel": true})).await;
     world.until_phase("r", "Cancelled").await;

@@ -75,12 +75,12 @@ async fn a_pipeline_that_exists_nowhere_is_named() {
 async fn expressions_that_can_not_be_evaluated_are_placed() {
     let world = World::with_dead_letters("ri-expression", json!({}), 2).await;
     let cases: [(&str, &str, &[&str]); 4] = [
-        ("syntax", "headers.tenant = 4", &["spec.select.expression", "no CEL", "line 1"]),
+        ("syntax", "headers.tenant = 4", &["spec.select.expression", "not valid CEL", "line 1"]),
         ("name", "header.tenant == 4", &["no variable \"header\"", "headers, properties, body", "column 1"]),
         (
             "cost",
             "headers.a.exists(x, headers.b.exists(y, x == y))",
-            &["spec.select.expression", "inside each other"],
+            &["spec.select.expression", "may not be nested"],
         ),
         ("body", "size(body) < 10", &["does not let expressions read bodies", "replayPolicy.allowBody"]),
     ];

@@ -111,7 +111,7 @@ async fn dead_letters_of_another_queue_stay_and_are_counted() {
     world.until_messages(&[(DLQ, 5)]).await;
     world.replay("r", json!({})).await;
     let text = text_of(&world.until_phase("r", "Completed").await, "Succeeded");
-    assert!(text.contains("have failed in another queue") && text.contains("(3 in all)"), "{text}");
+    assert!(text.contains("have failed in a queue other than") && text.contains("(3 in all)"), "{text}");
     world.until_messages(&[(DLQ, 3), (SOURCE, 2)]).await;
     world.leave().await;
 }

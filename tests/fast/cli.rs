@@ -180,10 +180,10 @@ fn other_kinds_are_named_and_skipped() {
     let ended = redrive(&["plan", "-f", "examples/replay-dry-run.yaml", "-f", "examples/none.yaml"]);
     assert_eq!(ended.code, 0);
     assert!(ended.out.starts_with(
-        "skipped: examples/replay-dry-run.yaml, document 1: DlqReplay orders-look is no RetryPipeline\n\ndefault/audit-trail"
+        "skipped: examples/replay-dry-run.yaml, document 1: DlqReplay orders-look is not a RetryPipeline\n\ndefault/audit-trail"
     ));
     let ended = redrive(&["plan", "-f", "examples/replay-dry-run.yaml"]);
-    assert_eq!((ended.code, ended.err.as_str()), (1, "error: no file holds a RetryPipeline\n"));
+    assert_eq!((ended.code, ended.err.as_str()), (1, "error: no file contains a RetryPipeline\n"));
 }
 
 #[test]
@@ -213,19 +213,19 @@ fn two_pipelines_can_not_declare_the_same_queue() {
 
 #[rstest]
 #[case(&["plan"], "--file <FILE>")]
-#[case(&["plan", "-f", "x", "--rabbitmq", "four"], "\"four\" is no version: write 4.3 or 4.3.6")]
+#[case(&["plan", "-f", "x", "--rabbitmq", "four"], "\"four\" is not a version: write 4.3 or 4.3.6")]
 #[case(&["plan", "-f", "x", "--capacity"], "--rate <N/s>")]
 #[case(&["plan", "-f", "x", "--rate", "5/s"], "--capacity")]
-#[case(&["plan", "-f", "x", "--capacity", "--rate", "x", "--message-size", "1"], "\"x\" is no rate")]
+#[case(&["plan", "-f", "x", "--capacity", "--rate", "x", "--message-size", "1"], "\"x\" is not a rate")]
 #[case(&["plan", "-f", "x", "--broker", "http://u:p@h", "--rabbitmq", "4.3"], "cannot be used with")]
 #[case(&["plan", "-f", "x", "--broker", "http://host"], "--broker names no user")]
 #[case(&["plan", "-f", "x", "--broker", "http://user@host"], "REDRIVE_BROKER_PASSWORD")]
 #[case(&["plan", "-f", "x", "--broker", "amqp://u:p@host"], "--broker is an AMQP address")]
 #[case(&["plan", "-f", "x", "--broker", "http://u:p@host", "--ca", "nowhere.pem"], "--ca nowhere.pem can't be read")]
-#[case(&["plan", "-f", "x", "--broker", "https://u:p@host", "--ca", "Cargo.toml"], "--ca holds no certificate")]
+#[case(&["plan", "-f", "x", "--broker", "https://u:p@host", "--ca", "Cargo.toml"], "--ca contains no certificate")]
 #[case(&["controller", "--poll-interval", "10ms"], "too short")]
-#[case(&["controller", "--release-after", "soon"], "\"soon\" is no duration")]
-#[case(&["controller", "--stuck-after", "soon"], "\"soon\" is no duration")]
+#[case(&["controller", "--release-after", "soon"], "\"soon\" is not a duration")]
+#[case(&["controller", "--stuck-after", "soon"], "\"soon\" is not a duration")]
 #[case(&["controller", "--log", "redrive=loud"], "--log <FILTER>")]
 #[case(&["controller", "--kubeconfig", "nowhere.yaml"], "nowhere.yaml")]
 #[case(&["launch"], "unrecognized subcommand")]
@@ -309,7 +309,7 @@ fn the_code_for_a_client_is_also_printed_as_json() {
 #[case::forced("recovery: {circuitBreaker: {mode: ForceOpen}}", "are not recovered, until the mode changes")]
 #[case::invalid(
     "recovery: {select: {expression: 'a b'}}",
-    "spec.recovery.select.expression: the expression is no CEL"
+    "spec.recovery.select.expression: the expression is not valid CEL"
 )]
 fn a_plan_explains_the_recovery_rule(#[case] more: &str, #[case] wanted: &str) {
     let manifest = format!(

@@ -71,13 +71,16 @@ fn what_kubectl_reads_is_read() {
     let list = format!("apiVersion: v1\nkind: List\nitems:\n  - {}\n", item.trim_end());
     assert_eq!(planned(list.as_bytes()), expected);
     let wrong = list.replace("adopt: yes", "adapt: yes");
-    assert_eq!(errors_of(wrong), ", document 1, line 11: spec.adapt: is no field: did you mean adopt?\n");
+    assert_eq!(
+        errors_of(wrong),
+        ", document 1, line 11: spec.adapt: is not a known field: did you mean adopt?\n"
+    );
 }
 
 #[test]
 fn an_empty_file_holds_no_pipeline() {
     for input in ["", "\n", "---\n---\n", "# a comment\n"] {
-        assert_eq!(errors_of(input), "error: no file holds a RetryPipeline\n", "{input:?}");
+        assert_eq!(errors_of(input), "error: no file contains a RetryPipeline\n", "{input:?}");
     }
 }
 
@@ -99,7 +102,7 @@ fn a_directory_stands_for_the_manifests_in_it() {
 #[test]
 fn what_can_not_be_opened_is_named() {
     let ended = redrive(&["plan", "-f", "nowhere.yaml", "-f", "src"]);
-    let errors = "error: nowhere.yaml: does not exist\nerror: src: holds no file that ends with .yaml, .yml or .json\n";
+    let errors = "error: nowhere.yaml: does not exist\nerror: src: contains no file that ends with .yaml, .yml or .json\n";
     assert_eq!(ended.err, errors);
 }
 
@@ -111,10 +114,10 @@ fn what_can_not_be_opened_is_named() {
     ", document 1, line 1: while scanning a plain scalar, found a tab\n"
 )]
 #[case::unclosed("kind: RetryPipeline\nmetadata: {name: a\n", ", document 1, line 2: unclosed bracket '{'\n")]
-#[case::list("- a\n- b\n", ", document 1, line 1: is no resource: a resource is a map\n")]
-#[case::plain_text("hello\n", ", document 1, line 1: is no resource: a resource is a map\n")]
+#[case::list("- a\n- b\n", ", document 1, line 1: is not a resource: a resource is a map\n")]
+#[case::plain_text("hello\n", ", document 1, line 1: is not a resource: a resource is a map\n")]
 #[case::no_kind("apiVersion: redrive.dev/v1alpha1\n", ", document 1: kind: is missing\n")]
-#[case::number_key(&with("  1: 2\n"), ", document 1, line 7: spec.1: is no field: there are adopt, broker, deadLetter, deleteAdopted, deletionPolicy, driftPolicy, mergePolicy, owner, recovery, replayPolicy, retry, settings, source, suspend, vhost\n")]
+#[case::number_key(&with("  1: 2\n"), ", document 1, line 7: spec.1: is not a known field: the fields are adopt, broker, deadLetter, deleteAdopted, deletionPolicy, driftPolicy, mergePolicy, owner, recovery, replayPolicy, retry, settings, source, suspend, vhost\n")]
 fn what_can_not_be_read_is_placed(#[case] input: &str, #[case] wanted: &str) {
     assert_eq!(errors_of(input), wanted);
 }
@@ -130,17 +133,17 @@ fn what_can_not_be_read_is_placed(#[case] input: &str, #[case] wanted: &str) {
     ", document 1: spec: is missing\n"
 )]
 #[case::no_name(&with("").replace("name: a}", "namespace: b}"), ", document 1, line 3: metadata.name: is missing\n")]
-#[case::bad_name(&with("").replace("name: a}", "name: A_b}"), ", document 1, line 3: metadata.name: is no name for a resource: use a-z, 0-9, '-' and '.', with a letter or digit at both ends\n")]
-#[case::number_name(&with("").replace("name: a}", "name: 7}"), ", document 1, line 3: metadata.name: is no text: put it in quotes\n")]
-#[case::unknown_at_the_top(&format!("{}extra: 1\n", with("")), ", document 1, line 7: extra: is no field of a RetryPipeline\n")]
-#[case::unknown_field(&with("  retry:\n    mode: Broker\n    delay: [5s]\n"), ", document 1, line 9: spec.retry.delay: is no field: did you mean delays?\n")]
+#[case::bad_name(&with("").replace("name: a}", "name: A_b}"), ", document 1, line 3: metadata.name: is not a valid resource name: use a-z, 0-9, '-' and '.', with a letter or digit at both ends\n")]
+#[case::number_name(&with("").replace("name: a}", "name: 7}"), ", document 1, line 3: metadata.name: is not a string: put it in quotes\n")]
+#[case::unknown_at_the_top(&format!("{}extra: 1\n", with("")), ", document 1, line 7: extra: is not a field of a RetryPipeline\n")]
+#[case::unknown_field(&with("  retry:\n    mode: Broker\n    delay: [5s]\n"), ", document 1, line 9: spec.retry.delay: is not a known field: did you mean delays?\n")]
 #[case::wrong_type(&with("  adopt: maybe\n"), ", document 1, line 7: spec.adopt: is the text \"maybe\" where true or false is wanted\n")]
 #[case::wrong_choice(&with("  retry: {mode: broker}\n"), ", document 1, line 7: spec.retry.mode: \"broker\" is none of Broker, Application, Native, None\n")]
-#[case::bad_duration(&with("  retry:\n    delays:\n      - 5s\n      - 2 weeks\n"), ", document 1, line 10: spec.retry.delays[1]: \"2 weeks\" is no duration: write whole numbers with d, h, m, s or ms, such as 5s, 1h30m or 14d\n")]
+#[case::bad_duration(&with("  retry:\n    delays:\n      - 5s\n      - 2 weeks\n"), ", document 1, line 10: spec.retry.delays[1]: \"2 weeks\" is not a duration: write whole numbers with d, h, m, s or ms, such as 5s, 1h30m or 14d\n")]
 #[case::number_for_duration(&with("  retry: {delays: [5]}\n"), ", document 1, line 7: spec.retry.delays[0]: is the number 5 where text is wanted\n")]
 #[case::huge_delay(&with("  retry: {delays: [5s, 3651d]}\n"), ", document 1, line 7: spec.retry.delays[1]: expands to 315446400000 ms: the broker takes at most 315360000000 ms, so write at most 3650d, jitter included\n")]
 #[case::many_delays(&with(&format!("  retry: {{delays: [{}]}}\n", ["1s"; 33].join(", "))), ", document 1, line 7: spec.retry.delays: has 33 entries: at most 32 are allowed\n")]
-#[case::both_delays(&with("  retry: {delays: [5s], backoff: {initial: 1s, factor: 2, steps: 2}}\n"), ", document 1, line 7: spec.retry: delays and backoff exclude each other: keep one\n")]
+#[case::both_delays(&with("  retry: {delays: [5s], backoff: {initial: 1s, factor: 2, steps: 2}}\n"), ", document 1, line 7: spec.retry: delays and backoff are mutually exclusive: keep one\n")]
 #[case::two_brokers(&manifest("  broker: {secretRef: {name: s}, clusterRef: {name: c}}\n  source: {queue: {name: q}}\n"), ", document 1, line 5: spec.broker: set exactly one of clusterRef, secretRef\n")]
 #[case::no_queue(&manifest("  broker: {secretRef: {name: s}}\n  source: {}\n"), ", document 1, line 6: spec.source.queue: is missing\n")]
 #[case::reserved_name(&manifest("  broker: {secretRef: {name: s}}\n  source: {queue: {name: amq.q}}\n"), ", document 1, line 6: spec.source.queue.name: the queue name \"amq.q\" begins with \"amq.\", which is reserved: use another name\n, document 1, line 4: spec.deadLetter.name: the queue name \"amq.q.dlq\" begins with \"amq.\", which is reserved: use another name\n, document 1, line 4: spec.retry.naming.template: the queue name \"amq.q.retry.0\" begins with \"amq.\", which is reserved: use another name\n")]
@@ -148,11 +151,11 @@ fn what_can_not_be_read_is_placed(#[case] input: &str, #[case] wanted: &str) {
     &with("  retry: {mode: Native}\n"),
     ", document 1, line 7: spec.retry.native: mode Native needs native with min, max and attempts, and no other mode takes it\n"
 )]
-#[case::template(&with("  retry: {naming: {template: \"{queue}.{tier}\"}}\n"), ", document 1, line 7: spec.retry.naming.template: only {queue}, {attempt} and {delay} may stand in braces here\n")]
+#[case::template(&with("  retry: {naming: {template: \"{queue}.{tier}\"}}\n"), ", document 1, line 7: spec.retry.naming.template: only {queue}, {attempt} and {delay} may appear in braces here\n")]
 #[case::everything_at_once(
     &manifest("  broker: {secretRef: {name: s}}\n  source:\n    queue: {name: q, type: classic, groupSize: 3}\n    deliveryLimit: 0\n  retry: {delays: []}\n  colour: red\n"),
     concat!(
-        ", document 1, line 10: spec.colour: is no field: there are adopt, broker, deadLetter, deleteAdopted, deletionPolicy, driftPolicy, mergePolicy, owner, recovery, replayPolicy, retry, settings, source, suspend, vhost\n",
+        ", document 1, line 10: spec.colour: is not a known field: the fields are adopt, broker, deadLetter, deleteAdopted, deletionPolicy, driftPolicy, mergePolicy, owner, recovery, replayPolicy, retry, settings, source, suspend, vhost\n",
         ", document 1, line 8: spec.source.deliveryLimit: 0 is too small: write 1 or more\n",
         ", document 1, line 7: spec.source.queue.groupSize: classic queues have no replicas: leave it out, or make the queue quorum\n",
         ", document 1, line 9: spec.retry.delays: has no step: give at least one delay, or use mode None\n",
@@ -177,7 +180,9 @@ fn the_document_and_the_line_in_the_file_are_named() {
     let ended = plan(format!("{good}---\n{}", with("  colour: red\n").replace("name: a}", "name: b}")));
     assert_eq!(ended.code, 1);
     assert!(
-        ended.err.starts_with("error: standard input, document 2, line 14: spec.colour: is no field"),
+        ended
+            .err
+            .starts_with("error: standard input, document 2, line 14: spec.colour: is not a known field"),
         "{}",
         ended.err
     );
@@ -202,7 +207,7 @@ fn subdirectories_are_read_on_request() {
     let folder = format!("{}/recursive-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
     fs::create_dir_all(format!("{folder}/shop")).unwrap();
     fs::write(format!("{folder}/shop/a.yaml"), with("")).unwrap();
-    assert!(redrive_with(&["plan", "-f", &folder], b"", &[]).err.contains("holds no file"));
+    assert!(redrive_with(&["plan", "-f", &folder], b"", &[]).err.contains("contains no file"));
     assert!(redrive_with(&["plan", "-R", "--filename", &folder], b"", &[]).out.contains("default/a"));
     fs::remove_dir_all(folder).unwrap();
 }

@@ -60,7 +60,7 @@ fn a_replay_without_a_name_gets_one_with_the_time() {
 #[case::header_twice(&["replay", "orders", "--justification", WHY[1], "--header", "a=1", "--header", "a=2"], "--header a is given twice")]
 #[case::reason(&["replay", "orders", "--justification", WHY[1], "--reason", "poison"], "write rejected, expired, maxlen or delivery_limit")]
 #[case::rate(&["replay", "orders", "--justification", WHY[1], "--rate", "0"], "0 is not in 1..=100000")]
-#[case::duration(&["replay", "orders", "--justification", WHY[1], "--older-than", "2 days"], "is no duration: write whole numbers")]
+#[case::duration(&["replay", "orders", "--justification", WHY[1], "--older-than", "2 days"], "is not a duration: write whole numbers")]
 #[case::time(&["replay", "orders", "--justification", WHY[1], "--not-before", "tomorrow"], "write a time with its UTC offset, such as 2026-11-29T22:00:00Z")]
 #[case::ramp(&["replay", "orders", "--justification", WHY[1], "--ramp-every", "1m"], "--ramp-from <PER-SECOND>")]
 #[case::both(&["replay", "orders", "--justification", WHY[1], "--watch", "--wait"], "cannot be used with")]

@@ -85,7 +85,7 @@ fn exchange_again(name: &str, kind: Option<&str>) -> Vec<Write> {
 #[test]
 fn a_queue_that_was_deleted_says_that_its_messages_are_gone() {
     for name in ["orders", "orders.retry.1", "orders.dlq", "orders.dlq.parking"] {
-        let expected = format!("queue {name} is missing; the messages that it held are gone");
+        let expected = format!("queue {name} is missing; its messages are lost");
         assert_eq!(finds(&[Write::DeleteQueue(name.into())]), [expected]);
     }
 }
@@ -93,16 +93,15 @@ fn a_queue_that_was_deleted_says_that_its_messages_are_gone() {
 #[test]
 fn a_queue_that_was_declared_again_bare_is_one_finding_and_says_so_too() {
     for name in ["orders", "orders.retry.1", "orders.dlq"] {
-        let expected = format!(
-            "queue {name} was deleted and declared again by another user; the messages that it held are gone"
-        );
+        let expected =
+            format!("queue {name} was deleted and declared again by another user; its messages are lost");
         assert_eq!(finds(&queue_again(name, None)), [expected]);
     }
     // Nothing is ever bound to it, so that nobody can tell.
     assert_eq!(
         finds(&queue_again("orders.dlq.parking", None)),
         [
-            "queue orders.dlq.parking has lost its ownership marker; if it was deleted and declared again, the messages that it held are gone"
+            "queue orders.dlq.parking has lost its ownership marker; if it was deleted and declared again, its messages are lost"
         ]
     );
 }
@@ -129,7 +128,7 @@ fn a_part_of_the_chain_that_was_replaced_is_named_with_what_it_is_now() {
     assert_eq!(
         finds(&queue_again("orders.retry.0", Some(("x-message-ttl", 77_000.into())))),
         [
-            "queue orders.retry.0 was replaced by another user; the messages that it held are gone: x-message-ttl is 77000 where 5000 is wanted; it can't be changed in place and is left alone; Redrive uses a new generation instead"
+            "queue orders.retry.0 was replaced by another user; its messages are lost: x-message-ttl is 77000 where 5000 is wanted; it can't be changed in place and is left alone; Redrive uses a new generation instead"
         ]
     );
 }
@@ -230,7 +229,7 @@ fn markers_that_are_gone_are_one_finding_where_all_of_them_are() {
     assert_eq!(
         finds(&[Write::Unbind(of_dlq)]),
         [
-            "queue orders.dlq has lost its ownership marker; if it was deleted and declared again, the messages that it held are gone"
+            "queue orders.dlq has lost its ownership marker; if it was deleted and declared again, its messages are lost"
         ]
     );
     let owner = || Write::DeleteExchange(OWNER_EXCHANGE.into());
@@ -307,7 +306,7 @@ fn an_external_source_that_was_declared_again_is_one_finding() {
     write(&mut lab, &[Write::PutQueue(source())]);
     assert_eq!(
         lab.drift(&checked(&spec)),
-        ["queue orders was deleted and declared again by another user; the messages that it held are gone"]
+        ["queue orders was deleted and declared again by another user; its messages are lost"]
     );
     // One that can't be served is not put right, so that the obstacle is all there is to tell.
     let led = [("x-dead-letter-exchange".to_owned(), Arg::from("elsewhere"))];

@@ -51,7 +51,7 @@ case: a category twice
 base: pipeline
 manifest: {spec: {deadLetter: {quarantine: [{category: poison, reasons: [delivery_limit]}, {category: poison, reasons: [rejected], headers: {x-error: poison}}]}}}
 refused:
-  - 'spec.deadLetter.quarantine: a category stands in quarantine twice: give each entry a category of its own'
+  - 'spec.deadLetter.quarantine: a category is listed twice in quarantine: give each entry a category of its own'
 ---
 case: an entry that matches nothing
 base: pipeline

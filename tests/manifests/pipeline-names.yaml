@@ -45,13 +45,13 @@ case: a blank at the start
 base: pipeline
 manifest: {spec: {source: {queue: {name: " orders"}}}}
 refused:
-  - 'spec.source.queue.name: the name starts or ends with a blank: remove it'
+  - 'spec.source.queue.name: the name starts or ends with whitespace: remove it'
 ---
 case: a blank at the end
 base: pipeline
 manifest: {spec: {source: {queue: {name: "orders "}}}}
 refused:
-  - 'spec.source.queue.name: the name starts or ends with a blank: remove it'
+  - 'spec.source.queue.name: the name starts or ends with whitespace: remove it'
 ---
 case: a name of one dot
 base: pipeline
@@ -99,7 +99,7 @@ case: a vhost with a blank at the end
 base: pipeline
 manifest: {spec: {vhost: "/shop "}}
 refused:
-  - 'spec.vhost: the name starts or ends with a blank: remove it'
+  - 'spec.vhost: the name starts or ends with whitespace: remove it'
 ---
 case: a template without a number or a delay
 base: pipeline
@@ -111,13 +111,13 @@ case: a template with an unknown placeholder
 base: pipeline
 manifest: {spec: {retry: {naming: {template: "{queue}.{attempt}.{step}"}}}}
 refused:
-  - 'spec.retry.naming.template: only {queue}, {attempt} and {delay} may stand in braces here'
+  - 'spec.retry.naming.template: only {queue}, {attempt} and {delay} may appear in braces here'
 ---
 case: a dead-letter queue with an unknown placeholder
 base: pipeline
 manifest: {spec: {deadLetter: {name: "{queue}.{attempt}"}}}
 refused:
-  - 'spec.deadLetter.name: only {queue} may stand in braces here'
+  - 'spec.deadLetter.name: only {queue} may appear in braces here'
 ---
 case: a dead-letter queue with the work queue's name
 base: pipeline

@@ -3,7 +3,7 @@ case: delays and a backoff
 base: pipeline
 manifest: {spec: {retry: {delays: [5s], backoff: {initial: 5s, factor: 4, steps: 4}}}}
 refused:
-  - 'spec.retry: delays and backoff exclude each other: keep one'
+  - 'spec.retry: delays and backoff are mutually exclusive: keep one'
 ---
 case: no delay at all
 base: pipeline
@@ -84,19 +84,19 @@ case: too many shards for the default delays
 base: pipeline
 manifest: {spec: {retry: {jitter: {percent: 10, shards: 17}}}}
 refused:
-  - 'spec.retry: retries times jitter.shards is more than 64 queues: take fewer retries or fewer shards'
+  - 'spec.retry: retries times jitter.shards is more than 64 queues: use fewer retries or fewer shards'
 ---
 case: too many shards for a list of delays
 base: pipeline
 manifest: {spec: {retry: {delays: [1s, 2s, 3s], jitter: {percent: 10, shards: 22}}}}
 refused:
-  - 'spec.retry: retries times jitter.shards is more than 64 queues: take fewer retries or fewer shards'
+  - 'spec.retry: retries times jitter.shards is more than 64 queues: use fewer retries or fewer shards'
 ---
 case: too many shards for a backoff
 base: pipeline
 manifest: {spec: {retry: {backoff: {initial: 5s, factor: 2, steps: 32}, jitter: {percent: 10, shards: 3}}}}
 refused:
-  - 'spec.retry: retries times jitter.shards is more than 64 queues: take fewer retries or fewer shards'
+  - 'spec.retry: retries times jitter.shards is more than 64 queues: use fewer retries or fewer shards'
 ---
 case: more than 100 percent
 base: pipeline

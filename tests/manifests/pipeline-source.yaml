@@ -87,7 +87,7 @@ case: deleting adopted objects without adopting
 base: pipeline
 manifest: {spec: {deleteAdopted: true}}
 refused:
-  - 'spec: deleteAdopted means nothing without adopt: set adopt as well, or leave it out'
+  - 'spec: deleteAdopted has no effect without adopt: set adopt as well, or leave it out'
 ---
 case: a binding listed twice
 base: pipeline

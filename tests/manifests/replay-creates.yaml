@@ -124,7 +124,7 @@ case: a reason of blanks
 base: replay
 manifest: {spec: {justification: "fix          "}}
 refused:
-  - 'spec.justification: say in 10 characters or more why it is right to replay now, such as which fix is deployed'
+  - 'spec.justification: give the reason for the replay in 10 characters or more, such as which fix is deployed'
 ---
 case: an approval at creation
 base: replay

@@ -22,7 +22,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} gets {{ $value | humanize }} dead letters a second"
+          summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} gets {{ $value | humanize }} dead letters per second"
           description: "The consumer or one of its dependencies is failing, and the messages have no retries left. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find the common cause before you replay any messages."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqGrowing.md
 
@@ -97,7 +97,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "New messages in the quarantine queue {{ $labels.queue }}"
-          description: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} receives messages that no retry can cure, and that may crash its consumers. Run `kubectl -n {{ $labels.resource_namespace }} get pods` to check whether the consumer restarts, and inspect some of the messages."
+          description: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} receives messages that no retry can fix, and that may crash its consumers. Run `kubectl -n {{ $labels.resource_namespace }} get pods` to check whether the consumer restarts, and inspect some of the messages."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedrivePoisonMessages.md
 
       - alert: RedriveDlqWithoutOwner
@@ -116,7 +116,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries {{ $value | humanize }} messages a second"
+          summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries {{ $value | humanize }} messages per second"
           description: "A dependency of the consumer is probably down. Each retry adds load to it, and after the last retry the messages become dead letters. Repair the dependency, or scale the consumer to 0 until it works again."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetryStorm.md
 
@@ -130,7 +130,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries more than three times as many messages as in the day before"
-          description: "More messages than usual fail at first and are processed late: {{ $value | humanize }} retries a second. Check the consumer's log, and what was released or changed in the last hours."
+          description: "More messages than usual fail at first and are processed late: {{ $value | humanize }} retries per second. Check the consumer's log, and what was released or changed in the last hours."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetryRateHigh.md
 
       # While a retry queue works, its number of messages changes within its delay. The alert therefore
@@ -220,7 +220,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} mishandle failed messages: {{ $labels.reason }}"
-          description: "Messages are lost, are redelivered again and again, or are not processed. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` or read the condition ConsumersHealthy to find out what to change."
+          description: "Messages are lost, are redelivered repeatedly, or are not processed. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` or read the condition ConsumersHealthy to find out what to change."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveConsumerMistake.md
 
   - name: redrive-pipelines
@@ -310,7 +310,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Recovery has given up {{ $value }} messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}"
+          summary: "Recovery has given up on {{ $value }} messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}"
           description: "The work of these messages is not done, and Redrive does not replay them again. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find out why they fail, then replay, move or delete them."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveMessagesGivenUp.md
 
@@ -452,7 +452,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the reconciliations of the controller {{ $labels.controller }} fail"
-          description: "Redrive applies edits late or not at all. Run `kubectl get retrypipelines,dlqreplays -A -o wide` and read the operator's log to find the cause, often a broker or a missing right in Kubernetes."
+          description: "Redrive applies edits late or not at all. Run `kubectl get retrypipelines,dlqreplays -A -o wide` and read the operator's log to find the cause, often a broker or a missing RBAC permission."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReconcileErrors.md
 
   # These alerts also need RabbitMQ's exporter: see recording.yaml.

@@ -20,7 +20,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Resource alarm on {{ $labels.rabbitmq_node }}"
-          description: "The node is short of memory, disk space or file descriptors. Without memory or disk space the whole cluster {{ $labels.rabbitmq_cluster }} blocks producers and replays, without file descriptors the node accepts no new connections. Run `rabbitmqctl status` on the node to find the cause. Check which queues have grown, and pause replays."
+          description: "The node is short of memory, disk space or file descriptors. Without memory or disk space the whole cluster {{ $labels.rabbitmq_cluster }} blocks producers and replays. Without file descriptors the node accepts no new connections. Run `rabbitmqctl status` on the node to find the cause. Check which queues have grown, and pause replays."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerAlarm.md
 
       - alert: RedriveBrokerNodeDown
@@ -120,7 +120,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.queue }} of vhost {{ $labels.vhost }} grows by {{ $value | humanize }} messages a second"
+          summary: "{{ $labels.queue }} of vhost {{ $labels.vhost }} grows by {{ $value | humanize }} messages per second"
           description: "The consumer of the work queue or one of its dependencies is failing. Find the common cause in the consumer's log before you move any messages back."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerDlqGrowing.md
 

@@ -102,7 +102,7 @@ fn body(bytes: &[u8]) -> String {
         Err(error) if more > 0 && error.error_len().is_none() => {
             std::str::from_utf8(&shown[..error.valid_up_to()]).unwrap_or_default()
         }
-        Err(_) => return format!("{} bytes that are no text", bytes.len()),
+        Err(_) => return format!("{} bytes of binary data", bytes.len()),
     };
     if more > 0 { format!("{text}… ({} bytes in all)", bytes.len()) } else { text.to_owned() }
 }
@@ -132,7 +132,7 @@ mod tests {
 
     #[test]
     fn long_and_binary_bodies_are_described() {
-        assert_eq!(body(&[0xff, 0]), "2 bytes that are no text");
+        assert_eq!(body(&[0xff, 0]), "2 bytes of binary data");
         let long = body("ä".repeat(2_000).as_bytes());
         assert!(long.ends_with("ä… (4000 bytes in all)"), "{long}");
     }

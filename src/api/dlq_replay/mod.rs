@@ -75,7 +75,7 @@ pub struct DlqReplaySpec {
     pub guard: Option<Guard>,
 
     /// What happens to a moved message that fails again: DeadLetter (default) returns it to the
-    /// dead-letter queue at once, so that the guard counts it; Retry retries it first.
+    /// dead-letter queue immediately, so that the circuit breaker counts it; Retry retries it first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_failure: Option<OnFailure>,
 
@@ -83,7 +83,7 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expiration: Option<Expiration>,
 
-    /// How often one message may be replayed, 1 to 100. After that it goes to the quarantine queue
+    /// How many times a message may be replayed, 1 to 100. After that it goes to the quarantine queue
     /// replay-limit if the pipeline has quarantine queues, otherwise it stays. Default 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100))]
@@ -115,12 +115,12 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval: Option<Approval>,
 
-    /// The earliest start. Default: at once.
+    /// The earliest start. Default: immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub not_before: Option<Time>,
 
-    /// The longest duration, counted from the first message. Default 1h.
+    /// The maximum duration, counted from the first message. Default 1h.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Duration>,
 
@@ -132,7 +132,7 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "is_false")]
     pub cancel: bool,
 
-    /// How long after its end this resource is deleted. Default: never.
+    /// How long this resource is kept after the replay ends. Default: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_after_finished: Option<Duration>,
 
@@ -217,7 +217,7 @@ fn justification(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
         "maxLength": 1024,
         "x-kubernetes-validations": schema::rules(&[(
             "self.trim().size() >= 10",
-            "say in 10 characters or more why it is right to replay now, such as which fix is deployed",
+            "give the reason for the replay in 10 characters or more, such as which fix is deployed",
         )]),
     })
 }
@@ -317,7 +317,7 @@ pub struct TargetExchange {
 /// What happens to a moved message that fails again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum OnFailure {
-    /// It returns to the dead-letter queue at once.
+    /// It returns to the dead-letter queue immediately.
     #[default]
     DeadLetter,
     /// It is retried with all delays first.
@@ -353,7 +353,7 @@ pub struct Approval {
     /// The user who approves, who must not be the requester.
     #[schemars(length(min = 1, max = 253))]
     pub approved_by: String,
-    /// The most messages that may move.
+    /// The maximum number of messages to move.
     #[schemars(range(min = 1))]
     pub max_messages: i64,
     /// The hash of the plan, from the status.

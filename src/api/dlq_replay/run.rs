@@ -20,7 +20,7 @@ use crate::replay::cause;
 /// Messages that a replay reads at most where the user names no number.
 const DEFAULT_SCAN: i64 = 1_000_000;
 
-/// How often one message may be replayed where the user names no number.
+/// How many times a message may be replayed where the user names no number.
 const DEFAULT_REPLAYS: i32 = 3;
 
 /// The longest time from the first message on where the user names none.
@@ -207,7 +207,7 @@ impl DlqReplaySpec {
         let scan = self.scan_limit();
         let deadline = self.time_limit();
         if deadline.is_zero() {
-            add(problems, "deadline", "0s leaves no time for anything: write a longer one, such as 1h");
+            add(problems, "deadline", "0s is too short: write a longer duration, such as 1h");
         }
         replay::Limits {
             messages: limit.into_iter().chain(approved).min(),

@@ -73,7 +73,7 @@ pub struct ReplayChange {
 pub struct Admission {
     /// Approval, Budget, NotRequired or Recovery.
     pub by: AdmittedBy,
-    /// The most messages that may move; no limit without it.
+    /// The maximum number of messages to move; absent if there is no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0))]
     pub max_messages: Option<i64>,
@@ -193,7 +193,8 @@ pub struct CauseCount {
     pub summary: String,
     /// The number of messages.
     pub count: i64,
-    /// The first failure among them. In a survey of messages without a time: when the cause was first seen.
+    /// The first failure with this cause. In a survey of messages without a timestamp: when the cause was
+    /// first seen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub since: Option<Time>,
@@ -206,7 +207,7 @@ pub struct Bucket {
     /// The value, shortened to 255 characters.
     #[schemars(length(max = 255))]
     pub value: String,
-    /// Messages that have it.
+    /// The number of messages with this value.
     pub count: i64,
 }
 
@@ -307,7 +308,7 @@ pub struct ReplayProgress {
     pub quarantined: i64,
     /// Messages that can't be published any more; they stayed.
     pub unmovable: i64,
-    /// The first 10 of those, by message id or position.
+    /// The first 10 unmovable messages, by message id or position.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 10),
@@ -325,24 +326,25 @@ pub struct ReplayProgress {
     /// another client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disappeared: Option<i64>,
-    /// Messages that left the queue while a worker was killed or had lost its connection. It has moved them, unless the
-    /// queue was purged or consumed at that time.
+    /// Messages that left the queue while a worker was killed or had lost its connection. The worker moved
+    /// them, unless the queue was purged or consumed at that time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uncounted: Option<i64>,
-    /// Moved messages that were dead letters again soon after the last one had moved.
+    /// Moved messages that were dead-lettered again, counted shortly after the last message moved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<i64>,
-    /// Audit records that the audit stream has confirmed; nothing without a stream.
+    /// Audit records that the audit stream has confirmed; absent without a stream.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audited: Option<i64>,
-    /// Messages that moved although the audit stream took no record of them.
+    /// Messages that moved although the audit stream accepted no record of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unaudited: Option<i64>,
-    /// Why the audit stream took no records.
+    /// Why the audit stream accepted no records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub audit_error: Option<String>,
-    /// The audit records that no audit stream has taken, compressed, up to 256 KiB. `redrive audit` prints them.
+    /// The audit records that no audit stream has accepted, compressed, up to 256 KiB. `redrive audit` prints
+    /// them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "audit_records")]
     pub audit_records: Option<ByteString>,
@@ -350,10 +352,10 @@ pub struct ReplayProgress {
     /// consumers have reduced them to this number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_depth_before: Option<i64>,
-    /// The most messages that may have moved since the last checkpoint without being counted. A worker that
-    /// continues the replay needs this number.
+    /// The maximum number of messages that may have moved since the last checkpoint without being counted. A
+    /// worker that continues the replay needs this number.
     pub under_way: i64,
-    /// The most of these that may have been published without being settled.
+    /// The maximum number of messages that may have been published without being settled.
     pub in_flight: i64,
     /// Messages per second at present, with one decimal, such as "19.8".
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -418,8 +420,8 @@ pub struct ReplaySummary {
     /// When it ended.
     #[schemars(schema_with = "schema::moment")]
     pub finished: Time,
-    /// Messages that the replay was for: the sum of replayed, quarantined, stayed, disappeared and uncounted.
-    /// Absent if it never began to read.
+    /// Messages that the replay selected: the sum of replayed, quarantined, stayed, disappeared and
+    /// uncounted. Absent if it never began to read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub selected: Option<i64>,
     /// Messages that the replay has read and found to match.
@@ -443,17 +445,17 @@ pub struct ReplaySummary {
     /// client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disappeared: Option<i64>,
-    /// Messages that left the queue while a worker was killed or had lost its connection. It has moved them, unless the
-    /// queue was purged or consumed at that time.
+    /// Messages that left the queue while a worker was killed or had lost its connection. The worker moved
+    /// them, unless the queue was purged or consumed at that time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uncounted: Option<i64>,
-    /// Moved messages that were dead letters again soon after the last one had moved.
+    /// Moved messages that were dead-lettered again, counted shortly after the last message moved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<i64>,
-    /// Audit records that the audit stream has confirmed; nothing without a stream.
+    /// Audit records that the audit stream has confirmed; absent without a stream.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audited: Option<i64>,
-    /// Messages that moved although the audit stream took no record of them.
+    /// Messages that moved although the audit stream accepted no record of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unaudited: Option<i64>,
 }

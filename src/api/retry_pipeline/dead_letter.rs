@@ -27,22 +27,23 @@ pub struct DeadLetter {
     #[schemars(schema_with = "schema::dead_letter_name")]
     pub name: Option<String>,
 
-    /// How long a dead letter is kept before the broker deletes it. Default: for ever.
+    /// How long a dead letter is kept before the broker deletes it. Default: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Duration>,
 
-    /// The kind of this queue, of quarantine and of the parking lot: quorum (default) or classic.
+    /// The type of the dead-letter, quarantine and parking lot queues: quorum (default) or classic.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_type: Option<ChosenQueueType>,
 
-    /// Replicas of each of these queues if quorum, 1 to 15. Default: the broker's.
+    /// Replicas of the dead-letter, quarantine and parking lot queues, if they are quorum queues, 1 to 15.
+    /// Default: the broker's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 15))]
     pub group_size: Option<i32>,
 
-    /// The most dead letters. If the queue is full, further ones stay in the queue that they come from,
-    /// and no old ones are dropped. Default: no limit. Not for classic work or retry queues, which would
-    /// lose the further ones.
+    /// The maximum number of dead letters. If the queue is full, new dead letters stay in the queue that
+    /// they come from, and none are dropped. Default: no limit. Not for classic work or retry queues, which
+    /// would lose the new dead letters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub max_length: Option<i64>,
@@ -75,7 +76,7 @@ pub enum DeadLetterOwnership {
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = rules::quarantine_entry()))]
 pub struct Quarantine {
-    /// The end of the queue's name: lower case letters, digits and hyphens, up to 40.
+    /// The suffix of the queue's name: lower case letters, digits and hyphens, up to 40.
     #[schemars(schema_with = "schema::category")]
     pub category: String,
     /// Why the message was dead-lettered: any of rejected, expired, maxlen, delivery_limit.

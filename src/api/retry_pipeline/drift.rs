@@ -9,9 +9,9 @@ use super::super::{Time, schema};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Drift {
-    /// Findings since the pipeline was created.
+    /// How many times drift was detected since the pipeline was created.
     pub count: i64,
-    /// The last finding.
+    /// The most recent drift.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last: Option<DriftFinding>,
 }

@@ -97,7 +97,7 @@ pub struct RetryPipelineSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay_policy: Option<ReplayPolicy>,
 
-    /// Replays dead letters automatically after an outage; {} is enough. Default: off.
+    /// Replays dead letters automatically after an outage; {} enables it with the defaults. Default: off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<Recovery>,
 
@@ -116,7 +116,7 @@ pub struct RetryPipelineSpec {
     #[serde(default, skip_serializing_if = "is_false")]
     pub adopt: bool,
 
-    /// Delete adopted objects as well when the deletion policy deletes. Default false.
+    /// Apply the deletion policy to adopted objects as well. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub delete_adopted: bool,
 
@@ -231,7 +231,7 @@ pub struct Owner {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253))]
     pub contact: Option<String>,
-    /// The address of the runbook.
+    /// The URL of the runbook.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048))]
     pub runbook: Option<String>,
@@ -272,8 +272,8 @@ pub struct ClusterRef {
     /// Its name.
     #[schemars(schema_with = "schema::object_name")]
     pub name: String,
-    /// Its namespace. Default: the namespace of this resource. Another one needs the cluster
-    /// owner's grant.
+    /// Its namespace. Default: the namespace of this resource. Any other namespace needs a
+    /// grant from the RabbitmqCluster's owner.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub namespace: Option<String>,
@@ -293,9 +293,9 @@ pub struct SecretRef {
 #[serde(rename_all = "camelCase")]
 #[schemars(transform = schema::union)]
 pub enum Settings {
-    /// In policies, so that a change needs no new queue.
+    /// Store the settings in policies, so that a change does not recreate a queue.
     Policy(PolicySettings),
-    /// In the queues' arguments, without policies of Redrive. Not for an External source.
+    /// Store the settings in queue arguments; Redrive creates no policies. Not for an External source.
     Arguments {},
 }
 

@@ -14,14 +14,14 @@ const DEFAULT_DELAYS: [i64; 5] = [5, 30, 120, 480, 1_440];
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Recovery {
-    /// The least time between replays of one message, 1 to 10 delays. The first replay has no delay. A message
-    /// that fails after the last delay is given up. Default: 5m, 30m, 2h, 8h, 24h.
+    /// The minimum time between replays of one message, 1 to 10 delays. The first replay has no delay.
+    /// Recovery gives up on a message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 10), extend("x-kubernetes-list-type" = "atomic"))]
     pub delays: Option<Vec<Duration>>,
 
-    /// Selects the messages to recover, as in a DlqReplay. Default: all that consumers have failed on in the last
-    /// 48 hours.
+    /// Selects the messages to recover, as in a DlqReplay. Default: all messages that failed in a consumer in
+    /// the last 48 hours.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "deserialize_selection")]
     pub select: Option<Selection>,
 
@@ -64,11 +64,12 @@ pub struct CircuitBreakerSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 50, max = 100))]
     pub failure_percent: Option<i32>,
-    /// The least number of deliveries within five minutes that the percentage refers to, 5 to 1000000. Default 20.
+    /// The minimum number of deliveries within five minutes before failurePercent applies, 5 to 1000000.
+    /// Default 20.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 1_000_000))]
     pub min_deliveries: Option<i32>,
-    /// For how long deliveries must succeed before the breaker closes. Default 30s.
+    /// How long deliveries must succeed before the breaker closes. Default 30s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub close_after: Option<Duration>,
 }
@@ -95,7 +96,7 @@ pub struct RecoveryStatus {
     /// Why recovery is in this state, as one word.
     #[schemars(length(max = 64))]
     pub reason: String,
-    /// The same in a sentence.
+    /// A human-readable explanation of the reason.
     #[schemars(length(max = 1_024))]
     pub message: String,
     /// Messages that were due when the operator last read the dead-letter queue. Absent during an outage.
@@ -113,11 +114,11 @@ pub struct RecoveryStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub last_attempt: Option<Time>,
-    /// The name of that replay.
+    /// The name of the last replay that the operator created.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub replay: Option<String>,
-    /// The circuit breaker's decision. status.retriesPaused shows whether the broker has it.
+    /// The circuit breaker's decision. status.retriesPaused shows whether it is applied on the broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub circuit_breaker: Option<BreakerStatus>,
 }
@@ -145,7 +146,7 @@ pub struct BreakerStatus {
     /// Why it is in this state.
     #[schemars(length(max = 1_024))]
     pub message: String,
-    /// Since when it is in this state.
+    /// When the circuit breaker entered this state.
     #[schemars(schema_with = "schema::moment")]
     pub since: Time,
 }

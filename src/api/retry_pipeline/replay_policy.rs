@@ -13,7 +13,7 @@ const DEFAULT_BUDGET: i64 = 50;
 /// The maximum number of messages per second.
 const DEFAULT_MAX_RATE: i32 = 100;
 
-/// Where a replay may move messages to.
+/// The targets to which a replay may move messages.
 const DEFAULT_TARGETS: [TargetKind; 3] =
     [TargetKind::WorkQueue, TargetKind::Quarantine, TargetKind::ParkingLot];
 
@@ -37,7 +37,7 @@ pub struct ReplayPolicy {
     #[schemars(range(min = 1, max = 100_000))]
     pub max_rate: Option<i32>,
 
-    /// Where a replay may move messages to. Default WorkQueue, Quarantine, ParkingLot.
+    /// The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 7), extend("x-kubernetes-list-type" = "set"))]
     pub allowed_targets: Option<Vec<TargetKind>>,

@@ -14,7 +14,7 @@ pub struct Retry {
     /// Broker (default): the consumer rejects a failed message, and the broker moves it through the
     /// retry queues. Application: the client library publishes to the retry queues itself. Native: the
     /// broker delays messages inside the work queue (RabbitMQ 4.3.1 or newer). None: a failed message
-    /// goes to the dead-letter queue at once.
+    /// goes straight to the dead-letter queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mode: Option<RetryMode>,
 
@@ -24,7 +24,7 @@ pub struct Retry {
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "atomic"))]
     pub delays: Option<Vec<Duration>>,
 
-    /// Growing delays, as an alternative to a list.
+    /// Exponential backoff, as an alternative to a list of delays.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backoff: Option<Backoff>,
 
@@ -36,11 +36,11 @@ pub struct Retry {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub naming: Option<Naming>,
 
-    /// The kind of the retry queues: quorum (default) or classic.
+    /// The type of the retry queues: quorum (default) or classic.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_type: Option<ChosenQueueType>,
 
-    /// Replicas of each retry queue if quorum, 1 to 15. Default: the broker's.
+    /// Replicas of each retry queue, if they are quorum queues, 1 to 15. Default: the broker's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 15))]
     pub group_size: Option<i32>,
@@ -74,10 +74,10 @@ pub struct Backoff {
     /// Each delay is this many times the one before, 1 to 100.
     #[schemars(range(min = 1, max = 100))]
     pub factor: i32,
-    /// The longest delay. Default: no limit but the broker's.
+    /// The longest delay. Default: only the broker's limit applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max: Option<Duration>,
-    /// How many retries, 1 to 32.
+    /// The number of retries, 1 to 32.
     #[schemars(range(min = 1, max = 32))]
     pub steps: i32,
 }
@@ -98,8 +98,8 @@ pub struct Jitter {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Naming {
-    /// The name of each, with {queue} for the work queue and {attempt} for the retry's number or
-    /// {delay} for its delay; a single one needs neither. Default "{queue}.retry.{attempt}".
+    /// The name of each retry queue, with {queue} for the work queue and {attempt} for the retry's number or
+    /// {delay} for its delay; a single retry queue needs neither. Default "{queue}.retry.{attempt}".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::retry_name_template")]
     pub template: Option<String>,
@@ -118,7 +118,7 @@ pub struct NativeRetry {
     pub min: Duration,
     /// The longest delay.
     pub max: Duration,
-    /// How many retries, 1 to 10000; sets the delivery limit.
+    /// The number of retries, 1 to 10000; sets the delivery limit.
     #[schemars(range(min = 1, max = 10_000))]
     pub attempts: i32,
 }

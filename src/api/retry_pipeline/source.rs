@@ -37,7 +37,7 @@ pub struct Source {
     #[serde(default, skip_serializing_if = "is_false")]
     pub exclusive_bindings: bool,
 
-    /// How often consumers may crash on or requeue a message before it is dead-lettered as poison, 1 to
+    /// How many times consumers may crash on or requeue a message before it is dead-lettered as poison, 1 to
     /// 10000. Default 20. Quorum queues only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 10_000))]
@@ -96,8 +96,8 @@ pub struct SourceQueue {
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     pub type_: Option<ChosenQueueType>,
 
-    /// The most messages in the queue. A full queue refuses new messages and drops none. Default: no
-    /// limit.
+    /// The maximum number of messages in the queue. A full queue refuses new messages and drops none.
+    /// Default: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub max_length: Option<i64>,
@@ -109,12 +109,12 @@ pub struct SourceQueue {
     pub max_length_bytes: Option<i64>,
 
     /// The highest priority of a classic queue (x-max-priority), 1 to 255. A change recreates the queue.
-    /// Default: a new queue has no priorities, and an existing one keeps those that it has.
+    /// Default: a new queue has no priorities, and an existing queue keeps its priorities.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 255))]
     pub max_priority: Option<i32>,
 
-    /// How long a message may wait before it is dead-lettered. Default: for ever.
+    /// How long a message may wait before it is dead-lettered. Default: no limit.
     #[serde(rename = "messageTTL", default, skip_serializing_if = "Option::is_none")]
     pub message_ttl: Option<Duration>,
 

@@ -40,8 +40,8 @@ pub struct RetryPipelineStatus {
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
 
-    /// The broker's `internal_cluster_id`, recorded at the first contact. Another one behind the
-    /// same reference stops all writes.
+    /// The broker's `internal_cluster_id`, recorded at the first contact. If the same reference
+    /// leads to a broker with another id, Redrive stops all writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 255))]
     pub broker_id: Option<String>,
@@ -62,7 +62,8 @@ pub struct RetryPipelineStatus {
     #[schemars(length(max = 512), extend("x-kubernetes-list-type" = "atomic"))]
     pub inventory: Vec<InventoryEntry>,
 
-    /// The UID of the resource whose objects these are: a backup may give them to another one.
+    /// The UID of the resource that the inventory belongs to. A restore from a backup may copy the inventory
+    /// to a resource with another UID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub inventory_uid: Option<String>,
@@ -71,12 +72,13 @@ pub struct RetryPipelineStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken_over: Option<Time>,
 
-    /// The UID of that other resource.
+    /// The UID of the resource whose objects were taken over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub taken_over_from: Option<String>,
 
-    /// A hash of the annotation `redrive.dev/take-over`, once that is carried out. It has no further effect then.
+    /// A hash of the annotation `redrive.dev/take-over`, recorded after the takeover. The annotation then has
+    /// no further effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]
     pub take_over_hash: Option<String>,
@@ -175,14 +177,14 @@ pub struct Effective {
     pub vhost: String,
     /// Who owns the work queue.
     pub ownership: Ownership,
-    /// The kind of the work queue.
+    /// The type of the work queue.
     pub source_type: ChosenQueueType,
     /// The value of source.deliveryLimit that applies; absent for classic queues and in mode Native.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delivery_limit: Option<i32>,
     /// How failed messages are retried.
     pub mode: RetryMode,
-    /// How many retries there are.
+    /// The number of retries.
     pub steps: i32,
     /// The delay of each retry, expanded from a backoff where one is given.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -195,7 +197,7 @@ pub struct Effective {
     pub jitter_percent: i32,
     /// How many queues share each delay; 1 without jitter.
     pub shards: i32,
-    /// The kind of the retry queues.
+    /// The type of the retry queues.
     pub retry_type: ChosenQueueType,
     /// The dead-letter queue.
     pub dead_letter: EffectiveDeadLetter,
@@ -223,13 +225,13 @@ pub struct EffectiveDeadLetter {
     /// The queue's name, with placeholders replaced.
     #[schemars(length(max = 255))]
     pub name: String,
-    /// Its kind.
+    /// The queue's type.
     #[serde(rename = "type")]
     pub type_: ChosenQueueType,
-    /// How long a dead letter is kept; without it, for ever.
+    /// How long a dead letter is kept; absent if there is no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Duration>,
-    /// The most dead letters; without it, no limit.
+    /// The maximum number of dead letters; absent if there is no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_length: Option<i64>,
 }
@@ -240,12 +242,12 @@ pub struct EffectiveDeadLetter {
 pub struct EffectiveReplayPolicy {
     /// Whether another user must approve a replay that would exceed messagesWithoutApproval.
     pub require_approval: bool,
-    /// Messages that may move without approval within 24 hours; no limit without it.
+    /// Messages that may move without approval within 24 hours; absent if there is no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub messages_without_approval: Option<i64>,
     /// The maximum number of messages per second.
     pub max_rate: i32,
-    /// Where a replay may move messages to.
+    /// The targets to which a replay may move messages.
     #[schemars(length(max = 7), extend("x-kubernetes-list-type" = "atomic"))]
     pub allowed_targets: Vec<TargetKind>,
     /// Whether expressions and samples may read bodies.
@@ -321,7 +323,7 @@ pub struct ContractQueue {
     /// Its name.
     #[schemars(length(max = 255))]
     pub name: String,
-    /// Its kind.
+    /// The queue's type.
     #[serde(rename = "type")]
     pub type_: ChosenQueueType,
     /// Its arguments, `x-queue-type` included.

@@ -98,7 +98,7 @@ pub enum ScanError {
         queue: String,
     },
     /// Too few of its nodes are running.
-    #[error("the queue {queue:?} does not answer: wait until its nodes are back")]
+    #[error("the queue {queue:?} does not answer: wait until its nodes are running again")]
     Unavailable {
         /// The queue.
         queue: String,

@@ -150,7 +150,7 @@ fn why_no_consumer(counts: &QueueCounts) -> String {
         );
     }
     if counts.delivered > 0 {
-        return "Consumers have received messages before, so that they have since stopped, crashed or scaled to zero."
+        return "Consumers have received messages before, so they have since stopped, crashed or scaled to zero."
             .to_owned();
     }
     "The broker has counted no delivery. Either the application does not run or uses another vhost, or RabbitMQ \

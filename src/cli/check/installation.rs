@@ -173,7 +173,7 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
             Err(_) => {}
         }
         Stream { endpoint: Arc::new(endpoint), vhost: vhost.clone() }.check(&guard).await?;
-        Ok(CheckedPart::of(part, Ok(format!("redrive.audit in the vhost {vhost} takes records"))))
+        Ok(CheckedPart::of(part, Ok(format!("redrive.audit in the vhost {vhost} accepts records"))))
     };
     check
         .await

@@ -22,12 +22,12 @@ use crate::ops::term::Term;
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Process")]
 pub(super) struct ProcessArguments {
-    /// Work only while this process holds a Lease in its own namespace. Several processes can then
+    /// Enable leader election, with a Lease in the operator's namespace. Several processes can then
     /// run: one is the leader, and a standby takes over within 15 seconds.
     #[arg(long, env = "REDRIVE_LEADER_ELECT", value_parser = FalseyValueParser::new())]
     leader_elect: bool,
 
-    /// The name of that Lease.
+    /// The name of the Lease for leader election.
     #[arg(long, value_name = "NAME", env = "REDRIVE_LEASE_NAME", default_value = "redrive")]
     lease_name: String,
 
@@ -49,7 +49,7 @@ fn address(text: &str) -> Result<ListenAddress, String> {
         return Ok(ListenAddress(None));
     }
     let address = text.parse().map_err(|_| {
-        format!("{text:?} is no address to listen at: write IP:PORT, such as 0.0.0.0:8080 or [::]:8080")
+        format!("{text:?} is not a listen address: write IP:PORT, such as 0.0.0.0:8080 or [::]:8080")
     });
     address.map(|address| ListenAddress(Some(address)))
 }

@@ -176,7 +176,7 @@ fn retry(spec: &topology::PipelineSpec) -> Result<Retry, String> {
         });
     }
     let topology::Delays::List(delays) = &spec.delays else {
-        return Err("its delays are no list".to_owned());
+        return Err("its delays are not a list".to_owned());
     };
     if spec.mode.has_tiers() {
         retry.delays = Some(delays.iter().copied().map(Duration::from_millis).collect());
@@ -228,7 +228,9 @@ fn quarantine(category: &topology::QuarantineSpec) -> Result<Quarantine, String>
     };
     let header = |(key, value): (&String, &Arg)| match value {
         Arg::Str(text) => Ok((key.clone(), text.clone())),
-        other => Err(format!("the quarantine {} matches {key} by {other}, which is no text", category.name)),
+        other => {
+            Err(format!("the quarantine {} matches {key} by {other}, which is not a string", category.name))
+        }
     };
     Ok(Quarantine {
         category: category.name.clone(),

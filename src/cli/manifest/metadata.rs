@@ -21,7 +21,7 @@ pub(super) fn read(
         None | Some(Value::Null) => None,
         Some(Value::String(text)) => Some(text.clone()),
         Some(_) => {
-            problems.push(place.at(&format!("metadata.{field}"), "is no text: put it in quotes"));
+            problems.push(place.at(&format!("metadata.{field}"), "is not a string: put it in quotes"));
             None
         }
     };
@@ -34,9 +34,9 @@ pub(super) fn read(
     let message = match &name {
         None => Some("is missing"),
         Some(name) if name.len() > 63 => Some("is longer than 63 characters: shorten it"),
-        Some(name) if !is_object_name(name) => {
-            Some("is no name for a resource: use a-z, 0-9, '-' and '.', with a letter or digit at both ends")
-        }
+        Some(name) if !is_object_name(name) => Some(
+            "is not a valid resource name: use a-z, 0-9, '-' and '.', with a letter or digit at both ends",
+        ),
         Some(_) => None,
     };
     if let Some(message) =
@@ -62,14 +62,14 @@ fn other_problems(metadata: &Map<String, Value>) -> Vec<(Vec<&str>, &'static str
     static SCHEMA: std::sync::LazyLock<schemars::Schema> =
         std::sync::LazyLock::new(|| schemars::schema_for!(ObjectMeta));
     let unknown = metadata.keys().filter(|key| SCHEMA.as_value()["properties"].get(key).is_none());
-    let mut found: Vec<_> = unknown.map(|key| (vec![key.as_str()], "is no field of metadata")).collect();
+    let mut found: Vec<_> = unknown.map(|key| (vec![key.as_str()], "is not a field of metadata")).collect();
     for field in ["labels", "annotations"] {
         match metadata.get(field) {
             None | Some(Value::Null) => {}
             Some(Value::Object(entries)) => found.extend(entries.iter().filter_map(|(key, value)| {
                 Some((vec![field, key.as_str()], entry_problem(key, value, field == "labels")?))
             })),
-            Some(_) => found.push((vec![field], "is no map: write KEY: VALUE")),
+            Some(_) => found.push((vec![field], "is not a map: write KEY: VALUE")),
         }
     }
     found
@@ -83,13 +83,13 @@ fn entry_problem(key: &str, value: &Value, is_label: bool) -> Option<&'static st
     };
     match value {
         _ if !is_key => Some(
-            "is no key: use up to 63 letters, digits, '-', '_' and '.', optionally after a domain and '/'",
+            "is not a valid key: use up to 63 letters, digits, '-', '_' and '.', optionally after a domain and '/'",
         ),
         Value::String(text) if is_label && !text.is_empty() && !is_label_text(text) => Some(
-            "is no label value: use up to 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends",
+            "is not a valid label value: use up to 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends",
         ),
         Value::String(_) | Value::Null => None,
-        _ => Some("is no text: put it in quotes"),
+        _ => Some("is not a string: put it in quotes"),
     }
 }
 

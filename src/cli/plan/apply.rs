@@ -17,7 +17,7 @@ use crate::topology::observed::Observed;
 const AFTER_HELP: &str = "\
 The command declares the same topology as the operator, with the same
 comparison, and repairs it when it runs again. It refuses objects that an
-operator or other users have declared. It never empties a queue: one that a
+operator or other users have declared. It never purges a queue. A queue that a
 changed spec replaces is deleted once it is empty.
 
 Without --broker the command reads REDRIVE_BROKER_URI, REDRIVE_BROKER_AMQP_URI
@@ -100,7 +100,7 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
             Err(error) => return Err(error.to_string()),
         };
     }
-    Err("the topology on the broker changes again and again: does an operator or another program manage it?"
+    Err("the topology on the broker keeps changing: check whether an operator or another tool manages it"
         .to_owned())
 }
 
@@ -135,7 +135,7 @@ fn report(manifest: &Manifest, written: usize, planned: &PlannedPipeline, observ
     for queue in &planned.plan.draining {
         let _ = writeln!(
             out,
-            "  queue {queue} is kept, since it may hold messages: apply again once it is empty"
+            "  queue {queue} is kept, since it may contain messages: apply again once it is empty"
         );
     }
     let listed = &manifest.spec.to_topology().source.bindings;

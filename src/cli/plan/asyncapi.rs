@@ -23,8 +23,8 @@ const HEADERS: [(&str, &str, &str); 10] = [
     (header::COUNT, "integer", "Set by a replay: how often the message was replayed."),
     (header::AT, "integer", "Set by a replay: its time, in milliseconds since 1970."),
     (header::REQUEST, "string", "Set by a replay: its namespace and name."),
-    ("x-redrive-origin-exchange", "string", "Set by a replay: the exchange of the first publication."),
-    ("x-redrive-origin-keys", "array", "Set by a replay: the routing keys of the first publication."),
+    ("x-redrive-origin-exchange", "string", "Set by a replay: the exchange of the original message."),
+    ("x-redrive-origin-keys", "array", "Set by a replay: the routing keys of the original message."),
 ];
 
 #[derive(Default)]

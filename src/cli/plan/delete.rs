@@ -19,14 +19,14 @@ use crate::topology::spec::Identity;
 
 const AFTER_HELP: &str = "\
 The command deletes only what `redrive apply` has declared. Without
---with-messages it deletes nothing while one of the queues holds messages.
+--with-messages it deletes nothing if any of the queues contains messages.
 
 Without --broker the command reads REDRIVE_BROKER_URI, REDRIVE_BROKER_AMQP_URI
 and REDRIVE_BROKER_CA.
 
 Exit codes:
   0  the topology is deleted
-  1  an error, or a queue holds messages
+  1  an error, or a queue contains messages
 
 Example:
   redrive delete -f orders.yaml --broker http://guest:guest@localhost:15672";
@@ -34,7 +34,7 @@ Example:
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(in crate::cli) struct DeleteArguments {
-    /// Delete queues that hold messages, with the messages.
+    /// Delete queues even if they contain messages. The messages are lost.
     #[arg(long)]
     with_messages: bool,
 
@@ -134,7 +134,7 @@ async fn refuse_messages(
     match holding.is_empty() {
         true => Ok(!queues.is_empty()),
         false => Err(format!(
-            "these queues hold messages: {}. Empty them first, or use --with-messages to delete the messages too",
+            "these queues contain messages: {}. Empty them first, or use --with-messages to delete the messages too",
             holding.join(", ")
         )),
     }

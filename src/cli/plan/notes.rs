@@ -111,20 +111,20 @@ impl<'a> Notes<'a> {
                 format!(
                     "To fail a message, the client publishes it through the default exchange to {} (in this order, \
                      with the delays {delays}) and acknowledges it; basic.reject with requeue=false sends it to {dlq} \
-                     at once. The client counts the attempts.",
+                     immediately. The client counts the attempts.",
                     tiers.join(", ")
                 )
             }
             Mode::Native { min, max, attempts } => format!(
                 "To fail a message, consumers of {source} use basic.reject with requeue=true. The n-th retry waits n \
                  times {}, at most {}. After {attempts} failed retries it goes to {dlq}. basic.nack with requeue=true \
-                 is not counted: RabbitMQ redelivers the message at once, without limit.",
+                 is not counted: RabbitMQ redelivers the message immediately, without limit.",
                 span(min),
                 span(max)
             ),
             Mode::None => format!(
-                "A message that a consumer of {source} rejects with requeue=false goes to {dlq} at once: there are \
-                 no retries."
+                "A message that a consumer of {source} rejects with requeue=false goes to {dlq} \
+                 immediately: there are no retries."
             ),
         };
         self.info("failure", text);
@@ -182,7 +182,7 @@ impl<'a> Notes<'a> {
             self.info(
                 "requeue",
                 "Don't requeue: every requeue, crash and closed channel counts towards the delivery limit, and the \
-                 message is redelivered at once.",
+                 message is redelivered immediately.",
             );
         }
         self.info(

@@ -19,7 +19,7 @@ pub(super) fn render(report: &PlanReport) -> String {
     for skipped in &report.skipped {
         let _ = writeln!(
             out,
-            "skipped: {}, document {}: {} {} is no RetryPipeline",
+            "skipped: {}, document {}: {} {} is not a RetryPipeline",
             skipped.file, skipped.document, skipped.kind, skipped.name
         );
     }

@@ -40,19 +40,19 @@ pub(super) struct BatchArguments {
     #[arg(short = 'l', long, value_name = "LABELS", group = "pipelines", value_parser = selector)]
     selector: Option<String>,
 
-    /// The same for all pipelines.
+    /// Like --selector, but for all pipelines.
     #[arg(long, group = "pipelines")]
     all: bool,
 
-    /// Take the pipelines of all namespaces.
+    /// Select pipelines in all namespaces.
     #[arg(short = 'A', long)]
     all_namespaces: bool,
 
-    /// How many replays run at a time. Each has its own --rate.
+    /// Number of replays to run in parallel. Each has its own --rate.
     #[arg(long, value_name = "REPLAYS", default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=100))]
     parallel: u16,
 
-    /// Don't ask.
+    /// Skip the confirmation prompt.
     #[arg(short, long)]
     yes: bool,
 }
@@ -118,7 +118,7 @@ pub(super) async fn run(
     spec: DlqReplaySpec,
 ) -> Result<Ending, String> {
     if arguments.all_namespaces && cluster.namespace.is_some() {
-        return Err("--all-namespaces and --namespace exclude each other: keep one".to_owned());
+        return Err("--all-namespaces and --namespace are mutually exclusive: keep one".to_owned());
     }
     if !arguments.yes && !spec.dry_run {
         require_terminal()?;

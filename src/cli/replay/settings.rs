@@ -100,7 +100,7 @@ fn guard(guard: &RunGuard) -> Vec<String> {
         format!("{consumers}, and stops after {max_unroutable} unroutable"),
     ];
     parts.extend(
-        pause_above_target_depth.map(|depth| format!("pauses while the target holds more than {depth}")),
+        pause_above_target_depth.map(|depth| format!("pauses while the target has more than {depth}")),
     );
     parts.push(match wait_for_returns.is_zero() {
         true => "does not check for failures at its end".to_owned(),

@@ -74,7 +74,7 @@ pub(in crate::console) async fn show(
                 button.button.primary disabled[!may_create] { "Make the plan" }
                 span.muted { @if may_create { "No message moves until you have seen the plan and start it." } @else { (NO_REQUESTER) } }
             }
-            div { h2.label { "The same as a command" } (command(&format!("redrive replay {}{flags} --rate {rate} --watch -j JUSTIFICATION", queue.name))) }
+            div { h2.label { "Equivalent command" } (command(&format!("redrive replay {}{flags} --rate {rate} --watch -j JUSTIFICATION", queue.name))) }
         }
     };
     let parents = &[(&*queue.name, &*filter.cleared().address(&queue.path))];

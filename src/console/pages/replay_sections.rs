@@ -68,7 +68,7 @@ pub(super) fn progress(replay: &DlqReplay) -> Markup {
             p #message { @if is_unstarted { "The plan is ready, and no message has moved. Read the plan, then start the replay." }
             @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No message has moved. Another user has to read the plan and approve it." }
             @else {
-                (replay.succeeded().map_or("The operator has not seen this replay yet. If this lasts, run redrive check.", |condition| &condition.message))
+                (replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message))
             } }
             @if progress.is_some() { progress value=(moved) max=(total.unwrap_or_default().max(1)) aria-label="Messages moved" {} }
         }

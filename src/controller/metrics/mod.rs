@@ -333,7 +333,7 @@ impl Families {
             ),
             (
                 "redrive_queue_nonempty_since_timestamp_seconds",
-                "Time of the read since which a queue was never empty",
+                "Time since which every poll has found messages in a queue",
                 filled.map(|filled| filled.as_secs_f64()),
             ),
         ];

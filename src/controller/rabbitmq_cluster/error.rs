@@ -37,13 +37,13 @@ pub(crate) enum ClusterError {
     /// Its status names no Secret.
     #[error(
         "the status of the RabbitmqCluster {0} names no Secret with its user yet: the cluster operator sets \
-         status.binding, so check that operator if this lasts"
+         status.binding, so check that operator if this persists"
     )]
     NoCredentials(ClusterName),
     /// Its status names no Service.
     #[error(
         "the status of the RabbitmqCluster {0} names no Service yet: the cluster operator sets \
-         status.defaultUser.serviceReference, so check that operator if this lasts"
+         status.defaultUser.serviceReference, so check that operator if this persists"
     )]
     NoService(ClusterName),
     /// Its status points into another namespace.
@@ -72,7 +72,7 @@ pub(crate) enum ClusterError {
     /// Its Service does not exist.
     #[error(
         "the Service {name:?} of the RabbitmqCluster {key} does not exist: the cluster operator creates it, so check \
-         that operator if this lasts"
+         that operator if this persists"
     )]
     ServiceNotFound {
         /// Which cluster.

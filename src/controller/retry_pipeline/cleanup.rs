@@ -231,8 +231,8 @@ async fn give_up_later(
 fn end_of_wait(context: &Context) -> String {
     let minutes = context.settings.release_after.as_secs().div_ceil(60);
     format!(
-        "The deletion waits for at most {minutes} min; the annotation redrive.dev/release: \"true\" ends the wait at \
-         once. In both cases the objects are kept on the broker"
+        "The deletion waits for at most {minutes} min; the annotation redrive.dev/release: \"true\" ends \
+         the wait immediately. In both cases the objects are kept on the broker"
     )
 }
 

@@ -60,7 +60,7 @@ pub(super) fn of_state(state: &PipelineState) -> Vec<ConditionUpdate> {
 /// The condition ConsumersHealthy of a work queue.
 pub(super) fn consumers(queue: &str, verdict: Option<ConsumerVerdict>) -> ConditionUpdate {
     let (status, reason, message) = match verdict {
-        None => ("True", PipelineReason::Healthy, "no mistakes of the consumers were detected".to_owned()),
+        None => ("True", PipelineReason::Healthy, "no consumer problems were detected".to_owned()),
         Some(ConsumerVerdict::Mistake(mistake)) => {
             ("False", reason_of_mistake(mistake), mistake.describe(queue))
         }
@@ -108,7 +108,7 @@ fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
     }
     let mut reported = open(state);
     reported.extend(state.unlisted.iter().filter(|binding| binding.lost).map(|binding| {
-        format!("exchange {} has lost its bindings to queue {} when that was deleted: bind it again, or delete the exchange", binding.exchange, binding.queue)
+        format!("exchange {} has lost its bindings to queue {} when the queue was deleted: bind it again, or delete the exchange", binding.exchange, binding.queue)
     }));
     if !reported.is_empty() {
         return ("False", PipelineReason::DriftFound, listed(reported));
@@ -132,8 +132,8 @@ fn ready(state: &PipelineState) -> (&'static str, PipelineReason, String) {
 
 fn stranded_text(queue: &str) -> String {
     format!(
-        "queue {queue} was removed from spec.deadLetter and still holds messages: replay them with `redrive replay \
-         PIPELINE --from queue:{queue}`. Redrive deletes the queue once it is empty"
+        "queue {queue} was removed from spec.deadLetter and still contains messages: replay them with \
+         `redrive replay PIPELINE --from queue:{queue}`. Redrive deletes the queue once it is empty"
     )
 }
 

@@ -164,7 +164,9 @@ impl Moves {
         self.stop.cancel();
         let ended = async { while self.running.join_next().await.is_some() {} };
         if tokio::time::timeout(GRACE, ended).await.is_err() {
-            tracing::warn!("a move did not end in time: what it has published last may be there twice");
+            tracing::warn!(
+                "a move did not end in time: the last messages that it published may be duplicated"
+            );
         }
     }
 }

@@ -199,7 +199,7 @@ fn without_delayed(
 }
 
 fn log_unread(error: &BrokerError) {
-    tracing::info!(%error, "what queues do can't be read");
+    tracing::info!(%error, "queue activity can't be read");
 }
 
 #[cfg(test)]

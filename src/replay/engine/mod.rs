@@ -141,7 +141,7 @@ impl Engine {
     /// Whether messages move, or why they don't.
     #[must_use]
     pub fn activity(&self, now: Duration) -> Activity {
-        let blocked = "the broker takes no messages for now: it is short of memory or disk";
+        let blocked = "the broker is blocking publishers: it is short of memory or disk";
         let failing = self.backoffs().into_iter().filter(|backoff| backoff.at > now);
         let pause = (self.controls.pause.as_deref())
             .or(self.guard.pause())

@@ -110,5 +110,5 @@ fn target_problem(target: TargetQueueState, guard: &RunGuard) -> Option<String> 
         return Some("the target has no consumer (one that polls is not counted): start one, or use --without-consumers (guard.requireConsumers: false)".to_owned());
     }
     let limit = guard.pause_above_target_depth.filter(|limit| target.ready > *limit)?;
-    Some(format!("the target holds more than {limit} messages"))
+    Some(format!("the target has more than {limit} messages"))
 }

@@ -171,7 +171,7 @@ fn syntax(source: &str, errors: &cel::ParseErrors) -> ExpressionError {
     // The parser lists all tokens that it expected; keep only the one that it found.
     let words = first.msg.lines().next().unwrap_or_default();
     let words = words.split(" expecting ").next().unwrap_or_default();
-    error_at(source, place, format!("the expression is no CEL: {words}"))
+    error_at(source, place, format!("the expression is not valid CEL: {words}"))
 }
 
 fn error_at(source: &str, place: ExpressionPosition, message: String) -> ExpressionError {

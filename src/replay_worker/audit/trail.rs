@@ -120,9 +120,9 @@ impl AuditTrail {
     async fn failed(&self, why: String) -> Result<Recorded, String> {
         *self.open.lock().await = None;
         if self.required {
-            return Err(format!("the audit stream takes no records: {why}"));
+            return Err(format!("the audit stream accepts no records: {why}"));
         }
-        tracing::warn!(why, "the audit stream takes no records; they are kept in the status of the replay");
+        tracing::warn!(why, "the audit stream accepts no records; they are kept in the status of the replay");
         Ok(Recorded::Refused(why))
     }
 

@@ -39,7 +39,7 @@ impl FromStr for WorkerPodTemplate {
         let written: Option<Value> = serde_yaml::from_str(text).map_err(|error| error.to_string())?;
         let Some(written) = written else { return Ok(Self::default()) };
         let template: PodTemplateSpec = serde_json::from_value(written.clone())
-            .map_err(|error| format!("it is no pod template: {error}"))?;
+            .map_err(|error| format!("it is not a pod template: {error}"))?;
         let known = serde_json::to_value(&template).map_err(|error| error.to_string())?;
         if let Some(path) = unknown_field(&written, &known) {
             return Err(format!("a pod template has no field {path}: see kubectl explain job.spec.template"));
@@ -98,7 +98,7 @@ mod tests {
     #[rstest]
     #[case("tolerations: []", "no field .tolerations")]
     #[case("spec: {containers: [{name: worker, resource: {}}]}", "no field .spec.containers[0].resource")]
-    #[case("spec: {nodeSelector: [a]}", "it is no pod template")]
+    #[case("spec: {nodeSelector: [a]}", "it is not a pod template")]
     #[case("metadata: {labels: {app.kubernetes.io/name: a}}", "sets metadata.labels.app.kubernetes.io/name")]
     #[case("spec: {containers: [{name: worker, resources: {limits: {memory: 1Gi}}}]}", "replays.memory")]
     fn a_template_that_would_be_ignored_is_refused(#[case] text: &str, #[case] expected: &str) {

@@ -150,7 +150,7 @@ impl Worker<'_> {
                     Ok(None) => {
                         let (queue, limit) = (&from.queue, search.scan_limit);
                         found.skipped =
-                            Some(format!("{queue} holds more than {limit} messages (select.scanLimit)"));
+                            Some(format!("{queue} has more than {limit} messages (select.scanLimit)"));
                     }
                     Err(ScanError::Cancelled) => return None,
                     Err(ScanError::Broker(error @ BrokerError::Forbidden { .. })) => {

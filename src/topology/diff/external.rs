@@ -73,7 +73,7 @@ pub(super) fn refuse_edit(context: &ComparisonInput<'_>) -> Option<Blocked> {
     })?;
     let why = format!(
         "from Managed to External is not supported, because Redrive manages {key}: delete the pipeline with deletionPolicy \
-         Retain and create it again, or revert the edit. Redrive applies nothing of it"
+         Retain and create it again, or revert the edit. Redrive applies no part of the edit"
     );
     Some(blocked(BlockedBy::NotSupportedYet, &"spec.deadLetter.ownership", why))
 }

@@ -287,7 +287,7 @@ fn external_problem(wanted: &Queue, found: &ObservedQueue) -> Option<(BlockedBy,
     }
     if let Some(key) = found.arguments.keys().find(|key| key.starts_with("x-dead-letter-")) {
         let why = format!(
-            "has the argument {key}, which beats our policy: its application must declare it without"
+            "has the argument {key}, which overrides Redrive's policy: its application must declare it without"
         );
         return Some((BlockedBy::PolicyConflict, why));
     }

@@ -94,7 +94,7 @@ impl DiffBuilder<'_> {
             let keys: Vec<&str> = other.definition.keys().map(String::as_str).collect();
             let lost = if queue.needs_policy() { ", so that rejected messages are lost" } else { "" };
             let why = format!(
-                "policy {:?} with {} has priority {} and overrides that of Redrive{lost}: write settings.policy.priority above {}",
+                "policy {:?} with {} has priority {} and overrides Redrive's policy{lost}: write settings.policy.priority above {}",
                 other.name,
                 keys.join(", "),
                 other.priority,
@@ -117,7 +117,7 @@ impl DiffBuilder<'_> {
             && let Some(other) = tied.into_iter().find(leads_elsewhere)
         {
             let why = format!(
-                "policy {:?} leads its dead letters elsewhere, which the policy of Redrive overrides: remove that key from it, or the policy",
+                "policy {:?} routes its dead letters elsewhere, which Redrive's policy overrides: remove that key from it, or the policy",
                 other.name
             );
             self.block(BlockedBy::PolicyConflict, format!("queue {}", wanted.queue), why);
@@ -131,7 +131,7 @@ impl DiffBuilder<'_> {
         if !self.context.pipeline.spec.merge_policy {
             let keys: Vec<&str> = other.definition.keys().map(String::as_str).collect();
             let why = format!(
-                "has the policy {:?} with {}, which the policy of Redrive would override: set mergePolicy: true",
+                "has the policy {:?} with {}, which Redrive's policy would override: set mergePolicy: true",
                 other.name,
                 keys.join(", ")
             );
@@ -159,10 +159,8 @@ impl DiffBuilder<'_> {
             } else {
                 "remove these keys from it".to_owned()
             };
-            let why = format!(
-                "policy {:?} sets {keys}, and the policy of Redrive must differ: {move_from}",
-                other.name
-            );
+            let why =
+                format!("policy {:?} sets {keys}, and Redrive's policy must differ: {move_from}", other.name);
             whys.insert(0, why);
         }
         if whys.is_empty() {

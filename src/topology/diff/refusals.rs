@@ -43,7 +43,7 @@ pub(super) fn describe(refusals: RefusedEdits, obstacle: &str) -> impl Iterator<
     refusals.into_iter().map(move |(field, refusal)| {
         let RefusedEdit { from, to, instead, .. } = &refusal;
         let why = format!(
-            "from {from} to {to} is not supported yet, for {} can't be changed in place{obstacle}: {instead}, or revert the edit. Redrive applies nothing of it",
+            "from {from} to {to} is not supported yet, because {} can't be changed in place{obstacle}: {instead}, or revert the edit. Redrive applies no part of the edit",
             refusal.objects()
         );
         Blocked { by: BlockedBy::NotSupportedYet, object: format!("spec.{field}"), why }
@@ -60,7 +60,7 @@ pub(super) fn pending(refusals: &RefusedEdits, us: &Identity, going: &BTreeSet<S
         changes.iter().map(|(field, from, to)| format!("spec.{field} from {from} to {to}")).collect();
     let queues: Vec<&str> = going.iter().map(String::as_str).collect();
     let why = format!(
-        "{} recreates {}. Redrive moves their messages to a temporary queue and back, and none is lost. Meanwhile consumers get nothing and are cancelled for a moment, waiting retries are delivered at once, and for a moment a message that is published to a queue by its name, without an exchange, finds no queue",
+        "{} recreates {}. Redrive moves their messages to a temporary queue and back, and none is lost. Meanwhile consumers get nothing and are cancelled for a moment, waiting retries are delivered immediately, and for a moment a message that is published to a queue by its name, without an exchange, finds no queue",
         fields.join(", "),
         queues.join(", ")
     );
@@ -73,7 +73,7 @@ pub(super) fn awaits(refusals: RefusedEdits, pending: &PendingEdit) -> impl Iter
     refusals.into_iter().map(move |(field, refusal)| {
         let RefusedEdit { from, to, instead, .. } = &refusal;
         let why = format!(
-            "from {from} to {to} recreates {}: read status.pendingPlan, then approve it with the annotation redrive.dev/allow-recreate: \"{hash}\", {instead}, or revert the edit. Until then Redrive applies nothing of it",
+            "from {from} to {to} recreates {}: read status.pendingPlan, then approve it with the annotation redrive.dev/allow-recreate: \"{hash}\", {instead}, or revert the edit. Until then Redrive applies no part of the edit",
             refusal.objects()
         );
         Blocked { by: BlockedBy::AwaitsConsent, object: format!("spec.{field}"), why }

@@ -287,8 +287,8 @@ pub(super) fn read_bindings(input: &ImportInput<'_>, queue: &str, source: &mut S
     }
     if listed.len() > MAX_BINDINGS {
         remarks.push(format!(
-            "{queue} has {} bindings, and a RetryPipeline lists {MAX_BINDINGS} at the most: none is listed here, and \
-             they are kept unchanged.",
+            "{queue} has {} bindings, and a RetryPipeline lists at most {MAX_BINDINGS}: none is listed \
+             here, and they are kept unchanged.",
             listed.len()
         ));
         return remarks;

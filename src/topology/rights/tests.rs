@@ -58,12 +58,12 @@ fn one_malformed_entry_makes_the_whole_text_grant_nothing() {
         ("shop=/s:a:b", "separator inside"),
         ("shop=/s+a", "separator inside"),
         ("shop=/s=a", "separator inside"),
-        ("shop=/a b", "blank inside"),
-        ("shop=/a\tb", "blank inside"),
-        ("shop=/s%2", "no encoded byte"),
-        ("shop=/s%zz", "no encoded byte"),
-        ("shop=/s%+1", "no encoded byte"),
-        ("shop=/s%FF", "no text"),
+        ("shop=/a b", "space inside"),
+        ("shop=/a\tb", "space inside"),
+        ("shop=/s%2", "not an encoded byte"),
+        ("shop=/s%zz", "not an encoded byte"),
+        ("shop=/s%+1", "not an encoded byte"),
+        ("shop=/s%FF", "not valid UTF-8"),
     ];
     for (entry, problem) in cases {
         let texts =

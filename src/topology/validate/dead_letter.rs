@@ -73,7 +73,8 @@ fn check_category(spec: &PipelineSpec, index: usize, category: &QuarantineSpec, 
             problems.add(&field, format!("the header {header:?} has {} bytes: write 1 to 255", header.len()));
         }
         if matches!(value, Arg::Other(_)) {
-            problems.add(&field, format!("the header {header:?} is no string, integer or boolean: use one"));
+            problems
+                .add(&field, format!("the header {header:?} is not a string, integer or boolean: use one"));
         }
     }
 }

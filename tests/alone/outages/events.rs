@@ -67,7 +67,7 @@ async fn a_plugin_that_is_disabled_is_noticed_and_found_when_it_comes_back(#[cas
         .await;
     world.broker.delete(&["queues", &world.vhost, "orders.queue.dlq"]).await;
     let event = world.until_event("orders", "queue orders.queue.dlq is missing").await;
-    assert!(event.ends_with("are gone; repaired"), "a poll can't tell who did it: {event}");
+    assert!(event.ends_with("are lost; repaired"), "a poll can't tell who did it: {event}");
 
     plugin.enable();
     world.until("orders", "hears of changes again", hears).await;

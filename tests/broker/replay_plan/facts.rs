@@ -207,7 +207,7 @@ async fn streams_and_single_active_consumers_are_refused(#[values(V43, V40)] ver
         let arguments = [("x-single-active-consumer", true.into()), ("x-delivery-limit", (-1).into())];
         v.queue("dlq", QueueType::Quorum, arguments).await;
         assert_eq!(found(&v, &work()).await, ["OriginSingleActiveConsumer"]);
-        let parts = ["wait for ever", "declare it without x-single-active-consumer"];
+        let parts = ["wait forever", "declare it without x-single-active-consumer"];
         says(&v, &work(), "OriginSingleActiveConsumer", &parts).await;
     })
     .await;
@@ -234,7 +234,7 @@ async fn queues_that_drop_messages_and_foreign_consumers_are_reported(#[values(V
             .unwrap();
         let expected = ["OriginDropsHead", "OriginHasConsumers", "TargetDropsHead", "TargetExpires"];
         assert_eq!(found(&v, &work()).await, expected);
-        let parts = ["\"dlq\" drops its oldest", "also those that come back from reading", "reject-publish"];
+        let parts = ["\"dlq\" drops its oldest", "requeued after a read", "reject-publish"];
         says(&v, &work(), "OriginDropsHead", &parts).await;
         let parts = ["the queue \"dlq\" has other consumers (1)", "stop them during the replay"];
         says(&v, &work(), "OriginHasConsumers", &parts).await;

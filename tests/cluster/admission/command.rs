@@ -109,7 +109,7 @@ async fn one_asks_and_another_one_approves() {
     );
     refused(
         run(&approver, &["approve", "orders-1"]),
-        "standard input is no terminal, so you can't be asked: review the plan, and add --yes",
+        "standard input is not a terminal, so the command can't ask for confirmation: review the plan, and add --yes",
     );
     refused(
         run(&approver, &["approve", "orders-1", "--yes", "--plan-hash", "other"]),

@@ -115,7 +115,7 @@ fn to_ramp(ramp: &Ramp, rate: i32, problems: &mut Vec<Problem>) -> replay::RunRa
         add(
             problems,
             "pace.ramp.every",
-            "0s is no step: write a longer one, such as 30s, or leave the ramp out",
+            "0s is too short for a step: write a longer duration, such as 30s, or leave the ramp out",
         );
     }
     replay::RunRamp {

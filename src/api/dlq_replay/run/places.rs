@@ -37,7 +37,7 @@ pub(super) fn replayed_queue(
             .or_else(|| parking_lot("from.parkingLot", pipeline, problems)),
         ReplayFrom::Queue(queue) => if_listed(queue.name.clone()).or_else(|| {
             let message = format!(
-                "{:?} holds no dead letters of the pipeline: write one of {}",
+                "{:?} is not one of the pipeline's queues for dead letters: write one of {}",
                 queue.name,
                 listed.join(", ")
             );

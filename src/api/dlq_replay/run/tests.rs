@@ -193,7 +193,7 @@ const PROBLEMS: [(&str, &str, &str); 18] = [
         "{}",
         "spec.select.expression: the pipeline does not let expressions read bodies: set replayPolicy.allowBody",
     ),
-    ("select: {expression: headers.}", "{}", "spec.select.expression: the expression is no CEL"),
+    ("select: {expression: headers.}", "{}", "spec.select.expression: the expression is not valid CEL"),
     (
         "select: {olderThan: 2h, newerThan: 120m}",
         "{}",
@@ -210,12 +210,16 @@ const PROBLEMS: [(&str, &str, &str); 18] = [
         "{}",
         "spec.pace.ramp.from: 11 is above the full rate of 10",
     ),
-    ("pace: {ramp: {from: 1, every: 0s, factor: 2}}", "{}", "spec.pace.ramp.every: 0s is no step"),
+    (
+        "pace: {ramp: {from: 1, every: 0s, factor: 2}}",
+        "{}",
+        "spec.pace.ramp.every: 0s is too short for a step",
+    ),
     ("guard: {sample: 5, minReturns: 6}", "{}", "spec.guard.minReturns: 6 of the last 5 can never come back"),
     ("pace: {window: 0}", "{}", "spec.pace.window: 0 is out of range: write 1 to 10000"),
     ("maxReplaysPerMessage: -1", "{}", "spec.maxReplaysPerMessage: -1 is out of range: write 1 to 100"),
     ("select: {limit: 0}", "{}", "spec.select.limit: 0 is out of range: write 1 or more"),
-    ("deadline: 0s", "{}", "spec.deadline: 0s leaves no time"),
+    ("deadline: 0s", "{}", "spec.deadline: 0s is too short"),
     (
         "idempotency: {header: x-redrive-replay-id}",
         "{}",
@@ -229,7 +233,7 @@ const PROBLEMS: [(&str, &str, &str); 18] = [
     (
         "to: {queue: {name: ' a'}}",
         "{allowedTargets: [Queue]}",
-        "spec.to.queue.name: the queue \" a\" begins or ends with a blank",
+        "spec.to.queue.name: the queue \" a\" begins or ends with whitespace",
     ),
 ];
 

@@ -52,7 +52,7 @@ impl Notes<'_> {
             None => self.info(
                 "longest-outage",
                 format!(
-                    "{}, the sum of its delays, unless it takes the messages for poison.",
+                    "{}, the sum of its delays, unless it classifies the messages as poison.",
                     survives(total)
                 ),
             ),

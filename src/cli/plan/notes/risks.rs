@@ -89,7 +89,7 @@ impl Notes<'_> {
         if spec.source.single_active_consumer && spec.mode != Mode::None {
             self.warn(
                 "order",
-                "Later messages overtake one that waits for its retry, also with a single active consumer.",
+                "Later messages overtake one that waits for its retry, even with a single active consumer.",
             );
         }
         if !classic.is_empty() {

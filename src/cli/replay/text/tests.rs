@@ -160,7 +160,7 @@ fn the_phase_says_why() {
 
 #[test]
 fn a_place_in_an_expression_is_shown_below_it_at_the_end_alone() {
-    let why = "the expression is no CEL (line 1, column 3)\n  a b\n    ^";
+    let why = "the expression is not valid CEL (line 1, column 3)\n  a b\n    ^";
     let status = json!({
         "conditions": [{
             "type": "Succeeded", "status": "False", "reason": "InvalidSpec", "message": why,
@@ -172,7 +172,7 @@ fn a_place_in_an_expression_is_shown_below_it_at_the_end_alone() {
         },
     });
     let ended = replay(json!({}), status);
-    assert_eq!(phase(&ended), "InvalidSpec: the expression is no CEL (line 1, column 3)");
+    assert_eq!(phase(&ended), "InvalidSpec: the expression is not valid CEL (line 1, column 3)");
     let text = summary(&ended, ended.status.as_ref().unwrap().summary.as_ref().unwrap());
     assert!(text.starts_with(&format!("InvalidSpec: {why}\n")), "{text}");
 }

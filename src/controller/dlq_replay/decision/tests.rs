@@ -132,7 +132,7 @@ fn assert_step(facts: &Facts, expected: &str) {
 #[case(json!({}), json!({}), "Plan Planning: the queue is being read")]
 #[case(json!({"spec": {"cancel": true}}), Value::Null, "End Cancelled: no messages were moved")]
 #[case(json!({"metadata": {"deletionTimestamp": ago(0)}}), json!({}), "End Cancelled: was deleted")]
-#[case(json!({"metadata": {"creationTimestamp": ago(59)}}), Value::Null, "Wait Planning: there is no RetryPipeline")]
+#[case(json!({"metadata": {"creationTimestamp": ago(59)}}), Value::Null, "Wait Planning: there is not a RetryPipeline")]
 #[case(json!({}), Value::Null, "End PipelineNotFound: in the same namespace as its pipeline")]
 #[case(json!({}), json!({"spec": {"suspend": true}}), "End PreflightFailed: is suspended")]
 #[case(json!({}), json!({"metadata": {"generation": 2}}), "End PreflightFailed: not Ready yet")]

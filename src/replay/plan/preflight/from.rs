@@ -12,7 +12,7 @@ pub(super) fn check(facts: &PreflightFacts, asked: &RequestedRun, found: &mut Pr
         return found.error("OriginMissing", message);
     };
     if !queue.available {
-        let message = format!("the queue {name:?} does not answer: wait until its nodes are back");
+        let message = format!("the queue {name:?} does not answer: wait until its nodes are running again");
         found.error("OriginUnavailable", message);
     }
     if queue.kind == QueueKind::Stream {
@@ -49,7 +49,7 @@ pub(super) fn check_reading(queue: &QueueFacts, found: &mut PreflightFindings) {
     }
     if queue.single_active_consumer {
         let message = format!(
-            "the queue {name:?} has a single active consumer, behind which a replay would wait for ever: declare it without x-single-active-consumer"
+            "the queue {name:?} has a single active consumer, behind which a replay would wait forever: declare it without x-single-active-consumer"
         );
         found.error("OriginSingleActiveConsumer", message);
     }
@@ -61,7 +61,7 @@ pub(super) fn check_holding(queue: &QueueFacts, found: &mut PreflightFindings) {
     let limited = queue.max_length.is_some() || queue.max_length_bytes.is_some();
     if limited && !queue.rejects {
         let message = format!(
-            "the queue {name:?} drops its oldest messages when it is full, also those that come back from reading: set overflow to reject-publish, or remove its limit"
+            "the queue {name:?} drops its oldest messages when it is full, including messages that are requeued after a read: set overflow to reject-publish, or remove its limit"
         );
         found.error("OriginDropsHead", message);
     }

@@ -81,17 +81,17 @@ fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
     count(
         OTHER_QUEUES_CHECK,
         counts.left.get(&KeptReason::OtherQueue).copied().unwrap_or_default(),
-        "have failed in another queue than the pipeline's work queue, and stay: replay them with their own pipeline, or name their queue in select.firstDeathQueues",
+        "have failed in a queue other than the pipeline's work queue, and stay: replay them with their own pipeline, or name their queue in select.firstDeathQueues",
     );
     count(
         "UnknownAge",
         counts.unjudged.without_time,
-        "have no time of failure and no timestamp, so that their age is unknown and they are not selected: select them without olderThan and newerThan",
+        "have no time of failure and no timestamp, so their age is unknown and they are not selected: select them without olderThan and newerThan",
     );
     count(
         "UnknownReason",
         counts.unjudged.without_death,
-        "were published to this queue, and have no reason or queue of a dead-lettering, so that they are not selected: select them by their error type",
+        "were published to this queue, and have no dead-letter reason or queue, so they are not selected: select them by their error type",
     );
     count(
         "UnknownQueue",

@@ -42,7 +42,7 @@ pub(super) fn check(
     }
     if !facts.alarms.is_empty() && facts.target != TargetFacts::Discard {
         let message = format!(
-            "the broker takes no publishes at present ({}): the replay waits until the alarm ends",
+            "the broker is blocking publishers ({}): the replay waits until the alarm ends",
             facts.alarms.join(", ")
         );
         found.warning("BrokerAlarm", message);
@@ -62,8 +62,9 @@ fn check_exchange(
     };
     check_alternate(exchange, found);
     if exchange.internal {
-        let message =
-            format!("the exchange {name:?} is internal and takes no publishes: name another one in spec.to");
+        let message = format!(
+            "the exchange {name:?} is internal and accepts no publishes: name another one in spec.to"
+        );
         found.error("TargetInternal", message);
     }
     if let Some(why) = &routes.unknown {
@@ -136,7 +137,7 @@ fn check_queue(
     if !queue.available {
         found.error(
             "TargetUnavailable",
-            format!("the queue {name:?} does not answer: wait until its nodes are back"),
+            format!("the queue {name:?} does not answer: wait until its nodes are running again"),
         );
     }
     if queue.consumers == Some(0) && guard.require_consumers {
@@ -148,7 +149,7 @@ fn check_queue(
     check_length(queue, summary, found);
     if let Some(ttl) = queue.message_ttl {
         let message = format!(
-            "messages in {name:?} expire after {}, also if no consumer has taken them: make sure that its consumers keep up",
+            "messages in {name:?} expire after {}, even if no consumer has taken them: make sure that its consumers keep up",
             names::duration(ttl)
         );
         found.warning("TargetExpires", message);
@@ -157,7 +158,7 @@ fn check_queue(
         && ready > most
     {
         let message = format!(
-            "{name:?} already holds more messages than guard.pauseAboveTargetDepth ({most}): the replay waits until it holds fewer"
+            "{name:?} already has more messages than guard.pauseAboveTargetDepth ({most}): the replay waits until it has fewer"
         );
         found.warning("TargetDepth", message);
     }
@@ -185,7 +186,7 @@ fn check_length(queue: &QueueFacts, summary: Option<&SelectionCounts>, found: &m
         found.warning("TargetFull", message);
     } else if summary.is_some_and(|summary| ready + summary.matching > most) {
         let message = format!(
-            "{name:?} holds at most {most} messages, fewer than it would get: the replay waits whenever it is full, so keep the rate below that of its consumers"
+            "{name:?} is limited to {most} messages, fewer than it would receive: the replay waits whenever it is full, so keep the rate below that of its consumers"
         );
         found.warning("TargetFills", message);
     }

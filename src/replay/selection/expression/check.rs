@@ -222,7 +222,7 @@ impl<'a> ExpressionCheck<'a> {
 
     fn regex(&mut self, node: &IdedExpr, call: &CallExpr, in_loop: bool) -> Result<(), ExpressionProblem> {
         if in_loop {
-            let message = "matches may not stand inside all, exists, exists_one, map or filter: use contains, startsWith or endsWith there";
+            let message = "matches may not be used inside all, exists, exists_one, map or filter: use contains, startsWith or endsWith there";
             return Err(self.found(node, message.to_owned()));
         }
         if call.target.iter().map(|target| &**target).chain(&call.args).any(reads_body) {
@@ -231,18 +231,18 @@ impl<'a> ExpressionCheck<'a> {
         }
         let Some(Expr::Literal(LiteralValue::String(pattern))) = call.args.last().map(|last| &last.expr)
         else {
-            let message = "matches takes its pattern as a text in quotes: write one, such as matches(\"^a\")";
+            let message = "matches takes its pattern as a quoted string: write one, such as matches(\"^a\")";
             return Err(self.found(node, message.to_owned()));
         };
         if call.target.iter().count() + call.args.len() != 2 {
             return Err(self.found(
                 node,
-                "matches takes one text and one pattern: write TEXT.matches(\"^a\")".to_owned(),
+                "matches takes one string and one pattern: write TEXT.matches(\"^a\")".to_owned(),
             ));
         }
         let share = PATTERN_BYTES / self.program.source_info().source.matches("matches").count().max(2);
         let Ok(regex) = RegexBuilder::new(pattern.inner()).size_limit(share).build() else {
-            let message = "the pattern of matches is no regular expression, or too large: use the syntax of RE2, and [a-z0-9] instead of \\w";
+            let message = "the pattern of matches is not a regular expression, or is too large: use the syntax of RE2, and [a-z0-9] instead of \\w";
             return Err(self.found(node, message.to_owned()));
         };
         Arc::make_mut(&mut self.uses.patterns).push(regex);
@@ -256,7 +256,7 @@ impl<'a> ExpressionCheck<'a> {
         in_loop: bool,
     ) -> Result<(), ExpressionProblem> {
         if in_loop {
-            let message = "all, exists, exists_one, map and filter may not stand inside each other: use two of them joined by && or ||";
+            let message = "all, exists, exists_one, map and filter may not be nested: use two of them joined by && or ||";
             return Err(self.found(node, message.to_owned()));
         }
         self.uses.loops = true;

@@ -144,11 +144,11 @@ fn a_body_that_can_not_be_read_is_an_error_that_says_why() {
 fn a_syntax_error_shows_its_place() {
     let text = refused("headers.retries == 3 &&\n  headers.share = 0.5");
     let lines: Vec<&str> = text.lines().collect();
-    assert!(lines[0].starts_with("the expression is no CEL: "), "{text}");
+    assert!(lines[0].starts_with("the expression is not valid CEL: "), "{text}");
     assert!(lines[0].ends_with("(line 2, column 17)"), "{text}");
     assert_eq!(lines[1], "    headers.share = 0.5");
     assert_eq!(lines[2].find('^'), lines[1].find('='), "{text}");
-    assert!(refused("").starts_with("the expression is no CEL"));
+    assert!(refused("").starts_with("the expression is not valid CEL"));
     assert!(refused("headers.retries ==").contains("line 1"));
 }
 
@@ -180,14 +180,14 @@ fn what_could_take_long_is_refused() {
     let long = format!("headers.a == \"{}\"", "x".repeat(MAX_BYTES));
     assert!(refused(&long).contains("at most 1024"));
     let cases = [
-        ("headers.tags.exists(a, headers.tags.exists(b, a == b))", "inside each other"),
-        ("headers.tags.map(a, a).exists(b, b == \"a\")", "inside each other"),
+        ("headers.tags.exists(a, headers.tags.exists(b, a == b))", "may not be nested"),
+        ("headers.tags.map(a, a).exists(b, b == \"a\")", "may not be nested"),
         ("string(body).matches(\"a+\")", "may not search bodies"),
         ("(headers.a + string(body)).matches(\"a+\")", "may not search bodies"),
-        ("headers.tags.exists(a, a.matches(\"a\"))", "matches may not stand inside"),
+        ("headers.tags.exists(a, a.matches(\"a\"))", "matches may not be used inside"),
         ("headers.tags.exists(a, size(body) > 1)", "body may not be read inside"),
-        ("headers.a.matches(headers.b)", "as a text in quotes"),
-        ("headers.a.matches(\"(\")", "no regular expression"),
+        ("headers.a.matches(headers.b)", "as a quoted string"),
+        ("headers.a.matches(\"(\")", "not a regular expression"),
         ("headers.a.matches(\"(a{1000}){1000}\")", "too large"),
         ("size(body+body+body+body+body+body+body+body+body) > 1", "more than 8 times"),
     ];
@@ -195,7 +195,7 @@ fn what_could_take_long_is_refused() {
         let text = refused(source);
         assert!(text.contains(part), "{source}: {text}");
     }
-    assert!(refused(&format!("{}true{}", "(".repeat(400), ")".repeat(400))).contains("no CEL"));
+    assert!(refused(&format!("{}true{}", "(".repeat(400), ")".repeat(400))).contains("not valid CEL"));
 }
 
 /// On the stack of a test's thread, which is as small as those of the runtime.

@@ -81,7 +81,7 @@ impl UnfitReason {
             }
             Self::SharedErrorQueue => "its consumers retry failed messages and move them to the queue error, as NServiceBus does".to_owned(),
             Self::ToItself => {
-                "dead-letters to itself, so that failed messages come back at once, without end".to_owned()
+                "dead-letters to itself, so that failed messages return immediately, in an endless loop".to_owned()
             }
             Self::Loop { through, after } => {
                 let after = after.map(|time| format!(" after {}", names::duration(time))).unwrap_or_default();

@@ -95,7 +95,7 @@ impl FoundRouting {
         let mut steps = Vec::new();
         while let Some(target) = next.filter(|target| *target != end) {
             if steps.len() == MAX_TIERS {
-                return Err("its retry queues lead back to each other without end".to_owned());
+                return Err("its retry queues form a loop".to_owned());
             }
             let step = FoundTier::at(input, &names, &target)?;
             let back = names.returns(step.number);

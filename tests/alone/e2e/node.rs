@@ -19,23 +19,36 @@ fn run(command: &mut Command) {
 const MOST_BYTES: u64 = 25_000_000;
 
 /// The image as it is on the node.
+#[derive(Clone)]
 pub(crate) struct Image {
-    pub(crate) repository: &'static str,
-    pub(crate) tag: String,
+    tag: String,
 }
 
-/// The image of this checkout, built and put on the node once. The compiler takes many minutes for
-/// what is released, so the program of the tests stands in for it, unless `make e2e` asks.
-pub(crate) fn image() -> &'static Image {
-    static IMAGE: OnceLock<Image> = OnceLock::new();
-    IMAGE.get_or_init(|| {
-        if std::env::var_os("REDRIVE_TEST_RELEASE").is_some() || full("the image as it is released") {
-            released()
-        } else {
-            to_node(env!("CARGO_BIN_EXE_redrive"));
-            Image { repository: "redrive", tag: "dev".to_owned() }
-        }
-    })
+impl Image {
+    /// The chart's values for this image, as `--set` takes them.
+    pub(crate) fn values(&self) -> String {
+        format!(
+            "image.registry=localhost,image.repository=redrive,image.tag={},image.pullPolicy=Never",
+            self.tag
+        )
+    }
+}
+
+/// Puts the image of this checkout on the node. The release build takes many minutes, so the image has the tests'
+/// binary, except in `make e2e` and `make test-full`.
+pub(crate) fn image() -> Image {
+    static RELEASED: OnceLock<Image> = OnceLock::new();
+    if std::env::var_os("REDRIVE_TEST_RELEASE").is_some() || full("the image as it is released") {
+        RELEASED.get_or_init(released).clone()
+    } else {
+        image_of(env!("CARGO_BIN_EXE_redrive"))
+    }
+}
+
+/// Puts an image with this binary on the node. It replaces the image of an earlier call.
+pub(crate) fn image_of(binary: &str) -> Image {
+    to_node(binary);
+    Image { tag: "dev".to_owned() }
 }
 
 fn to_node(image: &str) {
@@ -56,7 +69,7 @@ fn released() -> Image {
     println!("the image: {:.1} MB", bytes as f64 / 1e6);
     assert!(bytes < MOST_BYTES, "{bytes} bytes");
     to_node(&layout);
-    Image { repository: "redrive", tag: format!("{version}-amd64") }
+    Image { tag: format!("{version}-amd64") }
 }
 
 /// What an image says of itself: who runs it and how, and what is in it.

@@ -71,7 +71,7 @@ async fn the_check_finds_what_keeps_a_worker_from_starting_and_the_pod_template_
     let world = World::new("e2e-platform").await;
     let _rules = Rules::enforce(&world.namespace).await;
     let values = ["podLabels.team=platform", "tolerations[0].operator=Exists", "resources.limits.cpu=2"];
-    let release = Release::install(&world, image, &values.map(str::to_owned));
+    let release = Release::install(&world, &image, &values.map(str::to_owned));
     release.is_available().await;
     let found = check(&world);
     assert!(found.starts_with("Problem") && found.contains("must specify limits.cpu"), "{found}");

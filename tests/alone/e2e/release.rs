@@ -20,13 +20,14 @@ impl Release {
     /// Installs the chart as it is, but for these values; its pods use the node's network, and ports
     /// that are free there.
     pub(crate) fn install(world: &World, image: &Image, more: &[String]) -> Self {
+        Self::install_chart(world, CHART, image, more)
+    }
+
+    pub(crate) fn install_chart(world: &World, chart: &str, image: &Image, more: &[String]) -> Self {
         let free = || TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let release = Self { namespace: world.namespace.clone(), metrics: free(), health: free() };
         let values = [
-            "image.registry=localhost".to_owned(),
-            format!("image.repository={}", image.repository),
-            format!("image.tag={}", image.tag),
-            "image.pullPolicy=Never".to_owned(),
+            image.values(),
             // Both would want the same ports.
             "replicas=1".to_owned(),
             "hostNetwork=true".to_owned(),
@@ -41,7 +42,7 @@ impl Release {
         release.helm(&[
             "install",
             NAME,
-            CHART,
+            chart,
             "--take-ownership",
             "--force-conflicts",
             "--set",

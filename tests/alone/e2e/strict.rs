@@ -110,7 +110,7 @@ async fn the_strictest_release_works_with_the_connections_that_its_policies_perm
         "networkPolicy.apiServer.ports={443}".to_owned(),
         format!("networkPolicy.brokers.ports={{{},{}}}", brokers[0], brokers[1]),
     ];
-    let release = Release::install(&world, node::image(), &values);
+    let release = Release::install(&world, &node::image(), &values);
     let manifest = release.manifest();
     assert!(!manifest.contains("kind: ClusterRole"), "{manifest}");
     release.is_available().await;

@@ -122,16 +122,6 @@ fn a_release_goes_through_its_life_and_leaves_definitions_and_pipelines_behind()
     }
 }
 
-/// The command of the quickstart, as it stands there.
-fn assert_quickstart_replay_is_admitted(namespace: &str) {
-    let page = include_str!("../../../docs/start/quickstart.md").replace("\n   ", "\n");
-    let (_, rest) = page.split_once("kubectl apply -f - ").unwrap();
-    let (document, _) = rest.split_once("kubectl wait").unwrap();
-    let script = format!("kubectl apply --dry-run=server --namespace {namespace} -f - {document}");
-    let output = Command::new("bash").args(["-c", &script]).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-}
-
 /// Also to a user who has rights only in the operator's namespace.
 fn assert_version_is_shown(namespace: &str) {
     kubectl::say(&["-n", namespace, "create", "role", "see", "--verb=list", "--resource=deployments"]);
@@ -169,7 +159,6 @@ fn live(helm: Helm, earlier: &str) {
     assert!(told.contains("kubectl -n ") && told.contains("replicas is 0"), "{told}");
     assert!(!columns().contains(&COLUMN.to_owned()));
     until_forged_replay_is("who is another user", namespace);
-    assert_quickstart_replay_is_admitted(namespace);
     assert_version_is_shown(namespace);
 
     release.run(&["upgrade", "redrive", CHART, "--set=replicas=0,metrics.port=9090,admission.mode=Warn"]);

@@ -9,6 +9,8 @@ mod platform;
 mod program;
 mod release;
 mod strict;
+mod tutorial;
+mod upgrade;
 use crate::support;
 
 use std::fs::File;
@@ -158,7 +160,7 @@ async fn the_chart_runs_the_operator_through_all_that_happens_to_a_pod() {
     let image = node::image();
     let world = World::new("e2e").await;
     let began = Instant::now();
-    let release = Release::install(&world, image, &[]);
+    let release = Release::install(&world, &image, &[]);
     world.create(world.manifest("orders", json!({}))).await;
     world.ready("orders").await;
     println!("from helm install to the first pipeline Ready: {:.1} s", began.elapsed().as_secs_f64());

@@ -40,12 +40,12 @@ spec:
 {{- $alert := .alert -}}
 {{- $change := .change -}}
 {{- if hasKey $change "threshold" -}}
-{{- $number := "([<>]=?) *[0-9.]+$" -}}
+{{- $number := "([<>]=?) *[0-9.]+(\\s+unless [^<>]*)?$" -}}
 {{- $expr := trim $alert.expr -}}
 {{- if not (regexMatch $number $expr) -}}
-{{- fail (printf "prometheusRule.alerts.%s.threshold: the expression of this alert doesn't end with a number: disable it, and write one of your own in prometheusRule.extraGroups" $alert.alert) -}}
+{{- fail (printf "prometheusRule.alerts.%s.threshold: this alert has no threshold: disable it, and write one of your own in prometheusRule.extraGroups" $alert.alert) -}}
 {{- end -}}
-{{- $_ := set $alert "expr" (regexReplaceAll $number $expr (printf "${1} %v" $change.threshold)) -}}
+{{- $_ := set $alert "expr" (regexReplaceAll $number $expr (printf "${1} %v${2}" $change.threshold)) -}}
 {{- end -}}
 {{- with $change.for -}}
 {{- $_ := set $alert "for" . -}}

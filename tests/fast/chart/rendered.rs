@@ -223,3 +223,16 @@ fn workers_inherit_the_operators_scheduling_unless_their_template_replaces_it() 
     });
     assert_eq!(serde_json::from_str::<Value>(text).unwrap(), expected);
 }
+
+#[test]
+fn every_documented_threshold_can_be_changed() {
+    let page = include_str!("../../../docs/operate/monitoring.md");
+    let table = page.split("\n\n").find(|paragraph| paragraph.contains("| `threshold` |")).unwrap();
+    let alerts: Vec<&str> = table.lines().skip(2).map(|row| row.split(['[', ']']).nth(1).unwrap()).collect();
+    let values = alerts.iter().map(|alert| format!(",prometheusRule.alerts.{alert}.threshold=4711"));
+    let values = format!("--set=prometheusRule.enabled=true{}", values.collect::<String>());
+    let rendered = Helm::Four.template(&[&values]);
+    assert_eq!(rendered.matches(" 4711").count(), alerts.len());
+    let exception = "4711\n            unless on (vhost, queue) redrive_queue_messages";
+    assert!(rendered.replace(' ', "").contains(&exception.replace(' ', "")), "{rendered}");
+}

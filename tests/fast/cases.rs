@@ -1,13 +1,13 @@
 //! Pages that name tests can't rot: every case has one line in tests/cases/README.md, every failure and every
 //! threat a test, and every test named there exists.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 /// What names tests.
 const PAGES: [&str; 4] =
-    ["tests/cases/README.md", "docs/operate/failure-modes.md", "docs/security.md", "tests/broker-facts.md"];
+    ["tests/cases/README.md", "tests/failure-modes.md", "tests/threats.md", "tests/broker-facts.md"];
 
 /// The words that stand where a test is missing, or shows a part only.
 const WORDS: [&str; 4] = ["**Replay**", "**Operations**", "**Not here**", "**Open**"];
@@ -85,29 +85,39 @@ fn every_line_names_a_test_or_says_why_there_is_none() {
     }
 }
 
-/// The rows below the headings of tables whose last column is the test.
-fn tested_rows(page: &str) -> Vec<&str> {
-    let mut found = Vec::new();
-    let mut is_tested = false;
-    for line in page.lines() {
-        if line.ends_with("| test |") {
-            is_tested = true;
-        } else if !line.starts_with('|') {
-            is_tested = false;
-        } else if is_tested && !line.starts_with("|---") {
-            found.push(line);
-        }
+/// The rows of the tables whose header has a column with this name.
+fn rows_with<'a>(page: &'a str, column: &str) -> Vec<&'a str> {
+    let tables = page.split("\n\n").filter(|paragraph| paragraph.starts_with('|')).map(str::lines);
+    let has_column = |header: &str| header.contains(&format!("| {column} |"));
+    let tables = tables.filter(|table| table.clone().next().is_some_and(has_column));
+    tables.flat_map(|table| table.skip(2)).collect()
+}
+
+#[test]
+fn every_failure_and_threat_of_the_manual_has_a_row_with_its_tests() {
+    let pages = [
+        ("docs/operate/failure-modes.md", "failure", "tests/failure-modes.md"),
+        ("docs/security.md", "threat", "tests/threats.md"),
+    ];
+    for (manual, column, tests) in pages {
+        let first_cells = |page: &str, column: &str| -> BTreeSet<String> {
+            rows_with(&read(page), column)
+                .iter()
+                .map(|row| row.split('|').nth(1).unwrap().to_owned())
+                .collect()
+        };
+        let (documented, tested) = (first_cells(manual, column), first_cells(tests, "test"));
+        let unmatched: Vec<_> = documented.symmetric_difference(&tested).collect();
+        assert!(unmatched.is_empty(), "only in {manual} or {tests}: {unmatched:#?}");
     }
-    found
 }
 
 #[test]
 fn every_failure_threat_and_fact_names_a_test() {
-    let pages =
-        [("docs/operate/failure-modes.md", 60), ("docs/security.md", 40), ("tests/broker-facts.md", 20)];
+    let pages = [("tests/failure-modes.md", 60), ("tests/threats.md", 40), ("tests/broker-facts.md", 20)];
     for (page, least) in pages {
         let text = read(page);
-        let rows = tested_rows(&text);
+        let rows = rows_with(&text, "test");
         assert!(rows.len() >= least, "{page}: {} rows are found", rows.len());
         for row in rows {
             let last = row.trim_end_matches('|').rsplit('|').next().unwrap_or_default();

@@ -56,8 +56,10 @@ fn every_reason_is_explained_once_and_nothing_else() {
 
 /// All pages, by their path below the root.
 fn pages() -> Vec<String> {
-    let top = fs::read_dir(root()).unwrap().map(|entry| entry.unwrap().path()).filter(|path| path.is_file());
-    let folders = ["docs", "hack", "tests/cases"].iter().flat_map(|folder| files(&root().join(folder)));
+    let top = [root(), root().join("tests")].into_iter().flat_map(|folder| fs::read_dir(folder).unwrap());
+    let top = top.map(|entry| entry.unwrap().path());
+    let folders =
+        ["docs", "examples", "hack", "tests/cases"].iter().flat_map(|folder| files(&root().join(folder)));
     let pages = top.chain(folders).filter(|path| path.extension().is_some_and(|end| end == "md"));
     let names = pages.map(|path| path.strip_prefix(root()).unwrap().to_str().unwrap().to_owned());
     let found: Vec<String> = names.collect();
@@ -136,6 +138,41 @@ fn the_index_names_every_page() {
     assert!(missing.is_empty(), "{missing:?}");
 }
 
+#[test]
+fn guides_are_short() {
+    let guides = pages().into_iter().filter(|page| page.starts_with("docs/guides/"));
+    let long: Vec<String> = guides.filter(|page| read(page).lines().count() >= 120).collect();
+    assert!(long.is_empty(), "move details to docs/reference: {long:?}");
+}
+
+#[test]
+fn the_indexes_of_runbooks_and_examples_name_every_file() {
+    for folder in ["docs/runbooks", "examples"] {
+        let linked = links(&read(&format!("{folder}/README.md")));
+        for entry in fs::read_dir(root().join(folder)).unwrap() {
+            let name = entry.unwrap().file_name().into_string().unwrap();
+            let is_linked = linked.iter().any(|link| link.split('/').next() == Some(&name));
+            assert!(is_linked || name == "README.md", "{folder}/README.md lacks {name}");
+        }
+    }
+}
+
+/// Messages, help texts and the chart send users to pages.
+#[test]
+fn every_page_that_the_product_names_exists() {
+    let path = regex::Regex::new(r"(docs/[\w/-]+\.md)(?:#([\w-]+))?").unwrap();
+    for file in
+        ["src", "charts", "admission", "examples"].iter().flat_map(|folder| files(&root().join(folder)))
+    {
+        let text = String::from_utf8_lossy(&fs::read(&file).unwrap()).into_owned();
+        for found in path.captures_iter(&text) {
+            let anchors = anchors(&read(&found[1]));
+            let has_anchor = found.get(2).is_none_or(|anchor| anchors.contains(anchor.as_str()));
+            assert!(has_anchor, "{}: {}", file.display(), &found[0]);
+        }
+    }
+}
+
 /// The first block of code in this language.
 fn block<'a>(page: &'a str, language: &str) -> &'a str {
     let (_, begun) = page.split_once(&format!("```{language}\n")).unwrap();
@@ -158,7 +195,7 @@ fn frameworks(page: &str) -> Vec<Vec<&str>> {
 
 #[test]
 fn the_page_of_client_frameworks_shows_what_the_command_prints() {
-    let page = read("docs/guides/frameworks.md");
+    let page = read("docs/reference/frameworks.md");
     let pipeline = "{apiVersion: redrive.dev/v1alpha1, kind: RetryPipeline, metadata: {name: orders}, spec: \
                     {broker: {secretRef: {name: s}}, source: {ownership: Shared, queue: {name: orders.queue}}}}";
     let frameworks = frameworks(&page);
@@ -175,7 +212,7 @@ fn the_page_of_client_frameworks_shows_what_the_command_prints() {
             page.split_once(&format!("\n## {title}\n")).unwrap_or_else(|| panic!("no {title}"));
         let (printed, plain) = (print(&[]), print(&["--without-cause"]));
         if name == "pika" {
-            assert_eq!(block(&page, "python"), printed);
+            assert_eq!(block(&read("docs/guides/frameworks.md"), "python"), printed);
         }
         // The section has one numbered item for each part.
         let lines = section.split("\n## ").next().unwrap().lines();
@@ -193,7 +230,7 @@ fn the_page_of_client_frameworks_shows_what_the_command_prints() {
 #[test]
 fn the_page_of_client_frameworks_shows_the_contract_of_the_readme() {
     let contract = printed(&["client", "orders", "-f", "orders.yaml", "--for", "generic"]);
-    assert_eq!(block(&read("docs/guides/frameworks.md"), "text"), contract);
+    assert_eq!(block(&read("docs/reference/frameworks.md"), "text"), contract);
 }
 
 /// The lines of an application that give way to those of the command.
@@ -214,7 +251,7 @@ fn the_versions_of_client_frameworks_are_those_that_are_tested() {
         .flat_map(|language| files(&root().join("tests/frameworks").join(language)))
         .map(|path| fs::read_to_string(path).unwrap())
         .collect();
-    for cells in frameworks(&read("docs/guides/frameworks.md")) {
+    for cells in frameworks(&read("docs/reference/frameworks.md")) {
         let title = cells[1].split(['[', ']']).nth(1).unwrap();
         let words = title.split([' ', '(', ')']);
         for version in words.filter(|word| word.starts_with(|letter: char| letter.is_ascii_digit())) {

@@ -111,7 +111,7 @@ fn every_alert_has_a_runbook_and_every_runbook_an_alert() {
         let page = read(&format!("docs/runbooks/{name}.md"));
         assert!(page.starts_with(&format!("# {name}\n")), "{name}: another title");
         let parts: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("## ")).collect();
-        assert_eq!(parts, ["Meaning", "Impact", "Diagnosis", "Mitigation"], "{name}");
+        assert_eq!(parts, ["First action", "Meaning", "Impact", "Diagnosis", "Mitigation"], "{name}");
     }
     names.extend(GENERAL.map(str::to_owned));
     let pages = std::fs::read_dir(path("docs/runbooks")).unwrap();

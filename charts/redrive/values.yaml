@@ -243,7 +243,7 @@ prometheusRule:
   alertLabels: {}
   # Names of alerts to omit.
   disabled: []
-  # Changes to single alerts, by the alert's name: `enabled`, `severity`, `for`, `threshold` (the number at the end of the alert's expression), `labels`, `annotations`. For example, `threshold` is 3600 seconds since the first failure for RedriveNewCause, 0.8 of the retention for RedriveDeadLettersExpiring, and 900 seconds to deliver the backlog for RedriveBacklogSlow.
+  # Changes to single alerts, by the alert's name: `enabled`, `severity`, `for`, `threshold` (the number that the alert's expression compares with last), `labels`, `annotations`. For example, `threshold` is 3600 seconds since the first failure for RedriveNewCause, 0.8 of the retention for RedriveDeadLettersExpiring, and 900 seconds to deliver the backlog for RedriveBacklogSlow.
   alerts: {}
   # Additional groups of rules.
   extraGroups: []

@@ -140,7 +140,7 @@ pub enum BrokerError {
     /// The broker fails to hand over a message: seen on 4.0.5 and 4.3.6 with one of an AMQP 1.0 client that has an
     /// application property of type uuid. Or lapin refuses it, as it does each short string that is not UTF-8.
     #[error(
-        "can't {action}: one of its messages is unreadable. It may have headers that are much larger than a frame, an id that is not UTF-8, or a property of AMQP 1.0 that AMQP 0.9.1 can't carry: docs/guides/replay.md explains how to take it out"
+        "can't {action}: one of its messages is unreadable. It may have headers that are much larger than a frame, an id that is not UTF-8, or a property of AMQP 1.0 that AMQP 0.9.1 can't carry: docs/reference/replays.md explains how to take it out"
     )]
     Unreadable {
         /// What was tried.

@@ -19,7 +19,7 @@ use crate::replay_worker::audit::Stream;
 const AFTER_HELP: &str = "\
 Prints the records, oldest first, and warns if some are missing. They are in the
 status of the DlqReplay, or in the audit stream if the operator has one.
-docs/guides/audit.md lists the fields.
+docs/reference/audit-records.md lists the fields.
 
 Exit codes:
   0  the records were printed

@@ -188,7 +188,7 @@ fn explained(error: &EndpointError) -> String {
         EndpointError::Invalid { key, problem, advice } => (*key, *problem, *advice),
     };
     if problem == "contains credentials" {
-        return "--amqp contains credentials: remove them, the user of --broker is used".to_owned();
+        return "--amqp (or REDRIVE_BROKER_AMQP_URI) contains credentials: remove them, the user of --broker is used".to_owned();
     }
     let flag = match key {
         "ca.crt" => "--ca",

@@ -22,7 +22,7 @@ The code declares the work queue as the pipeline requires, and rejects messages
 that failed, so that the broker retries them. After the last attempt a message
 reaches the dead-letter queue with the error's type, message and stack trace.
 Where to insert the code:
-https://github.com/redrive/redrive/blob/main/docs/guides/frameworks.md
+https://github.com/redrive/redrive/blob/main/docs/reference/frameworks.md
 
 Examples:
   redrive client orders --for celery

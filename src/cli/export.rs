@@ -81,11 +81,11 @@ fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
     let gaps = [
         (
             summary.exported > 0 && !has_bodies,
-            "it has no bodies, because replayPolicy.allowBody is false".to_owned(),
+            "the export has no message bodies, because replayPolicy.allowBody is false".to_owned(),
         ),
         (
             !headers.is_empty(),
-            format!("it lacks headers that replayPolicy.auditHeaders doesn't list: {}", headers.join(", ")),
+            format!("the export lacks headers that replayPolicy.auditHeaders doesn't list: {}", headers.join(", ")),
         ),
         (*unread > 0, format!("{unread} messages were not read: raise --scan-limit")),
         (summary.has_consumers, "it lacks the messages that the queue's consumers hold: stop them".to_owned()),

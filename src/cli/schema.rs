@@ -73,7 +73,7 @@ impl SchemaCheck {
                 self.integer(number.as_i64().unwrap_or(i64::MAX), schema);
             }
             (Value::Bool(_), "boolean") | (_, "") => {}
-            (_, wanted) => self.add(format!("is {} where {} is wanted", describe(value), article(wanted))),
+            (_, wanted) => self.add(format!("is {} instead of {}", describe(value), article(wanted))),
         }
     }
 
@@ -262,7 +262,7 @@ mod tests {
             "spec.source.queue.maxLength: 0 is too small: write 1 or more",
             "spec.source.queue.groupSize: 3000000000 is too large: write 15 or less",
             "spec.retry.mode: \"broker\" is none of Broker, Application, Native, None",
-            "spec.retry.delays[1]: is the number 7 where text is wanted",
+            "spec.retry.delays[1]: is the number 7 instead of text",
             "spec.retry.delays[3]: a duration of zero has no meaning here: write 1ms or more",
             "spec.broker: set exactly one of clusterRef, secretRef",
         ] {

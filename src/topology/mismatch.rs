@@ -132,7 +132,7 @@ fn compare_args(mismatches: &mut Vec<SettingMismatch>, wanted: &Args, found: &Ar
 pub(super) fn describe_mismatches(mismatches: &[SettingMismatch]) -> String {
     let parts: Vec<String> = mismatches
         .iter()
-        .map(|mismatch| format!("{} is {} where {} is wanted", mismatch.key, mismatch.found, mismatch.wanted))
+        .map(|mismatch| format!("{} is {} instead of {}", mismatch.key, mismatch.found, mismatch.wanted))
         .collect();
     format!("{}; it can't be changed in place and is left alone", parts.join(", "))
 }

@@ -69,6 +69,33 @@ pub enum Stage {
     RemovePolicy,
 }
 
+impl Stage {
+    /// The heading of its steps in a printed plan.
+    fn heading(self) -> &'static str {
+        match self {
+            Self::Owner => "Ownership",
+            Self::Policy => "Policies",
+            Self::DeadLetter => "Dead-letter queues",
+            Self::Tier => "Retry queues and exchanges for returning messages",
+            Self::Fallback
+            | Self::Rest
+            | Self::Dead
+            | Self::Category
+            | Self::Ladder
+            | Self::Guard
+            | Self::Spread
+            | Self::First
+            | Self::Slot
+            | Self::Activate
+            | Self::Deactivate => "Dead-letter routing",
+            Self::Source | Self::Return => "Work queue",
+            Self::UserExchange | Self::UserBinding => "Your exchange and bindings",
+            Self::Unbind | Self::Divert => "Bindings to remove",
+            Self::RemoveSource | Self::RemoveQueue | Self::RemoveExchange | Self::RemovePolicy => "Deletions",
+        }
+    }
+}
+
 /// One write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Step {
@@ -342,11 +369,11 @@ impl fmt::Display for Plan {
         if let Some(PendingEdit { why, .. }) = &self.pending {
             writeln!(f, "? {why}")?;
         }
-        let mut stage = None;
+        let mut heading = "";
         for planned in &self.steps {
-            if stage != Some(planned.stage) {
-                stage = Some(planned.stage);
-                writeln!(f, "{:?}", planned.stage)?;
+            if heading != planned.stage.heading() {
+                heading = planned.stage.heading();
+                writeln!(f, "{heading}")?;
             }
             writeln!(f, "  {}", planned.step)?;
         }

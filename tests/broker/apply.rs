@@ -56,7 +56,10 @@ async fn a_topology_is_declared_changed_and_deleted_without_an_operator(
         let deleted = run(version, &["delete", "--with-messages"], changed.clone()).await;
         assert_eq!((deleted.code, deleted.out.as_str()), (0, "shop/orders deleted\n"), "{}", deleted.err);
         let again = run(version, &["delete"], changed).await;
-        assert_eq!((again.code, again.out.as_str()), (0, "shop/orders has nothing on the broker\n"));
+        assert_eq!(
+            (again.code, again.out.as_str()),
+            (0, "shop/orders has nothing on the broker from redrive apply\n")
+        );
         let (_, queues) = v.raw("GET", &format!("/queues/{}", encode(&v.name)), None).await;
         assert_eq!(queues, "[]");
     })
@@ -90,7 +93,10 @@ async fn queues_of_others_and_their_bindings_are_kept() {
         assert_eq!(refused.code, 1);
         assert!(refused.err.contains("orders"), "{}", refused.err);
         let deleted = run(V43, &["delete", "--with-messages"], manifest).await;
-        assert_eq!((deleted.code, deleted.out.as_str()), (0, "shop/orders has nothing on the broker\n"));
+        assert_eq!(
+            (deleted.code, deleted.out.as_str()),
+            (0, "shop/orders has nothing on the broker from redrive apply\n")
+        );
         assert!(matches!(v.publish("events", "created").await, Published::Routed));
         v.wait_ready("orders", 1).await;
     })
@@ -110,7 +116,7 @@ async fn pipelines_that_share_an_exchange_are_applied_and_deleted_together() {
         assert!(kept.out.contains("exchange events is kept: others use it"), "{}", kept.out);
         let deleted = run(V43, &["delete"], both).await;
         assert_eq!(
-            deleted.out, "shop/orders deleted\nshop/carts has nothing on the broker\n",
+            deleted.out, "shop/orders deleted\nshop/carts has nothing on the broker from redrive apply\n",
             "{}",
             deleted.err
         );

@@ -313,7 +313,7 @@ async fn what_can_not_be_changed_blocks(#[values("43", "40")] version: &str) {
     vhost.management.put_queue(&vhost.name, &queue).await.unwrap();
     let ended = vhost.plan(&vhost.orders(), &[]);
     assert_eq!((ended.code, ended.err.as_str()), (1, ""), "{}", ended.out);
-    let why = "! queue orders: x-dead-letter-exchange is none where \"orders.dlx\" is wanted";
+    let why = "! queue orders: x-dead-letter-exchange is none instead of \"orders.dlx\"";
     assert!(ended.out.contains(why), "{}", ended.out);
 }
 

@@ -69,8 +69,8 @@ async fn annotations_of_a_cluster_that_can_not_be_read_are_named() {
         (uri, json!("amqp://rabbit"), "BrokerUnreachable", "is an AMQP address"),
         (amqp, json!("http://rabbit"), "BrokerUnreachable", amqp),
         (amqp, json!("rabbit:5672"), "BrokerUnreachable", amqp),
-        (list, json!("shop;billing"), "NamespaceNotAllowed", "adds it to the annotation"),
-        (list, json!(""), "NamespaceNotAllowed", "adds it to the annotation"),
+        (list, json!("shop;billing"), "NamespaceNotAllowed", "add the namespace to the annotation"),
+        (list, json!(""), "NamespaceNotAllowed", "add the namespace to the annotation"),
         (grants, json!("everything"), "NamespaceNotAllowed", "its entry 1 names no vhost"),
         (
             grants,

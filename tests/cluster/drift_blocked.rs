@@ -87,22 +87,17 @@ async fn what_was_replaced_by_another_type_is_blocked_or_gets_a_successor(
             "queues",
             "orders.queue.dlq",
             json!({"arguments": {"x-queue-type": "classic"}}),
-            "x-queue-type is classic where quorum is wanted",
+            "x-queue-type is classic instead of quorum",
         ),
         (
             "queues",
             "orders.queue",
             json!({"arguments": {"x-queue-type": "classic"}}),
-            "x-queue-type is classic where quorum is wanted",
+            "x-queue-type is classic instead of quorum",
         ),
-        ("exchanges", "orders.queue.dlx", json!({"type": "topic"}), "type is topic where fanout is wanted"),
-        (
-            "exchanges",
-            "orders.queue.return.0",
-            json!({"type": "direct"}),
-            "type is direct where fanout is wanted",
-        ),
-        ("exchanges", "orders.exchange", json!({"type": "direct"}), "type is direct where topic is wanted"),
+        ("exchanges", "orders.queue.dlx", json!({"type": "topic"}), "type is topic instead of fanout"),
+        ("exchanges", "orders.queue.return.0", json!({"type": "direct"}), "type is direct instead of fanout"),
+        ("exchanges", "orders.exchange", json!({"type": "direct"}), "type is direct instead of topic"),
     ];
     for (kind, name, changes, how) in replaced {
         let singular = kind.strip_suffix('s').unwrap();
@@ -121,7 +116,7 @@ async fn what_was_replaced_by_another_type_is_blocked_or_gets_a_successor(
     table.again("exchanges", "orders.queue.dlx.guard", json!({"type": "direct"})).await;
     table
         .finds(
-            "exchange orders.queue.dlx.guard was replaced by another user: type is direct where headers",
+            "exchange orders.queue.dlx.guard was replaced by another user: type is direct instead of headers",
             Repaired,
         )
         .await;

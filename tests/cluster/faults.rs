@@ -308,7 +308,7 @@ async fn a_queue_with_other_arguments_is_named_and_left_alone_while_all_else_is_
     world.create(world.manifest("orders", json!({}))).await;
     let pipeline = world.until_reason("orders", "ArgumentMismatch").await;
     let text = message(&pipeline, "Ready");
-    for part in ["queue orders.queue.retry.1", "x-message-ttl is 7 where 2000 is wanted"] {
+    for part in ["queue orders.queue.retry.1", "x-message-ttl is 7 instead of 2000"] {
         assert!(text.contains(part), "{text}");
     }
     let queues = world.broker.names("queues", &world.vhost).await;

@@ -67,7 +67,7 @@ async fn events_are_not_read_with_the_credentials_of_a_tenant() {
     scene.admit(&tenant).await;
     scene.world.start();
     scene.world.create_ready("orders", json!({})).await;
-    let pipeline = scene.is_deaf("orders", "never with a pipeline's own Secret").await;
+    let pipeline = scene.is_deaf("orders", "never uses a pipeline's Secret").await;
     assert_eq!(verdict(&pipeline, "Ready"), "True Reconciled");
 
     // Once a cluster's own user listens there, the tenant's pipelines are compared after each change.
@@ -84,7 +84,7 @@ async fn events_are_not_read_with_the_credentials_of_a_tenant() {
     scene.world.delete("stock").await;
     scene.world.until_gone("stock").await;
     scene.listens(&scene.listener, 0).await;
-    scene.is_deaf("orders", "never with a pipeline's own Secret").await;
+    scene.is_deaf("orders", "never uses a pipeline's Secret").await;
     assert_eq!(scene.connections(&tenant).await, [""; 0]);
     scene.leave().await;
 }
@@ -133,7 +133,7 @@ async fn another_user_in_the_operators_own_secret_takes_over() {
     scene.hears("orders").await;
     // Without it nobody listens, until it is there again.
     scene.owner.delete_secret("events").await;
-    scene.is_deaf("orders", "--events-secret names").await;
+    scene.is_deaf("orders", "setting --events-secret").await;
     scene.listens(&other, 0).await;
     write_secret(&scene, &scene.listener).await;
     scene.hears("orders").await;

@@ -43,7 +43,7 @@ async fn another_namespace_takes_the_word_of_the_clusters_owner() {
     let refused = world.until_reason("orders", "NamespaceNotAllowed").await;
     let told = message(&refused, "Ready");
     let wanted = format!(
-        "does not allow the namespace {:?}: its owner adds it to the annotation {ALLOWED}",
+        "does not allow the namespace {:?}: ask its owner to add the namespace to the annotation {ALLOWED}",
         world.namespace
     );
     assert!(told.contains(&wanted), "{told}");
@@ -77,7 +77,7 @@ async fn a_grant_that_is_withdrawn_stops_everything_and_one_that_returns_goes_on
     let refused = world.until_reason("orders", "NamespaceNotAllowed").await;
     let told = message(&refused, "Ready");
     let remedy = format!("{}={}:orders.exchange+orders.queue", world.namespace, world.vhost);
-    assert!(told.contains(&format!("its owner adds {remedy:?} to the annotation {GRANTS}")), "{told}");
+    assert!(told.contains(&format!("ask its owner to add {remedy:?} to the annotation {GRANTS}")), "{told}");
     world.proxy.forget();
     world.broker.delete(&["queues", &world.vhost, "orders.queue.retry.0"]).await;
     world.writes_nothing("without a grant nothing is repaired", Duration::from_secs(4)).await;

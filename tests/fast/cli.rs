@@ -87,7 +87,7 @@ fn an_older_broker_has_another_limit_and_other_warnings() {
     let ended = redrive_with(&["plan", "-f", "-", "--rabbitmq", "4.0"], with("").as_bytes(), &[]);
     assert_eq!(ended.code, 0);
     assert!(!ended.out.contains("~ policy"), "20 is the broker's default: {}", ended.out);
-    assert!(ended.out.contains("Delivery limit: 20 crashes or requeues at each stay in q."));
+    assert!(ended.out.contains("Delivery limit: 20 crashes or requeues for each attempt in q."));
     assert!(ended.out.contains("! Don't publish with priorities"));
 }
 

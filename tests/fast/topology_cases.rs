@@ -42,9 +42,9 @@ fn deletes(lab: &Lab, spec: &PipelineSpec) -> bool {
 #[test]
 fn a_queue_that_does_not_last_is_a_mismatch_and_stays() {
     for (what, text) in [
-        ("durable", "durable is false where true is wanted"),
-        ("auto_delete", "auto_delete is true where false is wanted"),
-        ("exclusive", "exclusive is true where false is wanted"),
+        ("durable", "durable is false instead of true"),
+        ("auto_delete", "auto_delete is true instead of false"),
+        ("exclusive", "exclusive is true instead of false"),
     ] {
         let mut lab = Lab::with(NEW, &checked(&orders()));
         let queue = lab.world.observed.queues.get_mut("orders.dlq").expect("the DLQ");
@@ -71,7 +71,7 @@ fn a_queue_of_another_type_is_a_mismatch_though_all_arguments_are_equal() {
     let mut lab = Lab::with(NEW, &checked(&spec));
     lab.world.observed.queues.get_mut("orders.retry.0").expect("a tier").kind = QueueType::Classic;
     assert_eq!(blocked(&lab, &spec), [(BlockedBy::ArgumentMismatch, "queue orders.retry.0".into())]);
-    assert!(lab.plan(&checked(&spec)).contains("x-queue-type is classic where quorum is wanted"));
+    assert!(lab.plan(&checked(&spec)).contains("x-queue-type is classic instead of quorum"));
     assert!(!deletes(&lab, &spec));
 }
 
@@ -80,8 +80,8 @@ fn a_queue_of_another_type_is_a_mismatch_though_all_arguments_are_equal() {
 fn an_exchange_with_other_settings_is_a_mismatch_and_stays() {
     for (what, text) in [
         ("type", "spec.source.exchange.type: from topic to direct is not supported yet"),
-        ("durable", "durable is false where true is wanted"),
-        ("alternate-exchange", "alternate-exchange is \"x\" where none is wanted"),
+        ("durable", "durable is false instead of true"),
+        ("alternate-exchange", "alternate-exchange is \"x\" instead of none"),
     ] {
         let mut lab = Lab::with(NEW, &checked(&orders()));
         let found = lab.world.observed.exchanges.get_mut("orders.exchange").expect("the exchange");
@@ -379,8 +379,8 @@ fn what_ends_the_line_leads_nowhere() {
 fn a_number_of_another_type_is_told_apart() {
     let spec = application();
     for (value, text) in [
-        (Arg::from("5000"), "x-message-ttl is \"5000\" where 5000 is wanted"),
-        (Arg::Other("5.0e3".into()), "x-message-ttl is 5.0e3 where 5000 is wanted"),
+        (Arg::from("5000"), "x-message-ttl is \"5000\" instead of 5000"),
+        (Arg::Other("5.0e3".into()), "x-message-ttl is 5.0e3 instead of 5000"),
     ] {
         let mut lab = Lab::with(NEW, &checked(&spec));
         let queue = lab.world.observed.queues.get_mut("orders.retry.0").expect("a tier");

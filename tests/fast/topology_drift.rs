@@ -122,13 +122,13 @@ fn a_part_of_the_chain_that_was_replaced_is_named_with_what_it_is_now() {
     assert_eq!(
         finds(&exchange_again("orders.dlx.guard", Some("direct"))),
         [
-            "exchange orders.dlx.guard was replaced by another user: type is direct where headers is wanted; it can't be changed in place and is left alone; Redrive uses a new generation instead"
+            "exchange orders.dlx.guard was replaced by another user: type is direct instead of headers; it can't be changed in place and is left alone; Redrive uses a new generation instead"
         ]
     );
     assert_eq!(
         finds(&queue_again("orders.retry.0", Some(("x-message-ttl", 77_000.into())))),
         [
-            "queue orders.retry.0 was replaced by another user; its messages are lost: x-message-ttl is 77000 where 5000 is wanted; it can't be changed in place and is left alone; Redrive uses a new generation instead"
+            "queue orders.retry.0 was replaced by another user; its messages are lost: x-message-ttl is 77000 instead of 5000; it can't be changed in place and is left alone; Redrive uses a new generation instead"
         ]
     );
 }

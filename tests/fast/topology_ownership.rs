@@ -207,7 +207,7 @@ fn an_exchange_of_somebody_else_with_other_settings_is_a_conflict() {
     let plan = second.diff(&pipeline).plan;
     assert!(plan.steps.is_empty());
     assert!(
-        plan.to_string().contains("belongs to shop/orders as well, and type is topic where direct"),
+        plan.to_string().contains("belongs to shop/orders as well, and type is topic instead of direct"),
         "{plan}"
     );
 }

@@ -364,7 +364,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} moves messages without durable audit records"
-          description: "The audit stream accepts no records. They are only in the log of the replay worker. Run `kubectl -n {{ $labels.resource_namespace }} describe dlqreplay {{ $labels.replay }}`: the condition Audited names the cause, and status.progress.unaudited the number of these messages."
+          description: "The audit stream accepts no records. They are only in the log of the replay worker, and the first ones in the status of the replay. Run `kubectl -n {{ $labels.resource_namespace }} describe dlqreplay {{ $labels.replay }}`: the condition Audited names the cause, and status.progress.unaudited the number of these messages."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayUnaudited.md
 
       - alert: RedriveReplayAwaitingApproval

@@ -90,7 +90,7 @@ pub enum BreakerMode {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RecoveryStatus {
-    /// Idle: no message is to be replayed. Waiting: for the end of an outage, or until messages are due. Replaying.
+    /// Idle: there are no messages to replay. Waiting: for the end of an outage, or until messages are due. Replaying.
     /// Blocked: see the reason.
     pub state: RecoveryState,
     /// Why recovery is in this state, as one word.
@@ -126,7 +126,7 @@ pub struct RecoveryStatus {
 /// What recovery currently does.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum RecoveryState {
-    /// No message is to be replayed.
+    /// There are no messages to replay.
     #[default]
     Idle,
     /// It waits for the end of an outage, or until messages are due.

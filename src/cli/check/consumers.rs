@@ -144,7 +144,7 @@ fn not_ready(pipeline: &RetryPipeline) -> Option<String> {
 fn why_no_consumer(counts: &QueueCounts) -> String {
     if counts.given_back > 0 {
         return format!(
-            "The last consumer crashed or disconnected while it held messages, and {} of them wait for the next one. \
+            "The last consumer crashed or disconnected while it held messages, and the queue has {} of them for the next one. \
              The application's log has the error.",
             counts.given_back
         );

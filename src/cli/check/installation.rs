@@ -112,7 +112,7 @@ async fn operators(cluster: &Connected) -> Vec<CheckedPart> {
     match version::deployments(cluster).await {
         Err(why) => vec![CheckedPart::new("operator", PartState::NotChecked, why)],
         Ok(found) if found.is_empty() => {
-            let message = "the Helm chart has installed none; one that runs elsewhere is not found";
+            let message = "no Deployment from the Helm chart was found; other installations are not checked";
             vec![CheckedPart::new("operator", PartState::NotChecked, message)]
         }
         Ok(found) => {

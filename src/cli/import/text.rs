@@ -11,7 +11,7 @@ const LISTED: usize = 50;
 const STEPS: usize = 40;
 
 /// Objects that Redrive adds to every pipeline, in addition to its queues and their routing.
-const ADDITIONS: &str = "ownership markers and exchanges for replays and error reports";
+const ADDITIONS: &str = "ownership markers and exchanges for replays or error reports";
 
 /// The comments above a manifest.
 pub(super) fn comments(described: &ImportedPipeline) -> String {

@@ -183,7 +183,7 @@ impl<'a> DeclaredPipeline<'a> {
 
     async fn delete(&self, endpoint: &Endpoint) -> Result<String, String> {
         let (steps, _) = self.write(endpoint, |removal| removal.delete()).await?;
-        let what = if steps == 0 { "has nothing on the broker" } else { "deleted" };
+        let what = if steps == 0 { "has nothing on the broker from redrive apply" } else { "deleted" };
         let mut out = format!("{}/{} {what}\n", self.manifest.namespace, self.manifest.name);
         let (_, left) = self.write(endpoint, |removal| removal.delete()).await?;
         for object in left {

@@ -134,9 +134,14 @@ impl<'a> Notes<'a> {
         let pipeline = self.pipeline();
         let dlq = &pipeline.dlq;
         let categories = &pipeline.spec.dead_letter.quarantine;
-        let quarantine = if categories.is_empty() { "" } else { " or a quarantine queue" };
+        let target = match pipeline.spec.mode {
+            Mode::Broker | Mode::None if pipeline.has_routing() => {
+                format!("the exchange {} with the header x-opt-redrive: dead", pipeline.names().failed())
+            }
+            _ => dlq.to_string(),
+        };
         let mut text =
-            format!("If no retry can help, publish the message to {dlq}{quarantine}, then acknowledge it.");
+            format!("If no retry can help, publish a copy to {target}, then acknowledge the message.");
         if pipeline.has_routing() {
             text.push_str(
                 " AMQP 1.0: settle as modified with undeliverable-here and the annotation x-opt-redrive: dead.",
@@ -202,10 +207,10 @@ impl<'a> Notes<'a> {
         let set = delivery_limit(pipeline, self.circumstances.facts).unwrap_or(DEFAULT_DELIVERY_LIMIT);
         let tiers = pipeline.tiers.len();
         let text = if set == per_stay {
-            format!("Delivery limit: {per_stay} crashes or requeues at each stay in {}.", source.queue)
+            format!("Delivery limit: {per_stay} crashes or requeues for each attempt in {}.", source.queue)
         } else {
             format!(
-                "Delivery limit: {set} for all attempts together = {per_stay} crashes or requeues at each of {} stays \
+                "Delivery limit: {set} for all attempts together = {per_stay} crashes or requeues for each of {} attempts \
                  in {}, and {tiers} rejections. RabbitMQ keeps one count for all queues that a message passes.",
                 tiers + 1,
                 source.queue

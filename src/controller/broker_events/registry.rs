@@ -17,7 +17,7 @@ pub(crate) enum Detection {
 }
 
 /// Why the events of a broker are not read.
-const NOT_READ: &str = "events are read with the credentials of a RabbitmqCluster, or of a Secret that the operator's setting --events-secret names, and never with a pipeline's own Secret";
+const NOT_READ: &str = "the operator has no credentials for this broker's events, and never uses a pipeline's Secret for them: name a Secret in its setting --events-secret, or refer to a RabbitmqCluster";
 
 /// All brokers on which vhost workers are at work, by the address of their management API.
 #[derive(Debug, Default)]

@@ -110,10 +110,10 @@ pub(super) fn approved_since(replay: &DlqReplay) -> Option<&Time> {
 }
 
 fn over_budget(needed: i64, left: i64, budget: i64) -> String {
-    let messages = if needed == 1 { "message is" } else { "messages are" };
-    let why = format!("{needed} {messages} more than may move without approval");
+    let messages = if needed == 1 { "message" } else { "messages" };
+    let why = format!("the replay would move {needed} {messages}, and the limit without approval is {left}");
     match left < budget {
-        true => format!("{why}: {left} of {budget}, as others have moved in the last 24 hours"),
+        true => format!("{why} ({budget} in 24 hours, less those of earlier replays)"),
         false => why,
     }
 }

@@ -21,7 +21,7 @@ pub(crate) fn check_namespace(facts: &ClusterFacts, namespace: &str) -> Result<(
         return Ok(());
     }
     Err(ClusterError::NotAllowed(format!(
-        "the RabbitmqCluster {} does not allow the namespace {namespace:?}: its owner adds it to the annotation \
+        "the RabbitmqCluster {} does not allow the namespace {namespace:?}: ask its owner to add the namespace to the annotation \
          {TOPOLOGY_ALLOWED_NAMESPACES}",
         facts.key
     )))
@@ -70,7 +70,7 @@ fn sentence(facts: &ClusterFacts, namespace: &str, vhost: &str, missing: &Missin
     }
     format!(
         "the RabbitmqCluster {key} does not grant the namespace {namespace:?} on the vhost {vhost:?}: {}: use names \
-         that are granted, or its owner adds {remedy:?} to the annotation {GRANTS}",
+         that are granted, or ask its owner to add {remedy:?} to the annotation {GRANTS}",
         names.join(", ")
     )
 }

@@ -199,7 +199,7 @@ fn advance(
             waiting("Scheduled", "dead letters wait for the next attempt", Some(until))
         }
         RecoveryAction::Idle => {
-            with_state(&last, RecoveryState::Idle, "NothingToReplay", "no message is to be replayed")
+            with_state(&last, RecoveryState::Idle, "NothingToReplay", "there are no messages to replay")
         }
     };
     (RecoveryStep::Wait, status)

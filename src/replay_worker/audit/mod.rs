@@ -2,7 +2,7 @@
 //! before the message leaves its queue.
 //!
 //! A record never holds a body, and of the headers only those that the pipeline lists. Fields are
-//! only ever added within a version of the schema; docs/guides/audit.md describes it.
+//! only ever added within a version of the schema; docs/reference/audit-records.md describes it.
 
 mod read;
 mod record;

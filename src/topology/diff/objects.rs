@@ -281,8 +281,7 @@ pub fn default_type_advice(kind: QueueType, vhost: &str) -> String {
 fn external_problem(wanted: &Queue, found: &ObservedQueue) -> Option<(BlockedBy, String)> {
     let argument = |key: &str| found.arguments.get(key);
     if found.kind != wanted.kind {
-        let why =
-            format!("is of type {} where {} is wanted: correct source.queue.type", found.kind, wanted.kind);
+        let why = format!("is of type {} instead of {}: correct source.queue.type", found.kind, wanted.kind);
         return Some((BlockedBy::ArgumentMismatch, why));
     }
     if let Some(key) = found.arguments.keys().find(|key| key.starts_with("x-dead-letter-")) {

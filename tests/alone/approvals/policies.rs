@@ -1,4 +1,4 @@
-//! `admission/`, installed as docs/guides/approve-replays.md says.
+//! `admission/`, installed as docs/reference/approvals.md says.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;

@@ -38,7 +38,7 @@ fn publish(v: &Vhost, queue: &str, more: &[&str]) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// docs/guides/replay.md names what is lost.
+/// docs/reference/replays.md names what is lost.
 #[rstest]
 #[tokio::test]
 async fn it_has_no_subject_and_its_id_is_text(#[values(V43, V40)] version: Version) {
@@ -92,7 +92,7 @@ async fn one_that_the_broker_can_not_convert_is_explained(#[values(V43, V40)] ve
             "{error}"
         );
         assert!(matches!(error, ScanError::Broker(BrokerError::Unreadable { .. })), "{error:?}");
-        assert!(error.to_string().contains("docs/guides/replay.md"), "{error}");
+        assert!(error.to_string().contains("docs/reference/replays.md"), "{error}");
         v.wait_ready("dlq", 15).await;
         assert!(client(&v, "amqp10_repair.py", "dlq", &[]).status().unwrap().success());
         v.wait_ready("dlq", 15).await;
@@ -135,7 +135,7 @@ async fn one_that_the_broker_can_not_convert_is_explained_when_its_queue_is_recr
         let moved = Move { from: "old".into(), to: "new".into() };
         let error =
             move_all(&version.endpoint(), &guard(), &v.name, &moved, &Default::default()).await.unwrap_err();
-        assert!(error.is_permanent() && error.to_string().contains("docs/guides/replay.md"), "{error}");
+        assert!(error.is_permanent() && error.to_string().contains("docs/reference/replays.md"), "{error}");
         v.wait_ready("old", 1).await;
     })
     .await;

@@ -298,7 +298,7 @@ enum Without {
 }
 
 impl Without {
-    /// As it stands in the table of `docs/guides/frameworks.md`.
+    /// As it stands in the table of `docs/reference/frameworks.md`.
     fn documented(self) -> String {
         match self {
             Self::Reported(reason) => format!("`{reason}`"),

@@ -1,4 +1,4 @@
-//! The table of `docs/guides/frameworks.md`, whose results come from these tests.
+//! The table of `docs/reference/frameworks.md`, whose results come from these tests.
 
 use std::fs;
 use std::path::PathBuf;
@@ -12,14 +12,14 @@ pub(super) enum Column {
 
 /// Fails unless the row of a framework has this result. With `UPDATE_DOCS=1` it is written instead.
 pub(super) fn assert_says(framework: &str, column: Column, result: &str) {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("docs/guides/frameworks.md");
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("docs/reference/frameworks.md");
     // Other tests may write their rows at the same time.
     let file = fs::File::open(&path).unwrap();
     file.lock().unwrap();
     let page = fs::read_to_string(&path).unwrap();
     let start = format!("| `{framework}` |");
     let row = page.lines().find(|line| line.starts_with(&start));
-    let row = row.unwrap_or_else(|| panic!("docs/guides/frameworks.md has no row for {framework}"));
+    let row = row.unwrap_or_else(|| panic!("docs/reference/frameworks.md has no row for {framework}"));
     let mut cells: Vec<&str> = row.trim_matches('|').split('|').map(str::trim).collect();
     let said = std::mem::replace(&mut cells[column as usize], result);
     if std::env::var_os("UPDATE_DOCS").is_some() {

@@ -116,7 +116,7 @@ async fn an_error_queue_is_declared_again_with_the_arguments_of_a_dlq() {
     };
     declare_errors(json!({"x-queue-type": "quorum"})).await;
     wire.publish(ERRORS, "", numbered(WAITING)).await;
-    assert_advice(&world, "x-delivery-limit is none where -1 is wanted").await;
+    assert_advice(&world, "x-delivery-limit is none instead of -1").await;
     assert_advice(&world, "stop the clients that publish or dead-letter to it").await;
     let mut consumer = None;
     let published = publishing_during(&world, async {

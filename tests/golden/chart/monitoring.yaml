@@ -5206,7 +5206,7 @@ spec:
             }}` to find the common cause before you replay any messages.
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqGrowing.md
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} gets {{ $value
-            | humanize }} dead letters a second'
+            | humanize }} dead letters per second'
         expr: pipeline:redrive_dead_letters:rate5m > 1
         for: 5m
         labels:
@@ -5287,7 +5287,7 @@ spec:
       - alert: RedrivePoisonMessages
         annotations:
           description: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} receives
-            messages that no retry can cure, and that may crash its consumers. Run `kubectl
+            messages that no retry can fix, and that may crash its consumers. Run `kubectl
             -n {{ $labels.resource_namespace }} get pods` to check whether the consumer
             restarts, and inspect some of the messages.'
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedrivePoisonMessages.md
@@ -5320,7 +5320,7 @@ spec:
             the dependency, or scale the consumer to 0 until it works again.
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetryStorm.md
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries {{
-            $value | humanize }} messages a second'
+            $value | humanize }} messages per second'
         expr: pipeline:redrive_retries:rate5m > 10
         for: 5m
         labels:
@@ -5328,8 +5328,8 @@ spec:
       - alert: RedriveRetryRateHigh
         annotations:
           description: 'More messages than usual fail at first and are processed late:
-            {{ $value | humanize }} retries a second. Check the consumer''s log, and what
-            was released or changed in the last hours.'
+            {{ $value | humanize }} retries per second. Check the consumer''s log, and
+            what was released or changed in the last hours.'
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetryRateHigh.md
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries more
             than three times as many messages as in the day before'
@@ -5432,8 +5432,8 @@ spec:
           severity: warning
       - alert: RedriveConsumerMistake
         annotations:
-          description: Messages are lost, are redelivered again and again, or are not
-            processed. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace
+          description: Messages are lost, are redelivered repeatedly, or are not processed.
+            Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace
             }}` or read the condition ConsumersHealthy to find out what to change.
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveConsumerMistake.md
           summary: 'Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline
@@ -5555,7 +5555,7 @@ spec:
             them again. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace
             }}` to find out why they fail, then replay, move or delete them.
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveMessagesGivenUp.md
-          summary: Recovery has given up {{ $value }} messages of {{ $labels.resource_namespace
+          summary: Recovery has given up on {{ $value }} messages of {{ $labels.resource_namespace
             }}/{{ $labels.pipeline }}
         expr: |
           max by (resource_namespace, pipeline, owner) (redrive_recovery_given_up_messages) > 0
@@ -5614,9 +5614,10 @@ spec:
       - alert: RedriveReplayUnaudited
         annotations:
           description: 'The audit stream accepts no records. They are only in the log
-            of the replay worker. Run `kubectl -n {{ $labels.resource_namespace }} describe
-            dlqreplay {{ $labels.replay }}`: the condition Audited names the cause, and
-            status.progress.unaudited the number of these messages.'
+            of the replay worker, and the first ones in the status of the replay. Run
+            `kubectl -n {{ $labels.resource_namespace }} describe dlqreplay {{ $labels.replay
+            }}`: the condition Audited names the cause, and status.progress.unaudited
+            the number of these messages.'
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayUnaudited.md
           summary: Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} moves
             messages without durable audit records
@@ -5728,7 +5729,7 @@ spec:
         annotations:
           description: Redrive applies edits late or not at all. Run `kubectl get retrypipelines,dlqreplays
             -A -o wide` and read the operator's log to find the cause, often a broker
-            or a missing right in Kubernetes.
+            or a missing RBAC permission.
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReconcileErrors.md
           summary: '{{ $value | humanizePercentage }} of the reconciliations of the controller
             {{ $labels.controller }} fail'
@@ -5777,7 +5778,7 @@ spec:
         annotations:
           description: The node is short of memory, disk space or file descriptors. Without
             memory or disk space the whole cluster {{ $labels.rabbitmq_cluster }} blocks
-            producers and replays, without file descriptors the node accepts no new connections.
+            producers and replays. Without file descriptors the node accepts no new connections.
             Run `rabbitmqctl status` on the node to find the cause. Check which queues
             have grown, and pause replays.
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerAlarm.md
@@ -5909,7 +5910,7 @@ spec:
             Find the common cause in the consumer's log before you move any messages back.
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerDlqGrowing.md
           summary: '{{ $labels.queue }} of vhost {{ $labels.vhost }} grows by {{ $value
-            | humanize }} messages a second'
+            | humanize }} messages per second'
         expr: |
           sum by (vhost, queue) (deriv(rabbitmq_detailed_queue_messages{queue=~".+[.]dlq([.]quarantine[.].+)?"}[5m])) > 1
           unless on (vhost, queue) redrive_queue_messages

@@ -298,7 +298,7 @@ fn arguments_that_change_nothing_about_messages_do_not_keep_a_queue_from_being_a
     // In a DLQ, priorities let newer messages overtake those that a replay has selected.
     let dlq = [("x-max-priority", 5.into())];
     let (out, _, _) = imported(way("x-max-priority").queue(QueueType::Classic, "jobs.dlq", &dlq), None);
-    assert!(out.contains("x-max-priority is 5 where none is wanted") && !out.contains("adopt:"), "{out}");
+    assert!(out.contains("x-max-priority is 5 instead of none") && !out.contains("adopt:"), "{out}");
 }
 
 #[test]

@@ -12,6 +12,7 @@ use crate::topology::spec::{Mode, SettingsSpec, SourceOwnership};
 
 /// Service level objective: 99.9 % of valid messages are processed within this time.
 const OBJECTIVE: i64 = 30 * 60_000;
+const GOAL: &str = "the recommended objective of handling 99.9 % of valid messages within 30m";
 
 impl Notes<'_> {
     /// The delays against the objective of 30 minutes.
@@ -36,25 +37,20 @@ impl Notes<'_> {
             self.warn(
                 "delays",
                 format!(
-                    "The delays sum to {sum}. With them a message that needs all retries misses the objective of 30m \
-                     (99.9 % of valid messages): shorten or drop some."
+                    "The delays add up to at most {sum}. A message that needs all retries misses {GOAL}: shorten or \
+                     drop some delays."
                 ),
             );
         } else if total * 2 > OBJECTIVE {
             self.warn(
                 "delays",
                 format!(
-                    "The delays sum to {sum}, more than half of the objective of 30m (99.9 % of valid messages): \
-                     little is left for queueing and processing."
+                    "The delays add up to at most {sum}, more than half of {GOAL}. Little is left for queueing and \
+                     processing."
                 ),
             );
         } else {
-            self.info(
-                "delays",
-                format!(
-                    "The delays sum to {sum}, well under the objective of 30m (99.9 % of valid messages)."
-                ),
-            );
+            self.info("delays", format!("The delays add up to at most {sum}, well under {GOAL}."));
         }
     }
 

@@ -132,7 +132,7 @@ fn assert_step(facts: &Facts, expected: &str) {
 #[case(json!({}), json!({}), "Plan Planning: the queue is being read")]
 #[case(json!({"spec": {"cancel": true}}), Value::Null, "End Cancelled: no messages were moved")]
 #[case(json!({"metadata": {"deletionTimestamp": ago(0)}}), json!({}), "End Cancelled: was deleted")]
-#[case(json!({"metadata": {"creationTimestamp": ago(59)}}), Value::Null, "Wait Planning: there is not a RetryPipeline")]
+#[case(json!({"metadata": {"creationTimestamp": ago(59)}}), Value::Null, "Wait Planning: there is no RetryPipeline")]
 #[case(json!({}), Value::Null, "End PipelineNotFound: in the same namespace as its pipeline")]
 #[case(json!({}), json!({"spec": {"suspend": true}}), "End PreflightFailed: is suspended")]
 #[case(json!({}), json!({"metadata": {"generation": 2}}), "End PreflightFailed: not Ready yet")]
@@ -256,11 +256,11 @@ fn a_plan_outlasts_a_pipeline_that_is_not_ready_and_a_dry_run_needs_no_more() {
 
 #[rstest]
 #[case(json!({"select": {"limit": 50}}), 0, "Admit Budget Some(50)")]
-#[case(json!({}), 0, "Wait AwaitingApproval: 60 messages are more than may move without approval: another user")]
+#[case(json!({}), 0, "Wait AwaitingApproval: the replay would move 60 messages, and the limit without approval is 50: another user")]
 #[case(json!({}), 0, "Wait AwaitingApproval: `redrive approve r -n shop`, which approves the plan p1")]
 #[case(json!({"select": {"limit": 20}}), 30, "Admit Budget Some(20)")]
-#[case(json!({"select": {"limit": 21}}), 30, "Wait AwaitingApproval: 20 of 50, as others have moved")]
-#[case(json!({"select": {"limit": 1}}), i64::MAX, "Wait AwaitingApproval: 1 message is")]
+#[case(json!({"select": {"limit": 21}}), 30, "Wait AwaitingApproval: is 20 (50 in 24 hours, less those of earlier replays)")]
+#[case(json!({"select": {"limit": 1}}), i64::MAX, "Wait AwaitingApproval: would move 1 message,")]
 #[case(json!({"select": {"limit": 1}, "to": {"discard": {}}}), 0, "Wait AwaitingApproval: deleting messages always")]
 #[case(approval("p1"), i64::MAX, "Admit Approval Some(10)")]
 #[case(approval("p2"), 0, "End ApprovalMismatch: the hash of the plan, p1")]
@@ -274,7 +274,7 @@ fn a_pipeline_that_requires_approval(
 }
 
 #[rstest]
-#[case(json!({"approved": false, "moved": 41}), "Wait AwaitingApproval: 59 of 100")]
+#[case(json!({"approved": false, "moved": 41}), "Wait AwaitingApproval: is 59 (100 in 24 hours")]
 #[case(json!({"approved": false, "moved": 40}), "Admit Budget Some(60)")]
 #[case(json!({"approved": true, "moved": 41}), "Admit Budget Some(60)")]
 fn the_budget_counts_earlier_replays(#[case] record: Value, #[case] expected: &str) {

@@ -30,13 +30,13 @@ fn the_clusters_own_namespace_needs_no_leave() {
 fn another_namespace_needs_its_place_in_the_list_and_a_grant() {
     let all = "shop=/shop";
     for (allowed, grants, namespace, text) in [
-        ("", all, "shop", "adds it to the annotation rabbitmq.com/topology-allowed-namespaces"),
+        ("", all, "shop", "add the namespace to the annotation rabbitmq.com/topology-allowed-namespaces"),
         ("billing", all, "shop", "does not allow the namespace \"shop\""),
         (
             "*",
             "",
             "shop",
-            "nothing on the vhost \"/shop\": its owner adds \"shop=/shop:events+orders.queue\"",
+            "nothing on the vhost \"/shop\": ask its owner to add \"shop=/shop:events+orders.queue\"",
         ),
         ("shop", "shop=/other", "shop", "nothing on the vhost \"/shop\""),
         ("shop, billing", all, "billing", "grants the namespace \"billing\" nothing"),
@@ -45,7 +45,7 @@ fn another_namespace_needs_its_place_in_the_list_and_a_grant() {
             "shop",
             "shop=/shop:orders.",
             "shop",
-            "adds \"shop=/shop:events\" to the annotation redrive.dev/grants",
+            "add \"shop=/shop:events\" to the annotation redrive.dev/grants",
         ),
         ("shop", "billing=/b; shop", "shop", "is malformed and grants nothing: its entry 2 names no vhost"),
     ] {

@@ -37,7 +37,7 @@ pub(super) fn check(
         found.warning(
             "Amqp10Clients",
             "clients connect to the vhost with AMQP 1.0: their messages lose the subject and the group sequence, and \
-             numeric ids become text (docs/guides/replay.md)",
+             numeric ids become text (docs/reference/replays.md)",
         );
     }
     if !facts.alarms.is_empty() && facts.target != TargetFacts::Discard {

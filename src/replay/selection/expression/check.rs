@@ -165,7 +165,7 @@ impl<'a> ExpressionCheck<'a> {
         let message = if !self.allow_body {
             "the pipeline does not let expressions read bodies: set replayPolicy.allowBody in the RetryPipeline, or compare headers and properties"
         } else if in_loop {
-            "body may not be read inside all, exists, exists_one, map or filter: compare it outside"
+            "body may not be read inside all, exists, exists_one, map or filter, and they can't iterate over it: compare single fields, such as body.items[0].id"
         } else if self.uses.bodies > MAX_BODIES {
             "body is read more than 8 times: read it less often"
         } else {
@@ -204,7 +204,7 @@ impl<'a> ExpressionCheck<'a> {
         if !is_operator && !FUNCTIONS.contains(&name) {
             let loops = "has, all, exists, exists_one, map, filter";
             let message = format!(
-                "there is no function {name:?} like this: there are {}, {loops}",
+                "there is no function {name:?} with these arguments: the functions are {}, {loops}",
                 FUNCTIONS.join(", ")
             );
             return Err(self.found(node, message));

@@ -1,5 +1,5 @@
-# Spreads the retries of messages that failed together: three queues share each delay, and their times differ by up to
-# 20 percent in both directions. The broker needs the plugin rabbitmq_random_exchange.
+# Spreads the retries of messages that failed together: three queues share each delay, and deviate from it by up to
+# 20 percent in either direction. The broker needs the plugin rabbitmq_random_exchange.
 apiVersion: redrive.dev/v1alpha1
 kind: RetryPipeline
 metadata:

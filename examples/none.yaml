@@ -1,4 +1,4 @@
-# Without retries: RabbitMQ moves a rejected message to the dead-letter queue at once.
+# Without retries: RabbitMQ moves a rejected message to the dead-letter queue immediately.
 apiVersion: redrive.dev/v1alpha1
 kind: RetryPipeline
 metadata:

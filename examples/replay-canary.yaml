@@ -9,7 +9,7 @@
 #   kubectl patch dlqreplay orders-rest --field-manager=flux-client-side-apply \
 #     --type merge -p '{"spec": {"suspend": false}}'
 #
-# A moved message that fails again returns to the dead-letter queue at once, without retries (onFailure). You
+# A moved message that fails again returns to the dead-letter queue immediately, without retries (onFailure). You
 # therefore see failures within seconds.
 #
 # Before Kubernetes 1.36, set spec.requestedBy to the user name that `kubectl auth whoami` prints.

@@ -1,7 +1,7 @@
 # Deletes messages. Each one gets an audit record, but no copy is kept. Select the messages by their ids, which
 # `redrive inspect orders --samples 1000` lists: without a selection the replay deletes the whole queue.
 #
-# The pipeline must allow it, and another user must always approve:
+# The pipeline must allow deletion, and another user must always approve:
 #
 #   replayPolicy: {allowedTargets: [WorkQueue, Quarantine, ParkingLot, Discard]}
 #

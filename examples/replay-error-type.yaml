@@ -1,6 +1,6 @@
 # Moves all dead letters with one error type to the quarantine queue `schema` of the pipeline, so that you can replay
 # the others. The consumer must have set the header (docs/guides/frameworks.md#why-a-message-failed): a message that
-# it only rejected has none.
+# was only rejected has no error type.
 #
 # Before Kubernetes 1.36, set spec.requestedBy to the user name that `kubectl auth whoami` prints.
 apiVersion: redrive.dev/v1alpha1

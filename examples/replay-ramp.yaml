@@ -1,6 +1,6 @@
-# Starts with one message a second, and doubles the rate every 30 seconds, up to 32 a second. The replay pauses after
-# each 100 messages, and while the work queue holds more than 1,000. You can change `pace` and `guard` while it runs,
-# pause it with `suspend`, and end it with `cancel`.
+# Starts with one message a second, and doubles the rate every 30 seconds, up to 32 a second. The replay waits 5 seconds
+# after every 100 messages, and pauses while the work queue holds more than 1,000. You can change `pace` and `guard`
+# while it runs, pause it with `suspend`, and end it with `cancel`.
 #
 # Before Kubernetes 1.36, set spec.requestedBy to the user name that `kubectl auth whoami` prints.
 apiVersion: redrive.dev/v1alpha1

@@ -1,4 +1,4 @@
-# Moves the messages of one tenant. A message must match both conditions: `headers` compares exact texts, and
+# Moves the messages of one tenant. A message must match both conditions: `headers` compares exact strings, and
 # `expression` is a CEL expression. It can read bodies only if the pipeline sets replayPolicy.allowBody. All other
 # messages stay in the queue, in the same order.
 #

@@ -398,8 +398,15 @@ async fn without_our_lines_the_mistake_is_reported(#[case] name: &'static str, #
     let app =
         App::start(&world, &Source::with_printed_declaration(name, &shared_queue()), Release::Restarting);
     publish(&world, &app, name).await;
-    eventually_within(FIRST_START, "what the quickstart does", async || expected.is_seen(&world, &app).await)
-        .await;
+    eventually_within(FIRST_START, "what the quickstart does", async || {
+        // A consumer that rejects before it crashes empties the queue, and then stops crashing.
+        let needs_traffic = matches!(expected, Without::Reported("Crashing"));
+        if needs_traffic && world.broker.totals(&world.vhost, QUEUE).await["messages"] == 0 {
+            publish(&world, &app, name).await;
+        }
+        expected.is_seen(&world, &app).await
+    })
+    .await;
     app.stop();
     table::assert_says(name, table::Column::Without, &expected.documented());
     world.leave().await;

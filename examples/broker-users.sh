@@ -12,15 +12,15 @@ broker-users.sh [OPTIONS] operator|replay|audit USER
   audit      writes the stream redrive.audit: for the operator's --audit-secret
 
   --vhost VHOST      the vhost (default /)
-  --prefix PREFIX    only names that begin so; can be given several times (default: every name).
+  --prefix PREFIX    allow only names with this prefix; can be repeated (default: every name).
                      End it with a separator: "orders" also covers "orders-of-others"
-  --exchange NAME    one more exchange: that messages come from, or that replays publish to;
-                     can be given several times
-  --application      the operator may declare pipelines of mode Application, which takes the right to
-                     publish to every queue of the vhost
+  --exchange NAME    also allow this exchange, which feeds a work queue or is a replay's target;
+                     can be repeated
+  --application      the operator may declare pipelines of mode Application, which needs the permission
+                     to publish to every queue of the vhost
   --replays          replays run as the operator's user, for pipelines without replayPolicy.secretRef;
-                     takes the same right
-  --monitoring       the operator may see whose a consumer on a retry queue is
+                     needs the same permission as --application
+  --monitoring       the operator may see the user of a consumer on a retry queue
   --configure        the replay user may also declare and delete the queues that it reads: RabbitMQ 4.2.6
                      and 4.3.0 count a queue only for such a user
   --broker URL       use the management API instead of rabbitmqctl, such as https://ADMIN@HOST. The
@@ -64,11 +64,11 @@ while [ $# -gt 0 ]; do
         --broker) broker=${2%/} && broker=${broker:-none} && shift 2 ;;
         --print) print=yes && shift ;;
         -h | --help) usage && exit 0 ;;
-        -*) fail "$1 is no option: see --help" ;;
+        -*) fail "$1 is not an option: see --help" ;;
         *) break ;;
     esac
 done
-[ $# -eq 2 ] || fail 'say for what, and the name of the user: see --help'
+[ $# -eq 2 ] || fail 'give a role and a user name: see --help'
 kind=$1 user=$2
 
 names=${prefixes:-.*}

@@ -16,7 +16,7 @@ spec:
     queue: {name: orders.queue, type: quorum}
     exchange: {name: orders.exchange, type: topic}
     # How often a message may crash its consumer. The default of 20 takes long if each crash restarts a pod. On
-    # RabbitMQ 4.3 these are up to 29 crashes, because the broker counts all retries together.
+    # RabbitMQ 4.3 the limits of all attempts add up, here to 29 crashes.
     deliveryLimit: 5
     bindings:
       - {exchange: orders.exchange, routingKey: orders.created}

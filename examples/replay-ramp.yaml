@@ -14,7 +14,7 @@ spec:
     ramp: {from: 1, every: 30s, factor: 2}
     batch: 100
     pauseBetweenBatches: 5s
-    # The most messages in flight. A crash can duplicate that many, and loses none.
+    # The maximum number of messages in flight. A crash can duplicate that many, and loses none.
     window: 50
   guard: {pauseAboveTargetDepth: 1000}
   justification: "the payment provider is back, gently"

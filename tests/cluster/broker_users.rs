@@ -320,10 +320,10 @@ async fn the_script_says_what_is_missing() {
             "u would lose its rights as an administrator: name another user",
         ),
         (&["operator", "u"], None, "REDRIVE_PASSWORD is not set: put the password there"),
-        (&["operator"], Some("p"), "say for what, and the name of the user: see --help"),
+        (&["operator"], Some("p"), "give a role and a user name: see --help"),
         (&["admin", "u"], Some("p"), "admin is none of operator, replay, audit"),
         (&["--vhost"], Some("p"), "--vhost needs a value"),
-        (&["--all", "operator", "u"], Some("p"), "--all is no option: see --help"),
+        (&["--all", "operator", "u"], Some("p"), "--all is not an option: see --help"),
     ];
     for (arguments, password, why) in cases {
         let output = script("43", arguments, password).await;

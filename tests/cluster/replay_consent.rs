@@ -14,7 +14,7 @@ async fn a_replay_above_the_budget_waits_whole_for_a_second_person() {
     let hash = waiting.status.clone().unwrap().plan.unwrap().hash;
     let text = text_of(&waiting, "Succeeded");
     let command = format!("`redrive approve r -n {}`", world.namespace);
-    assert!(text.starts_with("8 messages are more than") && text.contains(&hash), "{text}");
+    assert!(text.contains("would move 8 messages") && text.contains(&hash), "{text}");
     assert!(text.contains(&command), "{text}");
     assert_eq!(verdict_of(&waiting, "Approved"), "False AwaitingApproval");
     assert_eq!(verdict_of(&waiting, "Stalled"), "False AwaitingApproval");

@@ -181,7 +181,10 @@ async fn an_export_follows_the_rules_of_the_pipeline_and_leaves_all_messages() {
         (code, out.lines().map(|line| line.parse().unwrap()).collect::<Vec<Value>>(), err)
     };
     let (code, lines, err) = export(&["--header", "x-error-type=Timeout"]).await;
-    assert!(code == 2 && err.contains("no bodies") && err.contains("doesn't list: tenant, token"), "{err}");
+    assert!(
+        code == 2 && err.contains("no message bodies") && err.contains("doesn't list: tenant, token"),
+        "{err}"
+    );
     assert_eq!(
         (lines.len(), &lines[1]["properties"], lines[1].get("body")),
         (2, &json!({"messageId": "m-3"}), None)

@@ -110,7 +110,8 @@ async fn a_consumer_that_ended_with_messages_is_named_instead_of_the_declaration
     connection.close(200, "crashed".into()).await.unwrap();
     eventually("the reason", async || {
         let (_, out) = check(&world).await;
-        let is_right = out.contains("while it held messages, and 3 of them") && !out.contains("x-queue-type");
+        let is_right = out.contains("while it held messages, and the queue has 3 of them")
+            && !out.contains("x-queue-type");
         if is_right { Ok(()) } else { Err(out) }
     })
     .await;

@@ -21,8 +21,8 @@ pub(crate) fn check_namespace(facts: &ClusterFacts, namespace: &str) -> Result<(
         return Ok(());
     }
     Err(ClusterError::NotAllowed(format!(
-        "the RabbitmqCluster {} does not allow the namespace {namespace:?}: ask its owner to add the namespace to the annotation \
-         {TOPOLOGY_ALLOWED_NAMESPACES}",
+        "the RabbitmqCluster {} does not allow the namespace {namespace:?}: ask its owner to add the namespace \
+         to the annotation {TOPOLOGY_ALLOWED_NAMESPACES}",
         facts.key
     )))
 }
@@ -59,8 +59,8 @@ fn sentence(facts: &ClusterFacts, namespace: &str, vhost: &str, missing: &Missin
     let (key, remedy) = (&facts.key, missing.remedy(namespace, vhost));
     if missing.vhost {
         return format!(
-            "the RabbitmqCluster {key} grants the namespace {namespace:?} nothing on the vhost {vhost:?}: its owner \
-             adds {remedy:?} to the annotation {GRANTS}, or a grant that goes further"
+            "the RabbitmqCluster {key} grants the namespace {namespace:?} nothing on the vhost {vhost:?}: ask its \
+             owner to add {remedy:?} to the annotation {GRANTS}, or a wider grant"
         );
     }
     let more = missing.uses.len().saturating_sub(NAMED);

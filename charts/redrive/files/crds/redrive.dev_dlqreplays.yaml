@@ -82,7 +82,7 @@ spec:
                     maxLength: 1024
                     type: string
                   maxMessages:
-                    description: The most messages that may move.
+                    description: The maximum number of messages to move.
                     format: int64
                     minimum: 1.0
                     type: integer
@@ -100,7 +100,7 @@ spec:
                 description: Stop the replay permanently. Default false.
                 type: boolean
               deadline:
-                description: The longest duration, counted from the first message. Default 1h.
+                description: The maximum duration, counted from the first message. Default 1h.
                 format: duration
                 maxLength: 32
                 minLength: 2
@@ -154,7 +154,7 @@ spec:
                           rule: size(bytes(self)) <= 255
                         - message: 'the name contains a control character: remove it'
                           rule: '!self.matches(''\\p{Cc}'')'
-                        - message: 'the name starts or ends with a blank: remove it'
+                        - message: 'the name starts or ends with whitespace: remove it'
                           rule: self == self.trim()
                         - message: 'the management API can''t address . and ..: choose another name'
                           rule: self != '.' && self != '..'
@@ -209,7 +209,7 @@ spec:
                     minimum: 1.0
                     type: integer
                   pauseAboveTargetDepth:
-                    description: 'Pause while the target holds more messages than this. Default: no limit.'
+                    description: 'Pause while the target has more messages than this. Default: no limit.'
                     format: int64
                     minimum: 1.0
                     type: integer
@@ -217,7 +217,7 @@ spec:
                     description: 'Move only while the target has a consumer. Default: true, but false for a quarantine and the parking lot, which have no consumers.'
                     type: boolean
                   sample:
-                    description: The number of last moved messages that the percentage refers to, 1 to 100000. Default 50.
+                    description: The number of recently moved messages over which the percentage is calculated, 1 to 100000. Default 50.
                     format: int32
                     maximum: 100000.0
                     minimum: 1.0
@@ -258,21 +258,21 @@ spec:
                 maxLength: 1024
                 type: string
                 x-kubernetes-validations:
-                - message: say in 10 characters or more why it is right to replay now, such as which fix is deployed
+                - message: give the reason for the replay in 10 characters or more, such as which fix is deployed
                   rule: self.trim().size() >= 10
               maxReplaysPerMessage:
-                description: How often one message may be replayed, 1 to 100. After that it goes to the quarantine queue replay-limit if the pipeline has quarantine queues, otherwise it stays. Default 3.
+                description: How many times a message may be replayed, 1 to 100. After that it goes to the quarantine queue replay-limit if the pipeline has quarantine queues, otherwise it stays. Default 3.
                 format: int32
                 maximum: 100.0
                 minimum: 1.0
                 type: integer
               notBefore:
-                description: 'The earliest start. Default: at once.'
+                description: 'The earliest start. Default: immediately.'
                 format: date-time
                 maxLength: 64
                 type: string
               onFailure:
-                description: 'What happens to a moved message that fails again: DeadLetter (default) returns it to the dead-letter queue at once, so that the guard counts it; Retry retries it first.'
+                description: 'What happens to a moved message that fails again: DeadLetter (default) returns it to the dead-letter queue immediately, so that the circuit breaker counts it; Retry retries it first.'
                 enum:
                 - DeadLetter
                 - Retry
@@ -316,7 +316,7 @@ spec:
                         - message: 'a duration of zero has no meaning here: write 1ms or more'
                           rule: self >= duration('1ms')
                       factor:
-                        description: By how much the rate grows with each step, 2 to 100.
+                        description: The factor by which each step increases the rate, 2 to 100.
                         format: int32
                         maximum: 100.0
                         minimum: 2.0
@@ -517,7 +517,7 @@ spec:
                           rule: size(bytes(self)) <= 255
                         - message: 'the name contains a control character: remove it'
                           rule: '!self.matches(''\\p{Cc}'')'
-                        - message: 'the name starts or ends with a blank: remove it'
+                        - message: 'the name starts or ends with whitespace: remove it'
                           rule: self == self.trim()
                         - message: 'the management API can''t address . and ..: choose another name'
                           rule: self != '.' && self != '..'
@@ -566,7 +566,7 @@ spec:
                           rule: size(bytes(self)) <= 255
                         - message: 'the name contains a control character: remove it'
                           rule: '!self.matches(''\\p{Cc}'')'
-                        - message: 'the name starts or ends with a blank: remove it'
+                        - message: 'the name starts or ends with whitespace: remove it'
                           rule: self == self.trim()
                         - message: 'the management API can''t address . and ..: choose another name'
                           rule: self != '.' && self != '..'
@@ -583,7 +583,7 @@ spec:
                 - message: set exactly one of discard, exchange, origin, parkingLot, quarantine, queue, workQueue
                   rule: '[has(self.discard), has(self.exchange), has(self.origin), has(self.parkingLot), has(self.quarantine), has(self.queue), has(self.workQueue)].filter(set, set).size() == 1'
               ttlAfterFinished:
-                description: 'How long after its end this resource is deleted. Default: never.'
+                description: 'How long this resource is kept after the replay ends. Default: never.'
                 format: duration
                 maxLength: 32
                 minLength: 2
@@ -633,7 +633,7 @@ spec:
                     - Recovery
                     type: string
                   maxMessages:
-                    description: The most messages that may move; no limit without it.
+                    description: The maximum number of messages to move; absent if there is no limit.
                     format: int64
                     minimum: 0.0
                     type: integer
@@ -742,7 +742,7 @@ spec:
                           maxLength: 10
                           type: string
                         since:
-                          description: 'The first failure among them. In a survey of messages without a time: when the cause was first seen.'
+                          description: 'The first failure with this cause. In a survey of messages without a timestamp: when the cause was first seen.'
                           format: date-time
                           maxLength: 64
                           type: string
@@ -810,7 +810,7 @@ spec:
                           description: How often a value occurs.
                           properties:
                             count:
-                              description: Messages that have it.
+                              description: The number of messages with this value.
                               format: int64
                               type: integer
                             value:
@@ -830,7 +830,7 @@ spec:
                           description: How often a value occurs.
                           properties:
                             count:
-                              description: Messages that have it.
+                              description: The number of messages with this value.
                               format: int64
                               type: integer
                             value:
@@ -859,7 +859,7 @@ spec:
                                 description: How often a value occurs.
                                 properties:
                                   count:
-                                    description: Messages that have it.
+                                    description: The number of messages with this value.
                                     format: int64
                                     type: integer
                                   value:
@@ -886,7 +886,7 @@ spec:
                           description: How often a value occurs.
                           properties:
                             count:
-                              description: Messages that have it.
+                              description: The number of messages with this value.
                               format: int64
                               type: integer
                             value:
@@ -906,7 +906,7 @@ spec:
                           description: How often a value occurs.
                           properties:
                             count:
-                              description: Messages that have it.
+                              description: The number of messages with this value.
                               format: int64
                               type: integer
                             value:
@@ -966,16 +966,16 @@ spec:
                 description: The progress, written by the replay worker.
                 properties:
                   auditError:
-                    description: Why the audit stream took no records.
+                    description: Why the audit stream accepted no records.
                     maxLength: 1024
                     type: string
                   auditRecords:
-                    description: The audit records that no audit stream has taken, compressed, up to 256 KiB. `redrive audit` prints them.
+                    description: The audit records that no audit stream has accepted, compressed, up to 256 KiB. `redrive audit` prints them.
                     format: byte
                     maxLength: 349528
                     type: string
                   audited:
-                    description: Audit records that the audit stream has confirmed; nothing without a stream.
+                    description: Audit records that the audit stream has confirmed; absent without a stream.
                     format: int64
                     type: integer
                   beyondFence:
@@ -1022,7 +1022,7 @@ spec:
                     - time
                     type: object
                   inFlight:
-                    description: The most of these that may have been published without being settled.
+                    description: The maximum number of messages that may have been published without being settled.
                     format: int64
                     type: integer
                   lastCheckpoint:
@@ -1079,7 +1079,7 @@ spec:
                     format: int64
                     type: integer
                   returned:
-                    description: Moved messages that were dead letters again soon after the last one had moved.
+                    description: Moved messages that were dead-lettered again, counted shortly after the last message moved.
                     format: int64
                     type: integer
                   skipped:
@@ -1103,15 +1103,15 @@ spec:
                     format: int64
                     type: integer
                   unaudited:
-                    description: Messages that moved although the audit stream took no record of them.
+                    description: Messages that moved although the audit stream accepted no record of them.
                     format: int64
                     type: integer
                   uncounted:
-                    description: Messages that left the queue while a worker was killed or had lost its connection. It has moved them, unless the queue was purged or consumed at that time.
+                    description: Messages that left the queue while a worker was killed or had lost its connection. The worker moved them, unless the queue was purged or consumed at that time.
                     format: int64
                     type: integer
                   underWay:
-                    description: The most messages that may have moved since the last checkpoint without being counted. A worker that continues the replay needs this number.
+                    description: The maximum number of messages that may have moved since the last checkpoint without being counted. A worker that continues the replay needs this number.
                     format: int64
                     type: integer
                   unmovable:
@@ -1119,7 +1119,7 @@ spec:
                     format: int64
                     type: integer
                   unmovableMessages:
-                    description: The first 10 of those, by message id or position.
+                    description: The first 10 unmovable messages, by message id or position.
                     items:
                       maxLength: 255
                       type: string
@@ -1149,7 +1149,7 @@ spec:
                 description: How it ended.
                 properties:
                   audited:
-                    description: Audit records that the audit stream has confirmed; nothing without a stream.
+                    description: Audit records that the audit stream has confirmed; absent without a stream.
                     format: int64
                     type: integer
                   disappeared:
@@ -1190,11 +1190,11 @@ spec:
                     maxLength: 64
                     type: string
                   returned:
-                    description: Moved messages that were dead letters again soon after the last one had moved.
+                    description: Moved messages that were dead-lettered again, counted shortly after the last message moved.
                     format: int64
                     type: integer
                   selected:
-                    description: 'Messages that the replay was for: the sum of replayed, quarantined, stayed, disappeared and uncounted. Absent if it never began to read.'
+                    description: 'Messages that the replay selected: the sum of replayed, quarantined, stayed, disappeared and uncounted. Absent if it never began to read.'
                     format: int64
                     type: integer
                   skipped:
@@ -1211,11 +1211,11 @@ spec:
                     format: int64
                     type: integer
                   unaudited:
-                    description: Messages that moved although the audit stream took no record of them.
+                    description: Messages that moved although the audit stream accepted no record of them.
                     format: int64
                     type: integer
                   uncounted:
-                    description: Messages that left the queue while a worker was killed or had lost its connection. It has moved them, unless the queue was purged or consumed at that time.
+                    description: Messages that left the queue while a worker was killed or had lost its connection. The worker moved them, unless the queue was purged or consumed at that time.
                     format: int64
                     type: integer
                 required:

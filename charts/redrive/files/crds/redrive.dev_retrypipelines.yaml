@@ -94,7 +94,7 @@ spec:
                         minLength: 1
                         type: string
                       namespace:
-                        description: 'Its namespace. Default: the namespace of this resource. Another one needs the cluster owner''s grant.'
+                        description: 'Its namespace. Default: the namespace of this resource. Any other namespace needs a grant from the RabbitmqCluster''s owner.'
                         maxLength: 63
                         minLength: 1
                         type: string
@@ -120,13 +120,13 @@ spec:
                 description: 'The queue for messages that failed for good. Default: "{queue}.dlq", without limits.'
                 properties:
                   groupSize:
-                    description: 'Replicas of each of these queues if quorum, 1 to 15. Default: the broker''s.'
+                    description: 'Replicas of the dead-letter, quarantine and parking lot queues, if they are quorum queues, 1 to 15. Default: the broker''s.'
                     format: int32
                     maximum: 15.0
                     minimum: 1.0
                     type: integer
                   maxLength:
-                    description: 'The most dead letters. If the queue is full, further ones stay in the queue that they come from, and no old ones are dropped. Default: no limit. Not for classic work or retry queues, which would lose the further ones.'
+                    description: 'The maximum number of dead letters. If the queue is full, new dead letters stay in the queue that they come from, and none are dropped. Default: no limit. Not for classic work or retry queues, which would lose the new dead letters.'
                     format: int64
                     minimum: 1.0
                     type: integer
@@ -140,13 +140,13 @@ spec:
                       rule: size(bytes(self)) <= 255
                     - message: 'the name contains a control character: remove it'
                       rule: '!self.matches(''\\p{Cc}'')'
-                    - message: 'the name starts or ends with a blank: remove it'
+                    - message: 'the name starts or ends with whitespace: remove it'
                       rule: self == self.trim()
                     - message: 'the management API can''t address . and ..: choose another name'
                       rule: self != '.' && self != '..'
                     - message: 'names that start with amq. or redrive. are reserved: choose another name'
                       rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
-                    - message: only {queue} may stand in braces here
+                    - message: only {queue} may appear in braces here
                       rule: '!self.replace(''{queue}'', '''').matches(''[{}]'')'
                   ownership:
                     description: 'Who declares the queue and the route to it. Managed (default): Redrive. External: the application; Redrive changes neither queue, and adds only an exchange for replays. External needs source.ownership External, and has no retries.'
@@ -163,7 +163,7 @@ spec:
                       description: 'Selects the dead letters of one quarantine queue: all given conditions must match.'
                       properties:
                         category:
-                          description: 'The end of the queue''s name: lower case letters, digits and hyphens, up to 40.'
+                          description: 'The suffix of the queue''s name: lower case letters, digits and hyphens, up to 40.'
                           maxLength: 40
                           minLength: 1
                           type: string
@@ -207,16 +207,16 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                     x-kubernetes-validations:
-                    - message: 'a category stands in quarantine twice: give each entry a category of its own'
+                    - message: 'a category is listed twice in quarantine: give each entry a category of its own'
                       rule: self.all(one, self.exists_one(other, other.category == one.category))
                   queueType:
-                    description: 'The kind of this queue, of quarantine and of the parking lot: quorum (default) or classic.'
+                    description: 'The type of the dead-letter, quarantine and parking lot queues: quorum (default) or classic.'
                     enum:
                     - quorum
                     - classic
                     type: string
                   retention:
-                    description: 'How long a dead letter is kept before the broker deletes it. Default: for ever.'
+                    description: 'How long a dead letter is kept before the broker deletes it. Default: no limit.'
                     format: duration
                     maxLength: 32
                     minLength: 2
@@ -233,7 +233,7 @@ spec:
                 - message: 'classic queues have no replicas: leave out deadLetter.groupSize, or make the queues quorum'
                   rule: '!has(self.groupSize) || !(has(self.queueType) && self.queueType == ''classic'')'
               deleteAdopted:
-                description: Delete adopted objects as well when the deletion policy deletes. Default false.
+                description: Apply the deletion policy to adopted objects as well. Default false.
                 type: boolean
               deletionPolicy:
                 description: 'What happens on the broker when this resource is deleted: Retain (default) keeps all objects, DeleteIfEmpty deletes the objects that Redrive created once all queues are proven empty, Delete deletes them with their messages.'
@@ -259,7 +259,7 @@ spec:
                     maxLength: 253
                     type: string
                   runbook:
-                    description: The address of the runbook.
+                    description: The URL of the runbook.
                     maxLength: 2048
                     type: string
                   team:
@@ -268,13 +268,13 @@ spec:
                     type: string
                 type: object
               recovery:
-                description: 'Replays dead letters automatically after an outage; {} is enough. Default: off.'
+                description: 'Replays dead letters automatically after an outage; {} enables it with the defaults. Default: off.'
                 properties:
                   circuitBreaker:
                     description: 'Pauses retries while nearly all deliveries fail, so that rejected messages go straight to the dead-letter queue. Only for mode Broker. Default: off.'
                     properties:
                       closeAfter:
-                        description: For how long deliveries must succeed before the breaker closes. Default 30s.
+                        description: How long deliveries must succeed before the breaker closes. Default 30s.
                         format: duration
                         maxLength: 32
                         minLength: 2
@@ -290,7 +290,7 @@ spec:
                         minimum: 50.0
                         type: integer
                       minDeliveries:
-                        description: The least number of deliveries within five minutes that the percentage refers to, 5 to 1000000. Default 20.
+                        description: The minimum number of deliveries within five minutes before failurePercent applies, 5 to 1000000. Default 20.
                         format: int32
                         maximum: 1000000.0
                         minimum: 5.0
@@ -304,7 +304,7 @@ spec:
                         type: string
                     type: object
                   delays:
-                    description: 'The least time between replays of one message, 1 to 10 delays. The first replay has no delay. A message that fails after the last delay is given up. Default: 5m, 30m, 2h, 8h, 24h.'
+                    description: 'The minimum time between replays of one message, 1 to 10 delays. The first replay has no delay. Recovery gives up on a message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.'
                     items:
                       format: duration
                       maxLength: 32
@@ -357,7 +357,7 @@ spec:
                             - message: 'a duration of zero has no meaning here: write 1ms or more'
                               rule: self >= duration('1ms')
                           factor:
-                            description: By how much the rate grows with each step, 2 to 100.
+                            description: The factor by which each step increases the rate, 2 to 100.
                             format: int32
                             maximum: 100.0
                             minimum: 2.0
@@ -381,7 +381,7 @@ spec:
                         type: integer
                     type: object
                   select:
-                    description: 'Selects the messages to recover, as in a DlqReplay. Default: all that consumers have failed on in the last 48 hours.'
+                    description: 'Selects the messages to recover, as in a DlqReplay. Default: all messages that failed in a consumer in the last 48 hours.'
                     properties:
                       causes:
                         description: 'The id of the message''s cause, as `redrive inspect` shows it: any of these, at most 64.'
@@ -503,7 +503,7 @@ spec:
                     description: Whether expressions and samples may read bodies. Default false.
                     type: boolean
                   allowedTargets:
-                    description: Where a replay may move messages to. Default WorkQueue, Quarantine, ParkingLot.
+                    description: The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot.
                     items:
                       description: Where a replay moves messages to.
                       enum:
@@ -563,7 +563,7 @@ spec:
                 description: 'How often a failed message is retried, and after which delays. Default: mode Broker with delays of 5s, 30s, 2m and 10m.'
                 properties:
                   backoff:
-                    description: Growing delays, as an alternative to a list.
+                    description: Exponential backoff, as an alternative to a list of delays.
                     properties:
                       factor:
                         description: Each delay is this many times the one before, 1 to 100.
@@ -582,7 +582,7 @@ spec:
                         - message: 'a duration of zero has no meaning here: write 1ms or more'
                           rule: self >= duration('1ms')
                       max:
-                        description: 'The longest delay. Default: no limit but the broker''s.'
+                        description: 'The longest delay. Default: only the broker''s limit applies.'
                         format: duration
                         maxLength: 32
                         minLength: 2
@@ -592,7 +592,7 @@ spec:
                         - message: 'a duration of zero has no meaning here: write 1ms or more'
                           rule: self >= duration('1ms')
                       steps:
-                        description: How many retries, 1 to 32.
+                        description: The number of retries, 1 to 32.
                         format: int32
                         maximum: 32.0
                         minimum: 1.0
@@ -620,7 +620,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   groupSize:
-                    description: 'Replicas of each retry queue if quorum, 1 to 15. Default: the broker''s.'
+                    description: 'Replicas of each retry queue, if they are quorum queues, 1 to 15. Default: the broker''s.'
                     format: int32
                     maximum: 15.0
                     minimum: 1.0
@@ -645,7 +645,7 @@ spec:
                     - shards
                     type: object
                   mode:
-                    description: 'Broker (default): the consumer rejects a failed message, and the broker moves it through the retry queues. Application: the client library publishes to the retry queues itself. Native: the broker delays messages inside the work queue (RabbitMQ 4.3.1 or newer). None: a failed message goes to the dead-letter queue at once.'
+                    description: 'Broker (default): the consumer rejects a failed message, and the broker moves it through the retry queues. Application: the client library publishes to the retry queues itself. Native: the broker delays messages inside the work queue (RabbitMQ 4.3.1 or newer). None: a failed message goes straight to the dead-letter queue.'
                     enum:
                     - Broker
                     - Application
@@ -662,7 +662,7 @@ spec:
                         minimum: 0.0
                         type: integer
                       template:
-                        description: The name of each, with {queue} for the work queue and {attempt} for the retry's number or {delay} for its delay; a single one needs neither. Default "{queue}.retry.{attempt}".
+                        description: The name of each retry queue, with {queue} for the work queue and {attempt} for the retry's number or {delay} for its delay; a single retry queue needs neither. Default "{queue}.retry.{attempt}".
                         maxLength: 255
                         minLength: 1
                         type: string
@@ -671,20 +671,20 @@ spec:
                           rule: size(bytes(self)) <= 255
                         - message: 'the name contains a control character: remove it'
                           rule: '!self.matches(''\\p{Cc}'')'
-                        - message: 'the name starts or ends with a blank: remove it'
+                        - message: 'the name starts or ends with whitespace: remove it'
                           rule: self == self.trim()
                         - message: 'the management API can''t address . and ..: choose another name'
                           rule: self != '.' && self != '..'
                         - message: 'names that start with amq. or redrive. are reserved: choose another name'
                           rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
-                        - message: only {queue}, {attempt} and {delay} may stand in braces here
+                        - message: only {queue}, {attempt} and {delay} may appear in braces here
                           rule: '!self.replace(''{queue}'', '''').replace(''{attempt}'', '''').replace(''{delay}'', '''').matches(''[{}]'')'
                     type: object
                   native:
                     description: The delays and attempts of mode Native, which takes neither delays nor backoff.
                     properties:
                       attempts:
-                        description: How many retries, 1 to 10000; sets the delivery limit.
+                        description: The number of retries, 1 to 10000; sets the delivery limit.
                         format: int32
                         maximum: 10000.0
                         minimum: 1.0
@@ -718,20 +718,20 @@ spec:
                     - message: 'native.max is shorter than native.min: make it longer'
                       rule: self.max >= self.min
                   queueType:
-                    description: 'The kind of the retry queues: quorum (default) or classic.'
+                    description: 'The type of the retry queues: quorum (default) or classic.'
                     enum:
                     - quorum
                     - classic
                     type: string
                 type: object
                 x-kubernetes-validations:
-                - message: 'delays and backoff exclude each other: keep one'
+                - message: 'delays and backoff are mutually exclusive: keep one'
                   rule: '!has(self.delays) || !has(self.backoff)'
                 - message: 'delays is empty: list at least one, or choose mode None, or Application if the client never retries'
                   rule: '!has(self.delays) || self.delays.size() > 0 || (has(self.mode) && self.mode == ''Application'')'
                 - message: 'all retry queues would have the same name: put {attempt} or {delay} into naming.template'
                   rule: '!has(self.naming) || !has(self.naming.template) || self.naming.template.contains(''{attempt}'') || self.naming.template.contains(''{delay}'') || (has(self.delays) ? self.delays.size() : has(self.backoff) ? self.backoff.steps : 4) < 2'
-                - message: 'retries times jitter.shards is more than 64 queues: take fewer retries or fewer shards'
+                - message: 'retries times jitter.shards is more than 64 queues: use fewer retries or fewer shards'
                   rule: '!has(self.jitter) || (has(self.delays) ? self.delays.size() : has(self.backoff) ? self.backoff.steps : 4) * self.jitter.shards <= 64'
                 - message: mode Native needs native with min, max and attempts, and no other mode takes it
                   rule: has(self.native) == (has(self.mode) && self.mode == 'Native')
@@ -747,10 +747,10 @@ spec:
                 description: 'Where Redrive stores limits and retention times. Default: in a policy with priority 10.'
                 properties:
                   arguments:
-                    description: In the queues' arguments, without policies of Redrive. Not for an External source.
+                    description: Store the settings in queue arguments; Redrive creates no policies. Not for an External source.
                     type: object
                   policy:
-                    description: In policies, so that a change needs no new queue.
+                    description: Store the settings in policies, so that a change does not recreate a queue.
                     properties:
                       priority:
                         description: The policies' priority; only the highest applies to a queue. Default 10.
@@ -795,7 +795,7 @@ spec:
                             rule: size(bytes(self)) <= 255
                           - message: 'the name contains a control character: remove it'
                             rule: '!self.matches(''\\p{Cc}'')'
-                          - message: 'the name starts or ends with a blank: remove it'
+                          - message: 'the name starts or ends with whitespace: remove it'
                             rule: self == self.trim()
                           - message: 'the management API can''t address . and ..: choose another name'
                             rule: self != '.' && self != '..'
@@ -826,7 +826,7 @@ spec:
                     - message: 'RabbitMQ can''t list a binding that has arguments and a ~ in its routing key: remove one of them'
                       rule: self.all(one, !has(one.arguments) || !has(one.routingKey) || !one.routingKey.contains('~'))
                   deliveryLimit:
-                    description: How often consumers may crash on or requeue a message before it is dead-lettered as poison, 1 to 10000. Default 20. Quorum queues only.
+                    description: How many times consumers may crash on or requeue a message before it is dead-lettered as poison, 1 to 10000. Default 20. Quorum queues only.
                     format: int32
                     maximum: 10000.0
                     minimum: 1.0
@@ -844,7 +844,7 @@ spec:
                           rule: size(bytes(self)) <= 255
                         - message: 'the name contains a control character: remove it'
                           rule: '!self.matches(''\\p{Cc}'')'
-                        - message: 'the name starts or ends with a blank: remove it'
+                        - message: 'the name starts or ends with whitespace: remove it'
                           rule: self == self.trim()
                         - message: 'the management API can''t address . and ..: choose another name'
                           rule: self != '.' && self != '..'
@@ -892,7 +892,7 @@ spec:
                         minimum: 1.0
                         type: integer
                       maxLength:
-                        description: 'The most messages in the queue. A full queue refuses new messages and drops none. Default: no limit.'
+                        description: 'The maximum number of messages in the queue. A full queue refuses new messages and drops none. Default: no limit.'
                         format: int64
                         minimum: 1.0
                         type: integer
@@ -902,13 +902,13 @@ spec:
                         minimum: 1.0
                         type: integer
                       maxPriority:
-                        description: 'The highest priority of a classic queue (x-max-priority), 1 to 255. A change recreates the queue. Default: a new queue has no priorities, and an existing one keeps those that it has.'
+                        description: 'The highest priority of a classic queue (x-max-priority), 1 to 255. A change recreates the queue. Default: a new queue has no priorities, and an existing queue keeps its priorities.'
                         format: int32
                         maximum: 255.0
                         minimum: 1.0
                         type: integer
                       messageTTL:
-                        description: 'How long a message may wait before it is dead-lettered. Default: for ever.'
+                        description: 'How long a message may wait before it is dead-lettered. Default: no limit.'
                         format: duration
                         maxLength: 32
                         minLength: 2
@@ -927,7 +927,7 @@ spec:
                           rule: size(bytes(self)) <= 255
                         - message: 'the name contains a control character: remove it'
                           rule: '!self.matches(''\\p{Cc}'')'
-                        - message: 'the name starts or ends with a blank: remove it'
+                        - message: 'the name starts or ends with whitespace: remove it'
                           rule: self == self.trim()
                         - message: 'the management API can''t address . and ..: choose another name'
                           rule: self != '.' && self != '..'
@@ -961,7 +961,7 @@ spec:
                   rule: size(bytes(self)) <= 255
                 - message: 'the name contains a control character: remove it'
                   rule: '!self.matches(''\\p{Cc}'')'
-                - message: 'the name starts or ends with a blank: remove it'
+                - message: 'the name starts or ends with whitespace: remove it'
                   rule: self == self.trim()
                 - message: 'the management API can''t address . and ..: choose another name'
                   rule: self != '.' && self != '..'
@@ -1008,7 +1008,7 @@ spec:
               rule: '!has(self.retry) || !has(self.retry.mode) || self.retry.mode != ''Native'' || !has(self.source.deliveryLimit)'
             - message: 'the dead-letter queue has the work queue''s name: give deadLetter.name another one, such as {queue}.dlq'
               rule: (!has(self.deadLetter) || !has(self.deadLetter.name)) || self.deadLetter.name != '{queue}' && self.deadLetter.name != self.source.queue.name
-            - message: 'deleteAdopted means nothing without adopt: set adopt as well, or leave it out'
+            - message: 'deleteAdopted has no effect without adopt: set adopt as well, or leave it out'
               rule: '!has(self.deleteAdopted) || !self.deleteAdopted || (has(self.adopt) && self.adopt)'
             - message: 'an External dead-letter queue needs an External work queue: set source.ownership to External'
               rule: '!has(self.deadLetter) || !has(self.deadLetter.ownership) || self.deadLetter.ownership != ''External'' || has(self.source.ownership) && self.source.ownership == ''External'''
@@ -1033,7 +1033,7 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               brokerId:
-                description: The broker's `internal_cluster_id`, recorded at the first contact. Another one behind the same reference stops all writes.
+                description: The broker's `internal_cluster_id`, recorded at the first contact. If the same reference leads to a broker with another id, Redrive stops all writes.
                 maxLength: 255
                 type: string
               cleanup:
@@ -1070,7 +1070,7 @@ spec:
                       maxLength: 255
                       type: string
                     type:
-                      description: Its kind.
+                      description: The queue's type.
                       enum:
                       - quorum
                       - classic
@@ -1140,7 +1140,7 @@ spec:
                           maxLength: 10
                           type: string
                         since:
-                          description: 'The first failure among them. In a survey of messages without a time: when the cause was first seen.'
+                          description: 'The first failure with this cause. In a survey of messages without a timestamp: when the cause was first seen.'
                           format: date-time
                           maxLength: 64
                           type: string
@@ -1166,7 +1166,7 @@ spec:
                       description: How often a value occurs.
                       properties:
                         count:
-                          description: Messages that have it.
+                          description: The number of messages with this value.
                           format: int64
                           type: integer
                         value:
@@ -1217,11 +1217,11 @@ spec:
                 description: 'Drift: changes that others have made on the broker.'
                 properties:
                   count:
-                    description: Findings since the pipeline was created.
+                    description: How many times drift was detected since the pipeline was created.
                     format: int64
                     type: integer
                   last:
-                    description: The last finding.
+                    description: The most recent drift.
                     properties:
                       action:
                         description: 'What Redrive did: Repaired, Reported or Blocked.'
@@ -1309,7 +1309,7 @@ spec:
                     description: The dead-letter queue.
                     properties:
                       maxLength:
-                        description: The most dead letters; without it, no limit.
+                        description: The maximum number of dead letters; absent if there is no limit.
                         format: int64
                         type: integer
                       name:
@@ -1323,7 +1323,7 @@ spec:
                         - External
                         type: string
                       retention:
-                        description: How long a dead letter is kept; without it, for ever.
+                        description: How long a dead letter is kept; absent if there is no limit.
                         format: duration
                         maxLength: 32
                         minLength: 2
@@ -1333,7 +1333,7 @@ spec:
                         description: Whether other queues or pipelines use this External queue. Messages that name no work queue then belong to no pipeline.
                         type: boolean
                       type:
-                        description: Its kind.
+                        description: The queue's type.
                         enum:
                         - quorum
                         - classic
@@ -1386,7 +1386,7 @@ spec:
                     description: The delays and attempts of mode Native.
                     properties:
                       attempts:
-                        description: How many retries, 1 to 10000; sets the delivery limit.
+                        description: The number of retries, 1 to 10000; sets the delivery limit.
                         format: int32
                         maximum: 10000.0
                         minimum: 1.0
@@ -1427,7 +1427,7 @@ spec:
                         description: Whether expressions and samples may read bodies.
                         type: boolean
                       allowedTargets:
-                        description: Where a replay may move messages to.
+                        description: The targets to which a replay may move messages.
                         items:
                           description: Where a replay moves messages to.
                           enum:
@@ -1453,7 +1453,7 @@ spec:
                         format: int32
                         type: integer
                       messagesWithoutApproval:
-                        description: Messages that may move without approval within 24 hours; no limit without it.
+                        description: Messages that may move without approval within 24 hours; absent if there is no limit.
                         format: int64
                         type: integer
                       requireApproval:
@@ -1467,7 +1467,7 @@ spec:
                     - requireApproval
                     type: object
                   retryType:
-                    description: The kind of the retry queues.
+                    description: The type of the retry queues.
                     enum:
                     - quorum
                     - classic
@@ -1476,10 +1476,10 @@ spec:
                     description: Where Redrive stores limits and retention times.
                     properties:
                       arguments:
-                        description: In the queues' arguments, without policies of Redrive. Not for an External source.
+                        description: Store the settings in queue arguments; Redrive creates no policies. Not for an External source.
                         type: object
                       policy:
-                        description: In policies, so that a change needs no new queue.
+                        description: Store the settings in policies, so that a change does not recreate a queue.
                         properties:
                           priority:
                             description: The policies' priority; only the highest applies to a queue. Default 10.
@@ -1497,13 +1497,13 @@ spec:
                     format: int32
                     type: integer
                   sourceType:
-                    description: The kind of the work queue.
+                    description: The type of the work queue.
                     enum:
                     - quorum
                     - classic
                     type: string
                   steps:
-                    description: How many retries there are.
+                    description: The number of retries.
                     format: int32
                     type: integer
                   vhost:
@@ -1585,7 +1585,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               inventoryUid:
-                description: 'The UID of the resource whose objects these are: a backup may give them to another one.'
+                description: The UID of the resource that the inventory belongs to. A restore from a backup may copy the inventory to a resource with another UID.
                 maxLength: 64
                 type: string
               observedGeneration:
@@ -1641,14 +1641,14 @@ spec:
                 description: The state of automatic recovery. Absent without spec.recovery.
                 properties:
                   circuitBreaker:
-                    description: The circuit breaker's decision. status.retriesPaused shows whether the broker has it.
+                    description: The circuit breaker's decision. status.retriesPaused shows whether it is applied on the broker.
                     properties:
                       message:
                         description: Why it is in this state.
                         maxLength: 1024
                         type: string
                       since:
-                        description: Since when it is in this state.
+                        description: When the circuit breaker entered this state.
                         format: date-time
                         maxLength: 64
                         type: string
@@ -1680,7 +1680,7 @@ spec:
                     maxLength: 64
                     type: string
                   message:
-                    description: The same in a sentence.
+                    description: A human-readable explanation of the reason.
                     maxLength: 1024
                     type: string
                   nextAttempt:
@@ -1693,11 +1693,11 @@ spec:
                     maxLength: 64
                     type: string
                   replay:
-                    description: The name of that replay.
+                    description: The name of the last replay that the operator created.
                     maxLength: 63
                     type: string
                   state:
-                    description: 'Idle: no message is to be replayed. Waiting: for the end of an outage, or until messages are due. Replaying. Blocked: see the reason.'
+                    description: 'Idle: there are no messages to replay. Waiting: for the end of an outage, or until messages are due. Replaying. Blocked: see the reason.'
                     enum:
                     - Idle
                     - Waiting
@@ -1763,7 +1763,7 @@ spec:
                 pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
                 type: string
               takeOverHash:
-                description: A hash of the annotation `redrive.dev/take-over`, once that is carried out. It has no further effect then.
+                description: A hash of the annotation `redrive.dev/take-over`, recorded after the takeover. The annotation then has no further effect.
                 maxLength: 16
                 type: string
               takenOver:
@@ -1771,7 +1771,7 @@ spec:
                 format: date-time
                 type: string
               takenOverFrom:
-                description: The UID of that other resource.
+                description: The UID of the resource whose objects were taken over.
                 maxLength: 64
                 type: string
               unlistedBindings:

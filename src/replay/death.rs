@@ -48,30 +48,35 @@ pub struct Deaths {
 pub fn deaths(message: &Message) -> Deaths {
     let properties = &message.properties;
     let text = |name: &str| properties.header(name).and_then(text);
-    let entries = entries(properties.header(DEATHS));
-    let queue = text("x-first-death-queue");
-    let reason = text("x-first-death-reason");
-    let exchange = text("x-first-death-exchange");
-    let named = |death: &&Death| death.queue == queue && death.reason == reason;
-    let listed = match queue {
-        Some(_) => entries.iter().find(named),
-        None => entries.last(),
-    };
-    let listed = listed.cloned().unwrap_or_default();
-    let first = Death {
-        queue: queue.or(listed.queue),
-        reason: reason.or(listed.reason),
-        exchange: exchange.or(listed.exchange),
-        ..listed
-    };
+    let entries: Vec<Death> = tables(properties.header(DEATHS)).map(entry).collect();
     let last = Death {
         queue: text("x-last-death-queue").or_else(|| entries.first()?.queue.clone()),
         reason: text("x-last-death-reason").or_else(|| entries.first()?.reason.clone()),
         ..Death::default()
     };
-    let known = |death: Death| (death != Death::default()).then_some(death);
     let entries = entries.into_iter().filter_map(known).collect();
-    Deaths { first: known(first), last: known(last), entries, time: last_time(message) }
+    Deaths { first: first(message), last: known(last), entries, time: last_time(message) }
+}
+
+/// The first death, as [`Deaths::first`], without the rest.
+#[must_use]
+pub fn first(message: &Message) -> Option<Death> {
+    let properties = &message.properties;
+    let text = |name: &str| properties.header(name).and_then(text);
+    let queue = text("x-first-death-queue");
+    let reason = text("x-first-death-reason");
+    let tables = tables(properties.header(DEATHS));
+    let listed = match queue {
+        Some(_) => tables.map(entry).find(|death| death.queue == queue && death.reason == reason),
+        None => tables.last().map(entry),
+    };
+    let listed = listed.unwrap_or_default();
+    known(Death {
+        queue: queue.or(listed.queue),
+        reason: reason.or(listed.reason),
+        exchange: text("x-first-death-exchange").or(listed.exchange),
+        ..listed
+    })
 }
 
 /// The latest time of all deaths, as [`Deaths::time`], without the rest.
@@ -94,8 +99,8 @@ pub fn delivery_count(message: &Message) -> Option<u64> {
     header("x-acquired-count").or_else(|| header("x-delivery-count"))
 }
 
-fn entries(header: Option<&HeaderValue>) -> Vec<Death> {
-    tables(header).map(entry).collect()
+fn known(death: Death) -> Option<Death> {
+    (death != Death::default()).then_some(death)
 }
 
 fn tables(header: Option<&HeaderValue>) -> impl Iterator<Item = &HeaderTable> {

@@ -83,7 +83,7 @@ fn by_redrive(message: &Message) -> Option<Origin> {
 }
 
 fn by_broker(message: &Message) -> Option<Origin> {
-    let Death { exchange, routing_keys, .. } = death::deaths(message).first?;
+    let Death { exchange, routing_keys, .. } = death::first(message)?;
     let routing_key = routing_keys.into_iter().next()?;
     Some(Origin { exchange: exchange?, routing_key, witness: OriginWitness::Broker })
 }

@@ -239,7 +239,7 @@ fn origin_headers(message: &Message) -> HeaderTable {
     add(origin::USER_ID, message.properties.user_id.clone().map(text));
     let names = [origin::QUEUE, origin::EXCHANGE, origin::KEYS, origin::REASON, origin::TIME];
     let known = names.iter().any(|name| message.properties.header(name).is_some());
-    if let Some(first) = death::deaths(message).first.filter(|_| !known) {
+    if !known && let Some(first) = death::first(message) {
         let keys = HeaderValue::Array(first.routing_keys.into_iter().map(text).collect());
         add(origin::QUEUE, first.queue.map(text));
         add(origin::EXCHANGE, first.exchange.map(text));

@@ -77,9 +77,8 @@ impl Stage {
             Self::Policy => "Policies",
             Self::DeadLetter => "Dead-letter queues",
             Self::Tier => "Retry queues and exchanges for returning messages",
-            Self::Fallback
-            | Self::Rest
-            | Self::Dead
+            Self::Fallback | Self::Rest => "Default route to the dead-letter queue",
+            Self::Dead
             | Self::Category
             | Self::Ladder
             | Self::Guard

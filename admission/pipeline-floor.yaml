@@ -100,7 +100,7 @@ spec:
       messageExpression: >-
         'spec.replayPolicy is weaker than the floor of namespace ' + object.metadata.namespace + ': '
         + variables.weaker.join(', ')
-        + '; or ask a user who holds the verb guard on retrypipelines'
+        + '; or ask a user who has the RBAC verb guard on retrypipelines'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -78,9 +78,9 @@ spec:
         : ['spec.guard.requireConsumers has to stay true'])
   validations:
     - expression: size(variables.loosened) == 0
-      message: "an approved replay may only become more careful: set cancel, and create a new DlqReplay"
+      message: "an approved replay may only become more restrictive: set cancel, and create a new DlqReplay"
       messageExpression: >-
-        'an approved replay may only become more careful: ' + variables.loosened.join(', ')
+        'an approved replay may only become more restrictive: ' + variables.loosened.join(', ')
         + '; for anything else set cancel, and create a new DlqReplay'
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -39,7 +39,7 @@ spec:
       message: "spec.requestedBy must be the user who creates the replay: set it to your own user name"
       messageExpression: >-
         (variables.requester == '' ? 'spec.requestedBy is missing'
-        : 'spec.requestedBy is ' + variables.requester + ', who is another user')
+        : 'spec.requestedBy is ' + variables.requester + ', which is not your user name')
         + ': set it to ' + variables.caller + ', the user who creates the replay'
     - expression: request.operation != 'CREATE' || !has(object.spec.approval)
       message: "a DlqReplay can't be created with its approval: leave it out, and let another user add it to the plan"
@@ -54,7 +54,7 @@ spec:
     - expression: "!variables.isApproved || variables.approver == variables.caller"
       message: "spec.approval.approvedBy must be the user who approves the replay: set it to your own user name"
       messageExpression: >-
-        'spec.approval.approvedBy is ' + variables.approver + ', who is another user: set it to '
+        'spec.approval.approvedBy is ' + variables.approver + ', which is not your user name: set it to '
         + variables.caller + ', the user who approves'
     - expression: "!variables.isApproved || variables.approver != variables.requester"
       message: "the requester may not approve their own replay: let another user approve"

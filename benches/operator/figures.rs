@@ -284,7 +284,7 @@ impl Bench {
         let audit = Audit::now()?;
         let began = Instant::now();
         let operator = Operator::start(&cluster.namespace)?;
-        // Done when nothing is asked and no processor time is used any more.
+        // Done when nothing is asked and no CPU time is used any more.
         let mut last = (Instant::now(), operator.cpu()?);
         let mut counts = Counts::new();
         while last.0.elapsed() < Duration::from_secs(4) {
@@ -326,7 +326,7 @@ impl Bench {
         let mut counts = self.broker.proxy.take();
         let calls = audit.since(&cluster.namespace)?;
         eprintln!("  idle: broker {counts:?}, API server {calls:?}");
-        self.add(Figure::quantity("idle for 60 s with 1,000: processor", share, "% of a core", Some(2.0)));
+        self.add(Figure::quantity("idle for 60 s with 1,000: CPU", share, "% of a core", Some(2.0)));
         self.quiet("idle", &counts, &calls);
         // With its jitter a poll may come a little later.
         while proxy::rounds(&counts) == 0 && began.elapsed() < 2 * IDLE {

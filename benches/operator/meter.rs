@@ -49,5 +49,5 @@ fn read(directory: &Path, operator: Option<u32>) -> Used {
 /// One line.
 pub(crate) fn text(used: &Used) -> String {
     let parts = used.iter().map(|(name, seconds)| format!("{name} {seconds:.1}"));
-    format!("processor seconds: {}", parts.collect::<Vec<_>>().join(", "))
+    format!("CPU seconds: {}", parts.collect::<Vec<_>>().join(", "))
 }

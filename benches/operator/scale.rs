@@ -33,7 +33,7 @@ impl Bench {
         operator.stop().await?;
         let (operator, took) = restart(&cluster.namespace, pipelines, &["--poll-interval", "1h"]).await?;
         self.add(Figure::time(format!("restart with {pipelines} settled pipelines"), took, None));
-        self.add(Figure::quantity("… processor time of the operator", operator.cpu()?, "s", None));
+        self.add(Figure::quantity("… CPU time of the operator", operator.cpu()?, "s", None));
         rest().await;
         let (resident, peak) = (operator.resident()?, operator.peak()?);
         self.add(Figure::quantity(format!("resident with {pipelines}"), resident / 1024.0, "MiB", None));

@@ -150,7 +150,7 @@ async fn round(lab: &Lab, audit: bool) -> Result<Round> {
     let used = meter.used();
     whole(lab, MANY, &moved).await?;
     let ours = Duration::from_secs_f64(moved.seconds);
-    let (worker, peak) = (moved.processor, moved.peak / 1024.0);
+    let (worker, peak) = (moved.cpu, moved.peak / 1024.0);
     eprintln!("    ours: {ours:.2?}, worker {worker:.1}, {}, peak {peak:.0} MiB", meter::text(&used));
     Ok(Round { ours, inside: shovels[0], network: shovels[1] })
 }

@@ -46,7 +46,7 @@ pub(crate) struct Moved {
     pub(crate) examined: u64,
     pub(crate) seconds: f64,
     /// Processor seconds of the process.
-    pub(crate) processor: f64,
+    pub(crate) cpu: f64,
     /// Highest resident memory, in KiB.
     pub(crate) peak: f64,
     /// Messages in each tenth of a second, where they were recorded.
@@ -144,7 +144,7 @@ pub(crate) async fn carry_out(order: &str) -> Result<()> {
         replayed: counts.replayed,
         examined: counts.examined,
         seconds: began.elapsed().as_secs_f64(),
-        processor: process::cpu("self")?,
+        cpu: process::cpu("self")?,
         peak: peak()?,
         tenths: (0..=last).map(|tenth| tenths.get(&tenth).copied().unwrap_or_default()).collect(),
     };

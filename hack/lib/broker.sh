@@ -259,7 +259,7 @@ rabbit_ctl() {
     "${command[@]}" "$@"
 }
 
-# rabbit_eval NODE ERLANG, as `rabbitmqctl eval`, which takes a second of processor time to start.
+# rabbit_eval NODE ERLANG, as `rabbitmqctl eval`, which takes a second of CPU time to start.
 rabbit_eval() {
     local command answer try
     mapfile -t command < <(rabbit_command "$1" erl_call -r -sname "$(rabbit_erlang_name "$1")" -e)

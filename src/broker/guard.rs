@@ -21,7 +21,7 @@ const METADATA: [IpAddr; 4] = [
 /// An address that may not be talked to. It carries no name, so that its text
 /// adds nothing to what the user wrote.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{address} is {kind}, which a broker may not have here")]
+#[error("{address} is {kind}, which is not allowed for a broker")]
 pub struct AddressRefused {
     /// The address.
     pub address: IpAddr,

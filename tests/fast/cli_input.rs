@@ -219,7 +219,7 @@ fn each_of_two_thousand_errors_has_its_line() {
     errors_of(with("  retri: {}\n---\n").repeat(200));
     let after_a_tenth = ticks();
     let errors = errors_of(with("  retri: {}\n---\n").repeat(2_000));
-    // In processor time. A search from the start of the file for each error would take a hundred times as much.
+    // In CPU time. A search from the start of the file for each error would take a hundred times as much.
     assert!(ticks() - after_a_tenth < 40 * (after_a_tenth - start).max(1));
     let last = errors.lines().rfind(|line| line.contains("retri")).unwrap();
     assert!(last.contains("15999"), "{last}");

@@ -62,7 +62,7 @@ async fn what_one_person_asks_for_another_one_approves_and_the_operator_carries_
     let hash = waiting.status.unwrap().plan.unwrap().hash;
     for (name, sentence) in [
         (REQUESTER, "the requester may not approve their own replay"),
-        (APPROVER, "who is another user: set it to requester@example.com"),
+        (APPROVER, "which is not your user name: set it to requester@example.com"),
     ] {
         let why = requester.set_approval("after", name, &hash).await.unwrap_err();
         assert!(why.contains(sentence), "{why}");

@@ -158,7 +158,7 @@ fn live(helm: Helm, earlier: &str) {
     let told = release.run(&[&install[..], take_over].concat());
     assert!(told.contains("kubectl -n ") && told.contains("replicas is 0"), "{told}");
     assert!(!columns().contains(&COLUMN.to_owned()));
-    until_forged_replay_is("who is another user", namespace);
+    until_forged_replay_is("which is not your user name", namespace);
     assert_version_is_shown(namespace);
 
     release.run(&["upgrade", "redrive", CHART, "--set=replicas=0,metrics.port=9090,admission.mode=Warn"]);

@@ -31,7 +31,7 @@ async fn the_requester_is_the_one_who_creates() {
     let (requester, _) = two(&place).await;
     refused(
         requester.create(&replay("forged", json!({"requestedBy": APPROVER}))).await,
-        "spec.requestedBy is approver@example.com, who is another user: set it to requester@example.com, the \
+        "spec.requestedBy is approver@example.com, which is not your user name: set it to requester@example.com, the \
          user who creates the replay",
     );
     requester.create(&replay("own", json!({"requestedBy": REQUESTER}))).await.unwrap();
@@ -103,12 +103,12 @@ async fn an_approval_is_given_by_a_second_person_who_may() {
     requester.create(&replay("orders", json!({}))).await.unwrap();
     refused(
         requester.approve_as("orders", APPROVER).await,
-        "spec.approval.approvedBy is approver@example.com, who is another user: set it to \
+        "spec.approval.approvedBy is approver@example.com, which is not your user name: set it to \
          requester@example.com, the user who approves",
     );
     refused(
         approver.approve_as("orders", "other@example.com").await,
-        "spec.approval.approvedBy is other@example.com, who is another user: set it to approver@example.com, \
+        "spec.approval.approvedBy is other@example.com, which is not your user name: set it to approver@example.com, \
          the user who approves",
     );
     refused(

@@ -1,4 +1,4 @@
-//! After an approval a replay may only become more careful.
+//! After an approval a replay may only become more restrictive.
 
 use rstest::rstest;
 use serde_json::{Value, json};
@@ -176,7 +176,7 @@ fn others() -> Vec<Row> {
 
 fn refusal(complaint: &str) -> String {
     format!(
-        "an approved replay may only become more careful: {complaint}; for anything else set cancel, and create \
+        "an approved replay may only become more restrictive: {complaint}; for anything else set cancel, and create \
          a new DlqReplay"
     )
 }

@@ -6,7 +6,7 @@ use crate::admission::people::{APPROVER, REQUESTER};
 use crate::admission::place::{Place, replay};
 
 const PROGRESS_ALONE: &str =
-    "a worker may write status.progress alone: leave the rest of the status to the operator";
+    "a worker may only write status.progress: the operator writes the rest of the status";
 
 fn conditions(kind: &str) -> Value {
     json!([{
@@ -95,8 +95,7 @@ async fn a_worker_with_too_many_rights_is_held_to_progress_all_the_same() {
     let roles = ["redrive-replay-worker", "redrive-operator", "redrive-approver"];
     let worker = place.account("redrive-replay-worker", &roles).await;
     requester.create(&replay("orders", json!({}))).await.unwrap();
-    const REPLAY: &str =
-        "a worker may write status.progress alone: leave the replay itself to people and to the operator";
+    const REPLAY: &str = "a worker may only write status.progress: change the replay as a user";
     for change in
         [json!({"metadata": {"finalizers": ["redrive.dev/replay"]}}), json!({"spec": {"suspend": true}})]
     {

@@ -670,7 +670,7 @@ data:
         {
           "id": 11,
           "type": "timeseries",
-          "title": "Dead letters, the ten deepest",
+          "title": "Top 10 dead-letter queues",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -726,7 +726,7 @@ data:
         {
           "id": 12,
           "type": "timeseries",
-          "title": "New dead letters a second",
+          "title": "New dead letters per second",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -956,7 +956,7 @@ data:
         {
           "id": 36,
           "type": "table",
-          "title": "Causes, the ten largest",
+          "title": "Top 10 causes",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -1029,7 +1029,7 @@ data:
         {
           "id": 17,
           "type": "timeseries",
-          "title": "Messages that wait for a consumer",
+          "title": "Messages waiting for a consumer",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -1085,7 +1085,7 @@ data:
         {
           "id": 18,
           "type": "timeseries",
-          "title": "Retries a second",
+          "title": "Retries per second",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -1141,7 +1141,7 @@ data:
         {
           "id": 19,
           "type": "timeseries",
-          "title": "Dead letters that are held",
+          "title": "Held dead letters",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -1324,7 +1324,7 @@ data:
         {
           "id": 23,
           "type": "row",
-          "title": "RabbitMQ, by its own exporter",
+          "title": "RabbitMQ (from its exporter)",
           "collapsed": false,
           "gridPos": {
             "h": 1,
@@ -1573,7 +1573,7 @@ data:
         {
           "id": 28,
           "type": "timeseries",
-          "title": "Calls of management APIs",
+          "title": "Management API requests",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -1629,7 +1629,7 @@ data:
         {
           "id": 29,
           "type": "timeseries",
-          "title": "Duration of calls, 99 %",
+          "title": "Management API latency, p99",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -1685,7 +1685,7 @@ data:
         {
           "id": 30,
           "type": "timeseries",
-          "title": "Duration of policy writes, 99 %",
+          "title": "Policy write latency, p99",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -1911,7 +1911,7 @@ data:
         {
           "id": 33,
           "type": "timeseries",
-          "title": "Duration of reconciliations, 99 %",
+          "title": "Reconcile duration, p99",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -2032,7 +2032,7 @@ data:
         {
           "id": 35,
           "type": "timeseries",
-          "title": "Calls of Kubernetes",
+          "title": "Kubernetes API requests",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -2881,7 +2881,7 @@ data:
         {
           "id": 14,
           "type": "timeseries",
-          "title": "Retries a second",
+          "title": "Retries per second",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -2938,7 +2938,7 @@ data:
         {
           "id": 15,
           "type": "timeseries",
-          "title": "New dead letters a second",
+          "title": "New dead letters per second",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -2994,7 +2994,7 @@ data:
         {
           "id": 16,
           "type": "timeseries",
-          "title": "Dead letters that are held",
+          "title": "Held dead letters",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -3064,7 +3064,7 @@ data:
         {
           "id": 30,
           "type": "table",
-          "title": "Causes, the ten largest",
+          "title": "Top 10 causes",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -3813,7 +3813,7 @@ data:
         {
           "id": 27,
           "type": "timeseries",
-          "title": "Moved by replays, a second",
+          "title": "Replayed messages per second",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -4667,7 +4667,7 @@ data:
         {
           "id": 10,
           "type": "timeseries",
-          "title": "Moved a second",
+          "title": "Moved per second",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -4779,7 +4779,7 @@ data:
         {
           "id": 12,
           "type": "timeseries",
-          "title": "Time left at this pace",
+          "title": "Estimated time left",
           "datasource": {
             "type": "prometheus",
             "uid": "${DS_PROMETHEUS}"
@@ -4835,7 +4835,7 @@ data:
         {
           "id": 13,
           "type": "row",
-          "title": "The pipeline at the same time",
+          "title": "The pipeline during the replay",
           "collapsed": false,
           "gridPos": {
             "h": 1,

@@ -80,7 +80,7 @@ spec:
         || authorizer.group('redrive.dev').resource('retrypipelines').namespace(object.metadata.namespace)
         .name(object.metadata.name).check('guard').allowed()
       message: >-
-        replays need approval here, and spec.recovery replays without it: ask a user who holds the verb guard on
+        replays need approval here, and spec.recovery replays without it: ask a user who has the RBAC verb guard on
         retrypipelines to add or loosen the rule
 ---
 apiVersion: admissionregistration.k8s.io/v1

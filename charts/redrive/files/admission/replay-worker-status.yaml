@@ -36,12 +36,12 @@ spec:
       expression: "dyn(object.?status.orValue(dyn({})))"
   validations:
     - expression: variables.isStatus
-      message: "a worker may write status.progress alone: leave the replay itself to people and to the operator"
+      message: "a worker may only write status.progress: change the replay as a user"
     - expression: >-
         !variables.isStatus || variables.after.all(field, field == 'progress'
         || field in variables.before && variables.after[field] == variables.before[field])
         && variables.before.all(field, field == 'progress' || field in variables.after)
-      message: "a worker may write status.progress alone: leave the rest of the status to the operator"
+      message: "a worker may only write status.progress: the operator writes the rest of the status"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

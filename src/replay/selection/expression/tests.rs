@@ -329,6 +329,6 @@ fn a_regular_expression_is_not_compiled_for_each_message() {
     let expressions = [compile(), compile(), compile()];
     let compiled = ticks();
     assert!((0..300).all(|_| expressions[0].evaluate(&message()).ok() == Some(true)));
-    // In processor time. 300 compilations would take a hundred times as much as three.
+    // In CPU time. 300 compilations would take a hundred times as much as three.
     assert!(ticks() - compiled < 10 * (compiled - start).max(1));
 }

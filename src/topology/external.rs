@@ -2,7 +2,7 @@
 
 use super::effective::PolicyIndex;
 use super::model::{Arg, Args, Destination, PRIORITIES};
-use super::names::OWNER_EXCHANGE;
+use super::names::{OWNER_EXCHANGE, is_replay_lock};
 use super::observed::Observed;
 use super::routes::{DeadLetterRoute, follow};
 use super::validate::Pipeline;
@@ -18,8 +18,9 @@ pub fn has_other_senders(pipeline: &Pipeline, observed: &Observed, policies: &Po
     // Matching every queue against the policies is the expensive part.
     let by_policy =
         observed.policies.iter().any(|policy| has_sender(&policy.definition, "dead-letter-exchange"));
-    let others =
-        observed.queues.iter().filter(|(name, _)| *name != dlq && **name != pipeline.spec.source.queue);
+    // A policy for all queues also matches the lock that a replay holds on this very DLQ.
+    let is_other = |name: &str| name != dlq && name != pipeline.spec.source.queue && !is_replay_lock(name);
+    let others = observed.queues.iter().filter(|(name, _)| is_other(name));
     others
         .filter(|(_, queue)| by_policy || has_sender(&queue.arguments, "x-dead-letter-exchange"))
         .filter_map(|(name, queue)| DeadLetterRoute::of(name, queue, policies))

@@ -14,6 +14,9 @@ pub const MAX_PATTERN_BYTES: usize = 1024;
 /// The internal exchange whose bindings mark what belongs to which resource.
 pub const OWNER_EXCHANGE: &str = "redrive.owner";
 
+/// The prefix of the queues that serve as locks.
+const REPLAY_LOCK: &str = "redrive.lock.";
+
 /// Adds the suffix of a generation; the first one has none.
 #[must_use]
 pub fn generation(name: &str, generation: u32) -> String {
@@ -146,7 +149,13 @@ pub fn duration(milliseconds: i64) -> String {
 pub fn replay_lock(queue: &str) -> String {
     let digest = Sha256::digest(queue.as_bytes());
     let hex: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
-    format!("redrive.lock.{hex}")
+    format!("{REPLAY_LOCK}{hex}")
+}
+
+/// Whether a queue is such a lock. It never holds a message.
+#[must_use]
+pub fn is_replay_lock(queue: &str) -> bool {
+    queue.starts_with(REPLAY_LOCK)
 }
 
 /// A queue's name without the suffix of its generation, and the generation.

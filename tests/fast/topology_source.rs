@@ -1,7 +1,9 @@
 //! What a work queue and its bindings can be, and the warnings about them.
 
 use redrive::topology::effective::PolicyIndex;
+use redrive::topology::external::has_other_senders;
 use redrive::topology::model::{ApplyTo, Args, Exchange, Policy, Queue, QueueType};
+use redrive::topology::names::replay_lock;
 use redrive::topology::plan::BlockedBy;
 use redrive::topology::spec::{BindingSpec, PipelineSpec, SettingsSpec, SourceOwnership};
 use redrive::topology::validate::{Pipeline, validate};
@@ -170,4 +172,29 @@ fn an_application_that_shares_the_queue_may_declare_the_exchange(
     assert_eq!(plan.blocked.first().map(|blocked| blocked.by), expected);
     let has_route = lab.world.observed.policies.iter().any(|policy| policy.name.ends_with(":source"));
     assert_eq!(has_route, ownership == SourceOwnership::Shared, "rejected messages are kept meanwhile");
+}
+
+#[rstest]
+#[case::a_queue_of_an_application("mails".to_owned(), true)]
+#[case::the_lock_of_a_replay(replay_lock("orders.dlq"), false)]
+fn a_policy_for_all_queues_shares_the_dlq_with_those_that_hold_messages(
+    #[case] other: String,
+    #[case] is_shared: bool,
+) {
+    let mut lab = Lab::new(NEW);
+    for name in ["orders".to_owned(), "orders.dlq".to_owned(), other] {
+        let queue =
+            Queue { name, kind: QueueType::Classic, arguments: args(&json!({"x-queue-type": "classic"})) };
+        lab.world.write(&Write::PutQueue(queue)).unwrap();
+    }
+    let policy = Policy {
+        name: "all".into(),
+        pattern: ".*".into(),
+        apply_to: ApplyTo::Queues,
+        priority: 0,
+        definition: args(&json!({"dead-letter-exchange": "", "dead-letter-routing-key": "orders.dlq"})),
+    };
+    lab.world.write(&Write::PutPolicy(policy)).unwrap();
+    let policies = PolicyIndex::new(&lab.world.observed.policies, None);
+    assert_eq!(has_other_senders(&checked(&orders()), &lab.world.observed, &policies), is_shared);
 }

@@ -16,6 +16,7 @@ use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, QueueRole, RetryPipeline};
 use crate::broker::Management;
 use crate::console::state::{Console, ConsoleSource};
+use crate::topology::names::is_replay_lock;
 
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
     if let ConsoleSource::Broker(broker) = &console.source {
@@ -108,7 +109,7 @@ fn open_replays(replays: &[DlqReplay]) -> Markup {
 async fn queues(console: &Console, broker: &ReachedBroker) -> PageResult {
     let list = async { Management::new(&broker.endpoint, broker.guard.clone())?.list_queues().await };
     let mut queues = list.await.map_err(|error| ActionError::Unavailable(error.to_string()))?;
-    queues.retain(|queue| !queue.name.starts_with("redrive.lock."));
+    queues.retain(|queue| !is_replay_lock(&queue.name));
     queues.sort_by_key(|queue| Reverse(queue.messages));
     let content = html! {
         h1 { "Queues" }

@@ -16,8 +16,8 @@ type Row = (Value, Option<&'static str>);
 
 fn weaker(namespace: &str, todo: &str) -> String {
     format!(
-        "spec.replayPolicy is weaker than the floor of namespace {namespace}: {todo}; or ask a user who holds \
-         the verb guard on retrypipelines"
+        "spec.replayPolicy is weaker than the floor of namespace {namespace}: {todo}; or ask a user who has \
+         the RBAC verb guard on retrypipelines"
     )
 }
 

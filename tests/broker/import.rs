@@ -284,8 +284,11 @@ async fn a_thousand_queues_of_others_make_a_short_report(
     in_vhost(version, "import-many", |vhost| async move {
         let channel = &vhost.channel;
         exchange(channel, "dead", ExchangeKind::Fanout).await;
-        queue(channel, "all.dead", &[]).await;
-        bind(channel, "dead", "all.dead", "").await;
+        // No pipeline describes a work queue whose dead letters are copied into two queues.
+        for name in ["all.dead", "all.copies"] {
+            queue(channel, name, &[]).await;
+            bind(channel, "dead", name, "").await;
+        }
         let options = QueueDeclareOptions { durable: true, nowait: true, ..QueueDeclareOptions::default() };
         for number in 0..1_200 {
             let way = [("x-dead-letter-exchange", text("dead"))];
@@ -298,7 +301,7 @@ async fn a_thousand_queues_of_others_make_a_short_report(
         let ended = import(&vhost, &[]);
         assert_eq!(ended.code, 2, "{}", ended.err);
         assert!(
-            ended.err.starts_with("1,205 queues in the vhost.\n1 RetryPipeline written;"),
+            ended.err.starts_with("1,206 queues in the vhost.\n1 RetryPipeline written;"),
             "{}",
             ended.err
         );

@@ -315,8 +315,9 @@ async fn run(series: Series) {
         points.len(),
         started.elapsed()
     );
-    // No write follows the last one, and a run may need up to two writes fewer.
-    assert!(missed.iter().all(|point| point + 2 >= writes), "no kill after {missed:?} of {writes} writes");
+    // Every run makes the writes on the broker. How many statuses and events it writes depends on timing.
+    let certain = writes - by_kubernetes;
+    assert!(missed.iter().all(|point| *point >= certain), "no kill after {missed:?} of {writes} writes");
     assert!(kills >= FEW - 1, "only {kills} kills among {writes} writes");
 }
 

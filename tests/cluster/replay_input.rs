@@ -180,8 +180,9 @@ async fn a_danger_in_a_plan_ends_a_replay_also_while_its_pipeline_is_not_ready()
 async fn a_dead_letter_queue_that_reading_would_destroy_is_not_read() {
     let world = World::with_dead_letters("ri-limit", json!({}), 1).await;
     policy(&world, "^orders\\.queue\\.dlq$", "queues", json!({"delivery-limit": 1})).await;
+    // A replay that has seen the pipeline Ready would wait for it.
+    world.until_reason("orders", "PolicyShadowed").await;
     world.replay("r", json!({"dryRun": true})).await;
-    // The pipeline says so by then, or the plan does.
     let texts = ["orders.queue.dlq", "delivery-limit", "policy"];
     refused(&world, "r", "PreflightFailed", &texts).await;
     world.until_messages(&[(DLQ, 1), (SOURCE, 0)]).await;

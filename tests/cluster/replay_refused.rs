@@ -85,8 +85,9 @@ async fn an_origin_queue_that_is_gone_is_a_sentence() {
     world.edit("orders", json!({"driftPolicy": "Report"})).await;
     world.ready("orders").await;
     world.broker.delete(&["queues", &world.vhost, DLQ]).await;
+    // A replay that has seen the pipeline Ready would wait for it.
+    world.until_reason("orders", "DriftFound").await;
     world.replay("r", json!({})).await;
-    // The pipeline says that it is missing by then, or the plan does.
     let texts = [DLQ, "Ready"];
     refused(&world, "r", "PreflightFailed", &texts).await;
     world.leave().await;

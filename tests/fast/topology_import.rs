@@ -175,12 +175,15 @@ fn a_description_is_adopted_by_another_resource_of_its_name_without_a_write() {
         let before = lab.world.shape();
         let after_look = lab.settle(&found.pipeline);
         assert!(after_look.plan.is_empty());
-        let without_markers = |shape: &world::Shape| {
-            let mut shape = shape.clone();
-            shape.bindings.retain(|binding| binding.source != "redrive.owner");
+        // Mode Application without delays can be imported as mode None, which adds the exchange for failure reports.
+        let added = (found.pipeline.spec.mode != spec.mode).then(|| pipeline.names().failed());
+        let is_compared = |exchange: &String| exchange != "redrive.owner" && Some(exchange) != added.as_ref();
+        let compared = |mut shape: world::Shape| {
+            shape.exchanges.retain(|(name, _)| is_compared(name));
+            shape.bindings.retain(|binding| is_compared(&binding.source));
             shape
         };
-        assert_eq!(without_markers(&lab.world.shape()), without_markers(&before));
+        assert_eq!(compared(lab.world.shape()), compared(before));
     });
 }
 

@@ -253,7 +253,9 @@ pub fn assert_allowed(diff: &Diff, pipeline: &Pipeline, watch: Watch) {
         let refused = found.by.refuses_edit() && (diff.keeps_applied || diff.plan.steps.is_empty());
         // Without an inventory nobody knows that it is an edit.
         // What has lost its marker is not ours to delete.
-        let lost = watch == Watch::Repair && found.object.starts_with(&format!("queue {}", pipeline.dlq));
+        let dlq = format!("queue {}", pipeline.dlq);
+        let names_dlq = found.object.starts_with(&dlq) || found.why.contains(&format!("({dlq}"));
+        let lost = watch == Watch::Repair && names_dlq;
         assert!((may_wait || lost) && (refused || found.by == BlockedBy::ArgumentMismatch), "{found}");
     }
 }

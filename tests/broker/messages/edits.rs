@@ -46,7 +46,9 @@ pub(crate) async fn edit(lab: &Lab, spec: &str) {
 pub(crate) async fn objects(lab: &Lab) -> (usize, usize) {
     let observed = lab.management.snapshot(&lab.vhost).await.expect("a snapshot");
     let own = |name: &&String| !name.is_empty() && !name.starts_with("amq.");
-    (observed.queues.len(), observed.exchanges.keys().filter(own).count())
+    let exchanges: Vec<_> = observed.exchanges.keys().filter(own).collect();
+    println!("queues: {:?}, exchanges: {exchanges:?}", observed.queues.keys());
+    (observed.queues.len(), exchanges.len())
 }
 
 #[rstest]

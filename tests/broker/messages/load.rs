@@ -77,14 +77,20 @@ impl Load {
         .await;
     }
 
-    /// Publishes until some messages have waited in this queue and come back.
+    /// Publishes until some more messages have waited in this queue and come back. One batch at a time, because a
+    /// backlog in the work queue would add to their waits.
     pub(crate) async fn passes(&self, queue: &str) {
+        let before = self.consumer.waited_in(queue);
         eventually(&format!("{ENOUGH_WAITS} messages have come back from {queue}"), async || {
-            let back = self.consumer.waited_in(queue);
+            let back = self.consumer.waited_in(queue) - before;
             if back >= ENOUGH_WAITS {
                 return Ok(());
             }
-            self.due.add_permits(1);
+            if self.due.available_permits() == 0
+                && self.consumer.messages() >= self.published.load(Ordering::Relaxed)
+            {
+                self.due.add_permits(1);
+            }
             Err(format!("{back} have"))
         })
         .await;
@@ -100,6 +106,12 @@ impl Load {
         what: &str,
     ) -> BTreeMap<String, Vec<(Instant, Instant)>> {
         let all = self.ended(lab, &["orders.dlq"]).await;
+        // The return exchange of a removed tier stays until the broker's statistics show that too.
+        eventually("the work queue is empty", async || match lab.counts().await["orders"] {
+            0 => Ok(()),
+            count => Err(format!("{count} messages")),
+        })
+        .await;
         lab.settled(CALM).await;
         lab.rest(repair).await;
         let dead = self.audit(lab, &all, &["orders.dlq"]).await;

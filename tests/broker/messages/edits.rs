@@ -67,7 +67,7 @@ async fn edits_under_load_lose_and_double_nothing(
     let before = objects(&lab).await;
     let control = Control::start(&lab).await;
     let load = Load::start(&lab).await;
-    load.passes("orders.retry.1").await;
+    load.passes(&lab, "orders.retry.1").await;
     let repair = lab.repair(Duration::from_millis(pause), steps);
     // Each edit, and a retry queue that it brings.
     for (wanted, queue) in [
@@ -81,7 +81,7 @@ async fn edits_under_load_lose_and_double_nothing(
         edit(&lab, &variant(wanted)).await;
         load.goes_on().await;
         if let Some(queue) = queue {
-            load.passes(queue).await;
+            load.passes(&lab, queue).await;
         }
     }
     let mut waits = load.finish(&lab, repair, 5, &format!("{version} {kind}, {steps} steps a look")).await;

@@ -77,9 +77,10 @@ impl Load {
         .await;
     }
 
-    /// Publishes until some more messages have waited in this queue and come back. One batch at a time, because a
-    /// backlog in the work queue would add to their waits.
-    pub(crate) async fn passes(&self, queue: &str) {
+    /// Publishes until some more messages have waited in this queue and come back. It lets the earlier ones end and
+    /// then sends one batch at a time, because a backlog in the work queue would add to the waits.
+    pub(crate) async fn passes(&self, lab: &Lab, queue: &str) {
+        self.until_ended(lab, &["orders.dlq"]).await;
         let before = self.consumer.waited_in(queue);
         eventually(&format!("{ENOUGH_WAITS} messages have come back from {queue}"), async || {
             let back = self.consumer.waited_in(queue) - before;
@@ -134,20 +135,25 @@ impl Load {
         stopped.expect("the producer stops").expect("the broker took all messages");
         let all = ids(self.published.load(Ordering::Relaxed));
         assert!(all.len() >= 200, "{} messages are no load", all.len());
+        self.until_ended(lab, graves).await;
+        all
+    }
+
+    async fn until_ended(&self, lab: &Lab, graves: &[&str]) {
         eventually("every message has ended", async || {
+            let published = self.published.load(Ordering::Relaxed);
             let mut ended = self.consumer.acknowledged().len();
             for queue in graves {
                 ended += lab.ready(queue).await;
             }
-            if ended >= all.len() {
+            if ended >= published {
                 return Ok(());
             }
             let mut queued = lab.counts().await;
             queued.retain(|queue, count| *count != 0 && !graves.contains(&queue.as_str()));
-            Err(format!("{ended} of {} have; still queued: {queued:?}; any others are lost", all.len()))
+            Err(format!("{ended} of {published} have; still queued: {queued:?}; any others are lost"))
         })
         .await;
-        all
     }
 
     /// Accounts for every message; returns how many are dead.

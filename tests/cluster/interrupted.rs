@@ -7,10 +7,11 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::support::amqp::{Wire, numbered};
+use crate::support::eventually;
+use crate::support::interrupt::{self, Timing};
 use crate::support::proxy::Action;
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::world::{SHORT_PROOF, World, describe, inventory, message, verdict};
-use crate::support::{eventually, interrupt};
 
 async fn raft_states(world: &World, queue: &str) -> Value {
     let (_, members) = world
@@ -33,19 +34,23 @@ async fn declare_halfway(world: &World, queue: &str, arguments: Value) {
         broker.user, broker.password, broker.address, world.vhost
     );
     let body = json!({"durable": true, "arguments": arguments});
-    let is_hit = async || raft_states(world, queue).await == json!([["follower", 0]]);
-    for number in 0..400 {
+    let timing = async || match raft_states(world, queue).await {
+        states if states == json!([["follower", 0]]) => Timing::Hit,
+        states if states[0].is_null() || states[0][0] == "noproc" => Timing::Early,
+        _ => Timing::Late,
+    };
+    interrupt::until_hit(async |_, after| {
         broker.call(Method::DELETE, &["queues", &world.vhost, queue], Value::Null).await;
-        interrupt::cut("PUT", &url, &body, interrupt::moment(number)).await;
-        if is_hit().await {
-            // The broker may still elect a leader after the cut. No event shows that it will not.
-            tokio::time::sleep(Duration::from_secs(2)).await;
-            if is_hit().await {
-                return;
-            }
+        interrupt::cut("PUT", &url, &body, after).await;
+        let first = timing().await;
+        if first != Timing::Hit {
+            return first;
         }
-    }
-    panic!("no attempt was cut at the right moment");
+        // The broker may still elect a leader after the cut. No event shows that it will not.
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        timing().await
+    })
+    .await;
 }
 
 async fn until_leader(world: &World, queue: &str) {

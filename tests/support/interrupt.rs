@@ -13,6 +13,33 @@ pub fn moment(number: usize) -> Duration {
     Duration::from_micros(200).mul_f64(1.35_f64.powi(i32::try_from(number * 8 % 21).unwrap()))
 }
 
+/// When a request was cut, compared with the moment that a test needs.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Timing {
+    Early,
+    Hit,
+    Late,
+}
+
+/// Repeats an attempt, given its number and the time after which to cut, until it hits. Returns that number.
+///
+/// The time rises after an early cut and falls after a late one, so it follows the machine's load.
+pub async fn until_hit(mut attempt: impl AsyncFnMut(usize, Duration) -> Timing) -> usize {
+    let (shortest, longest) = (Duration::from_micros(50), Duration::from_secs(5));
+    let mut after = Duration::from_millis(1);
+    let mut misses = Vec::new();
+    for number in 0..400 {
+        let timing = attempt(number, after).await;
+        misses.push((after, timing));
+        after = match timing {
+            Timing::Hit => return number,
+            Timing::Early => after.mul_f64(1.3).min(longest),
+            Timing::Late => after.mul_f64(0.8).max(shortest),
+        };
+    }
+    panic!("no attempt was cut at the right moment: {misses:?}");
+}
+
 /// Sends bytes, and closes the connection after some time.
 pub async fn send_and_cut(address: &str, request: Vec<u8>, after: Duration) {
     let address = address.to_owned();

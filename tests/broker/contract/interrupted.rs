@@ -1,29 +1,21 @@
 //! What remains of a write whose connection ends before the answer.
 
+use std::time::Duration;
+
 use redrive::topology::model::{ApplyTo, Policy, QueueType};
 use redrive::topology::observed::Leaderless;
 use rstest::rstest;
 use serde_json::{Value, json};
 
-use crate::interrupt;
+use crate::interrupt::{self, Timing, moment, until_hit};
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 
-/// Cuts a request to `/api/KIND/VHOST/REST` at the moment of this attempt.
-async fn cut(v: &Vhost, method: &str, [kind, rest]: [&str; 2], body: Value, attempt: usize) {
+/// Cuts a request to `/api/KIND/VHOST/REST` after some time.
+async fn cut(v: &Vhost, method: &str, [kind, rest]: [&str; 2], body: Value, after: Duration) {
     let broker = std::env::var(format!("REDRIVE_BROKER_{}_URI", v.version.series())).unwrap();
     let url = format!("{}/api/{kind}/{}/{rest}", broker.trim_end_matches('/'), encode(&v.name));
-    interrupt::cut(method, &url, &body, interrupt::moment(attempt)).await;
-}
-
-/// Tries with the numbers 0, 1, … until an attempt has hit the moment.
-async fn until_hit(mut attempt: impl AsyncFnMut(usize) -> bool) -> usize {
-    for number in 0..400 {
-        if attempt(number).await {
-            return number;
-        }
-    }
-    panic!("no attempt was cut at the right moment");
+    interrupt::cut(method, &url, &body, after).await;
 }
 
 async fn is_listed(v: &Vhost, kind: &str, rest: &str) -> bool {
@@ -45,13 +37,20 @@ async fn a_quorum_queue_stays_without_a_leader_and_is_listed_as_running(
         let state = async |name: &str| {
             v.management.leaderless(&v.name, [name.to_owned()].into()).await.unwrap().remove(name)
         };
-        let hit = until_hit(async |number| {
+        let hit = until_hit(async |number, after| {
             let name = format!("q{number}");
-            cut(&v, "PUT", ["queues", &name], body.clone(), number).await;
-            // The broker may still elect a leader after the cut. No event shows that it will not.
-            state(&name).await == Some(Leaderless::NeverElected) && {
-                tokio::time::sleep(std::time::Duration::from_secs(2)).await;
-                state(&name).await == Some(Leaderless::NeverElected)
+            cut(&v, "PUT", ["queues", &name], body.clone(), after).await;
+            let mut found = state(&name).await;
+            if found == Some(Leaderless::NeverElected) {
+                // The broker may still elect a leader after the cut. No event shows that it will not.
+                tokio::time::sleep(Duration::from_secs(2)).await;
+                found = state(&name).await;
+            }
+            match found {
+                Some(Leaderless::NeverElected) => Timing::Hit,
+                Some(Leaderless::NotStarted) => Timing::Early,
+                _ if !is_listed(&v, "queues", &name).await => Timing::Early,
+                _ => Timing::Late,
             }
         });
         let name = format!("q{}", hit.await);
@@ -77,13 +76,18 @@ async fn a_policy_is_listed_without_applying_until_it_is_written_differently(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "cut-policy", async |v| {
-        let hit = until_hit(async |number| {
+        let hit = until_hit(async |number, after| {
             let name = format!("q{number}");
             let (policy, body) = refusing(&name);
             v.queue(&name, QueueType::Classic, []).await;
-            cut(&v, "PUT", ["policies", &name], body, number).await;
+            cut(&v, "PUT", ["policies", &name], body, after).await;
+            let was_listed = is_listed(&v, "policies", &name).await;
             v.management.put_policy(&v.name, &policy).await.unwrap();
-            accepts(&v, "", &name).await
+            match (was_listed, accepts(&v, "", &name).await) {
+                (_, true) => Timing::Hit,
+                (false, false) => Timing::Early,
+                (true, false) => Timing::Late,
+            }
         });
         let name = format!("q{}", hit.await);
         assert!(is_listed(&v, "policies", &name).await);
@@ -99,37 +103,42 @@ async fn a_policy_is_listed_without_applying_until_it_is_written_differently(
 #[tokio::test]
 async fn a_deleted_policy_still_applies(#[values(V43, V40)] version: Version) {
     in_vhost(version, "cut-clear", async |v| {
-        until_hit(async |number| {
+        until_hit(async |number, after| {
             let name = format!("q{number}");
             v.management.put_policy(&v.name, &refusing(&name).0).await.unwrap();
             v.queue(&name, QueueType::Classic, []).await;
-            cut(&v, "DELETE", ["policies", &name], Value::Null, number).await;
-            !is_listed(&v, "policies", &name).await && !accepts(&v, "", &name).await
+            cut(&v, "DELETE", ["policies", &name], Value::Null, after).await;
+            match (is_listed(&v, "policies", &name).await, accepts(&v, "", &name).await) {
+                (true, _) => Timing::Early,
+                (false, false) => Timing::Hit,
+                (false, true) => Timing::Late,
+            }
         })
         .await;
     })
     .await;
 }
 
-/// Cuts the creation or the removal of a binding, and returns whether the list and the routing then disagree.
-async fn disagrees(v: &Vhost, kind: &str, method: &str, number: usize) -> bool {
+/// Cuts the creation or the removal of a binding. It is a hit if the list and the routing then disagree.
+async fn cut_binding(v: &Vhost, kind: &str, method: &str, number: usize, after: Duration) -> Timing {
     let exchange = format!("{kind}-{method}-{number}");
     v.exchange(&exchange, kind, []).await;
     let pair = format!("e/{exchange}/q/q");
     if method == "DELETE" {
         v.bind(&exchange, "q", "k", []).await;
-        cut(v, method, ["bindings", &format!("{pair}/k")], Value::Null, number).await;
+        cut(v, method, ["bindings", &format!("{pair}/k")], Value::Null, after).await;
     } else {
-        cut(v, method, ["bindings", &pair], json!({"routing_key": "k"}), number).await;
+        cut(v, method, ["bindings", &pair], json!({"routing_key": "k"}), after).await;
     }
     // The broker may still finish the write after the cut. No event shows that it will not.
     for _ in 0..10 {
-        if is_listed(v, "bindings", &pair).await == accepts(v, &exchange, "k").await {
-            return false;
+        let is_bound = is_listed(v, "bindings", &pair).await;
+        if is_bound == accepts(v, &exchange, "k").await {
+            return if is_bound == (method == "DELETE") { Timing::Early } else { Timing::Late };
         }
-        tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+        tokio::time::sleep(Duration::from_millis(200)).await;
     }
-    true
+    Timing::Hit
 }
 
 #[tokio::test]
@@ -137,7 +146,7 @@ async fn a_topic_binding_is_listed_without_routing_which_differs_on_4_0() {
     in_vhost(V40, "cut-topic", async |v| {
         v.queue("q", QueueType::Classic, []).await;
         for method in ["POST", "DELETE"] {
-            until_hit(async |number| disagrees(&v, "topic", method, number).await).await;
+            until_hit(async |number, after| cut_binding(&v, "topic", method, number, after).await).await;
         }
     })
     .await;
@@ -152,12 +161,14 @@ async fn other_writes_are_carried_out_whole_or_not_at_all(#[case] version: Versi
         v.queue("q", QueueType::Classic, []).await;
         for number in 0..crate::full::size("moments at which a write is cut", 8, 42) {
             for (kind, method) in kinds.iter().flat_map(|kind| [(kind, "POST"), (kind, "DELETE")]) {
-                assert!(!disagrees(&v, kind, method, number).await, "{kind} {method} {number}");
+                let timing = cut_binding(&v, kind, method, number, moment(number)).await;
+                assert_ne!(timing, Timing::Hit, "{kind} {method} {number}");
             }
             // The next attempt, as Redrive would make it, leads to objects that work.
             let name = format!("new{number}");
-            cut(&v, "PUT", ["queues", &name], json!({"durable": true}), number).await;
-            cut(&v, "PUT", ["exchanges", &name], json!({"durable": true, "type": "direct"}), number).await;
+            cut(&v, "PUT", ["queues", &name], json!({"durable": true}), moment(number)).await;
+            cut(&v, "PUT", ["exchanges", &name], json!({"durable": true, "type": "direct"}), moment(number))
+                .await;
             v.queue(&name, QueueType::Classic, []).await;
             v.exchange(&name, "direct", []).await;
             v.bind(&name, &name, "k", []).await;

@@ -15,10 +15,12 @@ from concurrent.futures import ProcessPoolExecutor
 from typing import Any, NamedTuple
 
 import lab  # type: ignore[import-not-found]
-from drill import OUTAGE_BEGINS, TRAFFIC_ENDS, Drill, Outage, Result  # type: ignore[import-not-found]
+from drill import DRILL_ENDS, OUTAGE_BEGINS, TRAFFIC_ENDS, Drill, Outage, Result  # type: ignore[import-not-found]
 
 PARALLEL_DRILLS = 5
 RETRY_DELAYS = ["1s", "2s", "4s"]
+# Seconds. A message that is replayed during the outage waits for the first delay, and then for the next attempt.
+LONGEST_DEFAULT_WAIT = 300 + 300
 RULE = {"delays": ["15s", "30s", "1m", "2m"], "pace": {"messagesPerSecond": 30}}
 RULES: dict[str, dict[str, Any] | None] = {
     "no recovery": None,
@@ -101,6 +103,8 @@ def run(case: Case) -> tuple[Result, int]:
     drill = Drill(f"{address(case.broker, 'AMQP_URI').geturl()}/{lab.NAME}", queue, OUTAGES[case.outage])
     if case.mechanism == "no recovery":
         drill.run(with_script=False, until=TRAFFIC_ENDS)
+    elif case.mechanism == "recovery with its defaults":
+        drill.run(with_script=False, until=DRILL_ENDS + LONGEST_DEFAULT_WAIT)
     else:
         drill.run(with_script=case.mechanism == "script")
     events = lab.kubectl("get", "events", f"--field-selector=involvedObject.name={name}", "-o", "json")

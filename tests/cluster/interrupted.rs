@@ -42,13 +42,7 @@ async fn declare_halfway(world: &World, queue: &str, arguments: Value) {
     interrupt::until_hit(async |_, after| {
         broker.call(Method::DELETE, &["queues", &world.vhost, queue], Value::Null).await;
         interrupt::cut("PUT", &url, &body, after).await;
-        let first = timing().await;
-        if first != Timing::Hit {
-            return first;
-        }
-        // The broker may still elect a leader after the cut. No event shows that it will not.
-        tokio::time::sleep(Duration::from_secs(2)).await;
-        timing().await
+        interrupt::final_timing(&timing).await
     })
     .await;
 }

@@ -40,6 +40,18 @@ pub async fn until_hit(mut attempt: impl AsyncFnMut(usize, Duration) -> Timing) 
     panic!("no attempt was cut at the right moment: {misses:?}");
 }
 
+/// The timing of a cut declaration of a quorum queue, once the broker has stopped working on it. After the cut the
+/// broker may still store the queue, start its member and elect a leader. No event shows that it will not.
+pub async fn final_timing(current: impl AsyncFn() -> Timing) -> Timing {
+    tokio::time::sleep(Duration::from_millis(300)).await;
+    let first = current().await;
+    if first != Timing::Hit {
+        return first;
+    }
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    current().await
+}
+
 /// Sends bytes, and closes the connection after some time.
 pub async fn send_and_cut(address: &str, request: Vec<u8>, after: Duration) {
     let address = address.to_owned();

@@ -40,18 +40,14 @@ async fn a_quorum_queue_stays_without_a_leader_and_is_listed_as_running(
         let hit = until_hit(async |number, after| {
             let name = format!("q{number}");
             cut(&v, "PUT", ["queues", &name], body.clone(), after).await;
-            let mut found = state(&name).await;
-            if found == Some(Leaderless::NeverElected) {
-                // The broker may still elect a leader after the cut. No event shows that it will not.
-                tokio::time::sleep(Duration::from_secs(2)).await;
-                found = state(&name).await;
-            }
-            match found {
-                Some(Leaderless::NeverElected) => Timing::Hit,
-                Some(Leaderless::NotStarted) => Timing::Early,
-                _ if !is_listed(&v, "queues", &name).await => Timing::Early,
-                _ => Timing::Late,
-            }
+            interrupt::final_timing(async || {
+                match (is_listed(&v, "queues", &name).await, state(&name).await) {
+                    (false, _) | (_, Some(Leaderless::NotStarted)) => Timing::Early,
+                    (_, Some(Leaderless::NeverElected)) => Timing::Hit,
+                    _ => Timing::Late,
+                }
+            })
+            .await
         });
         let name = format!("q{}", hit.await);
         let (status, _) = v.raw("PUT", &format!("/queues/{}/{name}", encode(&v.name)), Some(body)).await;

@@ -225,10 +225,7 @@ async fn rate(lab: &Lab, per_second: u32, figures: &mut Vec<Figure>) -> Result<(
     let off = (mean / f64::from(per_second) - 1.0).abs() * 100.0;
     figures.push(Figure::quantity(format!("{per_second}/s over a minute: off by"), off, "%", Some(3.0)));
     let most = tenths.iter().max().copied().unwrap_or_default();
-    // A message is recorded when it is confirmed. After a stall of the broker, allowed for up to a second, the confirms
-    // of all messages in flight arrive together.
-    let in_flight = order.window.min(per_second);
-    let allowed = u64::from(batch + per_second.div_ceil(10) + in_flight);
+    let allowed = u64::from(batch) + u64::from(per_second.div_ceil(10));
     let holds = most <= allowed;
     figures.push(Figure::count("… most in a tenth of a second", most, &format!("≤ {allowed}"), holds));
     Ok(())

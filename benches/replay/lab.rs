@@ -16,6 +16,8 @@ use serde_json::{Value, json};
 
 use crate::Result;
 
+/// The variable with the broker's AMQP address.
+pub(crate) const AMQP_URI: &str = "REDRIVE_BROKER_43_AMQP_URI";
 /// The vhost of these figures.
 pub(crate) const VHOST: &str = "redrive-bench-replay";
 /// Where messages come from.
@@ -57,7 +59,7 @@ pub(crate) fn endpoint() -> Result<Endpoint> {
     let mut bare = uri.clone();
     let user = uri.username().to_owned();
     let password = uri.password().unwrap_or_default().to_owned();
-    let mut amqp = Url::parse(&named("REDRIVE_BROKER_43_AMQP_URI")?)?;
+    let mut amqp = Url::parse(&named(AMQP_URI)?)?;
     for uri in [&mut bare, &mut amqp] {
         let cleared = uri.set_username("").and_then(|()| uri.set_password(None));
         cleared.map_err(|()| "the broker's address takes no user")?;
@@ -140,7 +142,7 @@ impl Lab {
     pub(crate) async fn shovel(&self, count: u64, link: Link) -> Result<Duration> {
         let uri = match link {
             Link::Inside => format!("amqp:///{VHOST}"),
-            Link::Network => format!("{}/{VHOST}", std::env::var("REDRIVE_BROKER_43_AMQP_URI")?),
+            Link::Network => format!("{}/{VHOST}", std::env::var(AMQP_URI)?),
         };
         // A broker starts no second shovel of a name that has ended.
         let number = self.shovels.fetch_add(1, Ordering::Relaxed);

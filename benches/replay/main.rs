@@ -10,6 +10,7 @@ mod mover;
 #[path = "../operator/process.rs"]
 #[allow(dead_code)] // the other bench starts operators
 mod process;
+mod publish_proxy;
 #[path = "../operator/table.rs"]
 #[allow(dead_code)] // the other bench uses the rest
 mod table;
@@ -213,11 +214,12 @@ async fn sizes(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
 async fn rate(lab: &Lab, per_second: u32, figures: &mut Vec<Figure>) -> Result<()> {
     let batch = 50.min(per_second);
     lab.fill(u64::from(per_second) * (MINUTE + 30)).await?;
-    let order = Order { per_second, batch, seconds: Some(MINUTE + 5), ..Order::fast(500) };
-    let moved = order.send().await?;
-    // From the first message on, over whole seconds.
-    let first = moved.tenths.iter().position(|count| *count > 0).ok_or("nothing moved")?;
-    let tenths = &moved.tenths[first..];
+    let order = Order { per_second, batch, audit: true, seconds: Some(MINUTE + 5), ..Order::fast(500) };
+    let (moved, tenths) = order.send_timed().await?;
+    let (published, arrived) = (tenths.iter().sum::<u64>(), lab.ready(lab::TARGET).await?);
+    if (published, arrived) != (moved.replayed, moved.replayed) {
+        return Err(format!("{published} messages were published and {arrived} arrived: {moved:?}").into());
+    }
     let minute = usize::try_from(MINUTE * 10)?;
     // The first batch may come at once.
     let within: u64 = tenths.iter().skip(10).take(minute - 10).sum();
@@ -227,6 +229,11 @@ async fn rate(lab: &Lab, per_second: u32, figures: &mut Vec<Figure>) -> Result<(
     let most = tenths.iter().max().copied().unwrap_or_default();
     let allowed = u64::from(batch) + u64::from(per_second.div_ceil(10));
     let holds = most <= allowed;
-    figures.push(Figure::count("… most in a tenth of a second", most, &format!("≤ {allowed}"), holds));
+    figures.push(Figure::count(
+        "… most publishes in a tenth of a second",
+        most,
+        &format!("≤ {allowed}"),
+        holds,
+    ));
     Ok(())
 }

@@ -1,8 +1,7 @@
 //! One replay in a process of its own, so that its memory and time are its own.
 
-use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use redrive::broker::AddressGuard;
@@ -14,11 +13,13 @@ use redrive::replay::outcome::Checkpoint;
 use redrive::replay::rewrite::Wire;
 use redrive::replay::run::{FailureHandling, Limits, ReplayTarget, Rewriting, RunCanary, RunGuard, RunPace};
 use redrive::replay::selection::{CompiledSelection, Criteria};
+use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::lab::{ORIGIN, TARGET, VHOST, endpoint};
+use crate::lab::{AMQP_URI, ORIGIN, TARGET, VHOST, endpoint};
+use crate::publish_proxy::PublishProxy;
 use crate::{Result, process};
 
 /// The word that makes the bench one replay.
@@ -49,8 +50,6 @@ pub(crate) struct Moved {
     pub(crate) cpu: f64,
     /// Highest resident memory, in KiB.
     pub(crate) peak: f64,
-    /// Messages in each tenth of a second, where they were recorded.
-    pub(crate) tenths: Vec<u64>,
 }
 
 impl Order {
@@ -61,8 +60,20 @@ impl Order {
 
     /// Carries it out in a process of its own.
     pub(crate) async fn send(&self) -> Result<Moved> {
+        self.send_to(&std::env::var(AMQP_URI)?).await
+    }
+
+    /// As [`Self::send`], and also returns the number of publishes in each tenth of a second.
+    pub(crate) async fn send_timed(&self) -> Result<(Moved, Vec<u64>)> {
+        let broker = Url::parse(&std::env::var(AMQP_URI)?)?.socket_addrs(|| Some(5672))?;
+        let proxy = PublishProxy::start(*broker.first().ok_or("the broker has no address")?).await?;
+        let moved = self.send_to(&format!("amqp://{}", proxy.address)).await?;
+        Ok((moved, proxy.tenths()?))
+    }
+
+    async fn send_to(&self, amqp_uri: &str) -> Result<Moved> {
         let mut command = Command::new(std::env::current_exe()?);
-        command.arg(WORD).arg(serde_json::to_string(self)?);
+        command.env(AMQP_URI, amqp_uri).arg(WORD).arg(serde_json::to_string(self)?);
         command.stderr(if self.audit { Stdio::null() } else { Stdio::inherit() });
         let output = tokio::task::spawn_blocking(move || command.output()).await??;
         if !output.status.success() {
@@ -72,30 +83,18 @@ impl Order {
     }
 }
 
-/// Notes when messages moved.
-#[derive(Clone)]
-struct Notes {
-    began: Instant,
+/// Writes audit records if they are wanted, and saves no checkpoints.
+struct Records {
     audit: bool,
-    tenths: Arc<Mutex<BTreeMap<u64, u64>>>,
-    timed: bool,
 }
 
-impl Journal for Notes {
+impl Journal for Records {
     fn keeps_records(&self) -> bool {
-        self.audit || self.timed
+        self.audit
     }
 
     async fn record(&self, entries: Vec<MovedMessage>) -> std::result::Result<(), String> {
-        if self.timed {
-            let tenth = u64::try_from(self.began.elapsed().as_millis() / 100).unwrap_or_default();
-            let count = u64::try_from(entries.len()).unwrap_or_default();
-            *self.tenths.lock().unwrap_or_else(PoisonError::into_inner).entry(tenth).or_default() += count;
-        }
-        if self.audit {
-            write_records(&entries)?;
-        }
-        Ok(())
+        write_records(&entries)
     }
 
     async fn checkpoint(&self, _: Checkpoint) -> std::result::Result<(), String> {
@@ -123,7 +122,7 @@ fn write_records(entries: &[MovedMessage]) -> std::result::Result<(), String> {
 pub(crate) async fn carry_out(order: &str) -> Result<()> {
     let order: Order = serde_json::from_str(order)?;
     let began = Instant::now();
-    let notes = Notes { began, audit: order.audit, tenths: Arc::default(), timed: order.seconds.is_some() };
+    let records = Records { audit: order.audit };
     let (_keep, controls) = watch::channel(controls(&order));
     let nothing = RunReport::default();
     let (reports, seen) = watch::channel(nothing);
@@ -135,10 +134,8 @@ pub(crate) async fn carry_out(order: &str) -> Result<()> {
             stop.cancel();
         });
     }
-    let ended = replay::run(assignment(&order)?, controls, reports, notes.clone(), stop).await?;
+    let ended = replay::run(assignment(&order)?, controls, reports, records, stop).await?;
     let counts = seen.borrow().counts.clone();
-    let tenths = notes.tenths.lock().unwrap_or_else(PoisonError::into_inner);
-    let last = tenths.keys().next_back().copied().unwrap_or_default();
     let moved = Moved {
         ended: format!("{ended:?}"),
         replayed: counts.replayed,
@@ -146,7 +143,6 @@ pub(crate) async fn carry_out(order: &str) -> Result<()> {
         seconds: began.elapsed().as_secs_f64(),
         cpu: process::cpu("self")?,
         peak: peak()?,
-        tenths: (0..=last).map(|tenth| tenths.get(&tenth).copied().unwrap_or_default()).collect(),
     };
     println!("{}", serde_json::to_string(&moved)?);
     Ok(())

@@ -95,6 +95,10 @@ fn keys(version: &str, of_the_team: &Value) -> Value {
 async fn the_example_with_an_external_source_takes_its_policy_over() {
     let mut world = World::new("external").await;
     let (broker, vhost) = (world.broker.clone(), world.vhost.clone());
+    // The policy comes first, because the pipeline can be ready as soon as its queue exists.
+    let policy =
+        json!({"pattern": "^shipping\\.queue$", "definition": {"max-length": 9}, "apply-to": "queues"});
+    broker.put(&["policies", &vhost, "team"], policy).await;
     world.start();
     let manifest = example(&world, "external");
     world.create(manifest).await;
@@ -103,9 +107,6 @@ async fn the_example_with_an_external_source_takes_its_policy_over() {
     assert!(message(&blocked, "Ready").contains("queue shipping.queue"), "{}", describe(&blocked));
     let queue = json!({"durable": true, "arguments": {"x-queue-type": "quorum"}});
     broker.put(&["queues", &vhost, "shipping.queue"], queue).await;
-    let policy =
-        json!({"pattern": "^shipping\\.queue$", "definition": {"max-length": 9}, "apply-to": "queues"});
-    broker.put(&["policies", &vhost, "team"], policy).await;
     world.ready("shipping").await;
     let effective = broker.effective_policy(&vhost, "shipping.queue", ":source").await;
     assert_eq!(effective["max-length"], 9);

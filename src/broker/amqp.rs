@@ -314,11 +314,15 @@ pub(super) fn reply(error: &lapin::Error) -> Option<(u16, String)> {
     }
 }
 
-/// Whether a delivery has crashed the broker's channel, or lapin can't parse it. Errors that the broker expects have
-/// the same code as a crash, and a reason.
+/// Whether the broker's channel has crashed. Errors that the broker expects have the same code, and a reason.
+fn is_crash(error: &lapin::Error) -> bool {
+    reply(error).is_some_and(|(code, text)| code == code::INTERNAL_ERROR && text == "INTERNAL_ERROR")
+}
+
+/// Whether a delivery has crashed the broker's channel, or lapin can't parse it.
 pub(super) fn is_unreadable(error: &lapin::Error) -> bool {
     matches!(error.kind(), ErrorKind::ParsingError(_))
-        || reply(error).is_some_and(|(code, text)| code == code::INTERNAL_ERROR && text == "INTERNAL_ERROR")
+        || is_crash(error)
         || reply(error).is_some_and(|(_, text)| text.starts_with("frame too large"))
 }
 
@@ -344,6 +348,8 @@ pub(super) fn classify_error(
             BrokerError::VhostNotFound { vhost: vhost.to_owned() }
         }
         Some((code::NOT_ALLOWED, reason)) => BrokerError::Forbidden { username, action, reason },
+        // The channel can crash in the deletion of an exchange, for example (seen on 4.0). A retry succeeds.
+        Some((status, _)) if is_crash(&error) => BrokerError::ServerError { action, status },
         Some((status, reason)) => BrokerError::Refused { action, status, reason },
         None if matches!(error.kind(), ErrorKind::ChannelsLimitReached) => {
             let reason =
@@ -377,4 +383,24 @@ fn no_reply(address: String, error: lapin::Error) -> BrokerError {
         return BrokerError::Timeout { address, action: None, source: Some(io) };
     }
     BrokerError::Unreachable { address, why: tls::why_io(io.kind()), source: Some(io) }
+}
+
+#[cfg(test)]
+mod tests {
+    use lapin::protocol::{AMQPError, AMQPHardError};
+    use rstest::rstest;
+
+    use super::*;
+
+    #[rstest]
+    #[case::crash("INTERNAL_ERROR", true)]
+    #[case::refusal("INTERNAL_ERROR - Cannot declare a queue", false)]
+    fn only_a_crash_of_the_channel_is_transient(#[case] text: &str, #[case] is_transient: bool) {
+        let secret = [("uri", "http://rabbit:15672"), ("username", "user"), ("password", "password")];
+        let secret = secret.into_iter().map(|(key, value)| (key.to_owned(), value.into())).collect();
+        let endpoint = Endpoint::from_secret(&secret).expect("a complete Secret");
+        let reply = AMQPError::new(AMQPHardError::INTERNALERROR.into(), text.into());
+        let error = classify_error(&endpoint, "/", "delete exchange", ErrorKind::ProtocolError(reply).into());
+        assert_eq!(error.is_transient(), is_transient, "{error}");
+    }
 }

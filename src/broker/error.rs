@@ -162,7 +162,7 @@ pub enum BrokerError {
     ServerError {
         /// What was tried.
         action: String,
-        /// The HTTP status.
+        /// The HTTP status, or the AMQP reply code.
         status: u16,
     },
     /// HTTP can't address this name or routing key (NAM-05, and see

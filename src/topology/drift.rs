@@ -26,6 +26,9 @@ use super::validate::Pipeline;
 /// If more markers than this are missing, the exchange of the markers was deleted: one finding for all.
 const FEW_MARKERS: usize = 3;
 
+/// How the difference of an object that does not exist starts.
+pub(crate) const MISSING: &str = "is missing";
+
 /// One difference that another user or client has made.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Difference {
@@ -70,8 +73,8 @@ pub fn findings(context: &ComparisonInput<'_>, comparison: &Diff) -> Vec<Differe
 
 fn missing(key: &ObjectKey) -> Option<Difference> {
     match key {
-        ObjectKey::Queue(_) => Some(Difference::new(key, "is missing; its messages are lost")),
-        ObjectKey::Exchange(_) => Some(Difference::new(key, "is missing")),
+        ObjectKey::Queue(_) => Some(Difference::new(key, format!("{MISSING}; its messages are lost"))),
+        ObjectKey::Exchange(_) => Some(Difference::new(key, MISSING)),
         // These are derived from the steps.
         ObjectKey::Policy(_) | ObjectKey::Binding { .. } => None,
     }
@@ -82,9 +85,9 @@ fn undone(step: &Step, is_known: impl Fn(&str) -> bool) -> Option<Difference> {
     match step {
         // The owner exchange belongs to no pipeline, and is in no inventory.
         Step::CreateExchange { exchange, marker: None } => {
-            Some(Difference::new(format!("exchange {}", exchange.name), "is missing"))
+            Some(Difference::new(format!("exchange {}", exchange.name), MISSING))
         }
-        Step::Bind(binding) => Some(Difference::new(format!("binding {binding}"), "is missing")),
+        Step::Bind(binding) => Some(Difference::new(format!("binding {binding}"), MISSING)),
         Step::Unbind(binding) => Some(Difference::new(
             format!("binding {binding}"),
             "is not part of the pipeline and changes message routing",

@@ -3,9 +3,11 @@
 use std::time::{Duration, Instant};
 
 use reqwest::Method;
+use rstest::rstest;
 use serde_json::json;
 
 use crate::support::broker::Broker;
+use crate::support::eventually;
 use crate::support::proxy::{Action, Proxy};
 use crate::support::world::{POLL, World, condition, describe, inventory, is_ready, message, verdict};
 
@@ -50,6 +52,42 @@ async fn an_apply_that_breaks_off_in_the_middle_goes_on_later() {
 #[tokio::test]
 async fn a_write_whose_answer_is_lost_is_found_done() {
     check_broken_off("answer", Action::CutAnswer).await;
+}
+
+/// The repair fails at the write that recreates the queue, before or after the broker has carried it out.
+#[rstest]
+#[case::before(Action::Cut)]
+#[case::after(Action::CutAnswer)]
+#[tokio::test]
+async fn an_interrupted_repair_reports_its_drift_once(#[case] at_queue: Action) {
+    let mut world = World::new("interrupted").await;
+    world.start();
+    world.create_ready("orders", json!({})).await;
+    let mut is_cut = false;
+    world.proxy.rule(move |request| match is_cut {
+        true => Action::Cut,
+        false if request.method == Method::PUT && request.path.ends_with("/orders.queue.dlq") => {
+            is_cut = true;
+            at_queue.clone()
+        }
+        false => Action::Pass,
+    });
+    world.broker.delete(&["queues", &world.vhost, "orders.queue.dlq"]).await;
+    let interrupted = world.until_reason("orders", "BrokerUnreachable").await;
+    assert!(interrupted.status.unwrap().drift.is_none(), "nothing is reported as repaired yet");
+    world.proxy.heal();
+    let drift = world.ready("orders").await.status.unwrap().drift.unwrap_or_default();
+    let events = eventually("one event for each finding", async || {
+        let mut events = world.events("orders").await;
+        events.retain(|event| event.starts_with("Warning DriftFound: "));
+        if i64::try_from(events.len()) == Ok(drift.count) { Ok(events) } else { Err(events.join("\n")) }
+    })
+    .await;
+    let lost =
+        events.iter().filter(|event| event.contains("queue orders.queue.dlq is missing; its messages"));
+    assert_eq!(lost.count(), 1, "{events:#?}");
+    assert!(!events.iter().any(|event| event.contains("another user")), "{events:#?}");
+    world.leave().await;
 }
 
 #[tokio::test]

@@ -8,6 +8,15 @@ use crate::topology::drift::Difference;
 use crate::topology::plan::{Blocked, BlockedBy};
 use crate::topology::queue_troubles::QueueTrouble;
 
+/// Adds the findings whose objects `known` does not name yet.
+pub(super) fn add_drift(known: &mut Vec<DetectedDrift>, findings: &[DetectedDrift]) {
+    for finding in findings {
+        if !known.iter().any(|known| known.object == finding.object) {
+            known.push(finding.clone());
+        }
+    }
+}
+
 /// Drift that can be repaired.
 pub(super) fn repairable_drift(
     found: Vec<Difference>,

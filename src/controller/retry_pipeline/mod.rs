@@ -247,7 +247,7 @@ impl Reconciliation<'_> {
     async fn run(&mut self) -> Result<PipelineState, Obstacle> {
         for _ in 0..MOST_WRITES {
             let (observation, comparison) = Box::pin(self.observe()).await?;
-            self.add_drift(&comparison.drift);
+            drift::add_drift(&mut self.drift, &comparison.drift);
             if !comparison.writes {
                 return Ok(self.finish(comparison.diff.desired, comparison.state, &observation.state));
             }
@@ -258,6 +258,7 @@ impl Reconciliation<'_> {
             let previous = Box::pin(takeover::record(&self.pipeline.object, &plan, self.context)).await?;
             // The expected state does not reflect deletions.
             let deletes = plan.deletes();
+            self.context.reported.begin_repair(&self.pipeline.object, &self.drift);
             let expected = observation.declare(plan, known).await?;
             if let Some(previous) = previous {
                 Box::pin(takeover::report(&self.pipeline.object, previous, self.context)).await;
@@ -328,15 +329,6 @@ impl Reconciliation<'_> {
             self.inventory = intended;
         }
         Ok(())
-    }
-
-    /// Adds drift; an object that is named already is not named again.
-    fn add_drift(&mut self, drift: &[DetectedDrift]) {
-        for drift in drift {
-            if !self.drift.iter().any(|known| known.object == drift.object) {
-                self.drift.push(drift.clone());
-            }
-        }
     }
 
     fn finish(&mut self, desired: Desired, state: PipelineState, vhost: &VhostState) -> PipelineState {

@@ -8,11 +8,13 @@ use super::super::api_server::WriteError;
 use super::super::events::EventKind;
 use super::super::vhost::VhostError;
 use super::conditions::{self, ConditionUpdate};
+use super::drift::add_drift;
 use super::obstacle::Obstacle;
 use super::state::{DetectedDrift, PipelineState};
 use super::{inventory, uid, update_status};
 use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{DeletionPolicy, DriftAction, RetryPipeline, RetryPipelineStatus};
+use crate::topology::drift::MISSING;
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::Blocked;
 use crate::topology::temporary_queues;
@@ -31,8 +33,28 @@ struct ReportedDrift {
     open: Option<BTreeSet<String>>,
     /// New drift that the API server did not accept: once it is repaired, no check finds it again.
     unreported: Vec<DetectedDrift>,
+    /// Drift whose repair has started. If the repair fails halfway, no check finds the repaired part again.
+    in_repair: Vec<DetectedDrift>,
     /// How many were repaired since the start.
     repaired: i64,
+}
+
+impl ReportedDrift {
+    /// The findings of a state, and those that failed repairs have left unreported. These count as repaired once the
+    /// whole spec is applied.
+    fn with_earlier_repairs(&mut self, findings: &[DetectedDrift], is_applied: bool) -> Vec<DetectedDrift> {
+        let mut findings = findings.to_vec();
+        for earlier in std::mem::take(&mut self.in_repair) {
+            match findings.iter_mut().find(|now| now.object == earlier.object) {
+                Some(now) if now.is_open() => {}
+                // An object that Redrive has recreated without its marker looks like another user's.
+                Some(now) if now.what == earlier.what || earlier.what.starts_with(MISSING) => *now = earlier,
+                _ if is_applied => findings.push(earlier),
+                _ => self.in_repair.push(earlier),
+            }
+        }
+        findings
+    }
 }
 
 /// Drift of a pipeline, for metrics.
@@ -55,15 +77,21 @@ impl Reported {
         reported.get(uid).map(numbers).unwrap_or_default()
     }
 
+    /// Remembers drift before the first write of its repair.
+    pub(super) fn begin_repair(&self, object: &RetryPipeline, findings: &[DetectedDrift]) {
+        let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let in_repair = &mut reported.entry(uid(object)).or_default().in_repair;
+        add_drift(in_repair, findings);
+        in_repair.retain(|finding| !finding.is_open());
+        in_repair.truncate(MOST_UNREPORTED);
+    }
+
     /// The findings that are new compared with the previous status.
-    fn new_drift(
-        &self,
-        object: &RetryPipeline,
-        findings: &[DetectedDrift],
-        condition_updates: &[ConditionUpdate],
-    ) -> Vec<DetectedDrift> {
+    fn new_drift(&self, object: &RetryPipeline, state: &PipelineState) -> Vec<DetectedDrift> {
+        let condition_updates = &conditions::of_state(state);
         let mut reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let memory = reported.entry(uid(object)).or_default();
+        let findings = memory.with_earlier_repairs(&state.drift, state.is_applied());
         let open: BTreeSet<String> =
             findings.iter().filter(|finding| finding.is_open()).map(ToString::to_string).collect();
         // After a start the status is the only memory.
@@ -113,7 +141,7 @@ pub(super) async fn report_state(
     if context.survey_times.affects_counts(&uid(object)) {
         update_status::keep_dlq_depth(&mut next, object);
     }
-    let new_drift = context.reported.new_drift(object, &found.drift, &conditions::of_state(found));
+    let new_drift = context.reported.new_drift(object, found);
     next.drift = update_status::drift(next.drift, &new_drift);
     if let Err(error) = write(object, &next, context, !is_reported_as_drift(found)).await {
         context.reported.keep_for_later(object, new_drift);
@@ -287,4 +315,40 @@ pub(super) async fn orphaned(
     }
     let note = format!("{why}; left on the broker: {}", names.join(", "));
     context.events.publish(object, kind, "Orphaned", "Delete", &note).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+    use DriftAction::{Blocked, Repaired, Reported};
+
+    #[rstest]
+    #[case::no_longer_found("is missing", None, true, &["is missing"], 0)]
+    #[case::spec_not_applied("is missing", None, false, &[], 1)]
+    #[case::found_again("differs", Some(("differs", Repaired)), true, &["differs"], 0)]
+    #[case::half_recreated("is missing", Some(("has no marker", Repaired)), true, &["is missing"], 0)]
+    #[case::deleted_since("differs", Some(("is missing", Repaired)), true, &["is missing", "differs"], 0)]
+    #[case::only_reported_now("is missing", Some(("differs", Reported)), true, &["differs"], 0)]
+    #[case::blocked_now("is missing", Some(("differs", Blocked)), false, &["differs"], 0)]
+    fn drift_of_a_failed_repair_is_reported_once_it_is_repaired(
+        #[case] earlier: &str,
+        #[case] now: Option<(&str, DriftAction)>,
+        #[case] is_applied: bool,
+        #[case] reported: &[&str],
+        #[case] remembered: usize,
+    ) {
+        let finding = |(what, action): (&str, DriftAction)| DetectedDrift {
+            object: "queue orders".to_owned(),
+            what: what.to_owned(),
+            by: None,
+            action,
+        };
+        let in_repair = vec![finding((earlier, Repaired))];
+        let mut memory = ReportedDrift { in_repair, ..ReportedDrift::default() };
+        let findings = memory.with_earlier_repairs(&Vec::from_iter(now.map(finding)), is_applied);
+        assert_eq!(findings.iter().map(|finding| &finding.what).collect::<Vec<_>>(), reported);
+        assert_eq!(memory.in_repair.len(), remembered);
+    }
 }

@@ -63,6 +63,8 @@ async fn an_interrupted_repair_reports_its_drift_once(#[case] at_queue: Action) 
     let mut world = World::new("interrupted").await;
     world.start();
     world.create_ready("orders", json!({})).await;
+    // A poll during the deletion could find the queue without its bindings, which is another finding.
+    world.stop().await;
     let mut is_cut = false;
     world.proxy.rule(move |request| match is_cut {
         true => Action::Cut,
@@ -73,6 +75,7 @@ async fn an_interrupted_repair_reports_its_drift_once(#[case] at_queue: Action) 
         false => Action::Pass,
     });
     world.broker.delete(&["queues", &world.vhost, "orders.queue.dlq"]).await;
+    world.start();
     let interrupted = world.until_reason("orders", "BrokerUnreachable").await;
     assert!(interrupted.status.unwrap().drift.is_none(), "nothing is reported as repaired yet");
     world.proxy.heal();

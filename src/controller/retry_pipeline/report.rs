@@ -49,6 +49,8 @@ impl ReportedDrift {
                 Some(now) if now.is_open() => {}
                 // An object that Redrive has recreated without its marker looks like another user's.
                 Some(now) if now.what == earlier.what || earlier.what.starts_with(MISSING) => *now = earlier,
+                // The earlier difference was not repaired: it has disappeared with its object.
+                Some(now) if now.what.starts_with(MISSING) => {}
                 _ if is_applied => findings.push(earlier),
                 _ => self.in_repair.push(earlier),
             }
@@ -329,7 +331,8 @@ mod tests {
     #[case::spec_not_applied("is missing", None, false, &[], 1)]
     #[case::found_again("differs", Some(("differs", Repaired)), true, &["differs"], 0)]
     #[case::half_recreated("is missing", Some(("has no marker", Repaired)), true, &["is missing"], 0)]
-    #[case::deleted_since("differs", Some(("is missing", Repaired)), true, &["is missing", "differs"], 0)]
+    #[case::deleted_since("differs", Some(("is missing", Repaired)), true, &["is missing"], 0)]
+    #[case::changed_since("differs", Some(("is full", Repaired)), true, &["is full", "differs"], 0)]
     #[case::only_reported_now("is missing", Some(("differs", Reported)), true, &["differs"], 0)]
     #[case::blocked_now("is missing", Some(("differs", Blocked)), false, &["differs"], 0)]
     fn drift_of_a_failed_repair_is_reported_once_it_is_repaired(

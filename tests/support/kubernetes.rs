@@ -156,6 +156,7 @@ pub async fn copy_definitions(client: &Client, group: &str) {
         copy["metadata"]["name"] = name.clone().into();
         copy["spec"]["group"] = group.into();
         copy["spec"]["names"]["shortNames"] = serde_json::Value::Null;
+        copy["spec"]["names"]["categories"] = serde_json::Value::Null;
         let copy: CustomResourceDefinition = serde_json::from_value(copy).unwrap();
         api.create(&PostParams::default(), &copy).await.unwrap();
         let established = await_condition(api.clone(), &name, conditions::is_crd_established());

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::admission::people::{APPROVER, Person, REQUESTER};
 use crate::admission::place::{Place, replay, until};
+use crate::support::kubectl;
 
 const FROZEN: &str = "spec: an approval never changes once set: set cancel, and create a new DlqReplay";
 const IMMUTABLE: &str = "spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay \
@@ -251,6 +252,21 @@ async fn the_policies_hold_where_the_schema_has_no_rules() {
         );
     }
     place.leave().await;
+}
+
+/// Other tests use kubectl on the same cluster meanwhile, and name the kinds without their group.
+#[tokio::test]
+async fn kubectl_does_not_take_the_copy_of_a_definition_for_the_original() {
+    let place = Place::without_rules("copied").await;
+    let cache = format!("{}/{}-discovery", env!("CARGO_TARGET_TMPDIR"), place.namespace);
+    let options = ["--cache-dir", &cache, "--namespace", &place.namespace];
+    let complaint = kubectl::complaint(&[&["get", "dlqreplay", "none"], &options[..]].concat(), "");
+    let category =
+        kubectl::say(&[&["api-resources", "--categories=redrive", "--output=name"], &options[..]].concat());
+    std::fs::remove_dir_all(&cache).unwrap();
+    place.leave().await;
+    assert_eq!(complaint.trim(), r#"Error from server (NotFound): dlqreplays.redrive.dev "none" not found"#);
+    assert_eq!(category, "dlqreplays.redrive.dev\nretrypipelines.redrive.dev\n");
 }
 
 fn is_missing(complaint: String) -> bool {

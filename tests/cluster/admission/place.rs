@@ -89,7 +89,8 @@ impl Place {
     /// The same for a copy of our resources, whose schema has no rules of its own.
     pub(crate) async fn without_rules(purpose: &str) -> Self {
         let mut place = Self::bare(purpose).await;
-        place.group = format!("{}.example.com", place.namespace);
+        // Of two groups with the same kind, kubectl takes the first in alphabetical order.
+        place.group = format!("without-rules.{}.example.com", place.namespace);
         let before = serde_json::to_string(&place.manifests).unwrap();
         let groups = format!("\"apiGroups\":[\"{}\"]", place.group);
         place.manifests =

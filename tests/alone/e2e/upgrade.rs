@@ -9,11 +9,9 @@ use crate::e2e::{MESSAGES, begin_replay, end_replay, in_queue, let_go, next_pod,
 use crate::support::replays::DLQ;
 use crate::support::world::{World, is_ready};
 
-const LAST_RELEASE: &str = "edcfc26";
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pipelines_and_replays_of_the_last_release_survive_the_upgrade() {
-    let built = Command::new("hack/released").arg(LAST_RELEASE).output().unwrap();
+    let built = Command::new("hack/released").output().unwrap();
     assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
     let released = String::from_utf8(built.stdout).unwrap().trim().to_owned();
 

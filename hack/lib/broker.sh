@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# RabbitMQ brokers: each version in a Debian system of the suite that has it.
+# RabbitMQ brokers: 4.0 and 4.3 each in a Debian system of the suite that has it. For others see versions.sh.
 #
 # The system is installed once into the cache and then only read. What a broker
 # writes lies in the state directory and appears in the system as
@@ -16,12 +16,12 @@ broker_suites() {
     case $1 in
         40) echo "trixie" ;;
         43) echo "forky sid" ;;
-        *) die "there is no broker $1, only: $BROKER_VERSIONS" ;;
+        *) die "there is no broker $1, only: $BROKER_VERSIONS $CONDA_VERSIONS" ;;
     esac
 }
 
 broker_check_version() {
-    broker_suites "$1" >/dev/null
+    is_conda_version "$1" || broker_suites "$1" >/dev/null
 }
 
 # Each change of how the system is made makes a new one.
@@ -37,7 +37,11 @@ broker_system() {
 }
 
 broker_cache() {
-    [ -d "$(broker_system "$1")" ] || with_cache_lock "broker-$1" broker_cache_fill "$1"
+    if is_conda_version "$1"; then
+        with_cache_lock "broker-$1" conda_cache_fill "$1"
+    elif [ ! -d "$(broker_system "$1")" ]; then
+        with_cache_lock "broker-$1" broker_cache_fill "$1"
+    fi
 }
 
 broker_cache_fill() {
@@ -58,7 +62,7 @@ broker_cache_fill() {
     die "RabbitMQ $version could not be installed"
 }
 
-# The nodes. A node is called by its version (43, 40) or trio1 to trio3.
+# The nodes. A node is called by its version (such as 43), upgraded, or trio1 to trio3.
 
 rabbit_daemon() {
     case $1 in
@@ -71,13 +75,17 @@ rabbit_daemon() {
 rabbit_version() {
     case $1 in
         trio*) cat "$STATE/trio.version" ;;
+        upgraded) cat "$STATE/upgraded.version" ;;
         *) echo "$1" ;;
     esac
 }
 
 # What belongs to one version of this name: the cookie and the nodes' data.
 rabbit_home() {
-    echo "$STATE/brokers/$(rabbit_version "$1")"
+    case $1 in
+        trio*) echo "$STATE/brokers/$(rabbit_version "$1")" ;;
+        *) echo "$STATE/brokers/$1" ;;
+    esac
 }
 
 # The name is unique on the machine, although each name has an epmd of its own.
@@ -92,16 +100,23 @@ rabbit_erlang_name() {
 # becomes COMMAND in the node's system and environment. By exec all the way, so
 # that the pid that we start is the one of the Erlang machine itself.
 rabbit_command() {
-    local node=$1 dir=/var/lib/rabbitmq/$1 version schedulers=2
+    local node=$1 home=/var/lib/rabbitmq programs=/usr/lib/rabbitmq/bin dir version schedulers=2
     shift
     # Three nodes share the machine.
     [[ $node != trio* ]] || schedulers=1
     version=$(rabbit_version "$node")
-    printf '%s\n' unshare --mount "$HACK/lib/in-chroot" "$(broker_system "$version")" "$(rabbit_home "$node")" \
-        rabbitmq:rabbitmq env -i \
-        PATH=/usr/lib/rabbitmq/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+    if is_conda_version "$version"; then
+        home=$(rabbit_home "$node")
+        programs=$(conda_prefix "$version")/lib/rabbitmq/sbin:$(conda_prefix "$version")/bin
+    else
+        printf '%s\n' unshare --mount "$HACK/lib/in-chroot" "$(broker_system "$version")" "$(rabbit_home "$node")" \
+            rabbitmq:rabbitmq
+    fi
+    dir=$home/$node
+    printf '%s\n' env -i --chdir="$home" \
+        PATH="$programs:/usr/sbin:/usr/bin:/sbin:/bin" \
         LANG=C.UTF-8 \
-        HOME=/var/lib/rabbitmq \
+        HOME="$home" \
         RABBITMQ_NODENAME="$(rabbit_erlang_name "$node")" \
         RABBITMQ_CONFIG_FILE="$dir/rabbitmq.conf" \
         RABBITMQ_ENABLED_PLUGINS_FILE="$dir/enabled_plugins" \
@@ -135,6 +150,10 @@ rabbit_epmd() {
 # The numeric user and group that own a broker's files.
 rabbit_owner() {
     local system
+    if is_conda_version "$(rabbit_version "$1")"; then
+        echo "$(id -u):$(id -g)"
+        return
+    fi
     system=$(broker_system "$(rabbit_version "$1")")
     awk -F: '$1 == "rabbitmq" { print $3 ":" $4 }' "$system/etc/passwd"
 }
@@ -193,7 +212,7 @@ port_open() {
 
 rabbit_launch() {
     local node=$1 command
-    mapfile -t command < <(rabbit_command "$node" /usr/lib/rabbitmq/bin/rabbitmq-server)
+    mapfile -t command < <(rabbit_command "$node" rabbitmq-server)
     daemon_start "$(rabbit_daemon "$node")" "${command[@]}"
 }
 
@@ -219,6 +238,8 @@ rabbit_start() {
         rabbit_launch "$node"
     fi
     daemon_ready "$(rabbit_daemon "$node")" 120 rabbit_is_ready "$node"
+    # Few tests share the brokers of the other versions.
+    ! is_conda_version "$(rabbit_version "$node")" || return 0
     rabbit_guard_dead_lettering "$node"
     rabbit_guard_events "$node"
 }
@@ -255,7 +276,7 @@ rabbit_guard_events() {
 rabbit_ctl() {
     local node=$1 command
     shift
-    mapfile -t command < <(rabbit_command "$node" /usr/lib/rabbitmq/bin/rabbitmqctl)
+    mapfile -t command < <(rabbit_command "$node" rabbitmqctl)
     "${command[@]}" "$@"
 }
 
@@ -316,7 +337,7 @@ cmd_broker() {
         ctl)
             # Another checkout may have started it from another system.
             broker_cache "$version"
-            if [ $# -eq 2 ] && [ "$1" = eval ]; then
+            if [ $# -eq 2 ] && [ "$1" = eval ] && ! is_conda_version "$version"; then
                 rabbit_eval "$version" "$2"
             else
                 rabbit_ctl "$version" "$@"

@@ -118,10 +118,12 @@ cmd_down() {
         step "Kubernetes stopped" kube_down
     ) &
     pids+=("$!")
-    for version in $BROKER_VERSIONS; do
+    for version in $BROKER_VERSIONS $(conda_started); do
         step "broker $version stopped" broker_down "$version" &
         pids+=("$!")
     done
+    upgraded_down &
+    pids+=("$!")
     trio_down &
     pids+=("$!")
     local pid failed=0
@@ -188,7 +190,7 @@ cmd_status() {
         status_line containerd "" - containerd test -S "$(containerd_socket)"
         status_line kubelet "$(kube_version)" "$NODE_NAME:$KUBELET_PORT" kubelet node_is_ready
     fi
-    for version in $BROKER_VERSIONS; do
+    for version in $BROKER_VERSIONS $(conda_started); do
         if external_broker "$version"; then
             status_external "broker $version" "$(uri_without_password "REDRIVE_BROKER_${version}_URI")"
         else
@@ -220,7 +222,7 @@ cmd_env() {
         export_line REDRIVE_AUDIT_LOG "$LOGS/audit.log"
         any=1
     fi
-    for version in $BROKER_VERSIONS; do
+    for version in $BROKER_VERSIONS $CONDA_VERSIONS; do
         if external_broker "$version"; then
             env_external_broker "$version"
             any=1

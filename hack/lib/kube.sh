@@ -5,7 +5,7 @@
 # REDRIVE_DEV_KUBERNETES=source, the newest one, built (hack/kube).
 
 kube_is_released() {
-    [ "${REDRIVE_DEV_KUBERNETES:-}" != source ] && [ "$(uname -m)" = x86_64 ] && command -v micromamba >/dev/null
+    [ "${REDRIVE_DEV_KUBERNETES:-}" != source ] && conda_is_usable
 }
 
 # `release`, `oldest` or `source`. A cluster keeps its own: etcd can't read the data of another one.

@@ -10,6 +10,7 @@ readonly KUBE_OLDEST=1.33.4
 readonly KUBE_RELEASED_ETCD=3.4.16
 readonly KUBE_BUILT=1.36.1
 readonly BROKER_VERSIONS="43 40"
+readonly CONDA_VERSIONS="38 39 310 312 313 41 42"
 readonly BROKER_USER=redrive
 readonly BROKER_PASSWORD=redrive
 
@@ -62,6 +63,14 @@ broker_port() {
         trio1) base=30 ;;
         trio2) base=40 ;;
         trio3) base=50 ;;
+        38) base=60 ;;
+        39) base=65 ;;
+        310) base=70 ;;
+        312) base=75 ;;
+        313) base=80 ;;
+        41) base=85 ;;
+        42) base=90 ;;
+        upgraded) base=95 ;;
         *) die "no broker node is called $node" ;;
     esac
     case $what in
@@ -162,7 +171,7 @@ all_is_external() {
 # Half a name would fail much later, and say less.
 external_require() {
     local version uri amqp
-    for version in $BROKER_VERSIONS; do
+    for version in $BROKER_VERSIONS $CONDA_VERSIONS; do
         uri=REDRIVE_BROKER_${version}_URI
         amqp=REDRIVE_BROKER_${version}_AMQP_URI
         if external_broker "$version" && [ -z "${!amqp:-}" ]; then

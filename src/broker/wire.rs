@@ -59,7 +59,7 @@ impl QueueRow {
 
     /// Whether the queue works; as it lies on nodes that are down, or has no majority, it does not.
     pub(crate) fn is_available(&self) -> bool {
-        self.state.as_deref().is_none_or(|state| matches!(state, "running" | "idle" | "flow"))
+        self.state.as_deref().is_none_or(|state| matches!(state, "running" | "live" | "idle" | "flow"))
     }
 
     /// Adds a queue from a list with totals. A quorum queue without totals has no leader, even if its

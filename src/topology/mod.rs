@@ -41,4 +41,5 @@ mod unmarked;
 mod unused_policies;
 mod uses;
 pub mod validate;
+mod versions;
 pub mod warnings;

@@ -22,27 +22,6 @@ pub struct BrokerFacts {
     pub exchange_types: BTreeSet<String>,
 }
 
-impl BrokerFacts {
-    /// Whether a message's delivery count carries over between queues (4.3 and newer) instead of restarting in
-    /// each.
-    #[must_use]
-    pub fn counts_deliveries_across_queues(&self) -> bool {
-        self.version >= (4, 3, 0)
-    }
-
-    /// Whether the broker may store its objects in Mnesia, which 4.3 has removed.
-    #[must_use]
-    pub fn may_use_mnesia(&self) -> bool {
-        self.version < (4, 3, 0)
-    }
-
-    /// Whether policies may carry delayed-retry keys (4.3.1 and newer).
-    #[must_use]
-    pub fn has_delayed_retry(&self) -> bool {
-        self.version >= (4, 3, 1)
-    }
-}
-
 /// A queue as observed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObservedQueue {

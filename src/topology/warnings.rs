@@ -150,9 +150,9 @@ fn foreign_limit(
 /// A setting that has no effect on this broker. Redrive accepts it, as an upgrade of the broker can cause it.
 fn ineffective_setting(pipeline: &Pipeline, facts: &BrokerFacts) -> Option<&'static str> {
     let source = &pipeline.spec.source;
-    // Release notes of 4.3.0; `rabbit_classic_queue:capabilities/0` lacks the argument as well.
-    let is_ineffective =
-        source.consumer_timeout.is_some() && source.kind == QueueType::Classic && facts.version >= (4, 3, 0);
+    let is_ineffective = source.consumer_timeout.is_some()
+        && source.kind == QueueType::Classic
+        && !facts.has_classic_consumer_timeout();
     is_ineffective.then_some(match pipeline.spec.settings {
         SettingsSpec::Policy { .. } => {
             "source.queue.consumerTimeout has no effect on a classic queue from RabbitMQ 4.3 on: remove it, or use a quorum queue"

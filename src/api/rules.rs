@@ -256,10 +256,20 @@ pub(super) fn native() -> Value {
 
 /// Rules over `spec.deadLetter`.
 pub(super) fn dead_letter() -> Value {
-    schema::rules(&[(
-        concat!("!has(self.groupSize) || !", classic!("self", "queueType")),
-        "classic queues have no replicas: leave out deadLetter.groupSize, or make the queues quorum",
-    )])
+    schema::rules(&[
+        (
+            concat!("!has(self.groupSize) || !", classic!("self", "queueType")),
+            "classic queues have no replicas: leave out deadLetter.groupSize, or make the queues quorum",
+        ),
+        (
+            "!has(self.additionalQueues) || size(self.additionalQueues) == 0 || (has(self.ownership) && self.ownership == 'External')",
+            "additionalQueues needs ownership External: use quarantine for queues that Redrive declares",
+        ),
+        (
+            "!has(self.additionalQueues) || self.additionalQueues.all(name, name.contains('{queue}'))",
+            "an additional queue belongs to one work queue: write {queue} in each name of additionalQueues",
+        ),
+    ])
 }
 
 /// Rules over `spec.deadLetter.quarantine`.

@@ -25,8 +25,11 @@ The command recognises three structures:
 - pipelines that Redrive has created, by their ownership markers;
 - work queues that dead-letter directly to a queue, with retry queues that
   return messages directly, as rabbitkit and many applications declare them;
-- any other work queue with one dead-letter queue. Its pipeline has
+- any other work queue with a dead-letter queue. Its pipeline has
   deadLetter.ownership External, and changes neither queue.
+
+If consumers publish failed messages themselves, the command finds their queue
+by its name, such as jobs_error. Name any other with --dead-letter-queue.
 
 Consumers, traffic, bindings, TTLs and names show which queue is the work queue.
 If they contradict each other, the queue is reported: name it with --work-queue.
@@ -65,6 +68,11 @@ pub(super) struct ImportArguments {
     /// several.
     #[arg(long = "work-queue", value_name = "NAME")]
     work_queues: Vec<String>,
+
+    /// Write an External pipeline for this work queue and this dead-letter queue. Repeat it for several. The
+    /// first DLQ of a work queue is its main DLQ.
+    #[arg(long = "dead-letter-queue", value_name = "WORK_QUEUE=DLQ", value_parser = queue_pair)]
+    dead_letter_queues: Vec<(String, String)>,
 
     /// Write deadLetter.ownership External even for queues that Redrive could adopt.
     #[arg(long)]
@@ -111,6 +119,7 @@ struct ImportRequest {
     vhost: String,
     queues: Vec<fancy_regex::Regex>,
     work_queues: BTreeSet<String>,
+    dead_letter_queues: Vec<(String, String)>,
     prefers_external: bool,
     namespace: String,
     broker: Broker,
@@ -155,7 +164,12 @@ impl ImportSettings {
         let wanted = ImportRequest {
             vhost: arguments.vhost,
             queues,
-            work_queues: arguments.work_queues.into_iter().collect(),
+            work_queues: arguments
+                .work_queues
+                .into_iter()
+                .chain(arguments.dead_letter_queues.iter().map(|(queue, _)| queue.clone()))
+                .collect(),
+            dead_letter_queues: arguments.dead_letter_queues,
             prefers_external: arguments.external,
             namespace: arguments.cluster.default_namespace()?.name,
             broker: reference,
@@ -182,6 +196,13 @@ fn pattern(glob: &str) -> Result<fancy_regex::Regex, String> {
         .map_err(|_| format!("--queue {glob:?} is not a valid pattern: use * and ?"))
 }
 
+fn queue_pair(text: &str) -> Result<(String, String), &'static str> {
+    let pair =
+        text.split_once('=').filter(|(queue, dlq)| !queue.is_empty() && !dlq.is_empty() && queue != dlq);
+    let (queue, dlq) = pair.ok_or("write the names of two queues, such as jobs=failed")?;
+    Ok((queue.to_owned(), dlq.to_owned()))
+}
+
 fn cluster_ref(text: &str) -> ClusterRef {
     match text.split_once('/') {
         Some((namespace, name)) => {
@@ -202,6 +223,11 @@ pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
         Ok(found) => found,
         Err(why) => return fail(why),
     };
+    for (queue, dlq) in &settings.wanted.dead_letter_queues {
+        if let Some(missing) = [queue, dlq].into_iter().find(|name| !observed.queues.contains_key(*name)) {
+            return fail(format!("--dead-letter-queue {queue}={dlq}: the vhost has no queue {missing}"));
+        }
+    }
     let mut named = settings.wanted.work_queues.iter();
     if let Some(missing) = named.find(|queue| !observed.queues.contains_key(*queue)) {
         return fail(format!("--work-queue {missing}: the vhost has no such queue"));
@@ -229,7 +255,9 @@ fn describe(
     observed: &Observed,
     clients: &QueueClients,
 ) -> (Vec<ImportedManifest>, ImportResult) {
-    let mut found = wanted.with_input(facts, observed, clients, import::import);
+    let mut found = wanted.with_input(facts, observed, clients, |input, matches| {
+        import::import_with_dlqs(input, matches, &wanted.dead_letter_queues)
+    });
     let mut written = Vec::new();
     for described in std::mem::take(&mut found.pipelines) {
         match ImportedManifest::new(&described, &text::comments(&described), &wanted.vhost, &wanted.broker) {

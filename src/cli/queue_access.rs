@@ -7,7 +7,7 @@ use super::cluster::{Cluster, answered};
 use super::controller::stop_on_signals;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
-use crate::api::{Category, ReplayFrom, RetryPipeline};
+use crate::api::{Category, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::broker::BrokerError;
 use crate::broker::replay::queue_read::ScanError;
 use crate::topology::names::shell_word;
@@ -26,8 +26,9 @@ pub(super) struct QueueAccess {
     #[arg(long)]
     parking_lot: bool,
 
-    /// Read this queue of --broker, without a cluster and a pipeline.
-    #[arg(long, value_name = "QUEUE", conflicts_with_all = ["pipeline", "quarantine", "parking_lot"])]
+    /// Read this queue of --broker, without a cluster and a pipeline. With a pipeline, read this queue of its
+    /// deadLetter.additionalQueues.
+    #[arg(long, value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
     queue: Option<String>,
 
     /// The vhost of --queue. Default: /.
@@ -58,7 +59,12 @@ impl QueueAccess {
             let (flag, from) = match self.quarantine.clone() {
                 Some(category) => ("--quarantine", ReplayFrom::Quarantine(Category { category })),
                 None if self.parking_lot => ("--parking-lot", ReplayFrom::ParkingLot {}),
-                None => ("", ReplayFrom::DeadLetter {}),
+                None => (
+                    "--queue",
+                    self.queue
+                        .clone()
+                        .map_or(ReplayFrom::DeadLetter {}, |name| ReplayFrom::Queue(TargetQueue { name })),
+                ),
             };
             let mut queue = ReadableQueue::of_pipeline(&cluster, &pipeline, &from).await.map_err(
                 |error| match error {
@@ -83,6 +89,7 @@ impl QueueAccess {
     pub(super) fn replay_command(&self, cluster: &Cluster) -> Option<String> {
         let quarantine = self.quarantine.as_ref().map(|category| format!("quarantine:{category}"));
         let from = quarantine.or_else(|| self.parking_lot.then(|| "parking-lot".to_owned()));
+        let from = from.or_else(|| self.queue.as_ref().map(|name| format!("queue:{name}")));
         let flags = cluster.flags().into_iter().chain(from.map(|from| ("--from", from)));
         let flags: String = flags.map(|(flag, value)| format!(" {flag} {}", shell_word(&value))).collect();
         Some(format!("redrive replay {}{flags}", shell_word(self.pipeline.as_ref()?)))

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::error::PageError;
 use super::index::{MAX_HEADER_BYTES, MessageIndex, MessageRow};
 use crate::api::rules::NO_CAUSE_ID;
-use crate::api::{Category, Duration, ReplayFrom, Selection};
+use crate::api::{Category, Duration, ReplayFrom, Selection, TargetQueue};
 use crate::replay::cause;
 use crate::replay::export::is_failure_header;
 use crate::topology::names::shell_word;
@@ -62,13 +62,16 @@ impl MessageFilter {
     }
 
     pub(super) fn queue(&self) -> Result<ReplayFrom, PageError> {
+        if let Some(name) = self.from.strip_prefix("queue:") {
+            return Ok(ReplayFrom::Queue(TargetQueue { name: name.to_owned() }));
+        }
         match (self.from.as_str(), self.from.strip_prefix("quarantine:")) {
             ("", _) => Ok(ReplayFrom::DeadLetter {}),
             ("parking-lot", _) => Ok(ReplayFrom::ParkingLot {}),
             (_, Some(category)) => Ok(ReplayFrom::Quarantine(Category { category: category.to_owned() })),
-            (other, None) => {
-                Err(PageError::invalid(format!("{other:?} is neither parking-lot nor quarantine:CATEGORY")))
-            }
+            (other, None) => Err(PageError::invalid(format!(
+                "{other:?} is not parking-lot, quarantine:CATEGORY or queue:NAME"
+            ))),
         }
     }
 

@@ -276,12 +276,12 @@ impl Builder<'_> {
     /// The work queue and the DLQ of an application.
     fn external_queues(&mut self) {
         let Pipeline { spec, dlq, .. } = self.pipeline;
-        let queues = [
-            (Stage::DeadLetter, QueuePurpose::DeadLetter, dlq, spec.dead_letter.kind),
-            (Stage::Source, QueuePurpose::Source, &spec.source.queue, spec.source.kind),
-        ];
+        let dlqs = [dlq.clone()].into_iter().chain(self.pipeline.additional_dlqs());
+        let queues = dlqs
+            .map(|name| (Stage::DeadLetter, QueuePurpose::DeadLetter, name, spec.dead_letter.kind))
+            .chain([(Stage::Source, QueuePurpose::Source, spec.source.queue.clone(), spec.source.kind)]);
         self.desired.queues.extend(queues.map(|(stage, role, name, kind)| {
-            let queue = Queue { name: name.clone(), kind, arguments: Args::new() };
+            let queue = Queue { name, kind, arguments: Args::new() };
             DesiredQueue { stage, role, queue, declared: false, generation: 1 }
         }));
     }

@@ -95,6 +95,12 @@ impl Pipeline {
         self.switches_retries && [names.first(), names.ladder(), names.failed()].into_iter().any(is_of)
     }
 
+    /// The application's queues for dead letters, apart from the main DLQ.
+    pub(crate) fn additional_dlqs(&self) -> impl Iterator<Item = String> {
+        let templates = self.spec.dead_letter.additional_queues.iter();
+        templates.map(|template| template.replace("{queue}", &self.spec.source.queue))
+    }
+
     /// The quarantine categories that get a queue: the user's, and one for replays.
     pub fn quarantine_categories(&self) -> impl Iterator<Item = &str> {
         let categories = &self.spec.dead_letter.quarantine;

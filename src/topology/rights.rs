@@ -261,6 +261,7 @@ pub fn uses(pipeline: &Pipeline) -> Vec<UsedName> {
     let tiers = pipeline.tiers.iter();
     uses.extend(tiers.map(|tier| UsedName::queue("retry.naming.template", &tier.name)));
     uses.push(UsedName::queue("deadLetter.name", &pipeline.dlq));
+    uses.extend(pipeline.additional_dlqs().map(|name| UsedName::queue("deadLetter.additionalQueues", &name)));
     uses
 }
 

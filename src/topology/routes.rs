@@ -69,8 +69,10 @@ pub fn step(
     let Some(found) = observed.exchanges.get(exchange) else { return step };
     let matches = |binding: &Binding| match found.kind.as_str() {
         "fanout" => true,
-        "direct" => routing_key.is_none_or(|key| binding.routing_key == key),
-        "topic" => routing_key.is_none_or(|key| Pattern::new(&binding.routing_key).matches(key)),
+        "topic" if binding.routing_key.contains(['*', '#']) => {
+            routing_key.is_none_or(|key| Pattern::new(&binding.routing_key).matches(key))
+        }
+        "direct" | "topic" => routing_key.is_none_or(|key| binding.routing_key == key),
         _ => false,
     };
     let knows = matches!(found.kind.as_str(), "fanout" | "direct" | "topic");

@@ -201,6 +201,8 @@ pub struct DeadLetterSpec {
     pub is_external: bool,
     /// Template of the DLQ's name.
     pub template: String,
+    /// Templates for the names of further External queues with dead letters of the work queue.
+    pub additional_queues: Vec<String>,
     /// How long messages are kept, in milliseconds; `None`: for ever.
     pub retention: Option<i64>,
     /// Type of the DLQ, the quarantine queues and the parking lot.

@@ -27,6 +27,9 @@ fn queue_names(pipeline: &Pipeline) -> ObjectUses {
     let mut queues = ObjectUses::default();
     queues.add("source.queue.name", pipeline.spec.source.queue.clone(), false);
     queues.add("deadLetter.name", pipeline.dlq.clone(), false);
+    for name in pipeline.additional_dlqs() {
+        queues.add("deadLetter.additionalQueues", name, false);
+    }
     for category in pipeline.quarantine_categories() {
         queues.add("deadLetter.quarantine", names.quarantine(category), false);
     }

@@ -112,3 +112,15 @@ base: pipeline
 manifest: {spec: {source: {ownership: External}, deadLetter: {ownership: External}, adopt: true}}
 refused:
   - 'spec: with an External dead-letter queue Redrive writes no policy and adopts nothing: leave out settings, mergePolicy and adopt'
+---
+case: additional queues of a managed dead-letter queue
+base: pipeline
+manifest: {spec: {deadLetter: {additionalQueues: ['{queue}_skipped']}}}
+refused:
+  - 'spec.deadLetter: additionalQueues needs ownership External: use quarantine for queues that Redrive declares'
+---
+case: an additional queue that other work queues could share
+base: pipeline
+manifest: {spec: {source: {ownership: External}, deadLetter: {ownership: External, additionalQueues: [skipped]}}}
+refused:
+  - 'spec.deadLetter: an additional queue belongs to one work queue: write {queue} in each name of additionalQueues'

@@ -66,6 +66,7 @@ pub fn orders() -> PipelineSpec {
         retry_type: QueueType::Quorum,
         retry_group_size: None,
         dead_letter: DeadLetterSpec {
+            additional_queues: Vec::new(),
             is_external: false,
             template: "{queue}.dlq".into(),
             retention: None,

@@ -26,6 +26,12 @@ pub struct DeadLetter {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::dead_letter_name")]
     pub name: Option<String>,
+    /// Further queues in which the application keeps dead letters of this work queue, such as
+    /// "{queue}_skipped", at most 8. Each name contains {queue}. A replay reads them with from.queue. Only
+    /// with ownership External.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 8), inner(length(max = 255)), extend("x-kubernetes-list-type" = "atomic"))]
+    pub additional_queues: Vec<String>,
 
     /// How long a dead letter is kept before the broker deletes it. Default: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -175,6 +175,7 @@ fn dead_letter(dead_letter: Option<&DeadLetter>) -> topology::DeadLetterSpec {
                     .collect(),
             })
             .collect(),
+        additional_queues: dead_letter.additional_queues.clone(),
         parking_lot: dead_letter.parking_lot,
     }
 }

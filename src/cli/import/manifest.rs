@@ -209,6 +209,7 @@ fn dead_letter(dead_letter: &topology::DeadLetterSpec) -> Result<Option<DeadLett
     Ok(Some(DeadLetter {
         ownership: dead_letter.is_external.then_some(DeadLetterOwnership::External),
         survey: None,
+        additional_queues: dead_letter.additional_queues.clone(),
         name: Some(dead_letter.template.clone()),
         retention: dead_letter.retention.map(Duration::from_millis),
         queue_type: Some(queue_type(dead_letter.kind)?),

@@ -2,6 +2,7 @@
 //!
 //! `UPDATE_GOLDEN=1` rewrites the expected texts below `tests/golden/cli`.
 
+mod error_queues;
 mod roles;
 mod traffic;
 
@@ -136,6 +137,7 @@ fn all() -> ImportRequest {
         vhost: "/shop".to_owned(),
         queues: Vec::new(),
         work_queues: BTreeSet::new(),
+        dead_letter_queues: Vec::new(),
         prefers_external: false,
         namespace: "shop".to_owned(),
         broker: Broker::SecretRef(SecretRef { name: "rabbit-connection".to_owned() }),

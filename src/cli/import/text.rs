@@ -101,7 +101,8 @@ pub(super) fn report(written: &[ImportedManifest], found: &ImportResult, queues:
     }
     if found.plain > 0 {
         out.push_str(&format!(
-            "{} without a part in dead-lettering: nothing to describe.\n",
+            "{} without a part in dead-lettering: nothing to describe.\n  \
+             If consumers publish failed messages to such a queue, add --dead-letter-queue WORK_QUEUE=DLQ.\n",
             counted(found.plain, "queue", "queues")
         ));
     }

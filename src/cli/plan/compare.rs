@@ -233,6 +233,7 @@ fn assume(pipeline: &Pipeline) -> Observed {
             dlq.is_external
                 .then(|| (pipeline.dlq.clone(), ObservedQueue { kind: dlq.kind, ..queue.clone() })),
         );
+        observed.queues.extend(pipeline.additional_dlqs().map(|name| (name, queue.clone())));
         observed.queues.insert(source.queue.clone(), queue);
     }
     for exchange in pipeline.foreign_exchanges() {

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use super::parts::{ago, number, seconds, words};
 use crate::api::conditions::PipelineCondition;
-use crate::api::{Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline};
+use crate::api::{Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::console::filter::MessageFilter;
 
 /// The conditions that report a problem, each with the status in which it does.
@@ -59,7 +59,10 @@ fn links(pipeline: &RetryPipeline, path: &str) -> BTreeMap<String, String> {
         let name = queue.queue(&checked, &pipeline.dead_letter_queues()).ok()?;
         Some((name, MessageFilter { from, ..MessageFilter::default() }.address(path)))
     };
-    quarantines.chain(others).filter_map(link).collect()
+    let additional = checked
+        .additional_dlqs()
+        .map(|name| (format!("queue:{name}"), ReplayFrom::Queue(TargetQueue { name })));
+    quarantines.chain(others).chain(additional).filter_map(link).collect()
 }
 
 pub(super) fn problems(pipeline: &RetryPipeline) -> Markup {

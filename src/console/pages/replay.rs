@@ -145,7 +145,7 @@ fn next_steps(replay: &DlqReplay, pipeline_path: &str) -> Markup {
         ReplayFrom::DeadLetter {} => Some(String::new()),
         ReplayFrom::ParkingLot {} => Some("parking-lot".to_owned()),
         ReplayFrom::Quarantine(quarantine) => Some(format!("quarantine:{}", quarantine.category)),
-        ReplayFrom::Queue(_) => None,
+        ReplayFrom::Queue(queue) => Some(format!("queue:{}", queue.name)),
     };
     let to = match spec.to() {
         ReplayTo::WorkQueue {} => Some(String::new()),

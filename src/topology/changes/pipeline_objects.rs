@@ -61,7 +61,8 @@ impl PipelineObjects {
     }
 
     fn add(&mut self, pipeline: &Pipeline, inventory: &Inventory) {
-        for queue in pipeline.claimed_queues().chain([pipeline.dlq.clone()]) {
+        for queue in pipeline.claimed_queues().chain([pipeline.dlq.clone()]).chain(pipeline.additional_dlqs())
+        {
             self.add_queue(&queue);
         }
         for binding in &pipeline.spec.source.bindings {

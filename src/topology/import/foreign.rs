@@ -5,11 +5,13 @@
 //! exchange. rabbitkit declares it, and so do most applications. Every other queue gets a sentence with
 //! the reason why it can't be described.
 
+mod error_queues;
 mod external;
 mod graph;
 mod libraries;
 mod reasons;
 mod roles;
+mod targets;
 
 use std::collections::BTreeSet;
 
@@ -49,11 +51,10 @@ impl<'a> QueueGraph<'a> {
         if !untimed.is_empty() {
             return Err(UnfitReason::Untimed(retries::shown(&untimed)));
         }
-        let route = self.dead_letter_routes.get(name);
-        let error_queue = self.error_queue(name);
+        let (route, error_queue) = (self.dead_letter_routes.get(name), self.error_queue(name));
         let dlq = route.map(|route| self.dlq(name, route)).transpose()?.or(error_queue);
-        if dlq.is_none() && self.shared_error_queue(name).is_some() {
-            return Err(UnfitReason::SharedErrorQueue);
+        if let Some(reason) = self.published_reason(name).filter(|_| dlq.is_none()) {
+            return Err(reason);
         }
         if let Some(retries) = self.returns_via_exchange.get(name) {
             return Err(UnfitReason::returns_via_exchange(
@@ -100,10 +101,19 @@ impl<'a> QueueGraph<'a> {
         Ok(PipelineGuess { spec, remarks })
     }
 
+    /// A work queue with its own retry queues can be adopted even if its consumers publish to a DLQ of its own.
+    fn published_reason(&self, queue: &str) -> Option<UnfitReason> {
+        let shared = self.shared_error_queue(queue);
+        let has_retries = self.tiers.contains_key(queue) || self.returns_via_exchange.contains_key(queue);
+        let to = self.published_dlq(queue).filter(|_| shared.is_some() || !has_retries)?;
+        let framework = shared.filter(|(_, name)| *name == to).map(|(framework, _)| framework);
+        Some(UnfitReason::Published { to: to.to_owned(), framework })
+    }
+
     /// The queue that a work queue dead-letters to, if it does so straight.
     fn dlq(&self, queue: &str, route: &DeadLetterRoute<'a>) -> Result<&'a str, UnfitReason> {
         if !route.exchange.is_empty() {
-            return Err(UnfitReason::exchange(route.exchange, route.key, &self.targets(route), route.policy));
+            return Err(UnfitReason::exchange(route.exchange, route.key, &self.targets(queue), route.policy));
         }
         let key = route.key.ok_or(UnfitReason::OwnKey)?;
         if key == queue {
@@ -159,16 +169,21 @@ impl<'a> QueueGraph<'a> {
 
     /// Why a queue is left over that belongs to no work queue; `None` where it has nothing to do
     /// with dead letters.
-    pub(super) fn leftover(&self, name: &str) -> Option<(String, String)> {
+    pub(super) fn leftover(&self, input: &ImportInput<'_>, name: &str) -> Option<(String, String)> {
         if self.marked.contains(name) {
             return Some(UnfitReason::Marked.sentences(name));
         }
-        let route = self.dead_letter_routes.get(name)?;
+        let Some(route) = self.dead_letter_routes.get(name) else {
+            let is_error_queue = roles::dead_word_rank(name).is_some() && !roles::is_consumed(input, name);
+            let work = self.named_after.get(name).map(|work| (*work).to_owned());
+            return (is_error_queue && !self.dlq_senders.contains_key(name))
+                .then(|| UnfitReason::ErrorQueue(work).sentences(name));
+        };
         if let (Some(time), None, "") = (self.lifetime(name), route.key, route.exchange) {
             return Some(UnfitReason::SharedWait(time).sentences(name));
         }
         let is_its_tier = |work: &&str| self.tiers.get(work).is_some_and(|tiers| tiers.contains(&name));
-        if let Some(work) = self.targets(route).into_iter().find(|target| is_its_tier(target)) {
+        if let Some(work) = self.targets(name).into_iter().find(|target| is_its_tier(target)) {
             return Some(UnfitReason::Stray(work.to_owned()).sentences(name));
         }
         let to = match (route.exchange, route.key) {
@@ -176,7 +191,7 @@ impl<'a> QueueGraph<'a> {
             ("", None) => "the queue of each message's own routing key".to_owned(),
             (exchange, _) => format!("the exchange {exchange}"),
         };
-        let exists = !self.targets(route).is_empty();
+        let exists = !self.targets(name).is_empty();
         Some(UnfitReason::Unclaimed { to, exists }.sentences(name))
     }
 }

@@ -99,10 +99,18 @@ struct PipelineGuess {
     remarks: Vec<String>,
 }
 
-/// Reads pipelines whose source queue is `wanted` back from a vhost. Takes time and memory in
-/// proportion to what the vhost holds.
+/// Reads pipelines whose source queue is `wanted` back from a vhost.
 #[must_use]
 pub fn import(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> ImportResult {
+    import_with_dlqs(input, wanted, &[])
+}
+
+/// Like [`import`], with pairs of a work queue and a DLQ that the user names. Their pipelines are External.
+pub(crate) fn import_with_dlqs(
+    input: &ImportInput<'_>,
+    wanted: &dyn Fn(&str) -> bool,
+    pairs: &[(String, String)],
+) -> ImportResult {
     let mut found = ImportState {
         input,
         taken: TakenNames::default(),
@@ -111,6 +119,7 @@ pub fn import(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> ImportR
     };
     found.own(wanted);
     let foreign = foreign::QueueGraph::new(input);
+    found.add_pairs(&foreign, pairs);
     found.foreign(&foreign, wanted);
     found.rest(&foreign, wanted);
     found.finish()
@@ -119,7 +128,7 @@ pub fn import(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> ImportR
 /// The queues whose totals and clients decide how the `wanted` ones are imported.
 #[must_use]
 pub fn related_queues(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
-    let mut related = foreign::QueueGraph::new(input).neighbours(input, wanted);
+    let mut related = foreign::QueueGraph::new(input).neighbours(wanted);
     for (owner, objects) in own::owners(input) {
         if own::source(input, &owner, &objects).is_some_and(|queue| wanted(&queue)) {
             related.extend(objects.queues);
@@ -181,6 +190,37 @@ impl ImportState<'_> {
                     instead: MANIFEST.to_owned(),
                 }),
             }
+        }
+    }
+
+    fn add_pairs(&mut self, graph: &foreign::QueueGraph<'_>, pairs: &[(String, String)]) {
+        let mut by_work_queue: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (queue, dlq) in pairs {
+            by_work_queue.entry(queue).or_default().push(dlq);
+        }
+        let (marked, sources) = (self.taken.described.clone(), graph.sources());
+        for (queue, dlqs) in by_work_queue {
+            let owner = self.fresh(queue);
+            let guess = match dlqs.iter().chain([&queue]).find(|name| marked.contains(**name)) {
+                Some(name) => Err(format!("{name} already belongs to a RetryPipeline")),
+                None => graph
+                    .external_with(queue, &dlqs)
+                    .ok_or_else(|| "a pipeline can't use a stream or an exclusive queue".to_owned()),
+            };
+            match guess.and_then(|guess| self.best(&owner, vec![guess]).map_err(|refused| refused.why)) {
+                Ok(described) => {
+                    self.names.insert((owner.namespace, owner.name));
+                    self.describe(described);
+                }
+                Err(why) => self.result.unfit.push(UnfitQueue {
+                    queue: queue.to_owned(),
+                    related: dlqs.iter().map(|dlq| (*dlq).to_owned()).collect(),
+                    why,
+                    instead: "correct --dead-letter-queue, or leave it out".to_owned(),
+                }),
+            }
+            let related = graph.related(queue).into_iter().filter(|name| !sources.contains(name.as_str()));
+            self.taken.described.extend(related.chain(dlqs.into_iter().chain([queue]).map(str::to_owned)));
         }
     }
 
@@ -282,6 +322,7 @@ impl ImportState<'_> {
         let identity = &described.pipeline.identity;
         let who = format!("{}/{}", identity.namespace, identity.name);
         self.taken.described.insert(described.pipeline.dlq.clone());
+        self.taken.described.extend(described.pipeline.additional_dlqs());
         for object in verify::objects(self.input, &described.pipeline) {
             if let verify::Object::Queue(name) = &object {
                 self.taken.described.insert(name.clone());
@@ -297,7 +338,9 @@ impl ImportState<'_> {
             let queues = || std::iter::once(&entry.queue).chain(&entry.related);
             let is_wanted = queues().any(|name| wanted(name));
             self.taken.described.extend(queues().cloned());
-            if is_wanted {
+            // An application with an External pipeline keeps its delay queues.
+            let is_kept = self.input.prefers_external && !self.result.pipelines.is_empty();
+            if is_wanted && !is_kept {
                 self.result.unfit.push(entry);
             }
         }
@@ -305,7 +348,7 @@ impl ImportState<'_> {
             if self.taken.described.contains(name) || !wanted(name) {
                 continue;
             }
-            match graph.leftover(name) {
+            match graph.leftover(self.input, name) {
                 Some((why, instead)) => {
                     self.result.unfit.push(UnfitQueue {
                         queue: name.clone(),

@@ -211,6 +211,7 @@ impl OwnedPipelineReader<'_> {
                 ..bare_source(self.queue, self.source.kind)
             },
             dead_letter: DeadLetterSpec {
+                additional_queues: Vec::new(),
                 is_external: false,
                 template: naming::of_queue(self.queue, dlq),
                 retention: numbers.get("message-ttl"),
@@ -334,6 +335,7 @@ pub(super) fn bare(queue: &str, kind: QueueType) -> PipelineSpec {
         retry_type: QueueType::Quorum,
         retry_group_size: None,
         dead_letter: DeadLetterSpec {
+            additional_queues: Vec::new(),
             is_external: false,
             template: "{queue}.dlq".to_owned(),
             retention: None,

@@ -29,6 +29,15 @@ pub(super) fn check(spec: &PipelineSpec, problems: &mut Problems) {
             format!("has {token}, but all retry queues share one DLQ: use {{queue}} alone"),
         );
     }
+    let mut refuse = |why: &str| problems.add("deadLetter.additionalQueues", why);
+    if !dead_letter.additional_queues.is_empty() && !dead_letter.is_external {
+        refuse("needs ownership External: use quarantine for queues that Redrive declares");
+    }
+    for name in dead_letter.additional_queues.iter().filter(|name| !name.contains("{queue}")) {
+        refuse(&format!(
+            "{name:?} must be named after its work queue: write {{queue}} in it, or make it the main DLQ"
+        ));
+    }
     for (index, category) in dead_letter.quarantine.iter().enumerate() {
         check_category(spec, index, category, problems);
     }

@@ -156,5 +156,5 @@ pub(super) fn failure_queues(pipeline: &Pipeline) -> Vec<String> {
     let categories =
         pipeline.quarantine_categories().filter(|category| *category != super::REPLAY_LIMIT_CATEGORY);
     let quarantines = categories.map(|category| pipeline.names().quarantine(category));
-    [pipeline.dlq.clone()].into_iter().chain(quarantines).collect()
+    [pipeline.dlq.clone()].into_iter().chain(pipeline.additional_dlqs()).chain(quarantines).collect()
 }

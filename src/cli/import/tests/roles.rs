@@ -160,16 +160,9 @@ fn the_error_queue_of_masstransit_becomes_the_dead_letter_queue() {
         "{out}"
     );
     assert!(out.contains("mode: None\n"), "{out}");
-    // Without an exchange of its own it is any queue.
-    let (out, err, _) = imported(vhost().classic("orders_error"), None);
-    assert_eq!(out, "");
-    assert!(err.contains("2 queues without a part in dead-lettering"), "{err}");
-}
-
-#[test]
-fn the_error_queue_of_easynetq_is_explained() {
-    let (_, err, _) = imported(TestVhost::default().classic("EasyNetQ_Default_Error_Queue"), None);
-    assert!(err.contains("EasyNetQ moves failed messages of all queues to it"), "{err}");
+    // Without an exchange of its own it is not adopted.
+    let (out, _, _) = imported(vhost().classic("orders_error"), None);
+    assert!(out.contains("# orders and its dead-letter queue orders_error, as they are."), "{out}");
 }
 
 /// As `Sneakers::Handlers::Maxretry` declares them.

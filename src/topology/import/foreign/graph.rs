@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::super::super::effective::Subject;
-use super::super::super::model::Destination;
 use super::super::super::names;
 use super::super::super::observed::{Observed, ObservedQueue};
 use super::super::super::routes::DeadLetterRoute;
@@ -11,9 +10,7 @@ use super::super::{ImportInput, UnfitQueue, numbers};
 use super::libraries::{self, DelayQueues};
 use super::roles::queue_of;
 use super::roles::{Evidence, QueueRelation, is_consumed};
-
-/// Most queues that are followed behind an exchange.
-const FOLLOWED: usize = 16;
+use super::targets::DeadLetterTargets;
 
 /// The dead-letter routes of all queues without an ownership marker.
 pub(in super::super) struct QueueGraph<'a> {
@@ -32,8 +29,12 @@ pub(in super::super) struct QueueGraph<'a> {
     lifetimes: HashMap<&'a str, i64>,
     /// Queues in which client libraries delay messages.
     delays: Vec<DelayQueues<'a>>,
-    /// What is bound to an exchange with a key.
-    keys: HashMap<(&'a str, &'a str), Vec<&'a str>>,
+    /// The queues that the dead letters of each queue reach.
+    targets: HashMap<&'a str, Vec<&'a str>>,
+    /// By work queue: the queues whose names show that they keep its dead letters, the main queue first.
+    pub(super) named_dlqs: BTreeMap<&'a str, Vec<&'a str>>,
+    /// The work queue of each of those queues.
+    pub(super) named_after: HashMap<&'a str, &'a str>,
 }
 
 impl<'a> QueueGraph<'a> {
@@ -41,12 +42,6 @@ impl<'a> QueueGraph<'a> {
         let observed = input.observed;
         let marked =
             observed.bindings_from(names::OWNER_EXCHANGE).filter_map(|marker| queue_of(&marker.destination));
-        let mut keys: HashMap<(&str, &str), Vec<&str>> = HashMap::new();
-        for binding in observed.bindings() {
-            if let Some(queue) = queue_of(&binding.destination) {
-                keys.entry((&binding.source, &binding.routing_key)).or_default().push(queue);
-            }
-        }
         let mut graph = Self {
             observed,
             marked: marked.collect(),
@@ -57,12 +52,17 @@ impl<'a> QueueGraph<'a> {
             dlq_senders: HashMap::new(),
             lifetimes: HashMap::new(),
             delays: Vec::new(),
-            keys,
+            targets: HashMap::new(),
+            named_dlqs: BTreeMap::new(),
+            named_after: HashMap::new(),
         };
         graph.dead_letter_routes = graph
             .unmarked()
             .filter_map(|(name, queue)| Some((name, DeadLetterRoute::of(name, queue, input.policies)?)))
             .collect();
+        let mut targets = DeadLetterTargets::new(input);
+        graph.targets =
+            graph.dead_letter_routes.iter().map(|(name, route)| (*name, targets.of(name, route))).collect();
         graph.lifetimes = graph
             .unmarked()
             .filter_map(|(name, queue)| Some((name, lifetime(input, name, queue)?)))
@@ -70,10 +70,11 @@ impl<'a> QueueGraph<'a> {
         graph.set_delay_queues_apart(input);
         let evidence = Evidence::new(input, graph.dead_letter_routes.values().map(|route| route.exchange));
         graph.find_tiers(&evidence);
+        graph.find_named_dlqs(input);
         graph
     }
 
-    fn unmarked(&self) -> impl Iterator<Item = (&'a str, &'a ObservedQueue)> {
+    pub(super) fn unmarked(&self) -> impl Iterator<Item = (&'a str, &'a ObservedQueue)> {
         let queues = self.observed.queues.iter().map(|(name, queue)| (name.as_str(), queue));
         queues.filter(|(name, _)| !self.marked.contains(name))
     }
@@ -85,7 +86,7 @@ impl<'a> QueueGraph<'a> {
             .iter()
             .filter(|(name, route)| self.lifetimes.contains_key(*name) && !route.exchange.is_empty())
             .filter(|(name, _)| !is_consumed(input, name))
-            .map(|(name, route)| (*name, self.targets(route)))
+            .map(|(name, _)| (*name, self.targets(name)))
             .collect();
         let unnamed =
             self.dead_letter_routes.keys().copied().filter(|name| !input.work_queues.contains(*name));
@@ -98,7 +99,7 @@ impl<'a> QueueGraph<'a> {
     fn find_tiers(&mut self, evidence: &Evidence<'a>) {
         for (name, route) in &self.dead_letter_routes {
             let is_straight = route.exchange.is_empty();
-            for target in self.targets(route).into_iter().filter(|target| target != name) {
+            for target in self.targets(name).into_iter().filter(|target| target != name) {
                 self.dlq_senders.entry(target).or_default().push(name);
                 // Any work queue dead-letters to an exchange; a retry queue has a message TTL, or its target
                 // dead-letters back to it through another exchange: work queues may share one.
@@ -117,7 +118,7 @@ impl<'a> QueueGraph<'a> {
                     QueueRelation::Waiting => self.returns_via_exchange.entry(target).or_default().push(name),
                     QueueRelation::Unclear
                         if is_straight
-                            || (!returns && self.targets(route) == [target] && !self.is_end(target)) =>
+                            || (!returns && self.targets(name) == [target] && !self.is_end(target)) =>
                     {
                         self.unclear.insert(name, target);
                     }
@@ -141,7 +142,7 @@ impl<'a> QueueGraph<'a> {
     }
 
     pub(super) fn leads_to(&self, from: &str, to: &str) -> bool {
-        self.dead_letter_routes.get(from).is_some_and(|route| self.targets(route).contains(&to))
+        self.dead_letter_routes.contains_key(from) && self.targets(from).contains(&to)
     }
 
     /// The message TTL of a queue.
@@ -156,40 +157,9 @@ impl<'a> QueueGraph<'a> {
         self.tiers.get(queue).into_iter().flatten().copied().filter(|name| !has_argument(name)).collect()
     }
 
-    /// The queues that a route reaches, as far as that can be determined without a message.
-    pub(super) fn targets(&self, route: &DeadLetterRoute<'a>) -> Vec<&'a str> {
-        if route.exchange.is_empty() {
-            let named = route.key.and_then(|key| self.observed.queues.get_key_value(key));
-            return named.map(|(name, _)| name.as_str()).into_iter().collect();
-        }
-        let kind = self.observed.exchanges.get(route.exchange).map(|exchange| exchange.kind.as_str());
-        if let (Some("direct"), Some(key)) = (kind, route.key) {
-            let bound = self.keys.get(&(route.exchange, key)).into_iter().flatten();
-            return bound.take(FOLLOWED).copied().collect();
-        }
-        self.behind(route.exchange)
-    }
-
-    /// The queues behind an exchange, also through other exchanges.
-    fn behind(&self, exchange: &'a str) -> Vec<&'a str> {
-        let (mut queues, mut exchanges) = (Vec::new(), vec![exchange]);
-        let mut next = 0;
-        while let Some(exchange) = exchanges.get(next).copied() {
-            next += 1;
-            for binding in self.observed.bindings_from(exchange) {
-                match &binding.destination {
-                    Destination::Queue(name) if !queues.contains(&name.as_str()) => queues.push(name),
-                    Destination::Exchange(name) if !exchanges.contains(&name.as_str()) => {
-                        exchanges.push(name);
-                    }
-                    _ => {}
-                }
-                if queues.len() + exchanges.len() > FOLLOWED {
-                    return queues;
-                }
-            }
-        }
-        queues
+    /// The queues that the dead letters of a queue reach.
+    pub(super) fn targets(&self, queue: &str) -> Vec<&'a str> {
+        self.targets.get(queue).cloned().unwrap_or_default()
     }
 
     /// Work queues: those that dead-letter and are no retry queues, and those that retry queues lead to.
@@ -205,8 +175,8 @@ impl<'a> QueueGraph<'a> {
             .chain(self.returns_via_exchange.keys())
             .filter(|name| !self.marked.contains(*name));
         let moved_by_client = self.unmarked().map(|(name, _)| name);
-        let moved_by_client = moved_by_client
-            .filter(|name| self.error_queue(name).or_else(|| self.shared_error_queue(name)).is_some());
+        let moved_by_client =
+            moved_by_client.filter(|name| !retries.contains(name) && self.published_dlq(name).is_some());
         dead_lettering.chain(led_to).copied().chain(moved_by_client).collect()
     }
 
@@ -216,74 +186,42 @@ impl<'a> QueueGraph<'a> {
             && self
                 .dead_letter_routes
                 .get(name)
-                .is_some_and(|route| route.exchange.is_empty() && self.targets(route).is_empty())
+                .is_some_and(|route| route.exchange.is_empty() && self.targets(name).is_empty())
             && !self.tiers.contains_key(name)
     }
 
     /// Whether other queues dead-letter here, and this one only to itself: a DLQ under a policy for all queues.
     fn is_end(&self, name: &str) -> bool {
-        let ends = |route: &DeadLetterRoute<'a>| !route.exchange.is_empty() && self.targets(route) == [name];
+        let ends = |route: &DeadLetterRoute<'a>| !route.exchange.is_empty() && self.targets(name) == [name];
         self.dead_letter_routes.get(name).is_some_and(ends)
             && self.dead_letter_routes.keys().any(|other| *other != name && self.leads_to(other, name))
-    }
-
-    /// The queue to which MassTransit itself moves failed messages. It has an exchange of the same name.
-    pub(super) fn error_queue(&self, queue: &str) -> Option<&'a str> {
-        let (name, _) = self.observed.queues.get_key_value(&format!("{queue}_error"))?;
-        let is_bound =
-            self.observed.bindings_from(name).any(|binding| queue_of(&binding.destination) == Some(name));
-        let dead_letters = self.dead_letter_routes.contains_key(queue)
-            || self.dead_letter_routes.contains_key(name.as_str());
-        (is_bound && !dead_letters && !self.marked.contains(name.as_str())).then_some(name)
-    }
-
-    /// The queue `error`, to which NServiceBus moves the failed messages of all endpoints. It declares each queue with a
-    /// fanout exchange of the same name.
-    pub(super) fn shared_error_queue(&self, queue: &str) -> Option<&'a str> {
-        let has_own_exchange = |name: &str| {
-            self.observed.exchanges.get(name).is_some_and(|exchange| exchange.kind == "fanout")
-                && self
-                    .observed
-                    .bindings_from(name)
-                    .any(|binding| queue_of(&binding.destination) == Some(name))
-        };
-        let is_endpoint =
-            !["error", "audit"].contains(&queue) && !queue.starts_with("nsb.") && !queue.ends_with("_error");
-        (is_endpoint && has_own_exchange("error") && has_own_exchange(queue)).then_some("error")
     }
 
     /// The queues around a work queue.
     pub(in super::super) fn related(&self, queue: &str) -> Vec<String> {
         let retries = self.retries(queue);
-        let dead = self.dead_letter_routes.get(queue).into_iter().flat_map(|route| self.targets(route));
+        let dead = self.dead_letter_routes.get(queue).into_iter().flat_map(|_| self.targets(queue));
         // What dead-letters itself has its own line, unless it only holds messages for a time.
         let dead = dead.filter(|name| {
             !self.dead_letter_routes.contains_key(name) || self.lifetime(name).is_some() || self.is_end(name)
         });
-        let all: BTreeSet<&str> = retries
-            .chain(dead)
-            .chain(self.error_queue(queue))
-            .filter(|name| *name != queue && !self.marked.contains(name))
-            .collect();
+        let all: BTreeSet<&str> =
+            retries.chain(dead).filter(|name| *name != queue && !self.marked.contains(name)).collect();
         all.into_iter().map(str::to_owned).collect()
     }
 
     /// The wanted queues, and those up to two dead-letterings before or after them.
-    pub(in super::super) fn neighbours(
-        &self,
-        input: &ImportInput<'a>,
-        wanted: &dyn Fn(&str) -> bool,
-    ) -> BTreeSet<&'a str> {
-        let routes = self
-            .unmarked()
-            .filter_map(|(name, queue)| Some((name, DeadLetterRoute::of(name, queue, input.policies)?)));
-        let edges: Vec<(&str, &str)> = routes
-            .flat_map(|(from, route)| self.targets(&route).into_iter().map(move |to| (from, to)))
+    pub(in super::super) fn neighbours(&self, wanted: &dyn Fn(&str) -> bool) -> BTreeSet<&'a str> {
+        let edges: Vec<(&str, &str)> = self
+            .targets
+            .iter()
+            .flat_map(|(from, targets)| targets.iter().map(move |to| (*from, *to)))
             .collect();
         let mut found: BTreeSet<&str> =
             self.observed.queues.keys().map(String::as_str).filter(|name| wanted(name)).collect();
         let (mut before, mut after) = (found.clone(), found.clone());
         found.extend(after.iter().filter_map(|name| self.error_queue(name)));
+        found.extend(after.iter().filter_map(|name| self.named_dlqs.get(name)).flatten());
         for _ in 0..2 {
             before = edges.iter().filter(|(_, to)| before.contains(to)).map(|(from, _)| *from).collect();
             after = edges.iter().filter(|(from, _)| after.contains(from)).map(|(_, to)| *to).collect();
@@ -303,10 +241,9 @@ impl<'a> QueueGraph<'a> {
         lists.into_iter().flatten().flatten().copied().collect::<Vec<_>>().into_iter()
     }
 
-    /// One entry for the delay queues of each library, and for an error queue that all work queues share.
+    /// One entry for the delay queues of each library.
     pub(in super::super) fn queues_of_libraries(&self) -> impl Iterator<Item = UnfitQueue> {
-        let shared = self.unmarked().filter_map(|(name, _)| libraries::shared_error_queue(name));
-        self.delays.iter().filter_map(DelayQueues::entry).chain(shared)
+        self.delays.iter().filter_map(DelayQueues::entry)
     }
 }
 

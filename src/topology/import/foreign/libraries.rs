@@ -50,20 +50,6 @@ pub(super) fn delay_queues<'a>(
         .collect()
 }
 
-/// The queue for failed messages of all queues of EasyNetQ.
-pub(super) fn shared_error_queue(name: &str) -> Option<UnfitQueue> {
-    (name == "EasyNetQ_Default_Error_Queue").then(|| UnfitQueue {
-        queue: name.to_owned(),
-        related: Vec::new(),
-        why: "EasyNetQ moves failed messages of all queues to it, each in an envelope".to_owned(),
-        instead:
-            "publish them again with EasyNetQ's own tool. To let a RetryPipeline retry and replay messages, \
-                  let the application reject them, and create a RetryPipeline for each work queue: \
-                  docs/start/concepts.md"
-                .to_owned(),
-    })
-}
-
 fn library(name: &str) -> Option<&'static str> {
     // Dramatiq's delayed messages; its dead letters are in the queue's other neighbour.
     if name.ends_with(".DQ") {

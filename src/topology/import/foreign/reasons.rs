@@ -23,8 +23,13 @@ pub(super) enum UnfitReason {
         policy: Option<String>,
     },
     OwnKey,
-    /// Its consumers move failed messages to the queue of all work queues.
-    SharedErrorQueue,
+    /// Its consumers move failed messages to a queue themselves.
+    Published {
+        to: String,
+        framework: Option<&'static str>,
+    },
+    /// It is named like a DLQ, perhaps of this work queue, and no route leads to it.
+    ErrorQueue(Option<String>),
     ToItself,
     Loop {
         through: String,
@@ -79,7 +84,8 @@ impl UnfitReason {
                  dead letters go to no single queue"
                     .to_owned()
             }
-            Self::SharedErrorQueue => "its consumers retry failed messages and move them to the queue error, as NServiceBus does".to_owned(),
+            Self::Published { to, framework } => published(to, *framework),
+            Self::ErrorQueue(_) => "is named like a dead-letter queue, but no queue dead-letters to it".to_owned(),
             Self::ToItself => {
                 "dead-letters to itself, so that failed messages return immediately, in an endless loop".to_owned()
             }
@@ -147,7 +153,12 @@ impl UnfitReason {
                  External; otherwise {NEW_WORK_QUEUE}. Let the application reject failed messages, and delete the old retry \
                  queues once they are empty"
             ),
-            Self::SharedErrorQueue => {
+            Self::ErrorQueue(work) => format!(
+                "if consumers publish failed messages to it, add --dead-letter-queue {}={queue}. Repeat the flag for \
+                 each work queue and each of its dead-letter queues",
+                work.as_deref().unwrap_or("WORK_QUEUE")
+            ),
+            Self::Published { .. } => {
                 "let the application reject failed messages, remove deadLetter from the manifest, and add retry".to_owned()
             }
             Self::SharedWait(_) => {
@@ -221,6 +232,11 @@ pub(super) fn drops(input: &ImportInput<'_>, name: &str, queue: &ObservedQueue) 
     Some(format!(
         "RabbitMQ deletes messages of {name} by its {limits} today. With a dead-letter queue it moves them there instead."
     ))
+}
+
+fn published(to: &str, framework: Option<&str>) -> String {
+    let framework = framework.map(|name| format!(", as {name} does")).unwrap_or_default();
+    format!("its consumers move failed messages to the queue {to} themselves{framework}")
 }
 
 fn through_exchange(exchange: &str, key: Option<&str>, to: &str, policy: Option<&str>) -> String {

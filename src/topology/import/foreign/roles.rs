@@ -12,8 +12,8 @@ const WAITING: [&str; 11] = [
     "hold",
 ];
 
-/// Words in the names of queues that keep dead letters.
-const DEAD: [&str; 16] = [
+/// Words in the names of queues that keep dead letters. The words for a main DLQ come first.
+const DEAD: [&str; 17] = [
     "dlq",
     "dlx",
     "dead",
@@ -30,7 +30,11 @@ const DEAD: [&str; 16] = [
     "quarantine",
     "rejected",
     "expired",
+    "skipped",
 ];
+
+/// Words that don't distinguish one work queue from another.
+const GENERIC: [&str; 8] = ["", "queue", "q", "main", "work", "letter", "letters", "lot"];
 
 /// What a queue is to the queue that it dead-letters to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -128,6 +132,22 @@ pub(super) fn is_named_dead(work_queue: &str, name: &str) -> bool {
     let Some((before, after)) = name.split_once(work_queue) else { return false };
     let mut added = [before, after].into_iter().flat_map(words).filter(|word| !word.is_empty()).peekable();
     added.peek().is_some() && added.all(|word| DEAD.contains(&word.as_str()) || word.starts_with("letter"))
+}
+
+/// The position in [`DEAD`] of the last word for dead letters in a name.
+pub(super) fn dead_word_rank(name: &str) -> Option<usize> {
+    words(name).iter().rev().find_map(|word| DEAD.iter().position(|dead| dead == word))
+}
+
+/// The words that the names of a work queue and its DLQs have in common.
+pub(super) fn stem(name: &str) -> Vec<String> {
+    let mut words = words(name);
+    words.retain(|word| !DEAD.contains(&word.as_str()) && !GENERIC.contains(&word.as_str()));
+    words
+}
+
+pub(super) fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
+    items.next().filter(|_| items.next().is_none())
 }
 
 /// The words of a name in lower case: `jobsRetry_2` has jobs, retry and 2.

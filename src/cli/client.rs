@@ -21,6 +21,7 @@ const AFTER_HELP: &str = "\
 The code declares the work queue as the pipeline requires, and rejects messages
 that failed, so that the broker retries them. After the last attempt a message
 reaches the dead-letter queue with the error's type, message and stack trace.
+For an External dead-letter queue, it prints only the code that reports errors.
 Where to insert the code:
 https://github.com/redrive/redrive/blob/main/docs/reference/frameworks.md
 
@@ -29,6 +30,11 @@ Examples:
   redrive client orders -f orders.yaml --for spring-boot
   redrive client orders --for pika --without-cause
   redrive client orders --for generic";
+
+const EXTERNAL_NOTE: &str = "\
+note: the dead-letter queue is External, so keep your declarations and retries. Report the failure after the last
+attempt. If the report succeeds, acknowledge the message; otherwise handle the failure as before.
+";
 
 /// The name, syntax and template of each framework.
 const FRAMEWORKS: [(&str, TemplateSyntax, &str); 22] = [
@@ -96,10 +102,9 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
         Ok(spec) => spec,
         Err(why) => return fail(why),
     };
-    if spec.has_external_dlq() {
+    if spec.has_external_dlq() && arguments.without_cause {
         return fail(
-            "the pipeline has an External dead-letter queue, so its application needs no change: \
-             docs/reference/causes.md lists the headers with which a consumer reports an error",
+            "with an External dead-letter queue, the only code is for reporting the cause: remove --without-cause",
         );
     }
     let mode = spec.mode();
@@ -111,6 +116,7 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
     }
     let queue = &spec.source.queue.name;
     let note = match spec.source.ownership() {
+        _ if spec.has_external_dlq() => EXTERNAL_NOTE.to_owned(),
         Ownership::Managed => format!(
             "note: the pipeline is Managed, so the application must not declare {queue:?}; with source.ownership: \
              Shared it may\n"
@@ -154,6 +160,22 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+
+    #[test]
+    fn code_for_an_external_dlq_names_it_and_changes_neither_declarations_nor_retries() {
+        let spec = serde_json::from_value(serde_json::json!({
+            "broker": {"secretRef": {"name": "s"}}, "source": {"ownership": "External", "queue": {"name": "jobs"}},
+            "deadLetter": {"ownership": "External", "name": "errors"},
+        })).unwrap();
+        for (name, syntax, template) in FRAMEWORKS {
+            let code = render_template(template, syntax, &spec, ClientCode::ReportCause);
+            assert!(code.contains("\"errors\"") || name == "amqp10-python", "{name}: {code}");
+            for managed in ["dlx.failed", "quorum", "max_retries", "max-attempts", "NoRequeue", "[reporting]"]
+            {
+                assert!(!code.contains(managed), "{name}: {code}");
+            }
+        }
+    }
 
     #[test]
     fn every_file_is_a_frameworks() {

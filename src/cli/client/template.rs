@@ -4,6 +4,9 @@
 //! that ownership, `[declare]` if the application may declare the work queue, and `[exchange]` if the pipeline has
 //! an exchange. `[cause]` applies if the consumer reports the cause of a failure, and `[plain]` if it only rejects.
 //!
+//! An application with an External DLQ keeps its declarations, `[settings]` and retries, and publishes copies directly
+//! to the DLQ. It gets only the lines after `[reporting]`, and `[direct]` lines in place of `[routed]` lines.
+//!
 //! Empty lines separate the parts that belong in different places of an application. The parts that only `[cause]`
 //! has come last, so that each other part has the same number in both outputs.
 
@@ -128,12 +131,15 @@ pub(super) fn render_template(
     let source = &spec.source;
     let queue_type = source.queue.queue_type();
     let exchange = source.exchange.as_ref();
-    let failure_exchange = PipelineNames::new(&source.queue.name, "").failed();
+    let is_direct = spec.has_external_dlq();
+    let failure_exchange =
+        if is_direct { String::new() } else { PipelineNames::new(&source.queue.name, "").failed() };
     let placeholders = [
         ("{queue}", syntax.escape(&source.queue.name)),
         ("{queue in code}", syntax.to_source_code().escape(&source.queue.name)),
         ("{failure exchange}", syntax.to_source_code().escape(&failure_exchange)),
         ("{dlq}", syntax.escape(&spec.dead_letter_name())),
+        ("{dlq in code}", syntax.to_source_code().escape(&spec.dead_letter_name())),
         ("{arguments}", syntax.format_arguments(&queue_arguments(spec))),
         ("{type}", queue_type.as_str().to_owned()),
         ("{Type}", format!("{queue_type:?}")),
@@ -142,14 +148,22 @@ pub(super) fn render_template(
         ("{exchange type}", exchange.map_or("", |exchange| exchange.type_.as_str()).to_owned()),
     ];
     let applies = |tag: &str| match tag {
-        "declare" => source.ownership() != Ownership::Managed,
+        "direct" => is_direct,
+        "routed" => !is_direct && handling == ClientCode::ReportCause,
+        "settings" => !is_direct,
+        "declare" => !is_direct && source.ownership() != Ownership::Managed,
         "exchange" => exchange.is_some(),
         "cause" => handling == ClientCode::ReportCause,
         "plain" => handling == ClientCode::Reject,
         ownership => ownership == format!("{:?}", source.ownership()),
     };
     let mut code = String::new();
+    let mut is_printed = !is_direct;
     for line in template.lines() {
+        is_printed |= line == "[reporting]";
+        if !is_printed && !line.starts_with("[direct]") {
+            continue;
+        }
         let line = match line.strip_prefix('[').and_then(|tagged| tagged.split_once(']')) {
             Some((tag, rest)) if applies(tag) => rest.strip_prefix(' ').unwrap_or(rest),
             Some(_) => continue,

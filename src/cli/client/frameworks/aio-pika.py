@@ -13,6 +13,7 @@ try:
 [cause] else:
 [cause]     await message.ack()
 [cause]
+[reporting]
 [cause] import logging, time, traceback
 [cause] import aio_pika
 [cause] async def report_failure(connection, message, error):
@@ -23,16 +24,23 @@ try:
 [cause]             "x-error-type": type(error).__name__,
 [cause]             "x-error-message": str(error)[:1000],
 [cause]             "x-error-stack": "".join(traceback.format_exception(error))[-4000:],
+[direct]             "x-error-queue": "{queue in code}",
+[direct]             "x-original-exchange": message.exchange,
+[direct]             "x-original-routingKey": message.routing_key,
+[direct]             "CC": [],
 [cause]             "x-error-time": int(time.time()),
 [cause]         }
 [cause]         message.expiration = message.user_id = None
 [cause]         message.delivery_mode = aio_pika.DeliveryMode.PERSISTENT
 [cause]         async with connection.channel(on_return_raises=True) as publisher:
-[cause]             exchange = await publisher.get_exchange("{failure exchange}", ensure=False)
-[cause]             await exchange.publish(message, message.routing_key, mandatory=True, timeout=10)
+[routed]             exchange = await publisher.get_exchange("{failure exchange}", ensure=False)
+[direct]             exchange = publisher.default_exchange
+[routed]             await exchange.publish(message, message.routing_key, mandatory=True, timeout=10)
+[direct]             await exchange.publish(message, "{dlq in code}", mandatory=True, timeout=10)
 [cause]         return True
 [cause]     except aio_pika.exceptions.PublishError:
-[cause]         pass  # This was not the last attempt.
+[routed]         pass  # This was not the last attempt.
+[direct]         pass  # The queue is missing.
 [cause]     except Exception:
 [cause]         logging.exception("cannot report the failure")
 [cause]     return False

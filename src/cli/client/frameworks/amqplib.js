@@ -7,6 +7,7 @@ handle(message.content.toString())
 [cause]   .then(() => true, (error) => reportFailure(connection, message, error))
 [cause]   .then((done) => (done ? channel.ack(message) : channel.reject(message, false)));
 [cause]
+[reporting]
 [cause] // Resolves to whether the dead-letter queue has accepted a copy with the cause.
 [cause] async function reportFailure(connection, message, error) {
 [cause]   let publisher;
@@ -16,14 +17,20 @@ handle(message.content.toString())
 [cause]       'x-error-type': error.constructor.name,
 [cause]       'x-error-message': String(error.message ?? error).slice(0, 1000),
 [cause]       'x-error-stack': String(error.stack ?? '').slice(0, 4000),
+[direct]       'x-error-queue': "{queue in code}",
+[direct]       'x-original-exchange': message.fields.exchange,
+[direct]       'x-original-routingKey': message.fields.routingKey,
+[direct]       CC: [],
 [cause]       'x-error-time': Math.floor(Date.now() / 1000),
 [cause]     };
 [cause]     const changes = { headers, expiration: undefined, userId: undefined, persistent: true, mandatory: true };
 [cause]     const options = { ...message.properties, ...changes };
-[cause]     let returned = false; // The copy is returned unless this was the last attempt.
+[routed]     let returned = false; // The copy is returned unless this was the last attempt.
+[direct]     let returned = false; // The copy is returned if the queue is missing.
 [cause]     publisher = await connection.createConfirmChannel();
 [cause]     publisher.on('return', () => { returned = true; }).on('error', console.error);
-[cause]     publisher.publish("{failure exchange}", message.fields.routingKey, message.content, options);
+[routed]     publisher.publish("{failure exchange}", message.fields.routingKey, message.content, options);
+[direct]     publisher.publish("", "{dlq in code}", message.content, options);
 [cause]     await publisher.waitForConfirms();
 [cause]     return !returned;
 [cause]   } catch (failure) {

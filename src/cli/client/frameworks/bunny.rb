@@ -8,21 +8,29 @@
 [cause]   reported ? ch.ack(delivery_info.delivery_tag) : ch.reject(delivery_info.delivery_tag)
   raise
 [cause]
+[reporting]
 [cause] # Returns whether the dead-letter queue has accepted a copy with the cause.
 [cause] def report_failure(conn, delivery_info, metadata, payload, error)
 [cause]   headers = (metadata.headers || {}).merge(
 [cause]     'x-error-type' => error.class.name,
 [cause]     'x-error-message' => error.message[0, 1000].b,
 [cause]     'x-error-stack' => error.backtrace.join("\n")[0, 4000].b,
+[direct]     'x-error-queue' => "{queue in code}",
+[direct]     'x-original-exchange' => delivery_info.exchange,
+[direct]     'x-original-routingKey' => delivery_info.routing_key,
+[direct]     'CC' => [],
 [cause]     'x-error-time' => Time.now.to_i
 [cause]   )
 [cause]   properties = metadata.to_hash.merge(headers: headers, expiration: nil, user_id: nil, timestamp: metadata.timestamp&.to_i)
-[cause]   returned = false # The copy is returned unless this was the last attempt.
+[routed]   returned = false # The copy is returned unless this was the last attempt.
+[direct]   returned = false # The copy is returned if the queue is missing.
 [cause]   publisher = conn.create_channel
 [cause]   publisher.confirm_select
-[cause]   # Bunny finds the exchange of a returned message by its binary name.
-[cause]   exchange = publisher.headers("{failure exchange}".b, passive: true).on_return { returned = true }
-[cause]   exchange.publish(payload, **properties, routing_key: delivery_info.routing_key, persistent: true, mandatory: true)
+[routed]   # Bunny finds the exchange of a returned message by its binary name.
+[routed]   exchange = publisher.headers("{failure exchange}".b, passive: true).on_return { returned = true }
+[direct]   exchange = publisher.default_exchange.on_return { returned = true }
+[routed]   exchange.publish(payload, **properties, routing_key: delivery_info.routing_key, persistent: true, mandatory: true)
+[direct]   exchange.publish(payload, **properties, routing_key: "{dlq in code}", persistent: true, mandatory: true)
 [cause]   publisher.wait_for_confirms && publisher.open? && !returned
 [cause] rescue StandardError => failure
 [cause]   warn "cannot report the failure: #{failure.inspect}"

@@ -6,6 +6,7 @@ app.conf.task_default_queue = "{queue}"
 app.conf.task_acks_late = True
 app.conf.task_acks_on_failure_or_timeout = False
 [cause]
+[reporting]
 [cause] import logging, time
 [cause] import amqp
 [cause] from celery.worker.request import Request
@@ -17,6 +18,10 @@ app.conf.task_acks_on_failure_or_timeout = False
 [cause]             "x-error-type": type(error).__name__,
 [cause]             "x-error-message": str(error)[:1000],
 [cause]             "x-error-stack": stack[-4000:],
+[direct]             "x-error-queue": "{queue in code}",
+[direct]             "x-original-exchange": message.delivery_info["exchange"],
+[direct]             "x-original-routingKey": message.delivery_info["routing_key"],
+[direct]             "CC": [],
 [cause]             "x-error-time": int(time.time()),
 [cause]         }
 [cause]         headers.pop("compression", None)  # kombu has decompressed the body.
@@ -24,10 +29,12 @@ app.conf.task_acks_on_failure_or_timeout = False
 [cause]         copy = amqp.Message(message.body, **(message.properties | changes))
 [cause]         with connection.clone() as publisher:
 [cause]             publisher.channel().basic_publish_confirm(
-[cause]                 copy, "{failure exchange}", message.delivery_info["routing_key"], mandatory=True, timeout=10)
+[routed]                 copy, "{failure exchange}", message.delivery_info["routing_key"], mandatory=True, timeout=10)
+[direct]                 copy, "", "{dlq in code}", mandatory=True, timeout=10)
 [cause]         return True
 [cause]     except Exception as failure:
-[cause]         if getattr(failure, "reply_code", None) != 312:  # NO_ROUTE: this was not the last attempt.
+[routed]         if getattr(failure, "reply_code", None) != 312:  # NO_ROUTE: this was not the last attempt.
+[direct]         if getattr(failure, "reply_code", None) != 312:  # NO_ROUTE: the queue is missing.
 [cause]             logging.exception("cannot report the failure")
 [cause]         return False
 [cause] class ReportingRequest(Request):

@@ -8,6 +8,7 @@
 [cause] 	continue
 [cause] }
 [cause]
+[reporting]
 [cause] import (
 [cause] 	"errors"
 [cause] 	"fmt"
@@ -26,6 +27,10 @@
 [cause] 	maps.Copy(headers, d.Headers)
 [cause] 	headers["x-error-type"] = fmt.Sprintf("%T", innermost)
 [cause] 	headers["x-error-message"] = fmt.Sprintf("%.1000s", failure.Error())
+[direct] 	headers["x-error-queue"] = "{queue in code}"
+[direct] 	headers["x-original-exchange"] = d.Exchange
+[direct] 	headers["x-original-routingKey"] = d.RoutingKey
+[direct] 	delete(headers, "CC")
 [cause] 	headers["x-error-time"] = time.Now().Unix()
 [cause] 	publisher, err := conn.Channel()
 [cause] 	if err != nil {
@@ -35,9 +40,11 @@
 [cause] 	if publisher.Confirm(false) != nil {
 [cause] 		return false
 [cause] 	}
-[cause] 	// The copy is mandatory, so it is returned unless this was the last attempt.
+[routed] 	// The copy is mandatory, so it is returned unless this was the last attempt.
+[direct] 	// The copy is mandatory, so it is returned if the queue is missing.
 [cause] 	returns := publisher.NotifyReturn(make(chan amqp.Return, 1))
-[cause] 	confirmation, err := publisher.PublishWithDeferredConfirm("{failure exchange}", d.RoutingKey, true, false, amqp.Publishing{
+[routed] 	confirmation, err := publisher.PublishWithDeferredConfirm("{failure exchange}", d.RoutingKey, true, false, amqp.Publishing{
+[direct] 	confirmation, err := publisher.PublishWithDeferredConfirm("", "{dlq in code}", true, false, amqp.Publishing{
 [cause] 		Headers: headers, Body: d.Body, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding,
 [cause] 		DeliveryMode: amqp.Persistent, Priority: d.Priority, MessageId: d.MessageId, CorrelationId: d.CorrelationId,
 [cause] 		ReplyTo: d.ReplyTo, Type: d.Type, AppId: d.AppId, Timestamp: d.Timestamp})

@@ -13,6 +13,7 @@ try {
 [cause]     }
 }
 [cause]
+[reporting]
 [cause] /** Returns whether the dead-letter queue has accepted a copy with the cause. */
 [cause] static boolean reportFailure(Connection connection, Delivery delivery, Throwable error) {
 [cause]     var stack = new StringWriter();
@@ -21,13 +22,19 @@ try {
 [cause]     headers.put("x-error-type", error.getClass().getName());
 [cause]     headers.put("x-error-message", "%.1000s".formatted(Objects.toString(error.getMessage(), "")));
 [cause]     headers.put("x-error-stack", "%.4000s".formatted(stack));
+[direct]     headers.put("x-error-queue", "{queue in code}");
+[direct]     headers.put("x-original-exchange", delivery.getEnvelope().getExchange());
+[direct]     headers.put("x-original-routingKey", delivery.getEnvelope().getRoutingKey());
+[direct]     headers.remove("CC");
 [cause]     headers.put("x-error-time", System.currentTimeMillis());
 [cause]     var properties = delivery.getProperties().builder().headers(headers).deliveryMode(2).expiration(null).userId(null);
 [cause]     try (var publisher = connection.createChannel()) {
-[cause]         var returned = new AtomicBoolean(); // The copy is mandatory, so it is returned unless this was the last attempt.
+[routed]         var returned = new AtomicBoolean(); // The copy is mandatory, so it is returned unless this was the last attempt.
+[direct]         var returned = new AtomicBoolean(); // The copy is mandatory, so it is returned if the queue is missing.
 [cause]         publisher.addReturnListener(copy -> returned.set(true));
 [cause]         publisher.confirmSelect();
-[cause]         var routingKey = delivery.getEnvelope().getRoutingKey();
+[routed]         var routingKey = delivery.getEnvelope().getRoutingKey();
+[direct]         var routingKey = "{dlq in code}";
 [cause]         publisher.basicPublish("{failure exchange}", routingKey, true, properties.build(), delivery.getBody());
 [cause]         return publisher.waitForConfirms(10_000) && !returned.get();
 [cause]     } catch (Exception failure) {

@@ -11,6 +11,7 @@
     delivery.reject(BasicRejectOptions::default()).await?;
 }
 [cause]
+[reporting]
 [cause] /// Returns whether the dead-letter queue has accepted a copy with the cause.
 [cause] async fn report_failure<E: std::fmt::Display>(
 [cause]     conn: &lapin::Connection,
@@ -23,6 +24,10 @@
 [cause]     let mut headers = old.headers().clone().unwrap_or_default();
 [cause]     headers.insert("x-error-type".into(), LongString(std::any::type_name::<E>().into()));
 [cause]     headers.insert("x-error-message".into(), LongString(format!("{:.1000}", error.to_string()).into()));
+[direct]     headers.insert("x-error-queue".into(), LongString("{queue in code}".into()));
+[direct]     headers.insert("x-original-exchange".into(), LongString(delivery.exchange.as_str().into()));
+[direct]     headers.insert("x-original-routingKey".into(), LongString(delivery.routing_key.as_str().into()));
+[direct]     headers.insert("CC".into(), lapin::types::AMQPValue::FieldArray(Default::default()));
 [cause]     headers.insert("x-error-time".into(), LongLongInt(now.as_secs() as i64));
 [cause]     // lapin can't remove user_id and expiration, so the other properties are copied.
 [cause]     let mut new = lapin::BasicProperties::default().with_headers(headers).with_delivery_mode(2);
@@ -38,8 +43,10 @@
 [cause]     let publisher = conn.create_channel().await?;
 [cause]     publisher.confirm_select(ConfirmSelectOptions::default()).await?;
 [cause]     let options = BasicPublishOptions { mandatory: true, ..Default::default() };
-[cause]     let routing_key = delivery.routing_key.clone();
+[routed]     let routing_key = delivery.routing_key.clone();
+[direct]     let routing_key = "{dlq in code}".into();
 [cause]     let published = publisher.basic_publish("{failure exchange}".into(), routing_key, options, &delivery.data, new);
-[cause]     // The copy is returned unless this was the last attempt.
+[routed]     // The copy is returned unless this was the last attempt.
+[direct]     // The copy is returned if the queue is missing.
 [cause]     Ok(matches!(published.await?.await?, lapin::Confirmation::Ack(None)))
 [cause] }

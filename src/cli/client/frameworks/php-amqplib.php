@@ -10,6 +10,7 @@ try {
 [cause]     reportFailure($msg, $error) ? $msg->ack() : $msg->reject(false);
 [cause] }
 [cause]
+[reporting]
 [cause] // Returns whether the dead-letter queue has accepted a copy with the cause.
 [cause] function reportFailure(\PhpAmqpLib\Message\AMQPMessage $msg, \Throwable $error): bool
 [cause] {
@@ -18,6 +19,10 @@ try {
 [cause]         $headers->set('x-error-type', $error::class);
 [cause]         $headers->set('x-error-message', mb_substr($error->getMessage(), 0, 1000));
 [cause]         $headers->set('x-error-stack', mb_substr("{$error->getFile()}({$error->getLine()})\n{$error->getTraceAsString()}", 0, 4000));
+[direct]         $headers->set('x-error-queue', "{queue in code}");
+[direct]         $headers->set('x-original-exchange', $msg->getExchange());
+[direct]         $headers->set('x-original-routingKey', $msg->getRoutingKey());
+[direct]         unset($headers['CC']);
 [cause]         $headers->set('x-error-time', time());
 [cause]         $properties = ['application_headers' => $headers, 'delivery_mode' => 2] + $msg->get_properties();
 [cause]         unset($properties['expiration'], $properties['user_id']);
@@ -27,8 +32,10 @@ try {
 [cause]         $publisher = $msg->getChannel()->getConnection()->channel();
 [cause]         $publisher->confirm_select();
 [cause]         $publisher->set_nack_handler($refuse);
-[cause]         $publisher->set_return_listener($refuse); // The copy is returned unless this was the last attempt.
-[cause]         $publisher->basic_publish($copy, "{failure exchange}", $msg->getRoutingKey(), mandatory: true);
+[routed]         $publisher->set_return_listener($refuse); // The copy is returned unless this was the last attempt.
+[direct]         $publisher->set_return_listener($refuse); // The copy is returned if the queue is missing.
+[routed]         $publisher->basic_publish($copy, "{failure exchange}", $msg->getRoutingKey(), mandatory: true);
+[direct]         $publisher->basic_publish($copy, "", "{dlq in code}", mandatory: true);
 [cause]         $publisher->wait_for_pending_acks_returns(10);
 [cause]         return $accepted;
 [cause]     } catch (\Throwable $failure) {

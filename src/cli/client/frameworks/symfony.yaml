@@ -58,3 +58,6 @@ retry_strategy: {max_retries: 0}
 [cause]         return $confirmed && !$returned;
 [cause]     }
 [cause] }
+[direct] # Symfony records the error itself in each message that it sends to a failure transport.
+[direct] # The queue of this transport must be "{dlq}".
+[direct] failure_transport: failed

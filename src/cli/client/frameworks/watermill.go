@@ -1,3 +1,4 @@
+[reporting]
 import "maps"
 import "github.com/rabbitmq/amqp091-go"
 
@@ -19,12 +20,12 @@ func (m marshaler) Unmarshal(d amqp091.Delivery) (*message.Message, error) {
 [Managed] 	return nil
 [Managed] }
 
-amqpConfig.Queue.GenerateName = amqp.GenerateQueueNameConstant("{queue}")
+[settings] amqpConfig.Queue.GenerateName = amqp.GenerateQueueNameConstant("{queue}")
 [declare] amqpConfig.Queue.Arguments = map[string]any{{arguments}}
 [Managed] amqpConfig.TopologyBuilder = noTopology{}
 
 amqpConfig.Marshaler = marshaler{}
-amqpConfig.Consume.NoRequeueOnNack = true
+[settings] amqpConfig.Consume.NoRequeueOnNack = true
 [cause]
 [cause] handler.AddMiddleware(reportFailures(subscriber))
 [cause]
@@ -63,6 +64,10 @@ amqpConfig.Consume.NoRequeueOnNack = true
 [cause] 	maps.Copy(headers, d.Headers)
 [cause] 	headers["x-error-type"] = fmt.Sprintf("%T", innermost)
 [cause] 	headers["x-error-message"] = fmt.Sprintf("%.1000s", failure.Error())
+[direct] 	headers["x-error-queue"] = "{queue in code}"
+[direct] 	headers["x-original-exchange"] = d.Exchange
+[direct] 	headers["x-original-routingKey"] = d.RoutingKey
+[direct] 	delete(headers, "CC")
 [cause] 	headers["x-error-time"] = time.Now().Unix()
 [cause] 	publisher, err := conn.Channel()
 [cause] 	if err != nil {
@@ -72,9 +77,11 @@ amqpConfig.Consume.NoRequeueOnNack = true
 [cause] 	if publisher.Confirm(false) != nil {
 [cause] 		return false
 [cause] 	}
-[cause] 	// The copy is mandatory, so it is returned unless this was the last attempt.
+[routed] 	// The copy is mandatory, so it is returned unless this was the last attempt.
+[direct] 	// The copy is mandatory, so it is returned if the queue is missing.
 [cause] 	returns := publisher.NotifyReturn(make(chan amqp091.Return, 1))
-[cause] 	confirmation, err := publisher.PublishWithDeferredConfirm("{failure exchange}", d.RoutingKey, true, false, amqp091.Publishing{
+[routed] 	confirmation, err := publisher.PublishWithDeferredConfirm("{failure exchange}", d.RoutingKey, true, false, amqp091.Publishing{
+[direct] 	confirmation, err := publisher.PublishWithDeferredConfirm("", "{dlq in code}", true, false, amqp091.Publishing{
 [cause] 		Headers: headers, Body: d.Body, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding,
 [cause] 		DeliveryMode: amqp091.Persistent, Priority: d.Priority, MessageId: d.MessageId, CorrelationId: d.CorrelationId,
 [cause] 		ReplyTo: d.ReplyTo, Type: d.Type, AppId: d.AppId, Timestamp: d.Timestamp})

@@ -10,6 +10,7 @@ use kube::api::ListParams;
 use kube::core::Selector;
 use kube::{Api, ResourceExt};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -26,17 +27,23 @@ pub(crate) struct ReachedBroker {
     pub(crate) endpoint: Arc<Endpoint>,
     pub(crate) guard: AddressGuard,
     forwarders: Vec<AbortOnDropHandle<()>>,
+    /// Why the last forwarding has failed. A client sees only a closed connection.
+    failure: watch::Sender<Option<String>>,
 }
 
 impl ReachedBroker {
     /// Loopback is allowed: the user has typed the address, or may read the Secret.
     pub(crate) fn direct(endpoint: Endpoint) -> Self {
-        Self { endpoint: Arc::new(endpoint), guard: AddressGuard::new(true, []), forwarders: Vec::new() }
+        Self {
+            endpoint: Arc::new(endpoint),
+            guard: AddressGuard::new(true, []),
+            forwarders: Vec::new(),
+            failure: watch::Sender::new(None),
+        }
     }
 
     /// Forwards the ports of a broker whose host is a Service that this machine can't reach.
-    pub(crate) async fn through(cluster: &Connected, mut endpoint: Endpoint) -> Result<Self, ActionError> {
-        let mut reached = Self::direct(endpoint.clone());
+    pub(crate) async fn through(cluster: &Connected, endpoint: Endpoint) -> Result<Self, ActionError> {
         let is_reachable = async |address: &BrokerAddress| {
             service_of(&address.host, &cluster.namespace).is_none()
                 || matches!(
@@ -44,10 +51,35 @@ impl ReachedBroker {
                     Ok(Ok(_))
                 )
         };
-        if is_reachable(&endpoint.management).await {
-            return Ok(reached);
+        let (management, amqp) =
+            tokio::join!(is_reachable(&endpoint.management), is_reachable(&endpoint.amqp));
+        let hosts =
+            [(!management).then_some(&*endpoint.management.host), (!amqp).then_some(&*endpoint.amqp.host)];
+        match Self::forward_hosts(cluster, endpoint.clone(), hosts).await {
+            // Some commands need only the management API.
+            Err(error) if management => {
+                Ok(Self { failure: watch::Sender::new(Some(error.to_string())), ..Self::direct(endpoint) })
+            }
+            result => result,
         }
+    }
+
+    /// Adds to an error why a port could not be forwarded.
+    pub(crate) fn explain(&self, error: impl std::fmt::Display) -> String {
+        self.failure.borrow().as_ref().map_or_else(|| error.to_string(), |why| format!("{error} ({why})"))
+    }
+
+    /// Forwards all ports of these hosts, because their names then resolve to this machine.
+    async fn forward_hosts(
+        cluster: &Connected,
+        mut endpoint: Endpoint,
+        hosts: [Option<&str>; 2],
+    ) -> Result<Self, ActionError> {
+        let mut reached = Self::direct(endpoint.clone());
         for address in [&mut endpoint.management, &mut endpoint.amqp] {
+            if !hosts.contains(&Some(&address.host)) {
+                continue;
+            }
             let Some((pods, pod, port)) = find_pod(cluster, address).await? else { continue };
             let refused = |error| {
                 ActionError::Forbidden(format!(
@@ -61,7 +93,8 @@ impl ReachedBroker {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(unavailable)?;
             address.port = listener.local_addr().map_err(unavailable)?.port();
             reached.guard.forward(&address.host);
-            reached.forwarders.push(AbortOnDropHandle::new(tokio::spawn(forward(listener, pods, pod, port))));
+            let forwarder = forward(listener, pods, pod, port, reached.failure.clone());
+            reached.forwarders.push(AbortOnDropHandle::new(tokio::spawn(forwarder)));
         }
         Ok(Self { endpoint: Arc::new(endpoint), ..reached })
     }
@@ -142,15 +175,37 @@ fn container_port(pod: &Pod, target: &IntOrString) -> Option<u16> {
     number.try_into().ok()
 }
 
-/// A connection that fails is closed, and its client reports that.
-async fn forward(listener: TcpListener, pods: Api<Pod>, pod: String, port: u16) {
+/// Closes a connection that fails, after it has recorded the reason.
+async fn forward(
+    listener: TcpListener,
+    pods: Api<Pod>,
+    pod: String,
+    port: u16,
+    failure: watch::Sender<Option<String>>,
+) {
     while let Ok((mut local, _)) = listener.accept().await {
-        let (pods, pod) = (pods.clone(), pod.clone());
+        let (pods, pod, failure) = (pods.clone(), pod.clone(), failure.clone());
         tokio::spawn(async move {
-            let mut forwarder = pods.portforward(&pod, &[port]).await.ok()?;
-            local.set_nodelay(true).ok()?;
-            tokio::io::copy_bidirectional(&mut local, &mut forwarder.take_stream(port)?).await.ok()
+            if let Some(why) = forward_connection(&mut local, &pods, &pod, port).await {
+                failure
+                    .send_replace(Some(format!("port {port} of the pod {pod} can't be forwarded: {why:?}")));
+            }
         });
+    }
+}
+
+/// Returns the error of the API server or the kubelet, if there is one.
+async fn forward_connection(local: &mut TcpStream, pods: &Api<Pod>, pod: &str, port: u16) -> Option<String> {
+    let mut forwarder = match pods.portforward(pod, &[port]).await {
+        Ok(forwarder) => forwarder,
+        Err(error) => return Some(error.to_string()),
+    };
+    let (mut remote, error) = (forwarder.take_stream(port)?, forwarder.take_error(port)?);
+    local.set_nodelay(true).ok()?;
+    tokio::select! {
+        biased;
+        Some(why) = error => Some(why),
+        _ = tokio::io::copy_bidirectional(local, &mut remote) => None,
     }
 }
 

@@ -350,7 +350,7 @@ fn parse_credentials(username: &str, password: &str) -> Result<Credentials, Endp
     Ok(Credentials { username: username.to_owned(), password: password.to_owned() })
 }
 
-fn parse_token(token: &str) -> Result<Credentials, EndpointError> {
+pub(crate) fn parse_token(token: &str) -> Result<Credentials, EndpointError> {
     let token = token.trim();
     if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(EndpointError::invalid(

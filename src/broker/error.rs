@@ -271,6 +271,7 @@ impl BrokerError {
                 | Self::Unauthorized { .. }
                 | Self::Tls { .. }
                 | Self::NotRabbit { .. }
+                | Self::Refused { status: 431, .. }
         )
     }
 

@@ -6,6 +6,7 @@
 
 use serde_json::Value;
 
+use super::connection::TOKEN_USER;
 use super::error::BrokerError;
 
 /// The most characters of a broker's reason that a message includes.
@@ -13,6 +14,9 @@ const MAX_REASON: usize = 500;
 
 /// The cause and the remedy, if `%2F` does not reach the broker.
 pub(crate) const DECODING_PROXY: &str = "a proxy in front of it decodes %2F in paths: configure the proxy to pass paths unchanged, or connect to the broker directly";
+
+/// RabbitMQ's HTTP server accepts 4,096 bytes in a header.
+const LONG_TOKEN: &str = "the token is too long for the management API, which accepts about 4 KB: request a token with fewer groups or scopes";
 
 /// What a call is about, for messages.
 #[derive(Clone, Debug)]
@@ -82,6 +86,9 @@ pub(crate) fn classify(
         (401, Some(refusal)) => unauthorized(caller, refusal, proved, about),
         (401, None) => not_rabbit("it asks for credentials in another way"),
         (403, _) => forbidden(caller, refusal.filter(|_| proved).map(|r| r.reason), about),
+        (431, _) if caller.username == TOKEN_USER => {
+            BrokerError::Refused { action: about.to_string(), status, reason: LONG_TOKEN.to_owned() }
+        }
         (404, _) if !proved => not_rabbit("it has no /api/overview: check the path in uri"),
         (404, refusal) => not_found(caller, refusal.as_ref(), about),
         (429 | 500.., _) => BrokerError::ServerError { action: about.to_string(), status },
@@ -227,6 +234,13 @@ mod tests {
 
     fn strings(key: &str, wanted: &str, found: &str) -> (String, String, String) {
         (key.to_owned(), wanted.to_owned(), found.to_owned())
+    }
+
+    #[test]
+    fn status_431_is_reported_as_a_token_that_is_too_long() {
+        let caller = Caller { address: "rabbit:15672".to_owned(), username: TOKEN_USER, proved: false };
+        let error = classify(&caller, 431, b"", &CallDescription::new("read", "the overview", ""));
+        assert!(error.to_string().contains("the token is too long"), "{error}");
     }
 
     #[test]

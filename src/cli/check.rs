@@ -67,6 +67,6 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, String> {
     let pipeline = answered(cluster.api::<RetryPipeline>().get(name)).await?;
     let broker = arguments.broker.reach(&cluster, &pipeline).await?;
     let report = consumers::check(&broker, &pipeline).await;
-    let report = report.map_err(|error| arguments.broker.explain(&pipeline, error))?;
+    let report = report.map_err(|error| arguments.broker.explain(&pipeline, broker.explain(error)))?;
     Ok(report.outcome().max(arguments.output.print(&report, &report.text())))
 }

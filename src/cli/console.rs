@@ -11,6 +11,7 @@ use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::controller::stop_on_signals;
 use super::{CommandOutcome, fail, print};
+use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::console::{self, ConsoleSource};
 use crate::topology::names::shell_word;
@@ -78,7 +79,15 @@ async fn source(
     if let Some(endpoint) = broker.endpoint()? {
         return match flags.first() {
             Some((flag, _)) => Err(format!("with --broker the console uses no cluster: remove {flag}")),
-            None => Ok(ConsoleSource::Broker(ReachedBroker::direct(endpoint).into())),
+            None => {
+                let access = broker.clone();
+                Ok(ConsoleSource::Broker(Box::new(move || {
+                    access
+                        .with_current_token(&endpoint)
+                        .map(ReachedBroker::direct)
+                        .map_err(ActionError::Unavailable)
+                })))
+            }
         };
     }
     let flags = flags.into_iter().filter(|(flag, _)| *flag != "-n");
@@ -87,4 +96,25 @@ async fn source(
         is_one_namespace: cluster.namespace.is_some(),
         flags: flags.map(|(flag, value)| format!(" {flag} {}", shell_word(&value))).collect(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args as _, FromArgMatches as _};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_console_uses_the_current_token_of_its_file() {
+        let file = std::env::temp_dir().join(format!("redrive-token-{}", std::process::id()));
+        std::fs::write(&file, "first\n").unwrap();
+        let words = ["console", "--broker", "http://rabbit.invalid", "--token-file", file.to_str().unwrap()];
+        let matches = ConsoleArguments::augment_args(clap::Command::new("console")).get_matches_from(words);
+        let source = source(&ConsoleArguments::from_arg_matches(&matches).unwrap()).await;
+        let Ok(ConsoleSource::Broker(reach)) = source else { panic!("no broker") };
+        std::fs::write(&file, "second\n").unwrap();
+        let broker = reach().unwrap();
+        std::fs::remove_file(file).unwrap();
+        assert_eq!(broker.endpoint.credentials.token(), Some("second"));
+    }
 }

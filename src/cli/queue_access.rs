@@ -109,6 +109,7 @@ impl ChosenQueue {
             }
             error => error.to_string(),
         };
+        let text = self.broker.explain(text);
         match &self.pipeline {
             Some(pipeline)
                 if !matches!(error, ScanError::Cancelled | ScanError::Unsafe(_) | ScanError::Failed(_)) =>

@@ -152,8 +152,10 @@ impl QueueScan {
             scans.stop.run_until_cancelled(self.source.open()).await.ok_or("the console has stopped")??;
         self.progress().broker = Some(broker.clone());
         self.refresh_depths();
-        let scanner =
-            queue.open(&broker, "redrive console", &scans.stop).await.map_err(|error| error.to_string())?;
+        let scanner = queue
+            .open(&broker, "redrive console", &scans.stop)
+            .await
+            .map_err(|error| broker.explain(error))?;
         let (consumers, ready) =
             scanner.queue.as_ref().map_or((None, None), |facts| (facts.consumers, facts.ready));
         let side_effect = [

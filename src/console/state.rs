@@ -25,8 +25,8 @@ pub(crate) enum ConsoleSource {
         /// The flags that choose the cluster in a command, each after a space.
         flags: String,
     },
-    /// The queues of a broker, read-only.
-    Broker(Arc<ReachedBroker>),
+    /// The queues of a broker, read-only. Each page calls the function, because tokens expire.
+    Broker(Box<dyn Fn() -> Result<ReachedBroker, ActionError> + Send + Sync>),
 }
 
 pub(super) struct Console {
@@ -101,8 +101,8 @@ impl Console {
         name: String,
         filter: &MessageFilter,
     ) -> Result<ShownQueue, PageError> {
-        let source = if let ConsoleSource::Broker(broker) = &self.source {
-            QueueSource::Broker { broker: broker.clone(), vhost: scope.clone(), queue: name.clone() }
+        let source = if let ConsoleSource::Broker(reach) = &self.source {
+            QueueSource::Broker { broker: Arc::new(reach()?), vhost: scope.clone(), queue: name.clone() }
         } else {
             let cluster = self.cluster_for(&scope, &name)?;
             let pipeline = Arc::new(cluster.api::<RetryPipeline>().get(&name).await?);

@@ -212,7 +212,10 @@ async fn broker(
     match access.reach_with(cluster, pipeline, &pipeline.spec.broker).await {
         Ok(broker) => {
             let answer = answers(&broker, pipeline.spec.vhost(), remedy).await;
-            CheckedPart::of(part, answer.map_err(|error| access.explain_for(&pipeline.spec.broker, error)))
+            CheckedPart::of(
+                part,
+                answer.map_err(|error| access.explain_for(&pipeline.spec.broker, broker.explain(error))),
+            )
         }
         Err(ActionError::Forbidden(why)) => CheckedPart::new(part, PartState::NotChecked, why),
         Err(error) => CheckedPart::new(part, PartState::Problem, with_advice(error)),

@@ -55,5 +55,23 @@ async fn the_ports_of_a_service_are_forwarded_for_a_user_who_may() {
         if code == 1 && err.contains("pods/portforward") { Ok(()) } else { Err(err) }
     })
     .await;
+    assert_only_amqp_is_forwarded(&world).await;
     world.leave().await;
+}
+
+async fn assert_only_amqp_is_forwarded(world: &World) {
+    let inspect_at = async |port: u16| {
+        let mut secret = world.secret();
+        secret.insert("amqpUri", format!("amqp://rabbit.{}.svc:{port}", world.namespace));
+        world.write_named_secret("inside", &secret).await;
+        inspect(world, &[], &[]).await
+    };
+    let (code, out, err) = inspect_at(5672).await;
+    assert!(code == 0 && out.starts_with("orders.queue.dlq: 3 messages"), "{out}{err}");
+
+    // The socket reserves a port, and does not listen on it.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let (code, _, err) = inspect_at(closed.local_addr().unwrap().port()).await;
+    assert!(code == 1 && err.contains("of the pod rabbit-0 can't be forwarded"), "{err}");
 }

@@ -119,6 +119,14 @@ spec:
               deadLetter:
                 description: 'The queue for messages that failed for good. Default: "{queue}.dlq", without limits.'
                 properties:
+                  additionalQueues:
+                    description: Further queues in which the application keeps dead letters of this work queue, such as "{queue}_skipped", at most 8. Each name contains {queue}. A replay reads them with from.queue. Only with ownership External.
+                    items:
+                      maxLength: 255
+                      type: string
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-type: atomic
                   groupSize:
                     description: 'Replicas of the dead-letter, quarantine and parking lot queues, if they are quorum queues, 1 to 15. Default: the broker''s.'
                     format: int32
@@ -232,6 +240,10 @@ spec:
                 x-kubernetes-validations:
                 - message: 'classic queues have no replicas: leave out deadLetter.groupSize, or make the queues quorum'
                   rule: '!has(self.groupSize) || !(has(self.queueType) && self.queueType == ''classic'')'
+                - message: 'additionalQueues needs ownership External: use quarantine for queues that Redrive declares'
+                  rule: '!has(self.additionalQueues) || size(self.additionalQueues) == 0 || (has(self.ownership) && self.ownership == ''External'')'
+                - message: 'an additional queue belongs to one work queue: write {queue} in each name of additionalQueues'
+                  rule: '!has(self.additionalQueues) || self.additionalQueues.all(name, name.contains(''{queue}''))'
               deleteAdopted:
                 description: Apply the deletion policy to adopted objects as well. Default false.
                 type: boolean

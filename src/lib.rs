@@ -1,7 +1,8 @@
 //! Redrive reconciles RabbitMQ retry topology as Kubernetes resources and
 //! replays dead letters without losing one. ARCHITECTURE.md draws the map.
 //!
-//! This library serves the program and its tests, and has no stable API.
+//! This library serves the binary and its tests. Released public paths keep working: a moved item has a hidden
+//! re-export at its old path, and a replaced function has a deprecated wrapper.
 
 mod actions;
 pub mod api;
@@ -9,6 +10,8 @@ pub mod broker;
 pub mod cli;
 mod console;
 pub mod controller;
+#[doc(hidden)]
+mod deprecated;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
 pub mod ops;

@@ -5,6 +5,9 @@ use std::error::Error;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use self::ErrorSource as Cause;
+
 /// The cause of a [`BrokerError`], for logs; its text may come from a foreign
 /// server, so it belongs into no status.
 pub type ErrorSource = Arc<dyn Error + Send + Sync>;

@@ -13,12 +13,14 @@ use tokio::sync::OwnedSemaphorePermit;
 use super::connection::Endpoint;
 use super::error::BrokerError;
 use super::guard::AddressGuard;
-use super::http::WriteSupervision;
 use super::http::{CallDescription, ManagementAnswer, ManagementCall, ManagementHttp, REQUEST_TIMEOUT};
 use super::lenient::Lenient;
 use super::path;
 use super::wire::QueueRow;
 use crate::topology::observed::{BrokerFacts, Totals};
+
+#[doc(hidden)]
+pub use super::http::WriteSupervision;
 
 /// How many calls to one broker may be under way at the same time.
 pub const IN_FLIGHT: usize = 16;

@@ -10,6 +10,9 @@ use std::time::Duration;
 
 use super::run::RunGuard;
 
+#[doc(hidden)]
+pub use self::DepthCheck as OriginQueueCheck;
+
 /// One count of the replayed queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DepthCheck {

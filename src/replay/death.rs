@@ -6,6 +6,9 @@
 
 use super::message::{HeaderTable, HeaderValue, Message};
 
+#[doc(hidden)]
+pub use super::failure::time as entered;
+
 /// The broker's list of deaths, the newest first.
 const DEATHS: &str = "x-death";
 

@@ -8,6 +8,9 @@ use super::death::{self, Death};
 use super::envelope::envelope;
 use super::message::{HeaderValue, Message};
 
+#[doc(hidden)]
+pub use self::OriginWitness as OriginSource;
+
 /// Headers in which a replayed message keeps its origin.
 pub mod header {
     /// The queue in which it was first dead-lettered.

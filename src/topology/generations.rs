@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::comparison::ComparisonInput;
-use super::desired::{self, Desired, Generations};
+use super::desired::{self, Desired};
 use super::mismatch::{exchange_mismatches, queue_mismatches};
 use super::model::{Arg, Binding, Destination, ObjectKey};
 use super::names;
@@ -18,6 +18,9 @@ use super::spec::Mode;
 use super::temporary_queues::{self};
 use super::uses;
 use super::validate::{Pipeline, Tier};
+
+#[doc(hidden)]
+pub use super::desired::Generations;
 
 /// What is wanted in the generations that are recorded.
 #[must_use]

@@ -13,6 +13,9 @@ use super::names::OWNER_EXCHANGE;
 use super::observed::Observed;
 use super::spec::Identity;
 
+#[doc(hidden)]
+pub use super::unmarked::lost_markers;
+
 /// How far Redrive got with an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecordState {

@@ -16,7 +16,7 @@
 //! Which of these is the present is read from what exists, so that an operator that was killed
 //! continues where it stopped, and an edit that is taken back returns.
 
-use super::desired::{self, DesiredQueue, QueuePurpose, TemporaryQueues};
+use super::desired::{self, DesiredQueue, QueuePurpose};
 use super::mismatch::{SettingMismatch, queue_mismatches};
 use super::model::{Destination, ObjectKey, Queue};
 use super::names;
@@ -24,6 +24,9 @@ use super::observed::{BrokerFacts, Observed};
 use super::ownership::{Inventory, RecordState, marker_ownership};
 use super::plan::Move;
 use super::validate::Pipeline;
+
+#[doc(hidden)]
+pub use super::desired::TemporaryQueues;
 
 /// An edit may arrive while the previous edit's temporary queue, which differs, still holds messages.
 const CANDIDATES: u32 = 4;

@@ -68,7 +68,7 @@ pub(super) fn repair_key() -> ObjectKey {
 /// Ownership markers that are missing on recorded objects, because a user deleted the exchange
 /// `redrive.owner` or a single binding. An object without any binding was deleted and declared again by
 /// another client, and isn't marked; unless it is part of a recreation, which removes its bindings.
-pub(super) fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity) -> Vec<Binding> {
+pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity) -> Vec<Binding> {
     let markers = PipelineMarkers::new(owner);
     let are_all_lost =
         !observed.exchanges.contains_key(OWNER_EXCHANGE) || recorded.contains_key(&repair_key());

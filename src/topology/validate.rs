@@ -19,6 +19,9 @@ use super::problem::Problems;
 use super::spec::{BindingSpec, Delays, Identity, JitterSpec, Mode, PipelineSpec, SettingsSpec};
 use super::uses;
 
+#[doc(hidden)]
+pub use super::warnings::ineffective_setting;
+
 /// The longest time that the broker takes as a TTL: ten years, in milliseconds.
 pub const MAX_TTL: i64 = 315_360_000_000;
 

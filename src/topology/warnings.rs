@@ -148,7 +148,7 @@ fn foreign_limit(
 }
 
 /// A setting that has no effect on this broker. Redrive accepts it, as an upgrade of the broker can cause it.
-fn ineffective_setting(pipeline: &Pipeline, facts: &BrokerFacts) -> Option<&'static str> {
+pub fn ineffective_setting(pipeline: &Pipeline, facts: &BrokerFacts) -> Option<&'static str> {
     let source = &pipeline.spec.source;
     let is_ineffective = source.consumer_timeout.is_some()
         && source.kind == QueueType::Classic

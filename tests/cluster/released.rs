@@ -1,15 +1,21 @@
 //! What the releases have stored is taken over: pipelines with their status, and what they have on the broker.
 
 use std::collections::BTreeMap;
+use std::mem::discriminant;
 use std::path::Path;
 
 use kube::ResourceExt;
 use kube::api::{Patch, PatchParams};
+use lapin::BasicProperties;
+use lapin::types::{AMQPValue, FieldTable};
 use reqwest::Method;
 use rstest::rstest;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::inspect::run;
+use crate::support::amqp::Wire;
+use crate::support::replays::moved;
 use crate::support::world::{World, describe};
 use crate::support::{eventually, kubernetes};
 
@@ -19,9 +25,9 @@ fn stored(commit: &str, version: &str, file: &str) -> String {
     std::fs::read_to_string(folder.join(format!("rabbitmq-{version}")).join(file)).unwrap()
 }
 
-/// The export of edcfc26 from RabbitMQ 4.3 lacks the internal exchanges that its bindings name. Other exports have them.
+/// Later exports from RabbitMQ 4.3 lack the internal exchanges that their bindings name. Other exports have them.
 fn with_internal_exchanges(mut definitions: Value) -> Value {
-    for (commit, version) in [("edcfc26", "40"), ("b669898", "43")] {
+    for (commit, version) in [("edcfc26", "40"), ("f263f3a", "40"), ("b669898", "43")] {
         let other: Value = serde_json::from_str(&stored(commit, version, "definitions.json")).unwrap();
         for exchange in other["exchanges"].as_array().unwrap() {
             let has = |list: &str, key: &str| {
@@ -40,30 +46,17 @@ struct List {
     items: Vec<Value>,
 }
 
-/// The only objects that later versions add to a pipeline.
-const ADDED: &str = ".return.replay";
-/// The exchange for the errors that consumers report.
-const REPORTS: &str = ".dlx.failed";
+fn stored_pipelines(commit: &str, version: &str) -> Vec<Value> {
+    serde_yaml::from_str::<List>(&stored(commit, version, "pipelines.yaml")).unwrap().items
+}
 
-/// The rule for replayed messages, and the header by which its replacement is limited to one pipeline.
-const RULE: &str = "x-redrive-on-failure";
-const SCOPE: &str = "x-redrive-work-queue";
-
-#[rstest]
-#[case::on_4_3("43")]
-#[case::differs_on_4_0("40")]
-#[tokio::test]
-async fn pipelines_of_a_release_are_taken_over_as_they_are(
-    #[case] version: &str,
-    #[values("b669898", "edcfc26")] commit: &str,
-) {
-    let mut world = World::on(version, "released").await;
-    let pipelines: List = serde_yaml::from_str(&stored(commit, version, "pipelines.yaml")).unwrap();
+/// Loads a release's definitions, and creates the pipelines with their status. Returns their names.
+async fn restore(world: &mut World, commit: &str, version: &str, pipelines: Vec<Value>) -> Vec<String> {
     let mut definitions = stored(commit, version, "definitions.json");
     // The markers name the namespace and the UIDs, which are others here.
     definitions = definitions.replace(&format!("released-{version}"), &world.namespace);
     let mut created = BTreeMap::new();
-    for mut item in pipelines.items {
+    for mut item in pipelines {
         item["spec"]["vhost"] = json!(world.vhost);
         let name = item["metadata"]["name"].as_str().unwrap().to_owned();
         let manifest = json!({
@@ -88,11 +81,33 @@ async fn pipelines_of_a_release_are_taken_over_as_they_are(
         let patch = Patch::Merge(json!({"status": status}));
         world.pipelines().patch_status(&name, &PatchParams::default(), &patch).await.unwrap();
     }
+    world.settings.cluster_id = Some(cluster);
+    created.into_keys().collect()
+}
+
+/// The only objects that later versions add to a pipeline.
+const ADDED: &str = ".return.replay";
+/// The exchange for the errors that consumers report.
+const REPORTS: &str = ".dlx.failed";
+
+/// The rule for replayed messages, and the header by which its replacement is limited to one pipeline.
+const RULE: &str = "x-redrive-on-failure";
+const SCOPE: &str = "x-redrive-work-queue";
+
+#[rstest]
+#[case::on_4_3("43")]
+#[case::differs_on_4_0("40")]
+#[tokio::test]
+async fn pipelines_of_a_release_are_taken_over_as_they_are(
+    #[case] version: &str,
+    #[values("b669898", "edcfc26")] commit: &str,
+) {
+    let mut world = World::on(version, "released").await;
+    let names = restore(&mut world, commit, version, stored_pipelines(commit, version)).await;
     let before = world.broker.contents(&world.vhost).await;
 
-    world.settings.cluster_id = Some(cluster);
     world.start();
-    for name in created.keys() {
+    for name in &names {
         let source = world.get(name).await.spec.source.queue.name;
         eventually(&format!("{name} has its exchange and its rule for replays"), async || {
             let contents = world.broker.contents(&world.vhost).await;
@@ -104,7 +119,7 @@ async fn pipelines_of_a_release_are_taken_over_as_they_are(
     }
     // Whatever else there was to write would be written by then.
     world.looked_at(2).await;
-    for name in created.keys() {
+    for name in &names {
         world.ready(name).await;
         world.assert_no_event(name, "DriftFound").await;
     }
@@ -116,5 +131,125 @@ async fn pipelines_of_a_release_are_taken_over_as_they_are(
     let is_expected = |line: &str| [ADDED, SCOPE, REPORTS].iter().any(|part| line.contains(part));
     let new: Vec<_> = after.iter().filter(|line| !before.contains(line) && !is_expected(line)).collect();
     assert!(gone.is_empty() && new.is_empty(), "gone: {gone:#?}, new: {new:#?}");
+    world.leave().await;
+}
+
+#[rstest]
+#[case::on_4_3("43")]
+#[case::on_4_0("40")]
+#[tokio::test]
+async fn pipelines_of_the_last_release_need_no_write(#[case] version: &str) {
+    let mut world = World::on(version, "released-last").await;
+    let names = restore(&mut world, "f263f3a", version, stored_pipelines("f263f3a", version)).await;
+    let before = world.broker.contents(&world.vhost).await;
+    // The restored status is Ready already. A new generation shows that the operator has reconciled.
+    for name in &names {
+        world.edit(name, json!({"owner": {"team": "upgraded"}})).await;
+    }
+    world.start();
+    for name in &names {
+        world.ready(name).await;
+    }
+    world.looked_at(2).await;
+    for name in &names {
+        world.assert_no_event(name, "Drift").await;
+    }
+    assert!(world.proxy.writes().is_empty(), "{:#?}", world.proxy.writes());
+    assert_eq!(world.broker.contents(&world.vhost).await, before);
+    world.leave().await;
+}
+
+fn to_table(exported: &Value) -> FieldTable {
+    let fields = exported.as_object().unwrap().iter();
+    fields.map(|(name, value)| (name.as_str().into(), to_amqp(value))).collect::<BTreeMap<_, _>>().into()
+}
+
+fn to_amqp(exported: &Value) -> AMQPValue {
+    match exported {
+        Value::String(text) => AMQPValue::LongString(text.as_str().into()),
+        Value::Number(number) => AMQPValue::LongLongInt(number.as_i64().unwrap()),
+        Value::Array(items) => AMQPValue::FieldArray(items.iter().map(to_amqp).collect::<Vec<_>>().into()),
+        table => table["timestamp"]
+            .as_u64()
+            .map_or_else(|| AMQPValue::FieldTable(to_table(table)), AMQPValue::Timestamp),
+    }
+}
+
+/// Checks that an output has each released value. Of the values at `varying` only the type is compared.
+fn assert_kept(released: &Value, output: &Value, path: &str, varying: &[&str]) {
+    match released {
+        Value::Object(fields) => {
+            for (name, field) in fields {
+                assert_kept(field, &output[name], &format!("{path}/{name}"), varying);
+            }
+        }
+        Value::Array(items) if !items.is_empty() => {
+            for (index, item) in items.iter().enumerate() {
+                assert_kept(item, &output[index], &format!("{path}/{index}"), varying);
+            }
+        }
+        _ if varying.contains(&path) => assert_eq!(discriminant(output), discriminant(released), "{path}"),
+        _ => assert_eq!(output, released, "{path}"),
+    }
+}
+
+#[tokio::test]
+async fn dead_letters_of_the_last_release_keep_their_outputs_and_their_planned_replay_starts() {
+    let mut world = World::for_replays("released-replay").await;
+    let namespace = world.namespace.clone();
+    let parse = |text: &str| serde_yaml::from_str::<Value>(&text.replace("released-43", &namespace)).unwrap();
+    let pipeline = parse(include_str!("../released/f263f3a/pipeline-with-replays.yaml"));
+    restore(&mut world, "f263f3a", "43", vec![pipeline]).await;
+    let exported: Vec<Value> = include_str!("../released/f263f3a/export.jsonl").lines().map(parse).collect();
+    let dead_letters = exported.iter().map(|line| {
+        BasicProperties::default()
+            .with_content_type("text/plain".into())
+            .with_delivery_mode(2)
+            .with_message_id(line["properties"]["messageId"].as_str().unwrap().into())
+            .with_headers(to_table(&line["headers"]))
+    });
+    // The pipeline's own dead-letter exchange is internal.
+    world.broker.bind(&world.vhost, "amq.direct", "q", "none.queue.dlq", "k").await;
+    Wire::open(&world).await.publish("amq.direct", "k", dead_letters.collect()).await;
+    world.broker.unbind(&world.vhost, "amq.direct", "q", "none.queue.dlq").await;
+
+    let (code, report, error) = run(&["inspect", "none", "-n", &namespace, "-o", "json"], &[]).await;
+    assert_eq!(code, 0, "{error}");
+    let released = parse(include_str!("../released/f263f3a/inspect.json"));
+    let age = "/counts/2/values/0/value";
+    assert_kept(&released, &parse(&report), "", &[age]);
+
+    let broker = &world.broker;
+    let uri = format!("http://{}@{}", broker.user, broker.address);
+    let export = [
+        "export",
+        "--broker",
+        &uri,
+        "--amqp",
+        &broker.amqp,
+        "--vhost",
+        &world.vhost,
+        "--queue",
+        "none.queue.dlq",
+    ];
+    let (code, lines, error) = run(&export, &[("REDRIVE_BROKER_PASSWORD", &broker.password)]).await;
+    assert_eq!((code, lines.lines().count()), (0, 3), "{error}");
+    let varying =
+        ["/exchange", "/body", "/bodyBytes", "/headers/x-acquired-count", "/headers/x-delivery-count"];
+    for (released, line) in exported.iter().zip(lines.lines()) {
+        assert_kept(released, &parse(line), "", &varying);
+    }
+
+    let mut planned = parse(include_str!("../released/f263f3a/planned-replay.yaml"));
+    planned["spec"].as_object_mut().unwrap().remove("requestedBy");
+    world.replay("planned", planned["spec"].take()).await;
+    let status = Patch::Merge(json!({"status": planned["status"]}));
+    world.replays().patch_status("planned", &PatchParams::default(), &status).await.unwrap();
+    world.start();
+    world.edit_replay("planned", json!({"suspend": false})).await;
+    let replay = world.until_phase("planned", "Completed").await;
+    assert_eq!(moved(&replay), 3);
+    assert_kept(&planned["status"]["plan"], &json!(replay.status.unwrap().plan), "", &[]);
+    world.until_messages(&[("none.queue", 3), ("none.queue.dlq", 0)]).await;
     world.leave().await;
 }

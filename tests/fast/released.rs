@@ -1,4 +1,5 @@
-//! What earlier versions have offered is still there: fields, flags, variables, values of the chart and metrics.
+//! What earlier versions have offered is still there: fields, flags, variables, values of the chart, metrics, alerts
+//! and Rust paths.
 //!
 //! `tests/released/` has a folder for each released commit.
 
@@ -15,9 +16,11 @@ fn read(below: &str) -> String {
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// The lines of a file in all releases.
+/// The lines of a file in all releases that have it.
 fn released(file: &str) -> Vec<String> {
-    let text = ["b669898", "edcfc26"].map(|commit| read(&format!("tests/released/{commit}/{file}")));
+    let folders = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released")).unwrap();
+    let paths = folders.map(|folder| folder.unwrap().path().join(file)).filter(|path| path.exists());
+    let text: Vec<String> = paths.map(|path| fs::read_to_string(path).unwrap()).collect();
     let lines: BTreeSet<&str> = text.iter().flat_map(|text| text.lines()).collect();
     assert!(lines.len() > 20, "{file} has {} lines", lines.len());
     lines.into_iter().map(str::to_owned).collect()
@@ -119,4 +122,29 @@ fn every_metric_is_documented() {
         .filter(|name| !page.contains(name.trim_end_matches("_total")))
         .collect();
     assert_none("metrics", &missing);
+}
+
+#[test]
+fn every_alert_has_a_rule() {
+    let rules = read("charts/redrive/rules/alerts.yaml") + &read("charts/redrive/rules/broker-alerts.yaml");
+    let mut missing = released("alerts.txt");
+    missing.retain(|name| !rules.contains(&format!("alert: {name}\n")));
+    assert_none("alerts", &missing);
+}
+
+#[allow(unused_imports, deprecated, clippy::unsafe_removed_from_name, reason = "only compiled")]
+mod imports {
+    include!("../released/imports.rs");
+}
+
+/// Paths of edcfc26 that f263f3a has removed without a successor.
+const REMOVED_PATHS: [&str; 3] =
+    ["replay::classifier::Failures", "replay::death::Class", "replay::death::class"];
+
+#[test]
+fn every_rust_path_is_imported() {
+    let imports = read("tests/released/imports.rs");
+    let mut missing = released("rust-paths.txt");
+    missing.retain(|path| !imports.contains(&format!("\nuse redrive::{path} as _;")));
+    assert_eq!(missing, REMOVED_PATHS, "add the other paths to tests/released/imports.rs");
 }

@@ -51,6 +51,14 @@ use crate::replay::outcome::{Checkpoint, ReplayOutcome, RunEnd};
 pub use crate::replay::run::ReplayControls;
 use crate::replay::run::{Limits, ReplayTarget, RunFence};
 
+#[doc(hidden)]
+pub use {super::convert, ReplayedQueue as ReplaySource};
+#[doc(hidden)]
+pub mod examine {
+    pub use crate::broker::replay::queue_read::{QueueRead as Examination, ScanError as ExamineError};
+    pub use crate::broker::replay::scanner::CONSUMER_TIMEOUT as HOLD;
+}
+
 /// The fixed settings of a run.
 pub struct Assignment<J> {
     /// Where it reads.

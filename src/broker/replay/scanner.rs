@@ -20,7 +20,7 @@ use crate::replay::size;
 use crate::topology::observed::BrokerFacts;
 
 /// The consumer timeout that a scan requests, if the broker supports that.
-const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
+pub const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
 
 /// A visitor gets its messages in batches of at most about this size.
 const BATCH_MESSAGES: usize = 256;

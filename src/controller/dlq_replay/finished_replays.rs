@@ -153,9 +153,18 @@ mod tests {
 
     #[test]
     fn replays_that_a_released_version_has_recorded_are_known() {
-        let config_map = include_str!("../../../tests/released/edcfc26/finished-replays.yaml");
+        assert_known(
+            include_str!("../../../tests/released/edcfc26/finished-replays.yaml"),
+            include_str!("../../../tests/released/edcfc26/replays.yaml"),
+        );
+        assert_known(
+            include_str!("../../../tests/released/f263f3a/finished-replays.yaml"),
+            include_str!("../../../tests/released/f263f3a/replays.yaml"),
+        );
+    }
+
+    fn assert_known(config_map: &str, replays: &str) {
         let finished = FinishedReplays::of(&serde_yaml::from_str(config_map).unwrap());
-        let replays = include_str!("../../../tests/released/edcfc26/replays.yaml");
         let documents =
             serde_yaml::Deserializer::from_str(replays).map(|one| Value::deserialize(one).unwrap());
         let items = documents.flat_map(|one| one["items"].as_array().cloned().unwrap_or_else(|| vec![one]));

@@ -39,13 +39,15 @@ use tokio::sync::mpsc;
 use super::Context;
 use super::api_server::WriteError;
 use super::retry_pipeline::ResolveError;
-use super::{ReplaySettings, WorkerMode};
 use crate::api::DlqReplay;
 use crate::broker::AddressGuard;
 use crate::ops::metrics::ReconcileResult;
 use crate::replay_worker::job;
 
 pub(crate) use wiring::{parts, work};
+
+#[doc(hidden)]
+pub use super::{AuditStream, ReplaySettings, WorkerMode};
 
 /// For how long after its end a replay triggers the next one. After that a periodic check has done it.
 const JUST_ENDED: Duration = Duration::from_secs(60);

@@ -50,6 +50,9 @@ use super::outcome::{Activity, Counts, ReplayOutcome, RunEnd};
 use super::rate::{RateLimit, RateMeter};
 use super::run::{ReplayControls, RunFence};
 
+#[doc(hidden)]
+pub use self::{CONFIRM_TIMEOUT as PATIENCE, MessageAction as PublishOutcome, ReturnCount as Counted};
+
 /// How long a run holds its messages while it waits for the target. Then it requeues them and releases the queue.
 const MAX_HOLD_FOR_TARGET: Duration = Duration::from_secs(10);
 

@@ -19,6 +19,14 @@ use counts::SelectionCounts;
 use facts::PreflightFacts;
 use preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
 
+#[doc(hidden)]
+pub use super::sketch;
+#[doc(hidden)]
+pub mod survey {
+    pub use crate::replay::plan::counts::{SelectionCounter as Survey, SelectionCounts as Summary};
+    pub use crate::replay::statistics::MessageHistogram;
+}
+
 /// What a replay would do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlannedReplay {

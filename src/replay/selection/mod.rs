@@ -20,7 +20,9 @@ use super::message::{HeaderValue, Message};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::run::RunFence;
-use crate::topology::topic::Pattern;
+
+#[doc(hidden)]
+pub use crate::topology::topic::Pattern;
 
 /// What is asked for; empty parts and `None` ask for nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

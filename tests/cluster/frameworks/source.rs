@@ -37,13 +37,22 @@ impl Source {
         Self::with_parts(name, &printed, |marker| marker.ends_with(" declaration"))
     }
 
-    fn with_parts(name: &'static str, printed: &str, is_replaced: fn(&str) -> bool) -> Self {
+    /// The application in `LANGUAGE/standalone/NAME`, which has no code from Redrive.
+    pub(super) fn standalone(name: &'static str) -> Self {
+        Self::read(name, &format!("standalone/{name}"))
+    }
+
+    fn read(name: &'static str, directory: &str) -> Self {
         let languages = fs::read_dir(project().join("tests/frameworks")).unwrap();
         let language =
-            languages.map(|entry| entry.unwrap().path()).find(|path| path.join(name).is_dir()).unwrap();
+            languages.map(|entry| entry.unwrap().path()).find(|path| path.join(directory).is_dir()).unwrap();
         let mut files = BTreeMap::new();
-        read_files(&language.join(name), Path::new(""), &mut files);
+        read_files(&language.join(directory), Path::new(""), &mut files);
+        Self { name, language, files }
+    }
 
+    fn with_parts(name: &'static str, printed: &str, is_replaced: fn(&str) -> bool) -> Self {
+        let Self { language, mut files, .. } = Self::read(name, name);
         let mut parts: Vec<Option<&str>> = printed.split("\n\n").map(Some).collect();
         for text in files.values_mut() {
             let (mut changed, mut is_skipping) = (String::new(), false);

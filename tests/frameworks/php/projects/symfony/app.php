@@ -4,7 +4,9 @@
 namespace App;
 
 require_once __DIR__.'/vendor/autoload.php';
-require_once __DIR__.'/ReportFailure.php';
+if (is_file(__DIR__.'/ReportFailure.php')) {
+    require_once __DIR__.'/ReportFailure.php';
+}
 
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;

@@ -1193,7 +1193,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   messages:
-                    description: The pipeline's dead letters. In a shared queue these are fewer than its depth.
+                    description: The dead letters, except those of other work queues that share the queue.
                     format: int64
                     type: integer
                   notSurveyed:
@@ -1221,6 +1221,10 @@ spec:
                     description: The summary and the share of the largest cause.
                     maxLength: 160
                     type: string
+                  workQueueUnknown:
+                    description: How many of those messages have an unknown work queue, and may belong to another pipeline.
+                    format: int64
+                    type: integer
                 required:
                 - depth
                 - surveyed
@@ -1342,7 +1346,7 @@ spec:
                         pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
                         type: string
                       shared:
-                        description: Whether other queues or pipelines use this External queue. Messages that name no work queue then belong to no pipeline.
+                        description: Whether other queues or pipelines use this External queue. A replay then leaves messages whose work queue is unknown.
                         type: boolean
                       type:
                         description: The queue's type.

@@ -13,6 +13,7 @@ use crate::{broker, cli};
 #[must_use]
 pub fn target(name: &str) -> Option<fn(&[u8])> {
     Some(match name {
+        "bodies" => broker::fuzz::bodies,
         "duration" => duration,
         "event" => broker::fuzz::event,
         "expression" => expression,
@@ -70,7 +71,8 @@ mod tests {
     /// Each seed, and the same mutations of them in every run.
     #[rstest::rstest]
     fn seeds_and_their_mutations_pass(
-        #[values("duration", "event", "expression", "headers", "management", "manifests")] name: &str,
+        #[values("bodies", "duration", "event", "expression", "headers", "management", "manifests")]
+        name: &str,
     ) {
         let target = super::target(name).unwrap();
         let files =

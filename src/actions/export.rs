@@ -14,10 +14,11 @@ use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::MessageVisitor;
 use crate::replay::cause::Cause;
 use crate::replay::export::{ExportRules, ExportedMessage};
+use crate::replay::framework;
 use crate::replay::message::Message;
 use crate::replay::plan::facts::QueueKind;
 use crate::replay::run::RunFence;
-use crate::replay::selection::{CompiledSelection, SelectionAnswer};
+use crate::replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 
 /// The maximum number of omitted headers that a summary names.
 const MAX_OMITTED: usize = 10;
@@ -33,6 +34,9 @@ pub(crate) struct ExportSummary {
     pub(crate) unjudged: u64,
     /// Messages that match, and have failed in the queue of another pipeline.
     pub(crate) of_other_queues: u64,
+    /// Messages that match, and may belong to another pipeline.
+    pub(crate) work_queue_unknown: u64,
+    pub(crate) redelivery_warning: Option<String>,
     pub(crate) omitted_headers: BTreeSet<String>,
     pub(crate) is_unlocked: bool,
     /// Consumers hold messages that the export can't see.
@@ -71,13 +75,15 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
 
     /// Reads at most `scan_limit` messages. `stop` cancels the scan without reordering the queue.
     pub(crate) async fn run(
-        self,
+        mut self,
         readable: &ReadableQueue,
         scan_limit: u64,
         broker: &ReachedBroker,
         stop: &CancellationToken,
     ) -> Result<ExportSummary, ScanError> {
         let scanner = readable.open(broker, "redrive export", stop).await?;
+        let (scanner, queues) = scanner.read_routes(&readable.queues, &readable.name).await?;
+        self.selection.set_queues(queues);
         let (ready, is_unlocked) = (scanner.queue.as_ref().and_then(|queue| queue.ready), !scanner.has_lock);
         let has_consumers = scanner
             .queue
@@ -100,6 +106,8 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
     fn visit(&mut self, message: Message) {
         let (queues, summary) = (self.selection.queues(), &mut self.summary);
         summary.read += 1;
+        summary.redelivery_warning =
+            summary.redelivery_warning.take().or_else(|| framework::redelivery_warning(&message));
         if summary.exported == self.limit || self.written.is_err() {
             return;
         }
@@ -120,6 +128,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
             }
             SelectionAnswer::No => {}
             SelectionAnswer::OtherQueue => summary.of_other_queues += 1,
+            SelectionAnswer::Unjudged(UnjudgedBy::Queue) => summary.work_queue_unknown += 1,
             SelectionAnswer::Unjudged(_) => summary.unjudged += 1,
         }
     }

@@ -18,7 +18,7 @@ use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::facts::QueueKind;
 use crate::replay::statistics::MessageStatistics;
-use crate::replay::{death, failure};
+use crate::replay::{death, failure, framework};
 
 /// What to show.
 pub(crate) struct InspectRequest {
@@ -38,13 +38,14 @@ pub(crate) async fn inspect(
     stop: &CancellationToken,
 ) -> Result<InspectReport, ScanError> {
     let scanner = readable.open(broker, "redrive inspect", stop).await?;
+    let (scanner, queues) = scanner.read_routes(&readable.queues, &readable.name).await?;
     let now = Timestamp::now().as_millisecond().unsigned_abs();
     let queue = scanner.queue.as_ref().filter(|queue| queue.kind != QueueKind::Stream);
     let (messages, is_unlocked) = (queue.and_then(|queue| queue.ready), queue.is_some() && !scanner.has_lock);
     let headers = readable.headers.clone().unwrap_or_default();
     let counter = InspectionCounter {
-        statistics: MessageStatistics::new(readable.queues.clone(), &headers, now),
-        queues: readable.queues.clone(),
+        statistics: MessageStatistics::new(queues.clone(), &headers, now),
+        queues,
         headers,
         samples: request.samples,
         with_bodies: request.with_bodies && readable.allows_bodies,
@@ -76,10 +77,13 @@ impl MessageVisitor for InspectionCounter {
     fn visit(&mut self, mut message: Message) {
         self.queues.remove_foreign_headers(&mut message);
         self.report.read += 1;
+        self.report.redelivery_warning =
+            self.report.redelivery_warning.take().or_else(|| framework::redelivery_warning(&message));
         if failure::is_hidden(&message, &self.queues) {
             self.report.of_other_queues += 1;
             return;
         }
+        self.report.work_queue_unknown += u64::from(failure::has_unknown_queue(&message, &self.queues));
         if self.report.oldest.len() < self.samples {
             self.report.oldest.push(MessageSample::new(
                 &message,

@@ -323,7 +323,7 @@ pub(super) fn select() -> Value {
 }
 
 /// The fields of a DlqReplay that never change and may be left out.
-const REPLAY_IMMUTABLE: [&str; 15] = [
+const REPLAY_IMMUTABLE: [&str; 16] = [
     "from",
     "to",
     "select",
@@ -332,6 +332,7 @@ const REPLAY_IMMUTABLE: [&str; 15] = [
     "maxReplaysPerMessage",
     "idempotency",
     "allowFanout",
+    "allowIncompatible",
     "dryRun",
     "requestedBy",
     "notBefore",

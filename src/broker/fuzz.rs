@@ -12,6 +12,7 @@ use super::rows::RowSplitter;
 use super::wire::{BindingRow, ExchangeRow, PolicyRow, QueueRow};
 use crate::broker::convert;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
+use crate::replay::framework::php;
 use crate::replay::message::{Message, Properties};
 use crate::replay::plan::counts::SelectionCounter;
 use crate::replay::relocate::relocate;
@@ -89,6 +90,38 @@ pub(crate) fn headers(input: &[u8]) {
         let mut counter = SelectionCounter::new(classifier, "run", FENCE, &["tenant".to_owned()]);
         counter.add(message.clone());
         let _ = counter.counts();
+    }
+}
+
+/// Any body can be counted in the format of each framework. An edit keeps JSON valid, and keeps Symfony's other stamps.
+pub(crate) fn bodies(input: &[u8]) {
+    let errors = |body: &[u8]| php::stamp_values(body, "ErrorDetailsStamp", "exceptionMessage");
+    if let Some(edited) = php::without_stamps(input, "RedeliveryStamp") {
+        assert!(errors(&edited).is_some() && errors(&edited) == errors(input) && edited.len() <= input.len());
+    }
+    let is_json = |body: &[u8]| serde_json::from_slice::<Value>(body).is_ok();
+    let text = String::from_utf8_lossy(input);
+    let header = |name: &str| Properties {
+        headers: Some([(name.to_owned(), text.as_ref().into())].into()),
+        ..Properties::default()
+    };
+    let formats = [
+        Properties {
+            content_type: Some("application/vnd.masstransit+json".to_owned()),
+            ..Properties::default()
+        },
+        Properties { kind: Some("EasyNetQ.SystemMessages.Error".to_owned()), ..Properties::default() },
+        header("retry_info"),
+        header("rbs2-error-details"),
+    ];
+    for properties in formats {
+        let message = Message { properties, body: input.to_vec(), ..Message::default() };
+        let mut classifier = classifier(ReplayTarget::Queue("orders".to_owned()));
+        if let MessageDecision::Publish { message, .. } = classifier.classify(message.clone(), FENCE) {
+            // The payload of Sneakers can be anything.
+            assert!(!is_json(input) || is_json(&message.body) || input.starts_with(b"{\"error"));
+        }
+        SelectionCounter::new(classifier, "run", FENCE, &[]).add(message);
     }
 }
 

@@ -69,6 +69,7 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
     if summary.of_other_queues > 0 {
         eprintln!("{} messages have failed in other queues, and are not exported", summary.of_other_queues);
     }
+    summary.redelivery_warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
     let gaps = gaps(&summary, chosen.queue.allows_bodies);
     gaps.iter().for_each(|gap| eprintln!("warning: {gap}"));
     Ok(if gaps.is_empty() { CommandOutcome::Nothing } else { CommandOutcome::Changes })
@@ -76,7 +77,7 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
 
 /// What keeps the export from being a complete archive.
 fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
-    let ExportSummary { unread, unjudged, omitted_headers, .. } = summary;
+    let ExportSummary { unread, unjudged, work_queue_unknown, omitted_headers, .. } = summary;
     let headers: Vec<String> = omitted_headers.iter().map(|name| clean(name)).collect();
     let gaps = [
         (
@@ -93,6 +94,7 @@ fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
             summary.is_unlocked,
             "it may lack messages that a replay or a survey holds: give the broker user configure permission on redrive.lock.*".to_owned(),
         ),
+(*work_queue_unknown > 0, format!("{work_queue_unknown} messages with work queue unknown are not exported: select them with --routing-key or --message-id")),
         (
             *unjudged > 0,
             format!("{unjudged} messages are not exported, because the selection can't be applied to them"),

@@ -98,6 +98,7 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
     if report.is_unlocked {
         eprintln!("{UNLOCKED}");
     }
+    report.redelivery_warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
     let command = arguments.queue.replay_command(&arguments.cluster);
     for cause in &mut report.causes {
         cause.replay_command =

@@ -108,6 +108,10 @@ pub(super) struct ReplayArguments {
     #[arg(long, help_heading = "Source and target")]
     allow_fanout: bool,
 
+    /// Also move the messages that the plan reports as Incompatible. Their consumer may refuse or lose them.
+    #[arg(long, help_heading = "Source and target")]
+    allow_incompatible: bool,
+
     #[command(flatten)]
     select: SelectionArguments,
 

@@ -156,7 +156,8 @@ impl MessageFilter {
             ((1..=most).contains(&values.len()) && selected.count() == rows.len())
                 .then(|| values.iter().map(|value| (*value).to_owned()).collect::<Vec<_>>())
         };
-        let by_id = values(|row| row.id.as_deref(), MAX_IDS)
+        // An id would claim a message of an unknown work queue for this pipeline.
+        let by_id = values(|row| row.id.as_deref().filter(|_| !row.has_unknown_queue), MAX_IDS)
             .map(|message_ids| Selection { message_ids, ..exact.clone() });
         let causes = || values(|row| Some(&row.cause), MAX_CAUSES).filter(|_| index.is_complete);
         by_id.or_else(|| causes().map(|causes| Selection { causes, ..exact })).ok_or_else(|| {

@@ -13,6 +13,7 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::replay::cause::{Cause, CauseSummary};
 use crate::replay::error_text::error_message;
 use crate::replay::export::{ExportRules, ExportedMessage, is_failure_header};
+use crate::replay::framework::redelivery_warning;
 use crate::replay::message::{Message, truncate};
 use crate::replay::statistics::MessageStatistics;
 use crate::replay::{body, death, failure, origin, rewrite};
@@ -40,6 +41,7 @@ pub(super) struct MessageRow {
     /// When it has failed, in seconds since 1970.
     pub(super) time: Option<u64>,
     pub(super) attempts: Option<u64>,
+    pub(super) has_unknown_queue: bool,
     /// The application's headers, each as `NAME=VALUE`.
     pub(super) headers: Box<[Box<str>]>,
 }
@@ -78,6 +80,7 @@ pub(super) struct MessageIndex {
     pub(super) of_other_queues: u64,
     /// Whether the scan has ended, and each of the pipeline's messages has a row.
     pub(super) is_complete: bool,
+    pub(super) redelivery_warning: Option<String>,
     statistics: MessageStatistics,
     row_bytes: usize,
     /// Compressed JSON Lines, each block with the number of details up to its end.
@@ -100,6 +103,7 @@ impl MessageIndex {
             read,
             of_other_queues,
             is_complete: false,
+            redelivery_warning: None,
             statistics,
             row_bytes,
             blocks,
@@ -111,6 +115,7 @@ impl MessageIndex {
 
     pub(super) fn add(&mut self, mut message: Message) {
         self.read += 1;
+        self.redelivery_warning = self.redelivery_warning.take().or_else(|| redelivery_warning(&message));
         self.queue.queues.remove_foreign_headers(&mut message);
         if failure::is_hidden(&message, &self.queue.queues) {
             self.of_other_queues += 1;
@@ -208,6 +213,7 @@ impl MessageRow {
                 .map_or_else(|| cause.summary().into(), |text| format!("{}: {text}", cause.summary()).into()),
             time: failure::time(message),
             attempts: failure::attempts(message, &queue.queues),
+            has_unknown_queue: failure::has_unknown_queue(message, &queue.queues),
             headers: headers.collect(),
         }
     }
@@ -216,8 +222,10 @@ impl MessageRow {
 impl MessageDetails<ExportedMessage> {
     fn new(mut message: Message, cause: &Cause, queue: &ReadableQueue) -> Self {
         let (body_bytes, events) = (message.body.len(), events(&message));
-        let mut body_note = None;
-        if queue.allows_bodies {
+        let is_withheld = queue.allows_bodies && failure::has_unknown_queue(&message, &queue.queues);
+        let mut body_note = is_withheld.then(|| "hidden, because its work queue is unknown".to_owned());
+        let with_bodies = queue.allows_bodies && !is_withheld;
+        if with_bodies {
             let decoded = body::decoded(&message).map_err(|why| body_note = Some(why));
             let decoded = decoded.as_deref().unwrap_or(&message.body);
             let end = str::from_utf8(decoded)
@@ -228,7 +236,7 @@ impl MessageDetails<ExportedMessage> {
             }
             message.body = decoded[..end.min(decoded.len())].to_vec();
         }
-        let rules = ExportRules { headers: queue.headers.clone(), with_bodies: queue.allows_bodies };
+        let rules = ExportRules { headers: queue.headers.clone(), with_bodies };
         Self { message: ExportedMessage::new(message, cause, &rules), body_bytes, body_note, events }
     }
 }

@@ -148,7 +148,7 @@ impl QueueScan {
 
     /// Without `is_requested` it does not read a queue if that has a side effect.
     async fn read(self: &Arc<Self>, is_requested: bool, scans: &Scans) -> Result<(), String> {
-        let (queue, broker) =
+        let (mut queue, broker) =
             scans.stop.run_until_cancelled(self.source.open()).await.ok_or("the console has stopped")??;
         self.progress().broker = Some(broker.clone());
         self.refresh_depths();
@@ -156,6 +156,9 @@ impl QueueScan {
             .open(&broker, "redrive console", &scans.stop)
             .await
             .map_err(|error| broker.explain(error))?;
+        let (scanner, queues) =
+            scanner.read_routes(&queue.queues, &queue.name).await.map_err(|error| error.to_string())?;
+        queue.queues = queues;
         let (consumers, ready) =
             scanner.queue.as_ref().map_or((None, None), |facts| (facts.consumers, facts.ready));
         let side_effect = [

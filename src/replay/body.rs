@@ -1,4 +1,4 @@
-//! Decodes compressed bodies, for expressions and samples. A replay always publishes the body unchanged.
+//! Decodes compressed bodies, for expressions and samples. A replay publishes them compressed.
 
 use std::borrow::Cow;
 use std::io::Read;

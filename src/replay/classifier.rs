@@ -1,13 +1,17 @@
 //! What becomes of a message: selection, limits for each message and rewriting in one.
 
-use super::death;
+use std::cell::Cell;
+
+use super::compatibility::{CompatibilityRules, ConsumerPreparation, IncompatibleFormat, check_amqp10};
+use super::id::replay_id;
 use super::message::{HeaderValue, Message};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
-use super::rewrite::{PublishAddress, Purpose, Wire, header, replays, rewrite};
+use super::rewrite::{PublishAddress, Purpose, Wire, header, replays, rewrite_with_id};
 use super::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use super::selection::schedule::{MessageSchedule, recoveries};
 use super::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
+use super::{death, envelope, failure};
 use crate::topology::names::MAX_NAME_BYTES;
 
 /// Decides what happens to each message: selection, limits for each message and rewriting in one.
@@ -50,8 +54,8 @@ pub struct UnjudgedMessages {
 /// Classifies the messages of one run.
 ///
 /// In this order: messages that this run moved before or that were dead-lettered after the fence are left in the
-/// queue; then the selection decides; then how often the message was replayed; then its target; then whether it can
-/// be published at all.
+/// queue; then the selection decides; then how often the message was replayed; then its target; then whether its
+/// consumer can handle it; then whether it can be published at all.
 pub struct ReplayClassifier {
     selection: CompiledSelection,
     target: ReplayTarget,
@@ -60,6 +64,9 @@ pub struct ReplayClassifier {
     clock: TimeSource,
     unjudged: UnjudgedMessages,
     replay_exchange: Option<String>,
+    compatibility: CompatibilityRules,
+    /// That of the last incompatible message.
+    incompatibility: Cell<Option<IncompatibleFormat>>,
 }
 
 impl ReplayClassifier {
@@ -72,14 +79,35 @@ impl ReplayClassifier {
         wire: Wire,
         clock: TimeSource,
     ) -> Self {
-        let unjudged = UnjudgedMessages::default();
-        Self { selection, target, rewriting, wire, clock, unjudged, replay_exchange: None }
+        let (unjudged, compatibility, incompatibility) = Default::default();
+        Self {
+            selection,
+            target,
+            rewriting,
+            wire,
+            clock,
+            unjudged,
+            replay_exchange: None,
+            compatibility,
+            incompatibility,
+        }
     }
 
     /// Lets messages for the target queue keep their routing key, by way of this exchange.
     #[must_use]
     pub fn through(self, replay_exchange: Option<String>) -> Self {
         Self { replay_exchange, ..self }
+    }
+
+    /// Sets how the formats of frameworks are treated.
+    #[must_use]
+    pub fn with_compatibility(self, compatibility: CompatibilityRules) -> Self {
+        Self { compatibility, ..self }
+    }
+
+    /// Why the message that was just classified may not work in its consumer.
+    pub fn take_incompatibility(&mut self) -> Option<IncompatibleFormat> {
+        self.incompatibility.take()
     }
 
     /// The messages so far that the selection could not judge.
@@ -136,7 +164,7 @@ impl ReplayClassifier {
         }
         match &self.target {
             ReplayTarget::Queue(queue) => {
-                let key = first_routing_key(&message);
+                let key = first_routing_key(&message, self.queues());
                 let to = match (&self.replay_exchange, &key) {
                     (Some(exchange), Some(routing_key)) => PublishAddress { exchange, routing_key },
                     _ => PublishAddress { exchange: "", routing_key: queue },
@@ -148,7 +176,7 @@ impl ReplayClassifier {
             }
             ReplayTarget::Origin { exchanges } => {
                 let allowed = |origin: &origin::Origin| {
-                    origin.is_direct()
+                    (origin.is_direct() || envelope::open(&message).is_some())
                         && exchanges.contains(&origin.exchange)
                         && origin.routing_key.len() <= MAX_NAME_BYTES
                 };
@@ -162,8 +190,20 @@ impl ReplayClassifier {
         }
     }
 
-    fn publish_to(&self, message: Message, to: PublishAddress<'_>, purpose: Purpose) -> MessageDecision {
-        match rewrite(message, to, purpose, &self.rewriting, self.wire, (self.clock)()) {
+    fn publish_to(&self, mut message: Message, to: PublishAddress<'_>, purpose: Purpose) -> MessageDecision {
+        let (id, now) = (replay_id(&self.rewriting.run, &message), (self.clock)());
+        let mut incompatibility = check_amqp10(&message.properties);
+        if purpose == Purpose::Replay && !self.compatibility.only_stores {
+            let (queues, keep_expiration) = (self.queues(), self.rewriting.keep_expiration);
+            incompatibility = ConsumerPreparation { queues, keep_expiration, now }
+                .prepare(&mut message)
+                .or(incompatibility);
+        }
+        self.incompatibility.set(incompatibility);
+        if incompatibility.is_some() && !self.compatibility.allows_incompatible {
+            return MessageDecision::Leave(KeptReason::Incompatible);
+        }
+        match rewrite_with_id(message, id, to, purpose, &self.rewriting, self.wire, now) {
             Ok(message) => MessageDecision::Publish {
                 message: Box::new(message),
                 over_limit: purpose == Purpose::Quarantine,
@@ -175,14 +215,15 @@ impl ReplayClassifier {
 
 /// The routing key that the message was first published with, if its headers have it. A message that was published
 /// directly to the dead-letter queue has that queue's name as its key, which is of no use to consumers.
-fn first_routing_key(message: &Message) -> Option<String> {
-    let first = origin::origin(message).filter(origin::Origin::is_direct).map(|origin| origin.routing_key);
+fn first_routing_key(message: &Message, queues: &PipelineQueues) -> Option<String> {
+    let first = failure::delivery_key(message, queues);
     let read_with = (!message.exchange.is_empty()).then(|| message.routing_key.clone());
     first.filter(|key| key.len() <= MAX_NAME_BYTES).or(read_with)
 }
 
 impl MessageClassifier for ReplayClassifier {
     fn prepare(&self, message: &mut Message) {
+        envelope::expose_replay_headers(message);
         self.queues().remove_foreign_headers(message);
     }
 

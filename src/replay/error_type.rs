@@ -1,38 +1,31 @@
 //! The type of the error that a message met, as its consumer or a client framework wrote it down.
 
-use super::envelope::envelope;
-use super::message::{HeaderValue, Message};
-use super::stack_trace::root_cause;
+use super::framework::{self, FieldLocation};
+use super::message::Message;
+use super::stack_trace::reported_exception;
 
 /// The header in which consumers report it.
 pub const HEADER: &str = "x-error-type";
-/// Headers of MassTransit, NServiceBus, Wolverine and rabbitkit that hold nothing else.
-const OF_FRAMEWORKS: [&str; 4] = [
-    "MT-Fault-ExceptionType",
-    "NServiceBus.ExceptionInfo.ExceptionType",
-    "exception-type",
-    "x-rabbitkit-error-type",
-];
-/// Headers of Spring and Rebus with the whole stack trace.
-pub(super) const STACK_TRACES: [&str; 2] = ["x-exception-stacktrace", "rbs2-error-details"];
 /// The longest type that is believed to be one, in bytes.
 const MAX_BYTES: usize = 255;
 
-/// The type, from the first of these that exists: Redrive's header, that of a framework, the cause in a
-/// stack trace.
+/// The type, from the first row of the framework table that has one.
 #[must_use]
 pub fn error_type(message: &Message) -> Option<String> {
-    let header = |name: &str| message.properties.header(name).and_then(HeaderValue::printed);
-    let in_trace = |name| first_word(root_cause(&message.properties.header(name)?.as_lossy_text()?)?.0);
-    header(HEADER)
-        .or_else(|| OF_FRAMEWORKS.into_iter().find_map(header))
-        .or_else(|| STACK_TRACES.into_iter().find_map(in_trace))
-        .or_else(|| message.properties.header("rascal")?.field("error")?.field("code")?.printed())
-        .or_else(|| first_word(envelope(message)?.exception()?))
+    // Statuses show types even if the pipeline permits no bodies, so a body contributes only a single word.
+    let is_word = |text: &String| text.len() <= MAX_BYTES && !text.contains(char::is_whitespace);
+    let named = |field: &FieldLocation| {
+        field.read(message)?.printed().filter(|text| !field.is_content() || is_word(text))
+    };
+    let in_trace =
+        |field: &FieldLocation| first_word(reported_exception(&field.read(message)?.as_lossy_text()?)?.0);
+    framework::formats(message).find_map(|row| {
+        row.exception.iter().find_map(in_trace).or_else(|| row.error_type.iter().find_map(named))
+    })
 }
 
 /// `java.lang.IllegalStateException` of `java.lang.IllegalStateException: no stock`.
-fn first_word(text: &str) -> Option<String> {
+pub(super) fn first_word(text: &str) -> Option<String> {
     let word = text.split([':', '\r', '\n']).next()?.trim();
     let is_type = !word.is_empty() && word.len() <= MAX_BYTES && !word.contains(char::is_whitespace);
     is_type.then(|| word.to_owned())
@@ -41,7 +34,7 @@ fn first_word(text: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replay::message::{HeaderTable, Properties};
+    use crate::replay::message::{HeaderTable, HeaderValue, Properties};
 
     fn found(headers: &[(&str, &str)]) -> Option<String> {
         let headers: HeaderTable =
@@ -58,7 +51,7 @@ mod tests {
             (HEADER, "Timeout"),
             ("MT-Fault-ExceptionType", "System.TimeoutException"),
             ("NServiceBus.ExceptionInfo.ExceptionType", "System.Exception"),
-            (STACK_TRACES[0], trace),
+            ("x-exception-stacktrace", trace),
         ];
         let expected =
             ["Timeout", "System.TimeoutException", "System.Exception", "java.lang.IllegalStateException"];
@@ -66,11 +59,11 @@ mod tests {
             assert_eq!(found(&all[skipped..]).as_deref(), Some(expected));
         }
         assert_eq!(
-            found(&[(STACK_TRACES[0], "java.lang.Error\r\n\tat a")]).as_deref(),
+            found(&[("x-exception-stacktrace", "java.lang.Error\r\n\tat a")]).as_deref(),
             Some("java.lang.Error")
         );
         for text in ["", ": x", "no class at all: x"] {
-            assert_eq!(found(&[(STACK_TRACES[0], text)]), None, "{text}");
+            assert_eq!(found(&[("x-exception-stacktrace", text)]), None, "{text}");
         }
     }
 

@@ -5,32 +5,20 @@ use serde_json::{Map, Value, json};
 
 use super::cause::Cause;
 use super::error_text::is_error_text;
+use super::framework::{FRAMEWORKS, SNEAKERS_INFO};
 use super::message::{HeaderTable, HeaderValue, Message, Properties};
 use super::pipeline_queues::OWN_HEADERS;
 
-/// The beginnings of the headers in which RabbitMQ, Redrive and client libraries record a failure.
-const FAILURE_HEADERS: [&str; 15] = [
-    "x-death",
-    "x-first-death-",
-    "x-last-death-",
-    "x-delivery-count",
-    "x-acquired-count",
-    OWN_HEADERS,
-    "x-error-",
-    "x-opt-category",
-    "x-original-",
-    "x-rabbitkit-",
-    "MT-Fault-",
-    "NServiceBus.FailedQ",
-    "NServiceBus.TimeOfFailure",
-    "NServiceBus.ExceptionInfo.ExceptionType",
-    "exception-type",
-];
+/// The beginnings of the headers in which RabbitMQ and Redrive record a failure.
+const FAILURE_HEADERS: [&str; 6] =
+    ["x-death", "x-first-death-", "x-last-death-", "x-delivery-count", "x-acquired-count", OWN_HEADERS];
 
 /// Whether RabbitMQ, Redrive or a client library records a failure in this header.
 #[must_use]
 pub fn is_failure_header(name: &str) -> bool {
-    is_error_text(name) || FAILURE_HEADERS.iter().any(|start| name.starts_with(start))
+    let mut starts = FAILURE_HEADERS.iter().chain(FRAMEWORKS.iter().flat_map(|row| row.exported));
+    // The header of Sneakers also contains all headers of the application.
+    is_error_text(name) && name != SNEAKERS_INFO || starts.any(|start| name.starts_with(start))
 }
 
 /// What an export may contain.

@@ -2,27 +2,14 @@
 //! publishes a copy instead, the broker's headers are those of an earlier attempt, and only the library's are current.
 
 use super::death::{self, Death, Deaths};
-use super::envelope::envelope;
 use super::error_type::error_type;
-use super::message::{HeaderValue, Message, to_seconds};
+use super::framework::{self, FRAMEWORKS};
+use super::message::{Message, to_seconds};
 use super::origin;
 use super::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use super::rewrite::header;
 
 const EXPIRED: &str = "expired";
-
-/// Headers with the time of the failure: Redrive's, and those of MassTransit, NServiceBus, Wolverine and rabbitkit.
-const FAILURE_TIMES: [&str; 5] = [
-    "x-error-time",
-    "MT-Fault-Timestamp",
-    "NServiceBus.TimeOfFailure",
-    "failed-at",
-    "x-rabbitkit-last-failed-at",
-];
-/// Headers with the retries of a library: MassTransit, rabbitkit.
-const LIBRARY_RETRIES: [&str; 2] = ["MT-Fault-RetryCount", "x-rabbitkit-retry-count"];
-/// Headers with the queue of the failed consumer: NServiceBus, Rebus.
-const FAILURE_QUEUES: [&str; 2] = ["NServiceBus.FailedQ", "rbs2-source-queue"];
 
 /// The failure that has brought a message into its dead-letter queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -33,6 +20,8 @@ pub struct Failure {
     pub queue: Option<String>,
     /// The queue of its first failure.
     pub first_queue: Option<String>,
+    /// Whether its route leads to several queues, and to none of the pipeline's.
+    pub is_routed_elsewhere: bool,
 }
 
 impl Failure {
@@ -47,8 +36,13 @@ impl Failure {
             Some(queue) if queues.contains(&queue) => Some(queue),
             queue => library_queue(message).or(queue).or_else(before_delay),
         };
+        let routes = queues.routes.as_ref().filter(|_| queue.is_none());
+        let possible = routes.and_then(|routes| routes.possible_work_queues(message, last_entry(&deaths)));
+        let queue = queue.or_else(|| possible.as_ref().filter(|all| all.len() == 1)?.first().cloned());
+        let is_routed_elsewhere =
+            queue.is_none() && possible.is_some_and(|all| !all.iter().any(|one| queues.contains(one)));
         let first_queue = deaths.first.and_then(|first| first.queue).or_else(|| queue.clone());
-        Self { reason, queue, first_queue }
+        Self { reason, queue, first_queue, is_routed_elsewhere }
     }
 
     /// Whether it has failed in a queue of another pipeline or application, which shares the dead-letter queue.
@@ -60,17 +54,21 @@ impl Failure {
     /// Whether it could belong to any of the work queues that share the dead-letter queue.
     #[must_use]
     pub fn is_ambiguous(&self, queues: &PipelineQueues) -> bool {
-        self.queue.is_none() && queues.dead_letter_queue == DeadLetterQueueUse::ExternalShared
+        self.is_routed_elsewhere
+            || self.queue.is_none() && queues.dead_letter_queue == DeadLetterQueueUse::ExternalShared
     }
 }
 
-/// Whether inspections and surveys leave out a message, because it may belong to another user of an External queue.
+/// Whether inspections and surveys leave out a message, because it belongs to another user of an External queue.
 #[must_use]
 pub fn is_hidden(message: &Message, queues: &PipelineQueues) -> bool {
-    queues.dead_letter_queue != DeadLetterQueueUse::Managed && {
-        let failure = Failure::of(message, queues);
-        failure.is_foreign(queues) || failure.is_ambiguous(queues)
-    }
+    queues.dead_letter_queue != DeadLetterQueueUse::Managed && Failure::of(message, queues).is_foreign(queues)
+}
+
+/// Whether a message is shown as "work queue unknown". Its body is not shown, because another pipeline may forbid that.
+pub(crate) fn has_unknown_queue(message: &Message, queues: &PipelineQueues) -> bool {
+    queues.dead_letter_queue != DeadLetterQueueUse::Managed
+        && Failure::of(message, queues).is_ambiguous(queues)
 }
 
 /// Whether a message counts as the pipeline's only because no other user of its External queue is known.
@@ -86,34 +84,37 @@ pub fn has_outdated_error(message: &Message, queues: &PipelineQueues) -> bool {
     let time = |name: &str| message.properties.header(name)?.as_time();
     time(header::AT).is_some_and(|replayed| {
         Failure::of(message, queues).reason.is_some_and(|reason| reason != "rejected")
-            && FAILURE_TIMES.into_iter().filter_map(time).all(|failed| failed < replayed)
+            && failure_times(message).all(|failed| failed < replayed)
     })
 }
 
 /// How often consumers have attempted a message, if the broker or a library has counted that.
 #[must_use]
 pub fn attempts(message: &Message, queues: &PipelineQueues) -> Option<u64> {
-    let count = |name| message.properties.header(name)?.printed()?.parse::<u64>().ok();
-    let by_library = LIBRARY_RETRIES.into_iter().find_map(count).map(|retries| retries.saturating_add(1));
-    let by_wolverine = || message.properties.header("exception-type").and_then(|_| count("attempts"));
-    by_library.or_else(by_wolverine).or_else(|| {
+    let by_library = FRAMEWORKS.iter().find_map(|row| {
+        let (counter, uncounted) = row.attempts.filter(|_| row.applies_to(message))?;
+        Some(counter.read(message)?.printed()?.parse::<u64>().ok()?.saturating_add(uncounted))
+    });
+    // A library that leaves the retries to the broker counts one attempt.
+    by_library.filter(|attempts| *attempts > 1).or_else(|| {
         let deaths = death::deaths(message);
         let rejections = deaths.entries.iter().filter(|death| death.reason.as_deref() == Some("rejected"));
         let rejections = rejections.map(|death| death.count).fold(0, u64::saturating_add);
         // A consumer that publishes a copy acknowledges its last attempt.
         let is_copy =
             deaths.last.as_ref().is_some_and(|last| is_end_of_delay(last, &deaths, message, queues));
-        (rejections > 0).then(|| rejections.saturating_add(is_copy.into()))
+        (rejections > 0).then(|| rejections.saturating_add(is_copy.into())).or(by_library)
     })
 }
 
 /// When a message has failed, in seconds since 1970; else when it was published.
 #[must_use]
 pub fn time(message: &Message) -> Option<u64> {
-    let header = |name: &str| message.properties.header(name)?.as_time();
-    let in_envelope = || HeaderValue::from(envelope(message)?.field(["DateTime", "dateTime"])?).as_time();
-    let failed = FAILURE_TIMES.into_iter().filter_map(header).chain(death::last_time(message)).max();
-    failed.or_else(in_envelope).or_else(|| publish_time(message))
+    failure_times(message).chain(death::last_time(message)).max().or_else(|| publish_time(message))
+}
+
+fn failure_times(message: &Message) -> impl Iterator<Item = u64> {
+    framework::values(message, |row| row.failure_time).filter_map(|time| time.as_time())
 }
 
 /// When a message was published, in seconds since 1970, if its publisher or the broker has recorded that.
@@ -136,14 +137,40 @@ fn is_end_of_delay(death: &Death, deaths: &Deaths, message: &Message, queues: &P
         && (queues.dead_letter_queue == DeadLetterQueueUse::External
             || death.queue.as_deref().is_some_and(|queue| queues.is_retry_queue(queue))
             || deaths.entries.iter().any(is_work_queue)
+            || queues
+                .routes
+                .as_ref()
+                .is_some_and(|routes| routes.after_delay(last_entry(deaths).unwrap_or(death)).is_some())
             || error_type(message).is_some())
 }
 
+/// The entry of the last death, which has its routing keys.
+fn last_entry(deaths: &Deaths) -> Option<&Death> {
+    let last = deaths.last.as_ref()?;
+    deaths.entries.iter().find(|entry| entry.queue == last.queue && entry.reason == last.reason)
+}
+
 fn library_queue(message: &Message) -> Option<String> {
-    let header = |name: &str| message.properties.header(name);
-    let rascal = || header("rascal")?.field("originalQueue");
-    let named = FAILURE_QUEUES.into_iter().find_map(header).or_else(rascal).and_then(HeaderValue::as_text);
-    (named.map(str::to_owned))
-        .or_else(|| origin::masstransit_queue(message))
-        .or_else(|| envelope(message)?.field(["Queue", "queue"]).map(str::to_owned))
+    let mut names = framework::values(message, |row| row.work_queue);
+    names.find_map(|name| name.as_text().filter(|name| !name.is_empty()).map(str::to_owned))
+}
+
+/// The routing key with which a message has first reached its work queue. That is the key of its origin, unless a
+/// delay queue of the application has dead-lettered it first.
+pub(super) fn delivery_key(message: &Message, queues: &PipelineQueues) -> Option<String> {
+    let is_own = |death: &Death| death.queue.as_deref().is_none_or(|queue| queues.contains(queue));
+    let Some(delay) = origin::first_death(message).filter(|first| is_expiry(first) && !is_own(first)) else {
+        return origin::origin(message).map(|origin| origin.routing_key);
+    };
+    let by_broker =
+        || death::deaths(message).entries.into_iter().rfind(is_own)?.routing_keys.into_iter().next();
+    let by_route = || {
+        let (key, reached) = queues.routes.as_ref()?.after_delay(&delay)?;
+        reached.iter().any(|queue| queues.contains(queue)).then_some(key)
+    };
+    (origin::by_framework(message).map(|origin| origin.routing_key))
+        .or_else(by_broker)
+        .or_else(by_route)
+        .or_else(|| delay.routing_keys.first().filter(|key| Some(*key) != delay.queue.as_ref()).cloned())
+        .or_else(|| queues.work_queue.clone())
 }

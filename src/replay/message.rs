@@ -109,7 +109,7 @@ pub struct Outgoing {
     pub routing_key: String,
     /// Its properties, rewritten.
     pub properties: Properties,
-    /// Its body, as it was.
+    /// Its body.
     pub body: Vec<u8>,
 }
 

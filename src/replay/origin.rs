@@ -5,7 +5,8 @@
 //! against the allowed exchanges.
 
 use super::death::{self, Death};
-use super::envelope::envelope;
+use super::framework::FRAMEWORKS;
+pub use super::framework::OriginWitness;
 use super::message::{HeaderValue, Message};
 
 #[doc(hidden)]
@@ -25,23 +26,6 @@ pub mod header {
     pub const TIME: &str = "x-redrive-origin-time";
     /// The user who first published it. The property `user_id` can only name the replay's user.
     pub const USER_ID: &str = "x-redrive-origin-user-id";
-}
-
-/// What recorded the origin of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OriginWitness {
-    /// Redrive, at an earlier replay.
-    Redrive,
-    /// The broker, at the first death.
-    Broker,
-    /// rabbitkit.
-    Rabbitkit,
-    /// Spring AMQP.
-    Spring,
-    /// EasyNetQ, whose error queue holds envelopes: the message itself is inside the body.
-    EasyNetQ,
-    /// MassTransit; the exchange of a receive endpoint has its queue's name.
-    MassTransit,
 }
 
 /// Where a message was first published.
@@ -66,12 +50,7 @@ impl Origin {
 /// The origin of a message, from the first [`OriginWitness`] in their order that names an exchange and a routing key.
 #[must_use]
 pub fn origin(message: &Message) -> Option<Origin> {
-    by_redrive(message)
-        .or_else(|| by_broker(message))
-        .or_else(|| by_rabbitkit(message))
-        .or_else(|| by_spring(message))
-        .or_else(|| by_easynetq(message))
-        .or_else(|| by_masstransit(message))
+    by_redrive(message).or_else(|| by_broker(message)).or_else(|| by_framework(message))
 }
 
 fn text(message: &Message, name: &str) -> Option<String> {
@@ -91,38 +70,21 @@ fn by_broker(message: &Message) -> Option<Origin> {
     Some(Origin { exchange: exchange?, routing_key, witness: OriginWitness::Broker })
 }
 
-fn by_rabbitkit(message: &Message) -> Option<Origin> {
-    let exchange = text(message, "x-rabbitkit-original-exchange")?;
-    let routing_key = text(message, "x-rabbitkit-original-routing-key")?;
-    Some(Origin { exchange, routing_key, witness: OriginWitness::Rabbitkit })
+/// The exchange and the routing key with which the failed consumer has received the message.
+pub(super) fn by_framework(message: &Message) -> Option<Origin> {
+    let recorded = FRAMEWORKS.iter().filter_map(|row| {
+        let (witness, exchange, key) = row.origin.filter(|_| row.applies_to(message))?;
+        let routing_key = key.map_or(Some(String::new()), |key| key.read_text(message))?;
+        Some(Origin { exchange: exchange.read_text(message)?, routing_key, witness })
+    });
+    recorded.min_by_key(|origin| origin.witness)
 }
 
-fn by_spring(message: &Message) -> Option<Origin> {
-    let exchange = text(message, "x-original-exchange")?;
-    let routing_key = text(message, "x-original-routingKey")?;
-    Some(Origin { exchange, routing_key, witness: OriginWitness::Spring })
-}
-
-fn by_easynetq(message: &Message) -> Option<Origin> {
-    let envelope = envelope(message)?;
-    Some(Origin {
-        exchange: envelope.field(["Exchange", "exchange"])?.to_owned(),
-        routing_key: envelope.field(["RoutingKey", "routingKey"])?.to_owned(),
-        witness: OriginWitness::EasyNetQ,
-    })
-}
-
-fn by_masstransit(message: &Message) -> Option<Origin> {
-    let exchange = masstransit_queue(message)?;
-    Some(Origin { exchange, routing_key: String::new(), witness: OriginWitness::MassTransit })
-}
-
-/// The receive endpoint whose consumer has failed.
-pub(super) fn masstransit_queue(message: &Message) -> Option<String> {
-    let address = text(message, "MT-Fault-InputAddress")?;
-    let path = address.split(['?', '#']).next()?;
-    let (before, name) = path.rsplit_once('/')?;
-    (!name.is_empty() && before.contains("://")).then(|| name.to_owned())
+/// The first death, which an earlier replay may have recorded.
+pub(super) fn first_death(message: &Message) -> Option<Death> {
+    let Some(Origin { routing_key, .. }) = by_redrive(message) else { return death::first(message) };
+    let (queue, reason) = (text(message, header::QUEUE), text(message, header::REASON));
+    Some(Death { queue, reason, routing_keys: vec![routing_key], ..Death::default() })
 }
 
 #[cfg(test)]

@@ -1,8 +1,11 @@
 //! The queues of the pipeline for which a message is read. Dead letters and headers may belong to another one.
 
+use std::sync::Arc;
+
 use super::message::{HeaderValue, Message};
 use super::origin;
 use super::rewrite::header;
+use super::vhost_routes::VhostRoutes;
 use crate::topology::names::replaced_queue;
 use crate::topology::pipeline::Pipeline;
 
@@ -31,6 +34,8 @@ pub struct PipelineQueues {
     pub retry_queues: Vec<String>,
     /// How the dead-letter queue is used.
     pub dead_letter_queue: DeadLetterQueueUse,
+    /// The routes of the vhost, for a dead-letter queue that Redrive has not declared.
+    pub routes: Option<Arc<VhostRoutes>>,
 }
 
 impl PipelineQueues {
@@ -43,7 +48,12 @@ impl PipelineQueues {
             (true, false) => DeadLetterQueueUse::External,
             (true, true) => DeadLetterQueueUse::ExternalShared,
         };
-        Self { work_queue: Some(pipeline.spec.source.queue.clone()), retry_queues, dead_letter_queue }
+        Self {
+            work_queue: Some(pipeline.spec.source.queue.clone()),
+            retry_queues,
+            dead_letter_queue,
+            routes: None,
+        }
     }
 
     pub(super) fn is_work_queue(&self, queue: &str) -> bool {

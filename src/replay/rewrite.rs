@@ -1,10 +1,11 @@
-//! Rewrites a moved message: everything is kept except what the lists in this module name.
+//! Rewrites a moved message: everything is kept except what [`STRIPPED`] and the framework table name.
 //!
 //! Guarantees: the body and every property and header that no list names are kept bit for bit;
 //! the result can be published, or [`Unmovable`] reports why not. Left out: what only the
 //! broker knows, such as a body above its own limit.
 
 use super::death;
+use super::framework::{self, FieldLocation};
 use super::id::replay_id;
 use super::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties};
 use super::origin::header as origin;
@@ -54,7 +55,8 @@ pub const STRIPPED: [&str; 16] = [
     "x-deduplication-header",
 ];
 
-/// The counters of client libraries: with them, a replayed message would have no retry left.
+/// Some retry counters that a replay removes. It reads [`framework::FRAMEWORKS`], which has all.
+#[doc(hidden)]
 pub const RETRY_COUNTERS: [&str; 7] = [
     "x-rabbitkit-retry-count",
     "x-retry-count",
@@ -64,9 +66,6 @@ pub const RETRY_COUNTERS: [&str; 7] = [
     "NServiceBus.Retries",
     "NServiceBus.FLRetries",
 ];
-
-/// Retry counters with an ordinary name, each with a header that identifies its library: Celery, Wolverine.
-const LIBRARY_COUNTERS: [(&str, &str); 2] = [("retries", "task"), ("attempts", "exception-type")];
 
 /// The pseudo-queue of direct reply-to, which is valid only on the requester's own channel.
 pub(super) const DIRECT_REPLY: &str = "amq.rabbitmq.reply-to";
@@ -140,11 +139,26 @@ pub fn rewrite(
     wire: Wire,
     now: u64,
 ) -> Result<Outgoing, Unmovable> {
-    check(&message, rewriting, wire)?;
     let id = replay_id(&rewriting.run, &message);
+    rewrite_with_id(message, id, to, purpose, rewriting, wire, now)
+}
+
+/// As [`rewrite`], for a message that was edited after its replay id was computed.
+pub(super) fn rewrite_with_id(
+    message: Message,
+    id: String,
+    to: PublishAddress<'_>,
+    purpose: Purpose,
+    rewriting: &Rewriting,
+    wire: Wire,
+    now: u64,
+) -> Result<Outgoing, Unmovable> {
+    check(&message, rewriting, wire)?;
     let replay_headers = replay_headers(&message, purpose, rewriting, id, now);
     let origin_headers = origin_headers(&message);
-    let mut properties = strip(message.properties, rewriting);
+    let counters = framework::formats(&message).flat_map(|format| format.retry_state);
+    let counters: Vec<_> = counters.copied().filter(|counter| !counter.is_content()).collect();
+    let mut properties = strip(message.properties, &counters, rewriting);
     properties.headers.get_or_insert_default().extend(replay_headers);
     let fits = |bytes: usize| wire.frame_max == 0 || bytes <= wire.frame_max as usize;
     let bytes = size::header_frame(&properties);
@@ -181,16 +195,11 @@ fn is_expiration(text: &str) -> bool {
     digits && text.parse::<u64>().is_ok_and(|millis| millis <= MAX_EXPIRATION)
 }
 
-fn strip(properties: Properties, rewriting: &Rewriting) -> Properties {
+fn strip(properties: Properties, counters: &[FieldLocation], rewriting: &Rewriting) -> Properties {
     let kept = rewriting.idempotency.as_ref().map(|idempotency| idempotency.header.as_str());
-    let strip = |name: &str| STRIPPED.contains(&name) || RETRY_COUNTERS.contains(&name);
     let headers = properties.headers.map(|mut headers| {
-        headers.retain(|name, _| !strip(name) || kept == Some(name));
-        for (counter, library) in LIBRARY_COUNTERS {
-            if headers.contains_key(library) {
-                headers.remove(counter);
-            }
-        }
+        headers.retain(|name, _| !STRIPPED.contains(&name.as_str()) || kept == Some(name));
+        counters.iter().for_each(|counter| counter.remove_from_headers(&mut headers));
         headers
     });
     let expiration = properties.expiration.filter(|_| rewriting.keep_expiration);

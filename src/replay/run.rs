@@ -212,13 +212,15 @@ pub enum KeptReason {
     TooManyReplays,
     /// It can't be published any more, however it is tried.
     Unmovable,
+    /// It may not work in its consumer, and the replay does not allow that.
+    Incompatible,
 }
 
 impl KeptReason {
     /// Whether the message counts as selected although it stays.
     #[must_use]
     pub fn is_selected(self) -> bool {
-        matches!(self, Self::UnknownOrigin | Self::TooManyReplays | Self::Unmovable)
+        matches!(self, Self::UnknownOrigin | Self::TooManyReplays | Self::Unmovable | Self::Incompatible)
     }
 }
 

@@ -1,9 +1,34 @@
-//! Stack traces as Java and .NET print them.
+//! Stack traces as Java, .NET and Python print them.
 
 /// What precedes an inner exception.
 const INNER: [&str; 2] = ["\nCaused by: ", "---> "];
 /// How many of the last markers are examined. A message can contain them too.
 const MAX_MARKERS: usize = 8;
+
+const PYTHON_START: &str = "Traceback (most recent call last):\n";
+
+/// The type and the message of the exception that a trace reports.
+pub(super) fn reported_exception(trace: &str) -> Option<(&str, &str)> {
+    python_exception(trace).or_else(|| root_cause(trace)).or_else(|| exception_after_message(trace))
+}
+
+/// Python prints the raised exception last, behind its indented frames.
+fn python_exception(trace: &str) -> Option<(&str, &str)> {
+    let frames = trace.strip_prefix(PYTHON_START)?.rsplit(PYTHON_START).next()?;
+    let (end, _) = frames.match_indices('\n').find(|(index, _)| !frames[index + 1..].starts_with(' '))?;
+    let text = frames[end..].trim();
+    let (name, message) = text.split_once([':', '\n']).unwrap_or((text, ""));
+    name.chars()
+        .all(|letter| letter.is_alphanumeric() || "._<>".contains(letter))
+        .then(|| (name, message.trim()))
+}
+
+/// Rebus writes `MESSAGE: TYPE: MESSAGE` if a handler dead-letters a message with an exception.
+fn exception_after_message(trace: &str) -> Option<(&str, &str)> {
+    trace.match_indices(": ").take(MAX_MARKERS).find_map(|(index, _)| {
+        exception(&trace[index + 2..]).filter(|(_, message)| *message == trace[..index].trim())
+    })
+}
 
 /// The type and the message of the innermost exception.
 pub(super) fn root_cause(trace: &str) -> Option<(&str, &str)> {

@@ -21,6 +21,7 @@ use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, ReadingConn
 use crate::replay::classifier::ReplayClassifier;
 use crate::replay::error_text::is_error_text;
 use crate::replay::message::Message;
+use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::counts::{SelectionCounter, SelectionCounts};
 use crate::replay::plan::facts::PreflightFacts;
 use crate::replay::plan::failure_route::{FailureDestination, FailureRoute};
@@ -124,10 +125,11 @@ async fn plan_with(
     let counts = match dangers(run, &facts) {
         Some(_) => None,
         None => {
-            let run = ReplayRun {
+            let mut run = ReplayRun {
                 replay_exchange: run.replay_exchange.clone().filter(|_| routing_keys.is_none()),
                 ..run.clone()
             };
+            run.criteria.queues = scanner.preflight().with_routes(&run.criteria.queues, &run.from).await?;
             Some(count_selection(scanner, &run, &facts, failure_route, stop).await?)
         }
     };
@@ -263,6 +265,7 @@ pub(super) async fn check_again(
         danger.or_else(|| routing_keys.filter(|_| needs_routing_keys).map(|finding| finding.message));
     Ok(PreflightResult {
         danger,
+        queues: reader.with_routes(&run.criteria.queues, &run.from).await?,
         frame_max: facts.frame_max,
         consumer_timeout: facts.consumer_timeout(),
         sets_consumer_timeout: facts.takes_timeout(),
@@ -276,6 +279,8 @@ pub(super) async fn check_again(
 pub(super) struct PreflightResult {
     /// What forbids the run by now.
     pub(super) danger: Option<String>,
+    /// The pipeline's queues, with the current routes.
+    pub(super) queues: PipelineQueues,
     /// The largest frame that the broker takes, which bounds a message's headers.
     pub(super) frame_max: u32,
     /// For how long the broker lets messages be held, where the consumer can't say so itself.
@@ -296,7 +301,7 @@ pub(crate) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<Replay
     let wire = Wire { frame_max, max_body: None };
     let (target, rewriting) = (run.target.clone(), run.rewriting.clone());
     let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(clock));
-    Ok(classifier.through(run.replay_exchange.clone()))
+    Ok(classifier.through(run.replay_exchange.clone()).with_compatibility(run.compatibility))
 }
 
 /// Milliseconds since 1970.

@@ -173,7 +173,7 @@ async fn each_message_returns_to_its_queue_with_its_key(
         replay(&world, pipeline, pipeline, json!({"causes": [report["causes"][0]["id"]]})).await;
         let ended = world.until_phase(pipeline, "Completed").await;
         assert_eq!(ended.summary().unwrap().replayed, 3);
-        let names_no_queue = ["client", "spring"].contains(&text(&traffic, "how"));
+        let names_no_queue = text(&traffic, "how") == "client";
         assert_eq!(checks(&ended).contains(&"QueueAssumed"), names_no_queue);
         for number in 0..3 {
             let delivery = consumer.next().await.unwrap().unwrap();
@@ -224,6 +224,30 @@ async fn a_replay_is_refused_if_a_second_failure_would_lose_its_messages() {
 }
 
 #[tokio::test]
+async fn a_signed_symfony_message_is_read_with_a_warning_and_moves_only_if_the_replay_allows_it() {
+    let (world, traffic) = declare("43", "01-direct-dlx").await;
+    let (wire, queue) = (Wire::open(&world).await, &traffic["queues"][0]);
+    let _consumer = wire.deliveries(text(queue, "work")).await;
+    let headers = [
+        (r"X-Message-Stamp-Symfony\Component\Messenger\Stamp\SentToFailureTransportStamp", "[{}]"),
+        ("Body-Sign", "0af1"),
+    ];
+    let (pipeline, _) = import(&world, &[]).await.remove(0);
+    wire.publish("", text(queue, "dlq"), vec![with_headers("signed", &headers)]).await;
+    for command in ["inspect", "export"] {
+        let (_, _, warnings) = run(&[command, &pipeline, "-n", &world.namespace], &[]).await;
+        assert!(warnings.contains("A Symfony Messenger consumer"), "{warnings}");
+    }
+    replay(&world, "held", &pipeline, json!({})).await;
+    let held = world.until_phase("held", "CompletedWithFailures").await;
+    assert!(text_of(&held, "Succeeded").contains("--allow-incompatible"));
+    let spec = json!({"pipelineRef": {"name": pipeline}, "allowIncompatible": true, "guard": {"waitForReturns": "0s"}});
+    world.replay("allowed", spec).await;
+    assert_eq!(world.until_phase("allowed", "Completed").await.summary().unwrap().replayed, 1);
+    world.leave().await;
+}
+
+#[tokio::test]
 async fn a_message_that_names_no_queue_stays_in_a_shared_dlq() {
     let (world, traffic) = declare("43", "24-shared-error-queue").await;
     let wire = Wire::open(&world).await;
@@ -239,8 +263,8 @@ async fn a_message_that_names_no_queue_stays_in_a_shared_dlq() {
         .await;
     let report = inspect(&world, "jobs").await;
     assert_eq!(
-        (&report["ofOtherQueues"], report["oldest"].as_array().unwrap().len()),
-        (&json!(4), 3),
+        (&report["ofOtherQueues"], &report["workQueueUnknown"], report["oldest"].as_array().unwrap().len()),
+        (&json!(3), &json!(1), 4),
         "{report}"
     );
 

@@ -19,6 +19,7 @@ mod crds;
 mod docs;
 #[path = "../support/fake.rs"]
 mod fake;
+mod framework_messages;
 #[path = "../support/full.rs"]
 mod full;
 #[path = "../support/rights.rs"]

@@ -1,5 +1,7 @@
 //! The pages of `docs/reference` that are generated: from the CRDs, the help texts, and the comments of constants.
 
+mod frameworks;
+
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;

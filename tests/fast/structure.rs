@@ -26,7 +26,7 @@ const FORBIDDEN: [(&str, &str); 13] = [
 /// The pure modules, each with the crates that it may use.
 const ALLOWED: [(&str, &[&str]); 2] = [
     ("topology", &["std", "serde", "serde_json", "sha2", "fancy_regex", "litemap"]),
-    ("replay", &["std", "serde", "serde_json", "sha2", "cel", "regex", "flate2", "jiff"]),
+    ("replay", &["std", "serde", "serde_json", "sha2", "cel", "regex", "flate2", "jiff", "base64"]),
 ];
 
 fn sources(folder: &Path) -> Vec<PathBuf> {

@@ -18,9 +18,14 @@ pub(crate) struct InspectReport {
     pub(crate) read: u64,
     /// Messages that were read and not counted: dead-lettered since the start, or by a broker whose clock is ahead.
     pub(crate) later: u64,
-    /// Messages in a shared External queue that belong to other work queues, or name none.
+    /// Messages in a shared External queue that belong to other work queues.
     #[serde(skip_serializing_if = "is_zero")]
     pub(crate) of_other_queues: u64,
+    /// Messages that are shown although they may belong to another work queue.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(crate) work_queue_unknown: u64,
+    #[serde(skip)]
+    pub(crate) redelivery_warning: Option<String>,
     /// The largest causes, the largest first.
     pub(crate) causes: Vec<CauseReport>,
     /// Whether there were too many causes to count each exactly.

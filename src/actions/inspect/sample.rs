@@ -32,6 +32,9 @@ pub(crate) struct MessageSample {
     /// The queue in which it was first dead-lettered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) first_queue: Option<String>,
+    /// Whether it may belong to another work queue that shares the dead-letter queue.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) work_queue_unknown: bool,
     /// It has failed at this time or later.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) since: Option<Timestamp>,
@@ -70,16 +73,27 @@ impl MessageSample {
             }),
             reason: failure.reason.as_deref().map(short),
             first_queue: failure.first_queue.as_deref().map(short),
+            work_queue_unknown: failure.is_ambiguous(queues),
             since: failure::time(message).and_then(timestamp),
             error_type: error_type(message).map(|error| short(&error)),
             headers: headers.iter().filter_map(value).collect(),
-            body: with_body
+            body: (with_body && !failure.is_ambiguous(queues))
                 .then(|| body(&decoded(message).unwrap_or_else(|_| message.body.as_slice().into()))),
         }
     }
 
     pub(super) fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        let Self { id, origin, reason, first_queue, since: _, error_type, headers, body } = self;
+        let Self {
+            id,
+            origin,
+            reason,
+            first_queue,
+            work_queue_unknown: _,
+            since: _,
+            error_type,
+            headers,
+            body,
+        } = self;
         let origin = origin.iter_mut().flat_map(|origin| [&mut origin.exchange, &mut origin.routing_key]);
         let headers = headers.iter_mut().flat_map(|(name, value)| [name, value]);
         [id, reason, first_queue, error_type, body].into_iter().flatten().chain(origin).chain(headers)

@@ -79,7 +79,7 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_failure: Option<OnFailure>,
 
-    /// What happens to a message's own expiration: Drop (default) or Keep.
+    /// What happens to a message's own expiration, including that of its framework: Drop (default) or Keep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expiration: Option<Expiration>,
 
@@ -96,6 +96,10 @@ pub struct DlqReplaySpec {
     /// Allow a target that routes to more than one queue. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_fanout: bool,
+
+    /// Also move the messages of the finding Incompatible, which their consumer may refuse or lose. Default false.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub allow_incompatible: bool,
 
     /// Only make the plan; move no messages. Default false.
     #[serde(default, skip_serializing_if = "is_false")]

@@ -4,6 +4,8 @@
 pub(super) mod numbers;
 mod places;
 
+use crate::replay::compatibility::CompatibilityRules;
+use crate::replay::framework::FRAMEWORKS;
 use crate::replay::pipeline_queues::{OWN_HEADERS, PipelineQueues};
 use crate::replay::plan::preflight::RequestedRun;
 use crate::replay::rewrite;
@@ -13,7 +15,7 @@ use crate::replay::selection::{CompiledSelection, Criteria};
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 use crate::topology::validate::Problem;
 
-use super::{DlqReplaySpec, Expiration, OnFailure, Selection};
+use super::{DlqReplaySpec, Expiration, OnFailure, ReplayTo, Selection};
 use crate::api::{Duration, ReplayPolicy, rules};
 use crate::replay::cause;
 
@@ -59,6 +61,8 @@ pub struct ReplayRun {
     pub audit_headers: Vec<String>,
     /// How it rewrites messages.
     pub rewriting: replay::Rewriting,
+    /// How it treats the formats of frameworks.
+    pub compatibility: CompatibilityRules,
     /// How fast it goes.
     pub pace: replay::RunPace,
     /// When it pauses or stops by itself.
@@ -122,6 +126,10 @@ impl DlqReplaySpec {
             audit_headers: policy.recorded_headers(),
             external_dlq: pipeline.spec.dead_letter.is_external.then(|| pipeline.dlq.clone()),
             rewriting,
+            compatibility: CompatibilityRules {
+                only_stores: matches!(self.to(), ReplayTo::Quarantine(_) | ReplayTo::ParkingLot {}),
+                allows_incompatible: self.allow_incompatible,
+            },
             pace,
             guard,
             limits,
@@ -174,7 +182,7 @@ impl DlqReplaySpec {
         let header = &idempotency.header;
         let is_taken = header.starts_with(OWN_HEADERS)
             || header.starts_with("x-death")
-            || rewrite::RETRY_COUNTERS.contains(&header.as_str())
+            || FRAMEWORKS.iter().flat_map(|row| row.retry_state).any(|state| state.is_in_header(header))
             || rewrite::STRIPPED.contains(&header.as_str()) && header != "x-deduplication-header";
         if is_taken {
             let message = format!(

@@ -218,8 +218,8 @@ pub struct EffectiveDeadLetter {
     /// External if the application declares the queue; otherwise absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ownership: Option<DeadLetterOwnership>,
-    /// Whether other queues or pipelines use this External queue. Messages that name no work queue then belong
-    /// to no pipeline.
+    /// Whether other queues or pipelines use this External queue. A replay then leaves messages whose work
+    /// queue is unknown.
     #[serde(default, skip_serializing_if = "is_false")]
     pub shared: bool,
     /// The queue's name, with placeholders replaced.

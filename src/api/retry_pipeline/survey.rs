@@ -18,9 +18,12 @@ pub struct DeadLetterSurvey {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub not_surveyed: Option<String>,
-    /// The pipeline's dead letters. In a shared queue these are fewer than its depth.
+    /// The dead letters, except those of other work queues that share the queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub messages: Option<i64>,
+    /// How many of those messages have an unknown work queue, and may belong to another pipeline.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub work_queue_unknown: Option<i64>,
     /// When the oldest dead letter failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]

@@ -27,6 +27,7 @@ pub mod scanner;
 mod session;
 mod signals;
 mod size_limit;
+mod vhost_routes;
 
 use std::sync::Arc;
 

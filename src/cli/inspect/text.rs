@@ -17,8 +17,14 @@ pub(super) fn report(report: &InspectReport) -> String {
     };
     if report.of_other_queues > 0 {
         let others = count(report.of_other_queues);
-        let _ =
-            writeln!(out, "{others} not shown: they have failed in other queues, or don't name their queue");
+        let _ = writeln!(out, "{others} not shown: they have failed in other queues");
+    }
+    if report.work_queue_unknown > 0 {
+        let unknown = count(report.work_queue_unknown);
+        let _ = writeln!(
+            out,
+            "{unknown} with work queue unknown: a replay moves them only with --routing-key or --message-id"
+        );
     }
     causes(&mut out, report);
     for CountsBy { by, at_least, values } in &report.counts {
@@ -103,6 +109,9 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
     let first = message.first_queue.as_ref().map(|queue| format!(", first in {queue}")).unwrap_or_default();
     let since = message.since.map(|since| format!(", at {since} or later")).unwrap_or_default();
     row("dead letter", &format!("{reason}{first}{since}"));
+    if message.work_queue_unknown {
+        row("work queue", "unknown");
+    }
     message.error_type.iter().for_each(|error| row("error", error));
     message.headers.iter().for_each(|(name, value)| row(name, value));
     message.body.iter().for_each(|body| row("body", body));

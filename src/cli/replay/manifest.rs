@@ -42,6 +42,7 @@ pub(super) fn manifest(
             .clone()
             .map(|header| Idempotency { header, generate: arguments.idempotency_generate }),
         allow_fanout: arguments.allow_fanout,
+        allow_incompatible: arguments.allow_incompatible,
         dry_run: arguments.dry_run,
         justification: justification.to_owned(),
         requested_by: None,

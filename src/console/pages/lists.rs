@@ -102,7 +102,7 @@ pub(super) fn messages(search: &QueueSearch, path: &str, rows: &[(usize, &Messag
                 thead { tr { th { "Id" } th { "Error" } th.wide { "Routing key" } th.number.wide { "Attempts" } th.wide { "Failed" } } }
                 tbody { @for (position, row) in &rows[start..end] { tr {
                     td.id { a.row href=(message_path(search, *position)) { @if let Some(id) = row.id.as_deref().filter(|id| !id.trim().is_empty()) { (id) } @else { "No. " (position + 1) } } }
-                    td.main { span.error { (truncate(&row.error, MAX_ERROR)) } }
+                    td.main { span.error { (truncate(&row.error, MAX_ERROR)) } @if row.has_unknown_queue { " " span.muted { "work queue unknown" } } }
                     td.wide.id { (row.routing_key) }
                     td.number.wide { (row.attempts.map_or_else(|| "–".to_owned(), number)) }
                     td.wide { (ago(row.time)) }

@@ -112,6 +112,7 @@ fn body(details: &MessageDetails) -> Markup {
         @match (body.as_str(), bytes) {
             (Some(text), _) => { pre { (indented(text)) } }
             (_, Some(bytes)) => { pre { (hex(&bytes)) } }
+            _ if details.body_note.is_some() => {}
             _ => { p { "The body is hidden, because the pipeline's replayPolicy.allowBody is false." } }
         }
     }

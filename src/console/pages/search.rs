@@ -78,7 +78,8 @@ impl QueueSearch {
             @if progress.result == Some(Ok(())) && listed + others < progress.in_queue {
                 p.notice.warn { "This page covers the oldest " (number(listed + others)) " of " (number(progress.in_queue)) " messages. A replay can select more, and its plan counts them." }
             }
-            @if others > 0 { p.notice.plain { (counted(others, "message")) " in this queue may belong to other work queues, and are not shown." } }
+            @if others > 0 { p.notice.plain { (counted(others, "message")) " in this queue belong to other work queues, and are not shown." } }
+            @if let Some(warning) = progress.index.as_ref().and_then(|index| index.redelivery_warning.as_ref()) { p.notice.warn { (warning) } }
             @if progress.is_unlocked { p.notice.plain { "The broker user has no configure permission on redrive.lock.*, so messages that a replay holds may be missing." } }
         }
     }

@@ -41,7 +41,9 @@ async fn scan(scanner: &Scanner, run: &ReplayRun, stop: &CancellationToken) -> C
         let why = format!("the queue has more than {limit} messages: raise recovery.select.scanLimit");
         return Err(ScanError::Unsafe(why));
     }
-    let classifier = build_classifier(run, scanner.frame_max()).map_err(ScanError::Failed)?;
+    let mut run = run.clone();
+    run.criteria.queues = scanner.preflight().with_routes(&run.criteria.queues, &run.from).await?;
+    let classifier = build_classifier(&run, scanner.frame_max()).map_err(ScanError::Failed)?;
     let began = Instant::now();
     let counter = RecoveryCounter { classifier, now: clock(), count: RecoveryCount::default() };
     Ok((scanner.scan(limit, stop, counter).await?.count, began.elapsed()))

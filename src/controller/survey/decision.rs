@@ -78,6 +78,8 @@ fn is_enabled(pipeline: &RetryPipeline) -> bool {
 /// The dead letters of a pipeline, as one pass has found them.
 pub(super) struct SurveyResult {
     pub(super) messages: u64,
+    /// Messages whose work queue is unknown.
+    pub(super) unknown: u64,
     pub(super) histogram: MessageHistogram,
     /// The queue's message TTL, in milliseconds.
     pub(super) retention: Option<i64>,
@@ -97,13 +99,14 @@ pub(super) fn status(
         depth,
         not_surveyed,
         messages,
+        work_queue_unknown: None,
         oldest,
         retention,
         top_cause,
         causes,
         error_types,
     };
-    let SurveyResult { messages, histogram, retention } = match result.map_err(shortened) {
+    let SurveyResult { messages, unknown, histogram, retention } = match result.map_err(shortened) {
         Ok(result) => result,
         Err(why) => {
             let same = last.filter(|last| last.not_surveyed.as_ref() == Some(&why));
@@ -123,6 +126,7 @@ pub(super) fn status(
     };
     DeadLetterSurvey {
         messages: i64::try_from(messages).ok(),
+        work_queue_unknown: i64::try_from(unknown).ok().filter(|count| *count > 0),
         oldest: histogram.oldest.and_then(timestamp).map(Time),
         retention: retention.filter(|millis| *millis > 0).map(api::Duration::from_millis),
         top_cause: causes.first().map(share),

@@ -28,6 +28,7 @@ use crate::replay::failure;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::statistics::MessageStatistics;
+use crate::topology::pipeline::Pipeline;
 
 /// The largest queue that is read. `docs/reference/benchmarks.md` has the cost for the broker.
 const MAX_MESSAGES: u64 = 20_000;
@@ -117,7 +118,7 @@ async fn survey(
     let checked = pipeline.to_pipeline().map_err(|_| ScanError::Failed("the spec is invalid".to_owned()))?;
     let open = resolve::dlq_scanner(pipeline, context, "redrive survey");
     let scanner = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
-    let result = scan(&scanner, pipeline, PipelineQueues::of(&checked), stop).await;
+    let result = scan(&scanner, pipeline, &checked, stop).await;
     scanner.close().await;
     result
 }
@@ -125,7 +126,7 @@ async fn survey(
 async fn scan(
     scanner: &Scanner,
     pipeline: &RetryPipeline,
-    queues: PipelineQueues,
+    checked: &Pipeline,
     stop: &CancellationToken,
 ) -> Result<SurveyResult, ScanError> {
     let queue = scanner.queue.as_ref();
@@ -144,17 +145,25 @@ async fn scan(
         );
         return Err(ScanError::Unsafe(why));
     }
+    let queues = scanner.preflight().with_routes(&PipelineQueues::of(checked), &checked.dlq).await?;
     let statistics = MessageStatistics::new(queues.clone(), &[], now().0.as_millisecond().unsigned_abs());
-    let counter =
-        scanner.scan(2 * MAX_MESSAGES, stop, SurveyCounter { queues, statistics, messages: 0 }).await?;
+    let counter = scanner
+        .scan(2 * MAX_MESSAGES, stop, SurveyCounter { queues, statistics, messages: 0, unknown: 0 })
+        .await?;
     let retention = queue.and_then(|queue| queue.message_ttl);
-    Ok(SurveyResult { messages: counter.messages, histogram: counter.statistics.histogram(), retention })
+    Ok(SurveyResult {
+        messages: counter.messages,
+        unknown: counter.unknown,
+        histogram: counter.statistics.histogram(),
+        retention,
+    })
 }
 
 struct SurveyCounter {
     queues: PipelineQueues,
     statistics: MessageStatistics,
     messages: u64,
+    unknown: u64,
 }
 
 impl MessageVisitor for SurveyCounter {
@@ -162,6 +171,7 @@ impl MessageVisitor for SurveyCounter {
         self.queues.remove_foreign_headers(&mut message);
         if !failure::is_hidden(&message, &self.queues) {
             self.messages += 1;
+            self.unknown += u64::from(failure::has_unknown_queue(&message, &self.queues));
             self.statistics.add(self.statistics.values(&message));
         }
     }

@@ -1,7 +1,10 @@
 //! Causes: groups of dead letters that have failed for the same reason.
 
+mod earlier;
 mod pattern;
 mod statistics;
+
+use std::collections::BTreeSet;
 
 use sha2::{Digest, Sha256};
 
@@ -9,18 +12,15 @@ pub use self::statistics::{CauseExample, CauseStatistics, CauseSummary, CauseVal
 use super::error_text::error_message;
 use super::error_type::error_type;
 use super::failure::{Failure, has_outdated_error};
-use super::message::{HeaderValue, Message, truncate};
-use super::origin;
+use super::message::{Message, truncate};
 use super::pipeline_queues::PipelineQueues;
+use super::{framework, origin};
 
 /// The letters of ids. They form no words, and YAML never reads them as a number or a boolean.
 const ID_LETTERS: &[u8; 20] = b"bcdfghjklmnpqrstvwxz";
 const ID_LENGTH: usize = 10;
 /// A regular expression for ids.
 pub const ID_PATTERN: &str = "^[bcdfghjklmnpqrstvwxz]{10}$";
-/// Headers with the task or the type of a message: Celery, Taskiq, Spring, NServiceBus, Rebus, Symfony.
-const MESSAGE_TYPES: [&str; 6] =
-    ["task", "task_name", "__TypeId__", "NServiceBus.EnclosedMessageTypes", "rbs2-msg-type", "type"];
 /// The longest type, in characters.
 const MAX_TYPE: usize = 255;
 
@@ -55,9 +55,8 @@ impl Cause {
         if (error_type.is_some() || pattern.is_some()) && !has_outdated_error(message, queues) {
             return Self::Error { error_type, pattern };
         }
-        let header = |name| message.properties.header(name).and_then(HeaderValue::printed);
-        let message_type =
-            MESSAGE_TYPES.into_iter().find_map(header).or_else(|| message.properties.kind.clone());
+        let message_type = framework::values(message, |row| row.message_type).find_map(|name| name.printed());
+        let message_type = message_type.or_else(|| message.properties.kind.clone());
         let key =
             origin::origin(message).map_or_else(|| message.routing_key.clone(), |origin| origin.routing_key);
         Self::Unreported {
@@ -96,6 +95,12 @@ impl Cause {
             Self::Unreported { reason, .. } => reason.as_deref().unwrap_or("published by a client"),
         }
     }
+}
+
+/// Whether the cause of a message has one of these ids, or had one in an earlier version.
+pub(super) fn has_any_id(message: &Message, queues: &PipelineQueues, ids: &BTreeSet<String>) -> bool {
+    ids.contains(&Cause::of(message, queues).id())
+        || earlier::earlier_id(message, queues).is_some_and(|id| ids.contains(&id))
 }
 
 /// Whether a string has the form of an id.

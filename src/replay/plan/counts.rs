@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, HashSet};
 use super::failure_route::FailureRoute;
 use super::finding::PreflightFinding;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
-use crate::replay::failure;
+use crate::replay::compatibility::{IncompatibleFormat, is_amqp10};
 use crate::replay::id::short_id;
 use crate::replay::message::Message;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay::size;
 use crate::replay::statistics::{MessageHistogram, MessageStatistics};
+use crate::replay::{failure, framework};
 
 /// The replay ids that are remembered to count equal ones; 8 bytes each.
 const MAX_IDS: usize = 1_000_000;
@@ -38,6 +39,12 @@ pub struct SelectionCounts {
     pub stale_replies: u64,
     /// Selected messages of an External queue that name no work queue.
     pub assumed_own: u64,
+    /// Selected messages that may not work in their consumer.
+    pub incompatible: BTreeMap<IncompatibleFormat, u64>,
+    /// Selected messages that are known to come from AMQP 1.0 clients.
+    pub amqp10: u64,
+    /// Whether the selection names causes.
+    pub selects_causes: bool,
     /// The largest frame of headers, in bytes.
     pub largest_headers: usize,
     /// What is wrong with the route of messages that fail again.
@@ -86,7 +93,9 @@ impl SelectionCounter {
         let (values, id) = (self.statistics.values(&message), short_id(&self.run, &message));
         let properties = &message.properties;
         let (headers, body) = (size::header_frame(properties), message.body.len());
-        let expires = properties.expiration.is_some();
+        let expires = properties.expiration.is_some()
+            || framework::values(&message, |row| row.deadline).any(|time| time.as_time().is_some());
+        let is_amqp10 = is_amqp10(properties);
         let is_stale =
             properties.reply_to.as_ref().is_some_and(|to| to.starts_with("amq.rabbitmq.reply-to."));
         let is_assumed_own = failure::is_assumed_own(&message, self.classifier.queues());
@@ -94,6 +103,7 @@ impl SelectionCounter {
         counts.examined += 1;
         match self.classifier.classify(message, self.fence) {
             MessageDecision::Publish { over_limit, message } => {
+                counts.amqp10 += u64::from(is_amqp10);
                 counts.over_limit += u64::from(over_limit);
                 self.failure_route.iter_mut().for_each(|route| route.add(&message.routing_key));
             }
@@ -104,6 +114,9 @@ impl SelectionCounter {
                     return;
                 }
             }
+        }
+        if let Some(format) = self.classifier.take_incompatibility() {
+            *counts.incompatible.entry(format).or_default() += 1;
         }
         counts.matching += 1;
         counts.matching_bytes += (headers + body) as u64;
@@ -126,6 +139,7 @@ impl SelectionCounter {
         let failure_route = self.failure_route.as_ref().and_then(FailureRoute::finding);
         SelectionCounts {
             unjudged,
+            selects_causes: !self.classifier.selection().criteria().causes.is_empty(),
             failure_route,
             histogram: self.statistics.histogram(),
             ..self.counts.clone()

@@ -28,7 +28,9 @@ impl RecoveryCount {
         match schedule_or_exclude(&message, classifier.selection(), now) {
             MessageSchedule::Due | MessageSchedule::Quarantine => {
                 match classifier.classify(message, RunFence { count: 0, time: now }) {
-                    MessageDecision::Leave(KeptReason::Unmovable) => self.given_up += 1,
+                    MessageDecision::Leave(KeptReason::Unmovable | KeptReason::Incompatible) => {
+                        self.given_up += 1
+                    }
                     _ => self.due += 1,
                 }
             }

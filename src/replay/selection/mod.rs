@@ -13,7 +13,7 @@ use std::time::Duration;
 pub use expression::{Expression, ExpressionError};
 
 use self::schedule::RecoverySchedule;
-use super::cause::Cause;
+use super::cause;
 use super::error_type;
 use super::failure::{self, Failure};
 use super::message::{HeaderValue, Message};
@@ -111,6 +111,10 @@ impl CompiledSelection {
         &self.criteria.queues
     }
 
+    pub(crate) fn set_queues(&mut self, queues: PipelineQueues) {
+        self.criteria.queues = queues;
+    }
+
     /// Whether a message is selected. The cheap parts come first, the expression last.
     #[must_use]
     pub fn answer(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
@@ -160,7 +164,7 @@ impl CompiledSelection {
 
     fn fits_cause(&self, message: &Message) -> bool {
         let Criteria { causes, queues, .. } = &self.criteria;
-        causes.is_empty() || causes.contains(&Cause::of(message, queues).id())
+        causes.is_empty() || cause::has_any_id(message, queues, causes)
     }
 
     fn fits_routing_key(&self, message: &Message) -> bool {

@@ -3,7 +3,7 @@
 use crate::api::conditions::{ReplayReason, now, shortened};
 use crate::api::{DlqReplay, ProgressOutcome, ReplayProgress, RetryPipeline, Time};
 use crate::replay::outcome::{Counts, ReplayOutcome};
-use crate::replay::plan::preflight::OTHER_QUEUES_CHECK;
+use crate::replay::plan::preflight::STAYING_CHECKS;
 use crate::replay_worker::controls::RequestedEnd;
 
 /// The outcome of a run that was ended by an edit or a deletion.
@@ -76,8 +76,8 @@ pub(super) fn at_end(
             }
         })
         .unwrap_or_else(|| outcome_of(ended, None, replay));
-    if let Some(others) = replay.finding(OTHER_QUEUES_CHECK) {
-        reached.message = shortened(format!("{}; {others}", reached.message));
+    for why in STAYING_CHECKS.into_iter().filter_map(|check| replay.finding(check)) {
+        reached.message = shortened(format!("{}; {why}", reached.message));
     }
     reached
 }

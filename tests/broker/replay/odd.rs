@@ -186,10 +186,10 @@ async fn what_names_its_origin_goes_back_and_what_does_not_stays(#[values(V43, V
         let keys: Vec<&str> = moved.iter().map(|message| message.routing_key.as_str()).collect();
         assert_eq!((ids(&moved), keys), (vec!["0", "1"], vec!["spring", ""]));
         nothing_held(&vhost, DLQ, 7).await;
-        // Wherever they came from, they can go to a queue.
+        // Wherever they came from, they can go to a queue, except for the two incomplete envelopes.
         let (outcome, counts) = Asked::all().go(&vhost).finishes().await;
-        assert_eq!((outcome, counts.replayed), (ReplayOutcome::Completed, 7));
-        assert_eq!(ids(&take_all(&vhost, WORK).await), ["2", "3", "4", "5", "6", "7", "8"]);
+        assert_eq!((outcome, counts.replayed), (ReplayOutcome::CompletedWithFailures, 5));
+        assert_eq!(ids(&take_all(&vhost, WORK).await), ["4", "5", "6", "7", "8"]);
     })
     .await;
 }

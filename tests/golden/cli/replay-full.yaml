@@ -5,6 +5,7 @@ metadata:
   namespace: shop
 spec:
   allowFanout: true
+  allowIncompatible: true
   deadline: 2h
   dryRun: true
   expiration: Keep

@@ -69,6 +69,9 @@ spec:
               allowFanout:
                 description: Allow a target that routes to more than one queue. Default false.
                 type: boolean
+              allowIncompatible:
+                description: Also move the messages of the finding Incompatible, which their consumer may refuse or lose. Default false.
+                type: boolean
               approval:
                 description: Another user's approval of the plan. It can't be set at creation or changed later, and is valid for 24 hours.
                 properties:
@@ -113,7 +116,7 @@ spec:
                 description: Only make the plan; move no messages. Default false.
                 type: boolean
               expiration:
-                description: 'What happens to a message''s own expiration: Drop (default) or Keep.'
+                description: 'What happens to a message''s own expiration, including that of its framework: Drop (default) or Keep.'
                 enum:
                 - Drop
                 - Keep
@@ -598,7 +601,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
-              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
+              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
             - message: 'a DlqReplay can''t be created with its approval: leave it out, and let another user add it to the plan'
               optionalOldSelf: true
               rule: oldSelf.hasValue() || !has(self.approval)

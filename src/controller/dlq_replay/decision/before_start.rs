@@ -15,7 +15,7 @@ use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use super::super::{history, refusal};
 use crate::api::conditions::ReplayReason;
 use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
-use crate::replay::plan::preflight::{OTHER_QUEUES_CHECK, SCAN_LIMIT_CHECK};
+use crate::replay::plan::preflight::{SCAN_LIMIT_CHECK, STAYING_CHECKS};
 use crate::replay_worker::plan;
 
 /// The interval between checks of a replay that waits for another object, and between attempts to plan.
@@ -159,7 +159,8 @@ pub(super) fn end_if_nothing_is_selected(facts: &ReplayFacts, plan: &ReplayPlan)
         return end((ReplayReason::ScanLimitReached, format!("no message was selected, but {finding}")));
     }
     let text = "no message is selected, so nothing had to move";
-    end((ReplayReason::Completed, with_finding(text, replay, OTHER_QUEUES_CHECK)))
+    let text = STAYING_CHECKS.iter().fold(text.to_owned(), |text, check| with_finding(&text, replay, check));
+    end((ReplayReason::Completed, text))
 }
 
 fn with_finding(text: &str, replay: &DlqReplay, check: &str) -> String {

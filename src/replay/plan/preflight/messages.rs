@@ -2,7 +2,11 @@
 
 use super::super::counts::SelectionCounts;
 use super::super::facts::{PreflightFacts, TargetFacts};
-use super::{OTHER_QUEUES_CHECK, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK};
+use super::{
+    INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, OTHER_QUEUES_CHECK, PreflightFindings, RequestedRun,
+    SCAN_LIMIT_CHECK, UNKNOWN_QUEUE_CHECK,
+};
+use crate::replay::classifier::UnjudgedMessages;
 use crate::replay::run::KeptReason;
 
 /// Bytes that a replay may add to the headers, names included: ids and counts, and the origin
@@ -54,6 +58,7 @@ pub(super) fn check(
         "keep their own time to live, and expire if no consumer takes them in that time: use expiration Drop, or start the consumers first",
     );
     found.0.extend(counts.failure_route.clone());
+    check_compatibility(counts, found);
     check_unselected(counts, found);
     check_room(facts, counts, found);
     let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
@@ -75,6 +80,25 @@ pub(super) fn check(
     }
 }
 
+fn check_compatibility(counts: &SelectionCounts, found: &mut PreflightFindings) {
+    let (check, result) = match counts.left.contains_key(&KeptReason::Incompatible) {
+        true => (
+            INCOMPATIBLE_CHECK,
+            "they stay in the queue; to move them anyway, set allowIncompatible (--allow-incompatible)",
+        ),
+        false => ("IncompatibleAllowed", "they move, as allowIncompatible permits"),
+    };
+    for ((name, why), count) in &counts.incompatible {
+        warn(found, check, *count, &format!("({name}) {}: {result}", why.explanation()));
+    }
+    warn(
+        found,
+        "Amqp10Messages",
+        counts.amqp10,
+        "come from AMQP 1.0 clients, and lose fields that Redrive can't see, such as the subject: compare the list in docs/reference/replays.md with what your consumers read",
+    );
+}
+
 /// Messages that the selection leaves although its author may expect them to move.
 fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
     let mut count = |check, count, message: &str| warn(found, check, count, message);
@@ -94,9 +118,9 @@ fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
         "were published to this queue, and have no dead-letter reason or queue, so they are not selected: select them by their error type",
     );
     count(
-        "UnknownQueue",
+        UNKNOWN_QUEUE_CHECK,
         counts.unjudged.without_queue,
-        "name no queue in which they have failed, and stay because other queues share this dead-letter queue: select yours by routingKeys or messageIds",
+        "have an unknown work queue, and stay because other queues share this dead-letter queue: select yours by routingKeys or messageIds",
     );
     let error = counts.unjudged.first_error.as_deref().unwrap_or_default();
     count(
@@ -104,6 +128,12 @@ fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
         counts.unjudged.failed,
         &format!("make select.expression fail and are not selected; the first error: {error}"),
     );
+    let is_unexplained =
+        counts.unjudged == UnjudgedMessages::default() && !counts.left.contains_key(&KeptReason::OtherQueue);
+    if counts.selects_causes && counts.matching == 0 && counts.examined > 0 && is_unexplained {
+        let message = "no message matches select.causes and the other selectors: redrive inspect PIPELINE prints the current ids";
+        found.warning(NO_SUCH_CAUSE_CHECK, message);
+    }
 }
 
 fn warn(found: &mut PreflightFindings, check: &'static str, count: u64, message: &str) {

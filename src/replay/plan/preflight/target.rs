@@ -36,7 +36,7 @@ pub(super) fn check(
     if facts.has_amqp10_clients && facts.target != TargetFacts::Discard {
         found.warning(
             "Amqp10Clients",
-            "clients connect to the vhost with AMQP 1.0: their messages lose the subject and the group sequence, and \
+            "clients connect to the vhost with AMQP 1.0: their messages lose fields such as the subject and the address, and \
              numeric ids become text (docs/reference/replays.md)",
         );
     }

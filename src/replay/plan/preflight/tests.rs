@@ -240,6 +240,7 @@ fn what_messages_have_against_it_is_counted() {
             (KeptReason::UnknownOrigin, 3),
             (KeptReason::TooManyReplays, 4),
             (KeptReason::OtherQueue, 9),
+            (KeptReason::Incompatible, 13),
             (KeptReason::NotSelected, 10),
         ]),
         unjudged: crate::replay::classifier::UnjudgedMessages {
@@ -250,6 +251,9 @@ fn what_messages_have_against_it_is_counted() {
             first_error: Some("no key".to_owned()),
         },
         colliding: 6,
+        incompatible: [(("Celery", crate::replay::compatibility::Incompatibility::FailureNotKept), 13)]
+            .into(),
+        amqp10: 14,
         expiring: 7,
         stale_replies: 8,
         ..SelectionCounts::default()
@@ -263,6 +267,8 @@ fn what_messages_have_against_it_is_counted() {
         ("ReplayLimit", " (1 in all)"),
         ("CollidingIds", " (6 in all)"),
         ("ExpirationKept", " (7 in all)"),
+        ("Incompatible", "(--allow-incompatible) (13 in all)"),
+        ("Amqp10Messages", " (14 in all)"),
         ("OtherQueues", " (9 in all)"),
         ("UnknownAge", " (11 in all)"),
         ("UnknownReason", " (12 in all)"),
@@ -302,4 +308,13 @@ fn headers_that_nearly_fill_a_frame_are_told() {
     assert!(!asks(100_000, 131_072));
     assert!(asks(131_000, 131_072));
     assert!(!asks(131_000, 0), "no limit");
+}
+
+#[test]
+fn causes_that_select_nothing_are_reported() {
+    for (selects_causes, matching, is_reported) in [(true, 0, true), (true, 1, false), (false, 0, false)] {
+        let summary = SelectionCounts { examined: 1, selects_causes, matching, ..SelectionCounts::default() };
+        let found = findings(&facts(), &asked(), &guard(), Some(&summary));
+        assert_eq!(found.iter().any(|finding| finding.check == "NoSuchCause"), is_reported);
+    }
 }

@@ -1,0 +1,36 @@
+//! The id that a message had before Redrive read all formats of the framework table. Users store ids in manifests, so
+//! these ids still select their messages.
+
+use super::Cause;
+use crate::replay::error_type::{HEADER, first_word};
+use crate::replay::framework::{self, EASYNETQ, REBUS_DETAILS, SNEAKERS_INFO};
+use crate::replay::message::Message;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::stack_trace::root_cause;
+
+/// Larger envelopes were not read.
+const MAX_ENVELOPE: usize = 1 << 20;
+
+/// Reduces the message to the parts that were read. `None` if the id can't have changed.
+pub(super) fn earlier_id(message: &Message, queues: &PipelineQueues) -> Option<String> {
+    if queues.routes.is_none() && framework::formats(message).all(|format| format.markers.is_empty()) {
+        return None;
+    }
+    let (properties, routing_key) = (message.properties.clone(), message.routing_key.clone());
+    let mut reduced = Message { properties, routing_key, ..Message::default() };
+    let headers = reduced.properties.headers.get_or_insert_default();
+    headers.retain(|name, _| name != SNEAKERS_INFO && !name.starts_with("X-Message-Stamp-"));
+    // An exception behind its own message was free text.
+    let details = headers.get(REBUS_DETAILS).and_then(|details| details.as_lossy_text());
+    if details.is_some_and(|details| root_cause(&details).is_none()) {
+        let details = headers.remove(REBUS_DETAILS)?;
+        headers.entry("x-exception-message".to_owned()).or_insert(details);
+    }
+    // The type was that of the outermost exception.
+    if EASYNETQ.applies_to(message) && message.body.len() <= MAX_ENVELOPE {
+        let outermost = EASYNETQ.exception.iter().find_map(|field| first_word(&field.read_text(message)?));
+        headers.entry(HEADER.to_owned()).or_insert(outermost.unwrap_or_default().as_str().into());
+        reduced.body.clone_from(&message.body);
+    }
+    Some(Cause::of(&reduced, &PipelineQueues { routes: None, ..queues.clone() }).id())
+}

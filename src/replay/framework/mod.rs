@@ -1,0 +1,130 @@
+//! What client frameworks record in a message. [`FRAMEWORKS`] has all knowledge about them, and this module reads it.
+
+pub(super) mod json;
+mod location;
+pub(crate) mod php;
+mod table;
+
+pub use self::location::{FieldLocation, FrameworkMarker};
+pub use self::table::FRAMEWORKS;
+pub(super) use self::table::{EASYNETQ, FAILURE_STAMP, REBUS_DETAILS, SNEAKERS_INFO};
+use super::message::{HeaderValue, Message};
+
+/// The places of one value, the preferred place first.
+pub type FieldLocations = &'static [FieldLocation];
+
+/// A row of [`FRAMEWORKS`].
+#[derive(Debug)]
+pub struct FrameworkFormat {
+    /// The framework's name.
+    pub name: &'static str,
+    /// The row applies to a message with any of these; without markers, to every message.
+    pub markers: &'static [FrameworkMarker],
+    /// The type of the error.
+    pub error_type: FieldLocations,
+    /// The message of the error.
+    pub error_message: FieldLocations,
+    /// The printed exception. Its type and message take precedence over the other two.
+    pub exception: FieldLocations,
+    /// Stack frames alone.
+    pub frames: FieldLocations,
+    /// The time of the failure.
+    pub failure_time: FieldLocations,
+    /// The queue of the failed consumer.
+    pub work_queue: FieldLocations,
+    /// Whether the framework can publish a dead letter with the name of its work queue as the routing key.
+    pub routes_by_queue_name: bool,
+    /// The exchange, and the routing key unless it is empty, with which the consumer has received the message.
+    pub origin: Option<(OriginWitness, FieldLocation, Option<FieldLocation>)>,
+    /// The message's type, or the name of its task.
+    pub message_type: FieldLocations,
+    /// A count of attempts, and how many attempts it leaves out.
+    pub attempts: Option<(FieldLocation, u64)>,
+    /// What would deny a replayed message its retries, or its way back to the dead-letter queue.
+    pub retry_state: FieldLocations,
+    /// The time after which the message expires.
+    pub deadline: FieldLocations,
+    /// The duration after which the message expires.
+    pub time_to_live: FieldLocations,
+    /// How a dead letter wraps the failed message.
+    pub envelope: Option<EnvelopeFormat>,
+    /// Behaviour that a replay or a read must allow for.
+    pub hazard: Option<FrameworkHazard>,
+    /// The beginnings of the headers, other than error texts, that every export contains.
+    pub(super) exported: &'static [&'static str],
+}
+
+/// What recorded the origin of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum OriginWitness {
+    /// Redrive, at an earlier replay.
+    Redrive,
+    /// The broker, at the first death.
+    Broker,
+    /// rabbitkit.
+    Rabbitkit,
+    /// Spring AMQP.
+    Spring,
+    /// EasyNetQ, whose error queue holds envelopes: the message itself is inside the body.
+    EasyNetQ,
+    /// MassTransit; the exchange of a receive endpoint has its queue's name.
+    MassTransit,
+}
+
+/// How a dead letter wraps the failed message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EnvelopeFormat {
+    /// The body has the message as a string, and its properties.
+    EasyNetQ,
+    /// A header has the properties, and the body is unchanged.
+    SneakersHeader,
+    /// The body has the message and its properties in Base64.
+    SneakersBody,
+}
+
+/// Behaviour of a framework that a replay or a read must allow for.
+#[derive(Clone, Copy, Debug)]
+pub enum FrameworkHazard {
+    /// By default its consumers acknowledge a message that fails.
+    AcknowledgesFailures,
+    /// Its consumers reject a redelivered message without handling it.
+    RejectsRedelivered,
+    /// A message with this field has a signature that is valid only once, and for a short time.
+    SignatureExpires(FieldLocation),
+    /// A message with one of these fields has a retry counter in its body, which may be encrypted or binary.
+    CountsInBody(FieldLocations),
+    /// This time ends the retries instead of a counter, so that they may never end without it.
+    RetriesUntil(FieldLocation),
+}
+
+impl FrameworkFormat {
+    pub(super) fn applies_to(&self, message: &Message) -> bool {
+        self.markers.is_empty() || self.markers.iter().any(|marker| marker.is_in(message))
+    }
+}
+
+/// The rows that apply to a message.
+pub(super) fn formats(message: &Message) -> impl Iterator<Item = &'static FrameworkFormat> {
+    FRAMEWORKS.iter().filter(|format| format.applies_to(message))
+}
+
+/// The values of a message in one column, in the order of the rows.
+pub(super) fn values(
+    message: &Message,
+    column: fn(&FrameworkFormat) -> FieldLocations,
+) -> impl Iterator<Item = HeaderValue> {
+    let rows = FRAMEWORKS.iter().filter(move |row| !column(row).is_empty() && row.applies_to(message));
+    rows.flat_map(column).filter_map(|location| location.read(message))
+}
+
+/// The warning for a user who has read this message, if its framework treats redelivered messages differently.
+pub(crate) fn redelivery_warning(message: &Message) -> Option<String> {
+    let mut rows =
+        FRAMEWORKS.iter().filter(|row| matches!(row.hazard, Some(FrameworkHazard::RejectsRedelivered)));
+    let name = rows.find(|row| row.applies_to(message))?.name;
+    Some(format!(
+        "RabbitMQ has marked the messages that were read as redelivered. A {name} consumer of this queue counts that \
+         as a failed attempt, and deletes a message that has no retry left: allow it at least one retry, or move the \
+         messages with redrive replay"
+    ))
+}

@@ -1,0 +1,128 @@
+//! The routes of a vhost. They show where a dead letter has failed if its headers don't.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use super::death::Death;
+use super::framework::{self, FAILURE_STAMP};
+use super::message::Message;
+use super::origin;
+use crate::topology::effective::PolicyIndex;
+use crate::topology::names::is_replay_lock;
+use crate::topology::observed::Observed;
+use crate::topology::routes::{DeadLetterRoute, follow};
+
+/// The routes whose queues are remembered.
+const MAX_REMEMBERED: usize = 1_000;
+
+type ExchangeAndKey = (String, String);
+type ReachedQueueNames = Arc<BTreeSet<String>>;
+
+/// One read of a vhost, for one dead-letter queue.
+pub struct VhostRoutes {
+    observed: Observed,
+    policies: PolicyIndex,
+    dlq: String,
+    /// The dead-letter exchange of each queue, and the key that replaces the message's.
+    dead_letter_routes: HashMap<String, (String, Option<String>)>,
+    /// The queues that dead-letter to the DLQ with a key of their own.
+    senders: BTreeMap<ExchangeAndKey, BTreeSet<String>>,
+    remembered: Mutex<HashMap<ExchangeAndKey, Option<ReachedQueueNames>>>,
+}
+
+impl VhostRoutes {
+    /// `observed` has the whole vhost.
+    #[must_use]
+    pub fn new(observed: Observed, dlq: &str) -> Self {
+        let policies = PolicyIndex::new(&observed.policies, None);
+        let (mut dead_letter_routes, mut senders) = (HashMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
+        for (name, queue) in observed.queues.iter().filter(|(name, _)| *name != dlq && !is_replay_lock(name))
+        {
+            let Some(DeadLetterRoute { exchange, key, .. }) = DeadLetterRoute::of(name, queue, &policies)
+            else {
+                continue;
+            };
+            dead_letter_routes.insert(name.clone(), (exchange.to_owned(), key.map(str::to_owned)));
+            if let Some(key) = key.filter(|_| !exchange.is_empty()) {
+                senders.entry((exchange.to_owned(), key.to_owned())).or_default().insert(name.clone());
+            }
+        }
+        senders.retain(|(exchange, key), _| {
+            follow(&observed, &policies, exchange, Some(key)).queues.contains(dlq)
+        });
+        Self {
+            observed,
+            policies,
+            dlq: dlq.to_owned(),
+            dead_letter_routes,
+            senders,
+            remembered: Mutex::default(),
+        }
+    }
+
+    /// The queues that a route reaches, if the bindings determine them and the DLQ is not among them.
+    fn work_queues_behind(&self, exchange: &str, key: &str) -> Option<ReachedQueueNames> {
+        let mut remembered = self.remembered.lock().unwrap_or_else(PoisonError::into_inner);
+        if remembered.len() >= MAX_REMEMBERED {
+            remembered.clear();
+        }
+        let find = || {
+            let reached = follow(&self.observed, &self.policies, exchange, Some(key));
+            let is_known = reached.unknown.is_none() && !reached.queues.is_empty();
+            (is_known && !reached.queues.contains(&self.dlq)).then(|| Arc::new(reached.queues))
+        };
+        remembered.entry((exchange.to_owned(), key.to_owned())).or_insert_with(find).clone()
+    }
+
+    /// The routing key and the queues of a message after this death, if the death did not lead to the DLQ.
+    pub(super) fn after_delay(&self, death: &Death) -> Option<(String, ReachedQueueNames)> {
+        let (exchange, key) = self.dead_letter_routes.get(death.queue.as_ref()?)?;
+        let key = key.as_ref().or(death.routing_keys.first())?;
+        Some((key.clone(), self.work_queues_behind(exchange, key)?))
+    }
+
+    /// The queues in which a message can have failed that a consumer has published to the DLQ. `delay` is its last
+    /// death. `None` if nothing is known.
+    pub(super) fn possible_work_queues(
+        &self,
+        message: &Message,
+        delay: Option<&Death>,
+    ) -> Option<ReachedQueueNames> {
+        let origin = origin::by_framework(message);
+        let delivered = (origin
+            .as_ref()
+            .and_then(|origin| self.work_queues_behind(&origin.exchange, &origin.routing_key)))
+        .or_else(|| Some(self.after_delay(delay?)?.1));
+        // A key that the message had before its failure may equal the name of any queue.
+        let has_new_key = origin.map_or_else(
+            || FAILURE_STAMP.read(message).is_some(),
+            |origin| origin.routing_key != message.routing_key,
+        );
+        let names_queue = has_new_key && framework::formats(message).any(|row| row.routes_by_queue_name);
+        let by_name = names_queue.then(|| self.work_queues_behind("", &message.routing_key)).flatten();
+        // Any consumer may use the only route to the DLQ.
+        let by_route = || {
+            let senders = self.senders.get(&(message.exchange.clone(), message.routing_key.clone()));
+            senders.filter(|queues| queues.len() == 1 && self.senders.len() > 1).cloned().map(Arc::new)
+        };
+        let is_consistent =
+            |queue: &ReachedQueueNames| delivered.as_ref().is_none_or(|all| queue.is_subset(all));
+        by_name.or_else(by_route).filter(is_consistent).or(delivered)
+    }
+}
+
+impl fmt::Debug for VhostRoutes {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("VhostRoutes").field("dlq", &self.dlq).finish_non_exhaustive()
+    }
+}
+
+/// Each read equals only itself.
+impl PartialEq for VhostRoutes {
+    fn eq(&self, other: &Self) -> bool {
+        std::ptr::eq(self, other)
+    }
+}
+
+impl Eq for VhostRoutes {}

@@ -1,0 +1,126 @@
+//! The work queue of a message in a shared dead-letter queue.
+
+use std::sync::Arc;
+
+use redrive::replay::cause::Cause;
+use redrive::replay::failure::{Failure, is_hidden};
+use redrive::replay::run::KeptReason;
+use redrive::replay::vhost_routes::VhostRoutes;
+use redrive::topology::model::{Arg, Args, Binding, Destination, QueueType};
+use redrive::topology::observed::{Observed, ObservedExchange, ObservedQueue};
+use rstest::rstest;
+
+use super::*;
+
+/// `orders`, `mails` and `audit` share the DLQ `dead`. `wait` delays messages for `orders`.
+fn routes() -> Option<Arc<VhostRoutes>> {
+    let mut observed = Observed::default();
+    let queues = [
+        ("orders", Some(("dlx", "o"))),
+        ("mails", Some(("dlx", "m"))),
+        ("wait", Some(("shop", "order"))),
+        ("audit", None),
+        ("dead", None),
+    ];
+    for (name, route) in queues {
+        let arguments = route.into_iter().flat_map(|(exchange, key)| {
+            [("x-dead-letter-exchange", exchange), ("x-dead-letter-routing-key", key)]
+        });
+        let arguments =
+            arguments.map(|(name, value)| (name.to_owned(), Arg::Str(value.to_owned()))).collect();
+        observed.queues.insert(
+            name.to_owned(),
+            ObservedQueue {
+                kind: QueueType::Classic,
+                durable: true,
+                auto_delete: false,
+                exclusive: false,
+                arguments,
+                totals: Default::default(),
+            },
+        );
+    }
+    for name in ["shop", "dlx"] {
+        let exchange = ObservedExchange {
+            kind: "topic".to_owned(),
+            durable: true,
+            auto_delete: false,
+            internal: false,
+            arguments: Args::new(),
+        };
+        observed.exchanges.insert(name.to_owned(), exchange);
+    }
+    let bindings = [
+        ("dlx", "#", "dead"),
+        ("shop", "order.#", "orders"),
+        ("shop", "#.mail", "mails"),
+        ("shop", "audit.#", "audit"),
+    ];
+    observed.set_bindings(bindings.map(|(source, key, queue)| Binding {
+        source: source.to_owned(),
+        destination: Destination::Queue(queue.to_owned()),
+        routing_key: key.to_owned(),
+        arguments: Args::new(),
+    }));
+    Some(Arc::new(VhostRoutes::new(observed, "dead")))
+}
+
+fn shared() -> PipelineQueues {
+    PipelineQueues {
+        dead_letter_queue: DeadLetterQueueUse::ExternalShared,
+        routes: routes(),
+        ..external("orders")
+    }
+}
+
+fn spring(origin: &str, arrival: &str) -> Value {
+    json!({"exchange": "dlx", "routingKey": arrival, "headers": {"x-original-exchange": "shop", "x-original-routingKey": origin}})
+}
+
+fn delayed() -> Value {
+    json!({"headers": {"x-death": [{"queue": "wait", "reason": "expired", "exchange": "shop", "routing-keys": ["later"]}]}})
+}
+
+#[rstest]
+#[case::wolverine(json!({"headers": {"exception-type": "E", "original-destination": "rabbitmq://queue/mails"}}), Some("mails"))]
+#[case::wolverine_exchange(json!({"headers": {"exception-type": "E", "original-destination": "rabbitmq://exchange/orders"}}), None)]
+#[case::sneakers(recorded("kicks"), Some("orders"))]
+#[case::symfony(recorded("symfony"), Some("orders"))]
+#[case::by_origin(spring("order", "error"), Some("orders"))]
+#[case::by_origin(spring("mail", "error"), Some("mails"))]
+#[case::origin_with_two_queues(spring("order.mail", "error"), None)]
+#[case::by_queue_name(spring("order.mail", "mails"), Some("mails"))]
+#[case::by_dead_letter_key(spring("order.mail", "o"), Some("orders"))]
+#[case::origin_excludes_the_route(spring("audit", "o"), Some("audit"))]
+#[case::by_delay_queue(delayed(), Some("orders"))]
+#[case::key_of_unknown_meaning(json!({"exchange": "dlx", "routingKey": "orders"}), None)]
+fn a_message_moves_only_to_its_own_queue_and_is_shown_if_that_is_unknown(
+    #[case] dead_letter: Value,
+    #[case] queue: Option<&str>,
+) {
+    let message = message(&dead_letter);
+    assert_eq!(Failure::of(&message, &shared()).queue.as_deref(), queue);
+    assert_eq!(is_hidden(&message, &shared()), queue.is_some_and(|queue| queue != "orders"));
+    let decision = decide(&mut classifier(shared(), &json!({})), message);
+    assert_eq!(matches!(decision, MessageDecision::Publish { .. }), queue == Some("orders"));
+}
+
+#[test]
+fn a_message_whose_origin_excludes_the_work_queue_stays_even_without_other_known_users() {
+    let mut classifier = classifier(PipelineQueues { routes: routes(), ..external("orders") }, &json!({}));
+    assert_eq!(
+        decide(&mut classifier, message(&spring("audit.mail", "error"))),
+        MessageDecision::Leave(KeptReason::NotSelected)
+    );
+}
+
+#[test]
+fn a_delayed_message_has_the_same_id_without_a_pipeline_and_returns_with_the_key_of_its_delivery() {
+    let cause =
+        Cause::of(&message(&delayed()), &PipelineQueues { routes: routes(), ..PipelineQueues::default() });
+    assert_eq!(cause.summary(), "published by a client");
+    assert_eq!(
+        moved(shared(), &json!({"select": {"causes": [cause.id()]}}), &delayed()).routing_key,
+        "order"
+    );
+}

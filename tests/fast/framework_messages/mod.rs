@@ -1,0 +1,99 @@
+//! The dead letters of frameworks. Real frameworks have written those in `recorded/`; only their paths are replaced.
+//! The other messages imitate the frameworks' sources.
+
+mod attribution;
+mod reading;
+mod replaying;
+
+use redrive::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
+use redrive::replay::classifier::{MessageClassifier, ReplayClassifier};
+use redrive::replay::message::{HeaderValue, Message, Outgoing, Properties};
+use redrive::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
+use redrive::replay::rewrite::Wire;
+use redrive::replay::run::{MessageDecision, RunFence};
+use redrive::replay::selection::{CompiledSelection, Criteria};
+use serde_json::{Value, json};
+
+use crate::lab::checked;
+
+const FENCE: RunFence = RunFence { count: 1, time: 1_900_000_000_000 };
+
+fn value(json: &Value) -> HeaderValue {
+    match json {
+        Value::Object(fields) => {
+            HeaderValue::Table(fields.iter().map(|(name, one)| (name.clone(), value(one))).collect())
+        }
+        Value::Array(items) => HeaderValue::Array(items.iter().map(value).collect()),
+        Value::String(text) => text.as_str().into(),
+        Value::Number(number) => HeaderValue::I64(number.as_i64().unwrap()),
+        Value::Bool(value) => HeaderValue::Bool(*value),
+        Value::Null => HeaderValue::Void,
+    }
+}
+
+fn message(json: &Value) -> Message {
+    let text = |name: &str| json[name].as_str().map(str::to_owned);
+    let headers =
+        if let HeaderValue::Table(headers) = value(&json["headers"]) { Some(headers) } else { None };
+    let (kind, content_type, reply_to) = (text("type"), text("contentType"), text("replyTo"));
+    Message {
+        exchange: text("exchange").unwrap_or_default(),
+        routing_key: text("routingKey").unwrap_or_default(),
+        redelivered: false,
+        properties: Properties { headers, kind, content_type, reply_to, ..Properties::default() },
+        body: text("body").unwrap_or_default().into(),
+    }
+}
+
+fn recorded(name: &str) -> Value {
+    let path = format!("{}/tests/fast/framework_messages/recorded/{name}.json", env!("CARGO_MANIFEST_DIR"));
+    std::fs::read_to_string(path).unwrap().parse().unwrap()
+}
+
+fn easynetq(body: &str, headers: &Value) -> Value {
+    let envelope = json!({
+        "Queue": "orders", "Exchange": "shop", "RoutingKey": "order.placed", "Message": body,
+        "Exception": "System.AggregateException: failed\r\n ---> Shop.NoStockException: no stock\r\n   at Shop.Bill()",
+        "BasicProperties": {"Type": "Shop.Order, Shop", "CorrelationId": "c-1", "Priority": 0, "Headers": headers},
+    });
+    json!({"type": "EasyNetQ.SystemMessages.Error, EasyNetQ", "body": envelope.to_string()})
+}
+
+fn external(work_queue: &str) -> PipelineQueues {
+    PipelineQueues {
+        work_queue: Some(work_queue.to_owned()),
+        dead_letter_queue: DeadLetterQueueUse::External,
+        ..PipelineQueues::default()
+    }
+}
+
+/// The classifier of a replay with these fields.
+fn classifier(queues: PipelineQueues, fields: &Value) -> ReplayClassifier {
+    let pipeline = json!({
+        "broker": {"secretRef": {"name": "s"}}, "source": {"queue": {"name": "orders"}},
+        "deadLetter": {"quarantine": [{"category": "crash", "reasons": ["delivery_limit"]}]},
+    });
+    let pipeline: RetryPipelineSpec = serde_json::from_value(pipeline).unwrap();
+    let mut spec = json!(DlqReplaySpec::default());
+    json_patch::merge(&mut spec, fields);
+    let spec: DlqReplaySpec = serde_json::from_value(spec).unwrap();
+    let name = RunName { namespace: "shop", name: "r", uid: "u" };
+    let run = spec.to_run(name, &checked(&pipeline.to_topology()), &[], &ReplayPolicy::default()).unwrap();
+    let selection = CompiledSelection::new(Criteria { queues, ..run.criteria }, false).unwrap();
+    let wire = Wire { frame_max: 0, max_body: None };
+    ReplayClassifier::new(selection, run.target, run.rewriting, wire, Box::new(|| FENCE.time))
+        .through(run.replay_exchange)
+        .with_compatibility(run.compatibility)
+}
+
+fn decide(classifier: &mut ReplayClassifier, mut message: Message) -> MessageDecision {
+    classifier.prepare(&mut message);
+    classifier.classify(message, FENCE)
+}
+
+fn moved(queues: PipelineQueues, fields: &Value, dead_letter: &Value) -> Outgoing {
+    match decide(&mut classifier(queues, fields), message(dead_letter)) {
+        MessageDecision::Publish { message, .. } => *message,
+        other => panic!("{other:?}"),
+    }
+}

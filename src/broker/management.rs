@@ -205,6 +205,22 @@ impl Management {
         Ok(answer.get("value").and_then(Value::as_str).map(str::to_owned))
     }
 
+    /// The feature flag that managed pipelines need on this broker, unless it is known to be enabled.
+    pub(crate) async fn missing_feature_flag(
+        &self,
+        facts: &BrokerFacts,
+    ) -> Result<Option<&'static str>, BrokerError> {
+        let Some(name) = facts.required_feature_flag() else { return Ok(None) };
+        let about = CallDescription::new("list", "feature flags", "");
+        let call = ManagementCall::get(path::api(&["feature-flags"])?, "?columns=name,state", about);
+        let flags: Vec<Value> = match self.send(call, &[]).await {
+            Err(BrokerError::Forbidden { .. } | BrokerError::NotFound { .. }) => Vec::new(),
+            answer => answer?.json().await?,
+        };
+        let is_enabled = flags.iter().any(|flag| flag["name"] == name && flag["state"] == "enabled");
+        Ok((!is_enabled).then_some(name))
+    }
+
     /// The authenticated user and its tags.
     ///
     /// # Errors
@@ -258,7 +274,7 @@ impl Management {
     /// [`BrokerError::VhostNotFound`], and every error of a connection.
     pub async fn queue_totals(&self, vhost: &str, queue: &str) -> Result<Option<QueueTotals>, BrokerError> {
         let rows = futures::try_join!(
-            self.queue_row(vhost, queue, TOTALS),
+            self.totals_row(vhost, queue),
             self.queue_row(vhost, queue, "?columns=messages_dlx,messages_delayed"),
         );
         match rows {
@@ -277,7 +293,13 @@ impl Management {
     /// # Errors
     /// [`BrokerError::NotFound`] for a missing queue, and every error of a connection.
     pub async fn depth(&self, vhost: &str, queue: &str) -> Result<Option<i64>, BrokerError> {
-        Ok(self.queue_row(vhost, queue, TOTALS).await?.totals().messages)
+        Ok(self.totals_row(vhost, queue).await?.totals().messages)
+    }
+
+    async fn totals_row(&self, vhost: &str, queue: &str) -> Result<QueueRow, BrokerError> {
+        let mut row = self.queue_row(vhost, queue, TOTALS).await?;
+        self.complete_rows(vhost, std::slice::from_mut(&mut row)).await?;
+        Ok(row)
     }
 
     async fn queue_row(

@@ -1,6 +1,6 @@
 //! Reads single objects, for a few pipelines in a large vhost.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt, TryStreamExt, stream};
 
@@ -43,7 +43,7 @@ impl Management {
         observed.policies = policies;
         observed.operator_policies = operator_policies;
         let (queues, exchanges) = futures::try_join!(
-            self.each("queues", QUEUES, vhost, &names.queues, Some),
+            self.queue_rows(vhost, &names.queues),
             self.each("exchanges", EXCHANGES, vhost, &names.exchanges, ExchangeRow::into_exchange),
         )?;
         queues.into_iter().for_each(|row: QueueRow| row.add_to(&mut observed));
@@ -63,9 +63,30 @@ impl Management {
         queues: &BTreeSet<String>,
         observed: &mut Observed,
     ) -> Result<(), BrokerError> {
-        let rows = self.each("queues", QUEUES, vhost, queues, Some).await?;
+        let rows = self.queue_rows(vhost, queues).await?;
         rows.into_iter().for_each(|row: QueueRow| row.add_to(observed));
         Ok(())
+    }
+
+    async fn queue_rows(&self, vhost: &str, names: &BTreeSet<String>) -> Result<Vec<QueueRow>, BrokerError> {
+        let mut rows = self.each("queues", QUEUES, vhost, names, Some).await?;
+        self.complete_rows(vhost, &mut rows).await?;
+        Ok(rows)
+    }
+
+    /// Before RabbitMQ 3.13 only the list of a vhost's queues has their totals and states.
+    pub(super) async fn complete_rows(&self, vhost: &str, rows: &mut [QueueRow]) -> Result<(), BrokerError> {
+        let incomplete = rows.iter_mut().filter(|row| row.is_only_declaration());
+        let mut incomplete: BTreeMap<_, _> = incomplete.map(|row| (row.name.clone(), row)).collect();
+        if incomplete.is_empty() {
+            return Ok(());
+        }
+        let replace = |listed: QueueRow| {
+            if let Some(row) = incomplete.remove(&listed.name) {
+                *row = listed;
+            }
+        };
+        self.list("queues", QUEUES, vhost, replace).await
     }
 
     /// Objects by name, without those that do not exist.

@@ -59,7 +59,12 @@ impl QueueRow {
 
     /// Whether the queue works; as it lies on nodes that are down, or has no majority, it does not.
     pub(crate) fn is_available(&self) -> bool {
-        self.state.as_deref().is_none_or(|state| matches!(state, "running" | "live" | "idle" | "flow"))
+        self.state.as_deref().is_none_or(|state| matches!(state, "running" | "idle" | "flow"))
+    }
+
+    /// Whether the broker has answered from its database, without asking the queue. It may not be running.
+    pub(super) fn is_only_declaration(&self) -> bool {
+        self.state.as_deref() == Some("live")
     }
 
     /// Adds a queue from a list with totals. A quorum queue without totals has no leader, even if its

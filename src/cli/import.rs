@@ -142,7 +142,8 @@ impl ImportRequest {
         let input = ImportInput {
             observed,
             facts,
-            policies: &PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref()),
+            policies: &PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref())
+                .for_broker(facts),
             namespace: &self.namespace,
             cluster: &self.cluster_id,
             clients,

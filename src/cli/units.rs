@@ -19,9 +19,7 @@ impl FromStr for Version {
         let parts: Vec<u32> =
             text.split('.').map(str::parse).collect::<Result<_, _>>().map_err(|_| wrong())?;
         let numbers = match parts[..] {
-            // Delayed retry was added in 4.3.1; 4.3 stands for a release that has it.
-            [4, 3] => (4, 3, 1),
-            [major, minor] => (major, minor, 0),
+            [major, minor] => crate::topology::versions::release_of_series(major, minor),
             [major, minor, patch] => (major, minor, patch),
             _ => return Err(wrong()),
         };

@@ -184,8 +184,8 @@ pub fn holding_queues(pipeline: &Pipeline, facts: &BrokerFacts) -> Vec<Queue> {
 
 /// A temporary queue: it has safe settings, whatever those of the queue that it replaces.
 #[must_use]
-pub(super) fn temporary_queue(name: String, group_size: Option<i64>) -> Queue {
-    holding_queue(name, QueueType::Quorum, group_size)
+pub(super) fn temporary_queue(facts: &BrokerFacts, name: String, group_size: Option<i64>) -> Queue {
+    holding_queue(facts, name, QueueType::Quorum, group_size)
 }
 
 /// Computes what a pipeline wants.
@@ -256,19 +256,23 @@ impl Builder<'_> {
     fn holding_queues(&mut self) {
         let names = self.pipeline.names();
         let dead_letter = &self.pipeline.spec.dead_letter;
-        let mut queue =
-            holding_queue(self.in_use(&self.pipeline.dlq), dead_letter.kind, dead_letter.group_size);
+        let mut queue = holding_queue(
+            self.facts,
+            self.in_use(&self.pipeline.dlq),
+            dead_letter.kind,
+            dead_letter.group_size,
+        );
         let tunables = [("message-ttl", dead_letter.retention), ("max-length", dead_letter.max_length)];
         self.apply_settings(Stage::Policy, "dlq", &mut queue, &tunables);
         self.queue(Stage::DeadLetter, QueuePurpose::DeadLetter, queue, 1);
         for category in self.pipeline.quarantine_categories() {
             let name = self.in_use(&names.quarantine(category));
-            let queue = holding_queue(name, dead_letter.kind, dead_letter.group_size);
+            let queue = holding_queue(self.facts, name, dead_letter.kind, dead_letter.group_size);
             self.queue(Stage::DeadLetter, QueuePurpose::Quarantine(category.to_owned()), queue, 1);
         }
         if dead_letter.parking_lot {
             let name = self.in_use(&names.parking_lot());
-            let queue = holding_queue(name, dead_letter.kind, dead_letter.group_size);
+            let queue = holding_queue(self.facts, name, dead_letter.kind, dead_letter.group_size);
             self.queue(Stage::DeadLetter, QueuePurpose::ParkingLot, queue, 1);
         }
     }
@@ -310,7 +314,7 @@ impl Builder<'_> {
         for tier in &pipeline.tiers {
             let generation = self.generations.tier(tier.number);
             for shard in &tier.shards {
-                let queue = retry_queue(pipeline, tier, tier.queue(generation, shard), shard.ttl);
+                let queue = retry_queue(pipeline, self.facts, tier, tier.queue(generation, shard), shard.ttl);
                 self.queue(Stage::Tier, QueuePurpose::Retry { number: tier.number }, queue, generation);
             }
             if pipeline.spec.mode == Mode::Broker && tier.shards.len() > 1 {
@@ -377,24 +381,24 @@ impl Builder<'_> {
                 queue.arguments.extend(keys.into_iter().map(|(key, value)| (format!("x-{key}"), value)));
             }
             SettingsSpec::Policy { .. } => {
-                let policy = self.policy(role, queue, keys);
+                let policy = own_policy(self.pipeline, role, queue, keys);
                 self.desired.policies.push(DesiredPolicy { stage, queue: queue.name.clone(), policy });
             }
         }
     }
+}
 
-    fn policy(&self, role: &str, queue: &Queue, definition: Args) -> Policy {
-        let priority = match self.pipeline.spec.settings {
-            SettingsSpec::Policy { priority } => priority,
-            SettingsSpec::Arguments => 0,
-        };
-        Policy {
-            name: policy_name(&self.pipeline.identity, role),
-            pattern: names::exact_pattern(&queue.name),
-            apply_to: ApplyTo::queues_of(queue.kind),
-            priority,
-            definition,
-        }
+pub(super) fn own_policy(pipeline: &Pipeline, role: &str, queue: &Queue, definition: Args) -> Policy {
+    let priority = match pipeline.spec.settings {
+        SettingsSpec::Policy { priority } => priority,
+        SettingsSpec::Arguments => 0,
+    };
+    Policy {
+        name: policy_name(&pipeline.identity, role),
+        pattern: names::exact_pattern(&queue.name),
+        apply_to: ApplyTo::queues_of(queue.kind),
+        priority,
+        definition,
     }
 }
 

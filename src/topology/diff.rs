@@ -28,6 +28,7 @@ use super::recreation::{self, Recreation};
 use super::removal;
 use super::temporary_queues;
 use super::unmarked;
+use super::upgrades;
 use super::validate::Pipeline;
 pub use objects::default_type_advice;
 pub use summary::{at_most_once_queues, client_contract, has_paused_retries, policy_count};
@@ -188,6 +189,8 @@ fn compare(context: &ComparisonInput<'_>) -> Diff {
 fn differ<'a>(context: &'a ComparisonInput<'a>) -> (DiffBuilder<'a>, Desired) {
     let ComparisonInput { pipeline, facts, observed, inventory, edited, .. } = *context;
     let mut desired = generations::wanted(pipeline, facts, observed, inventory, edited);
+    upgrades::imitate_default_limit(context, &mut desired);
+    upgrades::keep_mirroring(context, &mut desired);
     policies::raise_priority(context, &mut desired);
     let mut differ = DiffBuilder {
         context,

@@ -14,6 +14,8 @@ use std::sync::Arc;
 
 use super::model::{ApplyTo, Policy, QueueType};
 use super::names::escape;
+use super::observed::BrokerFacts;
+use super::versions::{VersionNumbers, skips_policy_with};
 
 /// What a policy is matched against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,45 +26,10 @@ pub enum Subject {
     Exchange,
 }
 
-/// Keys that quorum queues don't know (`rabbit_quorum_queue:capabilities` of 4.0 to 4.3).
-const UNKNOWN_TO_QUORUM: [&str; 13] = [
-    "max-age",
-    "stream-max-segment-size-bytes",
-    "initial-cluster-size",
-    "queue-mode",
-    "max-priority",
-    "queue-master-locator",
-    "ha-mode",
-    "ha-params",
-    "ha-sync-mode",
-    "ha-promote-on-shutdown",
-    "ha-promote-on-failure",
-    "selector-fields",
-    "selector-field-max-bytes",
-];
-
-/// Keys that classic queues don't know (`rabbit_classic_queue:capabilities/0`).
-const UNKNOWN_TO_CLASSIC: [&str; 10] = [
-    "selector-fields",
-    "selector-field-max-bytes",
-    "max-age",
-    "stream-max-segment-size-bytes",
-    "initial-cluster-size",
-    "delivery-limit",
-    "dead-letter-strategy",
-    "max-in-memory-length",
-    "max-in-memory-bytes",
-    "target-group-size",
-];
-
 impl Subject {
-    fn takes(self, policy: &Policy) -> bool {
-        let unknown: &[&str] = match self {
-            Self::Queue(QueueType::Quorum) => &UNKNOWN_TO_QUORUM,
-            Self::Queue(QueueType::Classic) => &UNKNOWN_TO_CLASSIC,
-            Self::Queue(QueueType::Stream) | Self::Exchange => &[],
-        };
-        self.is_covered_by(policy.apply_to) && !unknown.iter().any(|key| policy.definition.contains_key(*key))
+    fn takes(self, policy: &Policy, version: VersionNumbers) -> bool {
+        let skips = |key: &String| matches!(self, Self::Queue(kind) if skips_policy_with(version, kind, key));
+        self.is_covered_by(policy.apply_to) && !policy.definition.keys().any(skips)
     }
 
     fn is_covered_by(self, apply_to: ApplyTo) -> bool {
@@ -85,6 +52,7 @@ pub struct PolicyIndex {
     /// for every queue would take seconds.
     exact: HashMap<String, Vec<Arc<Policy>>>,
     by_name: HashMap<String, Arc<Policy>>,
+    version: VersionNumbers,
 }
 
 #[derive(Clone, Debug)]
@@ -94,7 +62,7 @@ struct Compiled {
 }
 
 impl PolicyIndex {
-    /// Compiles the policies of a snapshot.
+    /// Compiles the policies of a snapshot, by the rules of RabbitMQ 4.
     #[must_use]
     pub fn new(user: &[Policy], operator: Option<&[Policy]>) -> Self {
         let mut exact: HashMap<String, Vec<Arc<Policy>>> = HashMap::new();
@@ -108,7 +76,13 @@ impl PolicyIndex {
             }
         }
         let operator = operator.unwrap_or_default().iter().cloned().map(Arc::new).map(compile).collect();
-        Self { user: general, operator, exact, by_name }
+        Self { user: general, operator, exact, by_name, version: (4, 0, 0) }
+    }
+
+    /// Uses the rules of this broker's version.
+    #[must_use]
+    pub fn for_broker(self, facts: &BrokerFacts) -> Self {
+        Self { version: facts.version, ..self }
     }
 
     /// A user policy by its name.
@@ -121,16 +95,16 @@ impl PolicyIndex {
     /// broker applies any: see [`top_priority`].
     #[must_use]
     pub fn user(&self, name: &str, subject: Subject) -> Vec<&Policy> {
-        let mut found = matching(&self.user, name, subject);
+        let mut found = matching(&self.user, name, subject, self.version);
         let exact = self.exact.get(name).into_iter().flatten().map(Arc::as_ref);
-        found.extend(exact.filter(|policy| subject.takes(policy)));
+        found.extend(exact.filter(|policy| subject.takes(policy, self.version)));
         best_first(found)
     }
 
     /// The operator policies that match, in the same order.
     #[must_use]
     pub fn operator(&self, name: &str, subject: Subject) -> Vec<&Policy> {
-        best_first(matching(&self.operator, name, subject))
+        best_first(matching(&self.operator, name, subject, self.version))
     }
 }
 
@@ -158,11 +132,16 @@ fn compile(policy: Arc<Policy>) -> Compiled {
     Compiled { policy, pattern: fancy_regex::Regex::new(&pattern).ok() }
 }
 
-fn matching<'a>(compiled: &'a [Compiled], name: &str, subject: Subject) -> Vec<&'a Policy> {
+fn matching<'a>(
+    compiled: &'a [Compiled],
+    name: &str,
+    subject: Subject,
+    version: VersionNumbers,
+) -> Vec<&'a Policy> {
     let name = one_char_per_byte(name);
     compiled
         .iter()
-        .filter(|entry| subject.takes(&entry.policy))
+        .filter(|entry| subject.takes(&entry.policy, version))
         .filter(|entry| match &entry.pattern {
             Some(pattern) => pattern.is_match(&name).unwrap_or(true),
             None => true,

@@ -16,6 +16,7 @@ use super::ownership::{Inventory, marker_ownership};
 use super::plan::Stage;
 use super::spec::Mode;
 use super::temporary_queues::{self};
+use super::upgrades;
 use super::uses;
 use super::validate::{Pipeline, Tier};
 
@@ -26,7 +27,9 @@ pub use super::desired::Generations;
 #[must_use]
 pub(super) fn recorded(context: &ComparisonInput<'_>) -> Desired {
     let ComparisonInput { pipeline, facts, inventory, .. } = *context;
-    wanted(pipeline, facts, &Observed::default(), inventory, false)
+    let mut desired = wanted(pipeline, facts, &Observed::default(), inventory, false);
+    upgrades::imitate_default_limit(context, &mut desired);
+    desired
 }
 
 /// What is wanted, in generations that are chosen by what exists.
@@ -46,7 +49,9 @@ pub fn wanted(
     // In mode Application the client knows the names, so they must not change.
     if pipeline.spec.mode == Mode::Broker {
         for tier in &pipeline.tiers {
-            generations.tiers.insert(tier.number, tier_generation(pipeline, tier, observed, inventory));
+            generations
+                .tiers
+                .insert(tier.number, tier_generation(pipeline, facts, tier, observed, inventory));
         }
     }
     if pipeline.has_routing() {
@@ -57,7 +62,13 @@ pub fn wanted(
 }
 
 /// The generation whose queues are as wanted, best the one that exists.
-fn tier_generation(pipeline: &Pipeline, tier: &Tier, observed: &Observed, inventory: &Inventory) -> u32 {
+fn tier_generation(
+    pipeline: &Pipeline,
+    facts: &BrokerFacts,
+    tier: &Tier,
+    observed: &Observed,
+    inventory: &Inventory,
+) -> u32 {
     let known = known_tier_queues(pipeline, tier, observed, inventory);
     let wanted = |generation| tier.shards.iter().map(move |shard| (tier.queue(generation, shard), shard.ttl));
     let fits = |generation: u32, queues: &BTreeSet<&str>| {
@@ -65,7 +76,7 @@ fn tier_generation(pipeline: &Pipeline, tier: &Tier, observed: &Observed, invent
         queues.iter().all(|queue| names.contains(*queue))
             && wanted(generation).all(|(name, ttl)| {
                 let found = observed.queues.get(&name);
-                let queue = desired::retry_queue(pipeline, tier, name, ttl);
+                let queue = desired::retry_queue(pipeline, facts, tier, name, ttl);
                 found.is_none_or(|found| queue_mismatches(&queue, found).is_empty())
             })
     };

@@ -6,6 +6,9 @@ use super::desired::{Desired, DesiredQueue, QueuePurpose};
 use super::model::{Arg, Args, Exchange, PRIORITIES, Queue, QueueType};
 use super::observed::{ObservedExchange, ObservedQueue};
 use super::validate::Pipeline;
+use super::versions::UNREACHABLE_LIMIT;
+
+const DELIVERY_LIMIT: &str = "x-delivery-limit";
 
 /// Arguments from earlier versions of RabbitMQ, and those that only place a queue: none changes what happens to
 /// its messages.
@@ -38,6 +41,12 @@ pub fn queue_mismatches(wanted: &Queue, found: &ObservedQueue) -> Vec<SettingMis
     let found = found.arguments.iter().filter(|(key, _)| counts(key));
     let found = found.map(|(key, value)| (key.clone(), value.clone())).collect();
     compare_args(&mut mismatches, &without_type, &found);
+    // A queue that was declared on RabbitMQ 3.13 needs no change after the upgrade.
+    if without_type.get(DELIVERY_LIMIT) == Some(&Arg::Int(-1))
+        && found.get(DELIVERY_LIMIT) == Some(&Arg::Int(UNREACHABLE_LIMIT))
+    {
+        mismatches.retain(|mismatch| mismatch.key != DELIVERY_LIMIT);
+    }
     mismatches
 }
 

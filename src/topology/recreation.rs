@@ -114,10 +114,15 @@ impl Recreation<'_> {
     /// What takes the messages meanwhile.
     fn declare(&self, plan: &mut Plan, inventory: &mut Inventory) {
         let source = &self.context.pipeline.spec.source;
-        let mut queues =
-            vec![desired::temporary_queue(names::temporary_queue(&source.queue, 1), source.group_size)];
+        let mut queues = vec![desired::temporary_queue(
+            self.context.facts,
+            names::temporary_queue(&source.queue, 1),
+            source.group_size,
+        )];
         let holding = self.going.iter().filter(|queue| self.ends_the_line(queue));
-        queues.extend(holding.map(|queue| desired::temporary_queue(names::temporary_queue(queue, 1), None)));
+        queues.extend(holding.map(|queue| {
+            desired::temporary_queue(self.context.facts, names::temporary_queue(queue, 1), None)
+        }));
         for queue in queues {
             self.declare_queue(queue, plan, inventory);
         }

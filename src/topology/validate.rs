@@ -319,16 +319,21 @@ pub enum Unsupported {
     Plugin(String),
 }
 
+/// Refuses a managed pipeline if its broker lacks [`BrokerFacts::required_feature_flag`].
+pub(crate) fn check_feature_flag(pipeline: &Pipeline, missing: Option<&str>) -> Option<Unsupported> {
+    let flag = missing.filter(|_| !pipeline.spec.dead_letter.is_external)?;
+    Some(Unsupported::Version(format!(
+        "RabbitMQ does not report the feature flag {flag} as enabled, and may drop retried messages without it: run \
+         rabbitmqctl enable_feature_flag {flag}"
+    )))
+}
+
 /// Checks a pipeline against the broker it is for.
 #[must_use]
 pub fn check_broker(pipeline: &Pipeline, facts: &BrokerFacts) -> Vec<Unsupported> {
     let (major, minor, patch) = facts.version;
     let mut found = Vec::new();
-    if facts.version < (4, 0, 0) {
-        found.push(Unsupported::Version(format!(
-            "RabbitMQ {major}.{minor}.{patch} is too old: use 4.0 or newer"
-        )));
-    }
+    found.extend(facts.why_too_old(pipeline.spec.dead_letter.is_external).map(Unsupported::Version));
     if matches!(pipeline.spec.mode, Mode::Native { .. }) && !facts.has_delayed_retry() {
         found.push(Unsupported::Version(format!(
             "retry.mode Native needs RabbitMQ 4.3.1 or newer and this is {major}.{minor}.{patch}: use mode Broker"

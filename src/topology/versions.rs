@@ -1,8 +1,93 @@
 //! The differences between the versions of RabbitMQ. No other module compares version numbers.
 
+use super::model::QueueType;
 use super::observed::BrokerFacts;
 
+/// Major, minor, patch.
+pub(crate) type VersionNumbers = (u32, u32, u32);
+
+/// Earlier releases choose a quorum queue's policy by other rules, and those before 3.8.10 report no alarms.
+const OLDEST: VersionNumbers = (3, 8, 13);
+
+/// 3.13.0 added the headers `x-last-death-*`, and 3.13.7 the Raft states of a queue in the management API.
+const OLDEST_MANAGED: VersionNumbers = (3, 13, 7);
+
+const DELAYED_RETRY: VersionNumbers = (4, 3, 1);
+
+/// A delivery limit that no message reaches. It fits the 32-bit integers of client libraries.
+pub(super) const UNREACHABLE_LIMIT: i64 = 2_000_000_000;
+
+/// The release that a series such as 4.3 stands for: its first with all that Redrive uses.
+pub(crate) fn release_of_series(major: u32, minor: u32) -> VersionNumbers {
+    let mut releases = [OLDEST, OLDEST_MANAGED, DELAYED_RETRY].into_iter();
+    releases.find(|release| (release.0, release.1) == (major, minor)).unwrap_or((major, minor, 0))
+}
+
+pub(super) fn is_mirroring_key(key: &str) -> bool {
+    key.starts_with("ha-")
+}
+
+/// Whether a queue passes over each policy with this key (`capabilities/0` of `rabbit_quorum_queue` and
+/// `rabbit_classic_queue`).
+pub(super) fn skips_policy_with(version: VersionNumbers, kind: QueueType, key: &str) -> bool {
+    use QueueType::{Classic, Quorum};
+    match (kind, key) {
+        (Classic | Quorum, "max-age" | "stream-max-segment-size-bytes" | "initial-cluster-size")
+        | (Classic | Quorum, "selector-fields" | "selector-field-max-bytes")
+        | (Quorum, "queue-mode" | "max-priority" | "queue-master-locator") => true,
+        (Quorum, "message-ttl" | "queue-leader-locator") => version < (3, 10, 0),
+        (Quorum, key) => is_mirroring_key(key),
+        (Classic, "delivery-limit" | "dead-letter-strategy") => version >= (3, 10, 0),
+        (Classic, "max-in-memory-length" | "max-in-memory-bytes" | "target-group-size") => {
+            version >= (3, 12, 7)
+        }
+        (Classic, "queue-leader-locator") => version < (4, 0, 0),
+        _ => false,
+    }
+}
+
 impl BrokerFacts {
+    /// Why the broker is too old for a pipeline, if it is.
+    pub(super) fn why_too_old(&self, is_external: bool) -> Option<String> {
+        let text = |(major, minor, patch): VersionNumbers| format!("{major}.{minor}.{patch}");
+        let oldest = if is_external { OLDEST } else { OLDEST_MANAGED };
+        let lack = match self.version {
+            version if version >= oldest => return None,
+            version if version < OLDEST => {
+                return Some(format!("RabbitMQ {} is too old: use {} or newer", text(version), text(oldest)));
+            }
+            (3, 13, _) => "does not report whether a new quorum queue works",
+            _ => "does not write the headers x-last-death-*, by which Redrive routes failed messages",
+        };
+        Some(format!(
+            "RabbitMQ {} {lack}: upgrade it to {} or newer, or use an existing dead-letter queue with \
+             deadLetter.ownership External",
+            text(self.version),
+            text(oldest)
+        ))
+    }
+
+    /// The feature flag without which 3.13 may take a retry for a cycle. The upgrade to 4 calls for it anyway.
+    pub(crate) fn required_feature_flag(&self) -> Option<&'static str> {
+        (OLDEST_MANAGED..(4, 0, 0)).contains(&self.version).then_some("message_containers_deaths_v2")
+    }
+
+    /// Whether quorum queues have a delivery limit by default, which a negative limit switches off. Before 4.0 a
+    /// negative limit acts like 0.
+    pub(crate) fn limits_deliveries_by_default(&self) -> bool {
+        self.version >= (4, 0, 0)
+    }
+
+    /// The delivery limit of a queue that must keep its messages. Without one it would get 20 in the upgrade to 4.
+    pub(super) fn unlimited_deliveries(&self) -> i64 {
+        if self.limits_deliveries_by_default() { -1 } else { UNREACHABLE_LIMIT }
+    }
+
+    /// Whether policies can mirror classic queues.
+    pub(super) fn has_mirrored_queues(&self) -> bool {
+        self.version < (4, 0, 0)
+    }
+
     /// Whether a message's delivery count carries over between queues (4.3 and newer) instead of restarting in
     /// each.
     #[must_use]
@@ -25,6 +110,6 @@ impl BrokerFacts {
     /// Whether policies may carry delayed-retry keys (4.3.1 and newer).
     #[must_use]
     pub fn has_delayed_retry(&self) -> bool {
-        self.version >= (4, 3, 1)
+        self.version >= DELAYED_RETRY
     }
 }

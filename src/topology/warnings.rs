@@ -10,6 +10,7 @@ use super::ownership::is_policy_of;
 use super::policy_check::dangers;
 use super::spec::SettingsSpec;
 use super::validate::Pipeline;
+use super::versions::is_mirroring_key;
 
 /// One warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -114,7 +115,7 @@ fn overridden_keys(
         (value, _) => value != Some(theirs),
     };
     others.into_iter().filter(|other| other.priority < ours.priority).find_map(|other| {
-        let off = other.definition.iter().filter(|(key, value)| is_off(key, value));
+        let off = other.definition.iter().filter(|(key, value)| is_off(key, value) && !is_mirroring_key(key));
         let off: Vec<String> = off.map(|(key, value)| format!("{key}: {value}")).collect();
         (!off.is_empty()).then(|| {
             format!(

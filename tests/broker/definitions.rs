@@ -1,10 +1,11 @@
 //! The file of `redrive plan -o definitions`, loaded by a broker that no operator looks after.
 
+use lapin::options::BasicRejectOptions;
 use rstest::rstest;
 use serde_json::Value;
 
 use crate::command::{self, Ended, feed};
-use crate::support::Version::{self, V40, V43};
+use crate::support::Version::{self, V40, V43, V313};
 use crate::support::*;
 
 fn definitions(v: &Vhost, version: Version) -> String {
@@ -15,7 +16,7 @@ fn definitions(v: &Vhost, version: Version) -> String {
              retry: {{delays: [200ms, 300ms]}}\n",
         v.name
     );
-    let number = if version == V40 { "4.0" } else { "4.3" };
+    let number = &format!("{}.{}", &version.series()[..1], &version.series()[1..]);
     let arguments = ["plan", "-f", "-", "-o", "definitions", "--rabbitmq", number];
     let printed = Ended::from(feed(&mut command::redrive(&arguments), manifest));
     assert_eq!((printed.code, printed.err.as_str()), (0, ""));
@@ -27,12 +28,15 @@ async fn assert_retries(v: &Vhost) {
     for _ in 0..3 {
         v.reject("orders").await;
     }
+    // A requeue must not drop the dead letter.
+    v.wait("orders.dlq").await.reject(BasicRejectOptions { requeue: true }).await.unwrap();
     v.wait_ready("orders.dlq", 1).await;
 }
 
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
+#[case::on_3_13(V313)]
 #[tokio::test]
 async fn a_broker_with_the_definitions_retries_and_then_keeps_the_message(#[case] version: Version) {
     in_vhost(version, "definitions", async |v| {

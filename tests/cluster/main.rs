@@ -88,3 +88,4 @@ mod tenants;
 mod tls;
 mod traces;
 mod unlisted_bindings;
+mod versions;

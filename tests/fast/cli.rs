@@ -99,8 +99,10 @@ fn an_older_broker_has_another_limit_and_other_warnings() {
 )]
 #[case(
     "examples/orders.yaml",
-    "3.13",
-    "examples/orders.yaml, document 1: RabbitMQ 3.13.0 is too old: use 4.0 or newer"
+    "3.12",
+    "examples/orders.yaml, document 1: RabbitMQ 3.12.0 does not write the headers x-last-death-*, by which Redrive \
+     routes failed messages: upgrade it to 3.13.7 or newer, or use an existing dead-letter queue with \
+     deadLetter.ownership External"
 )]
 fn a_broker_that_can_not_take_it_is_an_error(#[case] file: &str, #[case] version: &str, #[case] why: &str) {
     let ended = redrive(&["plan", "-f", file, "--rabbitmq", version]);

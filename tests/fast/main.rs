@@ -63,6 +63,7 @@ mod topology_source;
 mod topology_takeover;
 mod topology_unlisted_bindings;
 mod topology_validation;
+mod topology_versions;
 mod transport;
 mod unreachable;
 #[path = "../support/ways.rs"]

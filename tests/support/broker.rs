@@ -32,8 +32,16 @@ pub use super::patience::PATIENCE;
 /// The brokers of the contract.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Version {
-    /// The oldest supported series.
+    V38,
+    V39,
+    V310,
+    V312,
+    /// The oldest series with managed pipelines.
+    V313,
+    /// The oldest series with a default delivery limit.
     V40,
+    V41,
+    V42,
     /// The series with delayed retry and carried delivery counts.
     V43,
 }
@@ -42,7 +50,14 @@ impl Version {
     /// As `hack/dev` calls it.
     pub fn series(self) -> &'static str {
         match self {
+            Self::V38 => "38",
+            Self::V39 => "39",
+            Self::V310 => "310",
+            Self::V312 => "312",
+            Self::V313 => "313",
             Self::V40 => "40",
+            Self::V41 => "41",
+            Self::V42 => "42",
             Self::V43 => "43",
         }
     }
@@ -50,7 +65,7 @@ impl Version {
     fn variable(self, suffix: &str) -> String {
         let name = format!("REDRIVE_BROKER_{}_{suffix}", self.series());
         std::env::var(&name).unwrap_or_else(|_| {
-            panic!("{name} is not set: start the brokers with `hack/dev up brokers`, then eval \"$(hack/dev env)\"")
+            panic!("{name} is not set: run `hack/dev up` and `hack/dev broker start {}`, then eval \"$(hack/dev env)\"", self.series())
         })
     }
 

@@ -151,5 +151,5 @@ pub fn edits(count: usize) -> impl Strategy<Value = (Fixed, Vec<PipelineSpec>)> 
 }
 
 pub fn version() -> impl Strategy<Value = (u32, u32, u32)> {
-    proptest::sample::select(vec![(4, 0, 5), (4, 3, 6)])
+    proptest::sample::select(vec![(3, 13, 7), (4, 0, 5), (4, 3, 6)])
 }

@@ -42,7 +42,8 @@ pub(super) async fn read(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<
         };
         found.insert(vhost.to_owned(), observed);
     }
-    Ok(PlanBroker::observed(endpoint.base_url(), overview, found))
+    let missing_feature_flag = management.missing_feature_flag(&overview.facts).await?;
+    Ok(PlanBroker::observed(endpoint.base_url(), overview, missing_feature_flag, found))
 }
 
 /// The quorum queues that these pipelines would take into use: they exist, and have no ownership marker yet.

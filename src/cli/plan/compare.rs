@@ -23,6 +23,7 @@ use crate::topology::warnings::warnings;
 /// A broker with the objects in its vhosts, read or assumed.
 pub(super) struct PlanBroker {
     facts: BrokerFacts,
+    missing_feature_flag: Option<&'static str>,
     version: String,
     /// `None` without `--broker`.
     address: Option<String>,
@@ -38,6 +39,7 @@ impl PlanBroker {
         let exchange_types = types.into_iter().map(str::to_owned).collect();
         Self {
             facts: BrokerFacts { version: version.numbers, exchange_types },
+            missing_feature_flag: None,
             version: version.to_string(),
             address: None,
             vhosts: BTreeMap::new(),
@@ -49,10 +51,12 @@ impl PlanBroker {
     pub(super) fn observed(
         address: String,
         overview: Overview,
+        missing_feature_flag: Option<&'static str>,
         vhosts: BTreeMap<String, Result<Observed, String>>,
     ) -> Self {
         Self {
             facts: overview.facts,
+            missing_feature_flag,
             version: overview.version,
             address: Some(address),
             vhosts,
@@ -125,11 +129,12 @@ pub(super) fn pipeline(
     let pipeline = manifest
         .pipeline(identity)
         .map_err(|problems| problems.iter().map(ToString::to_string).collect::<Vec<_>>())?;
-    check_broker(&pipeline, &broker_state.facts)?;
+    check_broker(&pipeline, broker_state)?;
 
     let assumed = broker_state.address.is_none().then(|| assume(&pipeline));
     let (known, observed) = (observed, assumed.as_ref().unwrap_or(observed));
-    let policies = PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref());
+    let policies = PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref())
+        .for_broker(&broker_state.facts);
     let mut diff = difference(manifest, &pipeline, broker_state, observed, &policies, &inventory);
     let taken = claims.claim_names(
         &broker_state.place(manifest),
@@ -174,8 +179,9 @@ pub(super) fn pipeline(
     })
 }
 
-fn check_broker(pipeline: &Pipeline, facts: &BrokerFacts) -> Result<(), Vec<String>> {
-    let unsupported = validate::check_broker(pipeline, facts).into_iter();
+fn check_broker(pipeline: &Pipeline, broker: &PlanBroker) -> Result<(), Vec<String>> {
+    let flag = validate::check_feature_flag(pipeline, broker.missing_feature_flag);
+    let unsupported = validate::check_broker(pipeline, &broker.facts).into_iter().chain(flag);
     let texts: Vec<String> =
         unsupported.map(|(Unsupported::Version(text) | Unsupported::Plugin(text))| text).collect();
     if texts.is_empty() { Ok(()) } else { Err(texts) }

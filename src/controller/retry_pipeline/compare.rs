@@ -22,7 +22,7 @@ use crate::topology::ownership::Inventory;
 use crate::topology::plan::{BlockedBy, Plan, PlannedStep, Step};
 use crate::topology::queue_troubles::{QueueTrouble, troubles};
 use crate::topology::retired_queues;
-use crate::topology::validate::{Unsupported, check_broker};
+use crate::topology::validate::{Unsupported, check_broker, check_feature_flag};
 use crate::topology::warnings::warnings;
 
 /// The result of a comparison.
@@ -82,7 +82,8 @@ pub(super) fn compare(
     claims: &QueueClaims,
 ) -> Comparison {
     let PreparedPipeline { object, settled, .. } = pipeline;
-    let unsupported = check_broker(&pipeline.pipeline, &state.broker.facts);
+    let mut unsupported = check_broker(&pipeline.pipeline, &state.broker.facts);
+    unsupported.extend(check_feature_flag(&pipeline.pipeline, state.broker.missing_feature_flag));
     let contested = claims.contested(&pipeline.pipeline.identity.uid, inventory);
     let context = ComparisonInput {
         pipeline: &pipeline.pipeline,

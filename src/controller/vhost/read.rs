@@ -107,8 +107,9 @@ impl VhostWorker {
         read: Instant,
     ) -> VhostState {
         VhostState {
+            policies: PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref())
+                .for_broker(&broker.facts),
             broker,
-            policies: PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref()),
             observed,
             activity: self.activity.current(),
             existing_pipelines: self.shared.worker_context.pipelines.existing(),
@@ -149,6 +150,7 @@ impl VhostWorker {
         let overview = self.management.overview().await?;
         let id = self.management.internal_cluster_id().await?;
         let known = KnownBroker {
+            missing_feature_flag: self.management.missing_feature_flag(&overview.facts).await?,
             facts: overview.facts,
             id,
             has_statistics: !overview.statistics_disabled,

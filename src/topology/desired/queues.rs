@@ -1,11 +1,18 @@
 //! The queues, each with the arguments whose absence could lose messages.
 
 use super::super::model::{Arg, Args, Queue, QueueType};
+use super::super::observed::BrokerFacts;
 use super::super::spec::Mode;
 use super::super::validate::{Pipeline, Tier};
 
 /// A queue that holds messages for one delay.
-pub(in crate::topology) fn retry_queue(pipeline: &Pipeline, tier: &Tier, name: String, ttl: i64) -> Queue {
+pub(in crate::topology) fn retry_queue(
+    pipeline: &Pipeline,
+    facts: &BrokerFacts,
+    tier: &Tier,
+    name: String,
+    ttl: i64,
+) -> Queue {
     let spec = &pipeline.spec;
     let mut queue = new_queue(name, spec.retry_type, spec.retry_group_size);
     let arguments = &mut queue.arguments;
@@ -20,7 +27,7 @@ pub(in crate::topology) fn retry_queue(pipeline: &Pipeline, tier: &Tier, name: S
     }
     if spec.retry_type == QueueType::Quorum {
         arguments.insert("x-dead-letter-strategy".into(), "at-least-once".into());
-        arguments.insert("x-delivery-limit".into(), (-1).into());
+        arguments.insert("x-delivery-limit".into(), facts.unlimited_deliveries().into());
     }
     queue
 }
@@ -37,10 +44,15 @@ pub(super) fn new_queue(name: String, kind: QueueType, group_size: Option<i64>) 
     Queue { name, kind, arguments }
 }
 
-pub(super) fn holding_queue(name: String, kind: QueueType, group_size: Option<i64>) -> Queue {
+pub(super) fn holding_queue(
+    facts: &BrokerFacts,
+    name: String,
+    kind: QueueType,
+    group_size: Option<i64>,
+) -> Queue {
     let mut queue = new_queue(name, kind, group_size);
     if kind == QueueType::Quorum {
-        queue.arguments.insert("x-delivery-limit".into(), (-1).into());
+        queue.arguments.insert("x-delivery-limit".into(), facts.unlimited_deliveries().into());
     }
     queue
 }

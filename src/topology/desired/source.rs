@@ -8,7 +8,7 @@ use super::super::spec::Mode;
 use super::super::validate::{MAX_PRIORITY, Pipeline};
 use super::{
     Builder, DEFAULT_DELIVERY_LIMIT, DesiredBinding, DesiredExchange, DesiredPolicy, DesiredQueue,
-    QueuePurpose, new_queue, policy_keys,
+    QueuePurpose, new_queue, own_policy, policy_keys,
 };
 
 /// How long a requeued message waits, in milliseconds.
@@ -51,7 +51,7 @@ impl Builder<'_> {
         if declared {
             self.slow_requeues(&mut definition);
         }
-        let mut policy = self.policy("source", &queue, definition);
+        let mut policy = own_policy(self.pipeline, "source", &queue, definition);
         if declared {
             // Another user's policy that hides it would lose dead letters.
             policy.priority = MAX_PRIORITY;
@@ -152,5 +152,5 @@ pub fn delivery_limit(pipeline: &Pipeline, facts: &BrokerFacts) -> Option<i64> {
         }
         _ => per_stay,
     };
-    (limit != DEFAULT_DELIVERY_LIMIT).then_some(limit)
+    (limit != DEFAULT_DELIVERY_LIMIT || !facts.limits_deliveries_by_default()).then_some(limit)
 }

@@ -8,14 +8,13 @@ use super::super::model::{Destination, ObjectKey, Policy};
 use super::super::ownership::{RecordState, is_policy_of};
 use super::super::plan::{BlockedBy, Stage, Step};
 use super::super::policy_check::{self, UnsafePolicyKey};
+use super::super::upgrades::{overridden, writable};
 use super::{ComparisonInput, DiffBuilder};
 
 /// Raises a policy on which dead letters depend above all others, and copies the overridden one's harmless keys.
 pub(super) fn raise_priority(context: &ComparisonInput<'_>, desired: &mut Desired) {
-    let owner = &context.pipeline.identity;
     for queue in desired.queues.iter().filter(|queue| queue.is_shared()) {
-        let matching = context.policies.user(&queue.queue.name, Subject::Queue(queue.queue.kind));
-        let other = matching.into_iter().find(|other| !is_policy_of(owner, other));
+        let other = overridden(context, queue);
         let ours = desired.policies.iter_mut().find(|policy| policy.queue == queue.queue.name);
         let (Some(other), Some(DesiredPolicy { policy, .. })) = (other, ours) else { continue };
         policy.priority = policy.priority.max(other.priority.saturating_add(1));
@@ -67,7 +66,9 @@ impl DiffBuilder<'_> {
             };
             let Some(policy) = self.policy_to_write(wanted, queue) else { continue };
             self.record(ObjectKey::Policy(policy.name.clone()), RecordState::Created, 1);
-            if self.context.policies.named(&policy.name) != Some(&policy) {
+            let policy = writable(policy, self.context.facts);
+            let found = self.context.policies.named(&policy.name);
+            if found.is_none_or(|found| writable(found.clone(), self.context.facts) != policy) {
                 // Nothing can be lost of a queue that does not exist yet.
                 let is_new = queue.declared && !self.context.observed.queues.contains_key(&wanted.queue);
                 let stage = if is_new { Stage::Policy } else { wanted.stage };

@@ -72,7 +72,7 @@ async fn a_nack_with_requeue_is_counted_on_4_0_and_not_on_4_3(#[case] version: V
         }
         match version {
             V43 => drop(v.wait("q").await),
-            V40 => v.wait_ready("dead", 1).await,
+            _ => v.wait_ready("dead", 1).await,
         }
     })
     .await;
@@ -113,7 +113,7 @@ async fn deliveries_are_counted_over_the_whole_walk_on_4_3_and_per_stay_on_4_0(#
             // Two returns and the rejection came along.
             V43 => assert_eq!(counts, [Some(3)]),
             // What the header says of the first is left over and means nothing.
-            V40 => assert_eq!(counts[1..], [Some(1), Some(2), Some(3)]),
+            _ => assert_eq!(counts[1..], [Some(1), Some(2), Some(3)]),
         }
     })
     .await;

@@ -142,7 +142,7 @@ async fn delayed_retry_keys_are_refused_by_4_0_and_taken_by_4_3(#[case] version:
         let result = v.management.put_policy(&v.name, &delayed).await;
         match version {
             V43 => assert_eq!(result.unwrap(), Declared::Created),
-            V40 => assert!(matches!(result, Err(BrokerError::Refused { status: 400, .. })), "{result:?}"),
+            _ => assert!(matches!(result, Err(BrokerError::Refused { status: 400, .. })), "{result:?}"),
         }
     })
     .await;
@@ -278,7 +278,7 @@ async fn from_4_3_on_a_classic_queue_refuses_a_consumer_timeout(#[case] version:
         let result = v.management.put_queue(&v.name, &queue).await;
         match version {
             V43 => assert!(result.unwrap_err().to_string().contains("x-consumer-timeout")),
-            V40 => assert_eq!(result.unwrap(), Declared::Created),
+            _ => assert_eq!(result.unwrap(), Declared::Created),
         }
     })
     .await;

@@ -73,7 +73,7 @@ async fn without_statistics_the_policy_in_effect_shows_at_once(#[case] version: 
                 assert_eq!(without["policy"], "p");
                 assert_eq!(without["effective_policy_definition"]["max-length"], 5);
             }
-            V40 => assert!(without["policy"].is_null() && without["effective_policy_definition"].is_null()),
+            _ => assert!(without["policy"].is_null() && without["effective_policy_definition"].is_null()),
         }
     })
     .await;

@@ -34,6 +34,7 @@ pub mod plan;
 pub mod rate;
 pub mod recovery;
 pub mod relocate;
+pub(crate) mod returns;
 pub mod rewrite;
 pub mod run;
 pub mod selection;

@@ -1,6 +1,6 @@
 //! Converts a replay and its pipeline to one run of the engine.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -8,18 +8,22 @@ use tokio_util::sync::CancellationToken;
 use super::controls::in_force;
 use super::input::WorkerInput;
 use super::plan::{build_classifier, check_again, run};
-use crate::api::{DlqReplay, QueueRole, ReplayRun, RetryPipeline};
+use crate::api::{DlqReplay, QueueRole, ReplayRun, RetryMode, RetryPipeline};
 use crate::broker::replay::queue_read::ScanError;
-use crate::broker::replay::returns::ReturnSearch;
+use crate::broker::replay::returns::ReturnTracker;
 use crate::broker::replay::{self, Assignment, Journal, ReplayControls, ReplayedQueue, RunReport};
 use crate::broker::{BrokerError, Management, ObjectNames};
 use crate::replay::outcome::{Checkpoint, ReplayOutcome, RunEnd};
+use crate::replay::returns::ReturnCriteria;
 use crate::replay::run::{ReadResources, ReplayTarget, RunFence};
 
 /// One run, ready to be driven.
 #[derive(Clone)]
 pub(super) struct ReplayTask {
     pub(super) from: ReplayedQueue,
+    pub(super) returns: ReturnTracker,
+    /// The depths of the other failure queues before the run. Only the run's first worker knows them.
+    pub(super) depths_before: BTreeMap<String, u64>,
     run: ReplayRun,
     checkpoint: Option<Checkpoint>,
     planned: Option<RunFence>,
@@ -39,8 +43,13 @@ impl ReplayTask {
         queues.map(|queue| ReplayedQueue { queue: queue.clone(), ..self.from.clone() })
     }
 
-    pub(super) fn return_search(&self) -> ReturnSearch {
-        ReturnSearch { request: self.run.rewriting.request.clone(), scan_limit: self.run.limits.scan }
+    pub(super) async fn read_depths_before(&mut self, management: &Management) {
+        let others = self.failure_queues().map(|other| other.queue).filter(|queue| *queue != self.from.queue);
+        for queue in others.collect::<Vec<_>>() {
+            let found = management.queue_totals(&self.from.vhost, &queue).await.ok().flatten();
+            self.depths_before
+                .extend(found.and_then(|found| Some((queue, found.totals.messages?.unsigned_abs()))));
+        }
     }
 
     /// The ready and unacknowledged messages of the target and its retry queues. `None` if the broker does not report
@@ -92,7 +101,14 @@ pub(super) fn new_task(
     let from =
         ReplayedQueue { endpoint, guard, vhost: pipeline.spec.vhost().to_owned(), queue: run.from.clone() };
     let draining = draining_queues(&run, &routes, pipeline);
+    let criteria = ReturnCriteria {
+        request: run.rewriting.request.clone(),
+        queues: run.criteria.queues.clone(),
+        may_drop_headers: matches!(pipeline.spec.mode(), RetryMode::Application | RetryMode::None),
+    };
     Ok(ReplayTask {
+        returns: ReturnTracker::new(criteria, run.limits.scan),
+        depths_before: BTreeMap::new(),
         from,
         run,
         checkpoint,
@@ -165,5 +181,5 @@ pub(super) async fn drive(
         sets_consumer_timeout,
         request,
     };
-    replay::run(assignment, controls, reports, journal, stop).await
+    replay::run_with_tracker(assignment, task.returns, controls, reports, journal, stop).await
 }

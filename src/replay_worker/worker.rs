@@ -255,7 +255,7 @@ impl Worker<'_> {
 
     async fn drive(
         &self,
-        task: ReplayTask,
+        mut task: ReplayTask,
         management: &Management,
         stop: &CancellationToken,
     ) -> Result<WorkResult, WorkerError> {
@@ -275,6 +275,7 @@ impl Worker<'_> {
             }
         }
         if self.progress.checkpoint_so_far().is_none() {
+            task.read_depths_before(management).await;
             let depth = task.target_depth(management).await.and_then(|depth| i64::try_from(depth).ok());
             self.progress.update(|progress| progress.target_depth_before = depth);
         }

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::import::run_import;
 use crate::inspect::{ids, run};
-use crate::support::amqp::{Wire, id};
+use crate::support::amqp::{Wire, id, numbered};
 use crate::support::eventually;
 use crate::support::replays::text_of;
 use crate::support::world::{SECRET, World, describe, message};
@@ -365,5 +365,59 @@ async fn only_the_exchange_for_replays_is_repaired_and_deleted() {
     world.delete("jobs").await;
     world.until_gone("jobs").await;
     assert_eq!(world.broker.contents(&world.vhost).await, before);
+    world.leave().await;
+}
+
+/// The consumer publishes a copy without headers to the main DLQ, as Sneakers does.
+#[tokio::test]
+async fn returns_without_headers_are_counted_and_pause_a_replay() {
+    let mut world = World::for_replays("existing-returns").await;
+    let queues = ["jobs", "jobs_error", "jobs_skipped"]
+        .map(|name| json!({"name": name, "durable": true, "auto_delete": false, "arguments": {}}));
+    world.broker.post(&["definitions", &world.vhost], json!({"queues": queues})).await;
+    world.start();
+    let wire = Wire::open(&world).await;
+    wire.publish("", "jobs_skipped", numbered(0..3)).await;
+    import(&world, &[]).await;
+    let mut consumer = wire.deliveries("jobs").await;
+    let failing = async {
+        loop {
+            let delivery = consumer.next().await.unwrap().unwrap();
+            wire.publish(
+                "",
+                "jobs_error",
+                vec![with_headers(&id(&delivery), &[]), with_headers("unrelated", &[])],
+            )
+            .await;
+            delivery.ack(BasicAckOptions::default()).await.unwrap();
+        }
+    };
+    let replays = async {
+        let (pipeline, from) = (json!({"name": "jobs"}), json!({"queue": {"name": "jobs_skipped"}}));
+        world
+            .replay(
+                "skipped",
+                json!({"pipelineRef": pipeline, "from": from, "guard": {"waitForReturns": "1s"}}),
+            )
+            .await;
+        assert_eq!(
+            world.until_phase("skipped", "MessagesReturned").await.summary().unwrap().returned,
+            Some(3)
+        );
+
+        wire.publish("", "jobs_error", numbered(3..1_000)).await;
+        world.replay("all", json!({"pipelineRef": pipeline, "pace": {"messagesPerSecond": 20}})).await;
+        world
+            .until_replay("all", "pauses", |replay| {
+                text_of(replay, "Succeeded").contains("came back, the limit")
+            })
+            .await;
+        world.edit_replay("all", json!({"cancel": true})).await;
+        world.until_phase("all", "Cancelled").await;
+    };
+    tokio::select! {
+        () = replays => {}
+        () = failing => {}
+    }
     world.leave().await;
 }

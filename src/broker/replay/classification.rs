@@ -11,6 +11,7 @@ use super::size_limit::MessageSizeLimit;
 use crate::replay::classifier::MessageClassifier;
 use crate::replay::engine::{MessageAction, Tag};
 use crate::replay::message::Message;
+use crate::replay::returns::MessageFingerprint;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay::size;
 
@@ -24,6 +25,8 @@ pub(super) struct MessageContent {
     /// The exchange and routing key that it is published to.
     pub(super) target: Option<(String, String)>,
     pub(super) replay_id: Option<String>,
+    /// `None` unless the message goes to the target.
+    pub(super) fingerprint: Option<MessageFingerprint>,
 }
 
 /// A classified message. The content of one that is left in the queue has been dropped.
@@ -79,6 +82,7 @@ impl<J: MessageClassifier> ClassifierThread<J> {
         let classified = |decision, content| ClassifiedMessage { tag, bytes: size as u64, decision, content };
         let name = message.properties.message_id.clone();
         let original = self.keeps_records.then(|| Arc::new(without_body(&message)));
+        let fingerprint = MessageFingerprint::of(&message);
         match self.classifier.classify(message, fence) {
             MessageDecision::Publish { message, over_limit } => {
                 let target = Some((message.exchange.clone(), message.routing_key.clone()));
@@ -89,12 +93,18 @@ impl<J: MessageClassifier> ClassifierThread<J> {
                 };
                 let replay_id = Some(outgoing.id.clone());
                 let outgoing = Some(Arc::new(outgoing));
-                let content = Some(MessageContent { outgoing, original, target, replay_id });
+                let fingerprint = (!over_limit).then_some(fingerprint);
+                let content = Some(MessageContent { outgoing, original, target, replay_id, fingerprint });
                 classified(MessageAction::Publish { over_limit }, content)
             }
             MessageDecision::Discard => {
-                let content =
-                    Some(MessageContent { outgoing: None, original, target: None, replay_id: None });
+                let content = Some(MessageContent {
+                    outgoing: None,
+                    original,
+                    target: None,
+                    replay_id: None,
+                    fingerprint: None,
+                });
                 classified(MessageAction::Discard, content)
             }
             MessageDecision::Leave(why) => {

@@ -20,7 +20,7 @@ use super::journal::{Journal, MovedMessage, RunReport};
 use super::opening::{OpeningResult, SessionOpening};
 use super::reader::ReaderCommand;
 use super::replayed_queue::ReplayedQueue;
-use super::returns::ReturnSearch;
+use super::returns::{ReturnTracker, left_in_queue};
 use super::scanner::Scanner;
 use super::session::Session;
 use super::signals::{Published, SessionSignal};
@@ -51,7 +51,7 @@ enum FinishedTask {
 pub(super) struct DriverParts<R> {
     pub(super) engine: Engine,
     pub(super) from: ReplayedQueue,
-    pub(super) returns: ReturnSearch,
+    pub(super) returns: ReturnTracker,
     pub(super) opening: SessionOpening,
     pub(super) journal: Arc<R>,
     pub(super) clock: WallClock,
@@ -208,7 +208,13 @@ impl<R: Journal> Driver<R> {
 
     fn on_published(&mut self, answer: Published) -> EngineEvent {
         match answer {
-            Published::Confirmed(tag) => EngineEvent::Confirmed(tag),
+            Published::Confirmed(tag) => {
+                if let Some(fingerprint) = self.contents.get(&tag).and_then(|content| content.fingerprint) {
+                    let time = u64::try_from(self.parts.clock.now().as_millis()).unwrap_or(u64::MAX);
+                    self.parts.returns.moved().record(fingerprint, time);
+                }
+                EngineEvent::Confirmed(tag)
+            }
             Published::Unroutable(tag) => EngineEvent::Unroutable(tag),
             Published::Refused(tag, outgoing) => {
                 self.contents.entry(tag).and_modify(|content| content.outgoing = Some(outgoing));
@@ -384,13 +390,14 @@ impl<R: Journal> Driver<R> {
             self.session.as_ref().map(|session| (session.number, session.reading())).unzip();
         let (from, returns, fence) =
             (self.parts.from.clone(), self.parts.returns.clone(), self.parts.engine.fence());
+        let earlier = fence.map(|fence| left_in_queue(fence, self.parts.engine.counts()));
         let released = self.parts.opening.released();
         let count = async move {
             released.await;
             let scanner = Scanner::over(&from, connection?).await.ok()?;
             let mut fence = fence?;
             fence.time = fence.time.max(u64::try_from(since.as_millis()).ok()?);
-            returns.count(&scanner, fence, &stop).await.ok()?
+            Some(returns.count(&scanner, fence, earlier?, &stop).await.ok()??.returned)
         };
         // No session has the number 0.
         self.tasks

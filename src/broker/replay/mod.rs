@@ -42,7 +42,7 @@ use self::opening::SessionOpening;
 pub(crate) use self::queue_counter::{count_remaining, may_have_consumers};
 use self::replay_exchange::ReplayExchange;
 pub use self::replayed_queue::ReplayedQueue;
-use self::returns::ReturnSearch;
+use self::returns::{ReturnSearch, ReturnTracker};
 use self::session::{SessionSenders, SessionSettings};
 use self::size_limit::MessageSizeLimit;
 use super::BrokerError;
@@ -106,11 +106,23 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     journal: R,
     stop: CancellationToken,
 ) -> Result<RunEnd, BrokerError> {
+    let search = ReturnSearch { request: assignment.request.clone(), scan_limit: assignment.limits.scan };
+    run_with_tracker(assignment, search.to_tracker(), controls, reports, journal, stop).await
+}
+
+/// As [`run`]. `returns` remembers the moved messages, for the circuit breaker and for a count after the run.
+pub(crate) async fn run_with_tracker<J: MessageClassifier, R: Journal>(
+    assignment: Assignment<J>,
+    returns: ReturnTracker,
+    controls: watch::Receiver<ReplayControls>,
+    reports: watch::Sender<RunReport>,
+    journal: R,
+    stop: CancellationToken,
+) -> Result<RunEnd, BrokerError> {
     let (unclassified, classifier_input) = mpsc::channel(CHANNEL_CAPACITY);
     let (classifier_output, classified) = mpsc::channel(CHANNEL_CAPACITY);
     let (signal_sender, signals) = mpsc::channel(CHANNEL_CAPACITY);
-    let Assignment { from, target, classifier, limits, checkpoint, planned, watched, request, .. } =
-        assignment;
+    let Assignment { from, target, classifier, limits, checkpoint, planned, watched, .. } = assignment;
     let size_limit = MessageSizeLimit::default();
     let deadline = u64::try_from(limits.deadline.as_millis()).unwrap_or(u64::MAX);
     let settings = SessionSettings {
@@ -125,7 +137,6 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     let thread = ClassifierThread { classifier, keeps_records: journal.keeps_records(), size_limit };
     let thread = tokio::task::spawn_blocking(move || thread.run(classifier_input, &classifier_output));
     let (queue, clock) = (from.queue.clone(), WallClock::start());
-    let returns = ReturnSearch { request, scan_limit: limits.scan };
     let opening = SessionOpening::new(settings, checkpoint.is_some());
     let setup = Setup { limits, controls: controls.borrow().clone(), checkpoint, planned };
     let (engine, journal) = (Engine::new(setup, clock.now()), Arc::new(journal));

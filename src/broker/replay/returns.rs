@@ -1,32 +1,24 @@
 //! Counts the messages of a run that are dead letters again.
 
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
 use tokio_util::sync::CancellationToken;
 
 use super::queue_read::ScanError;
 use super::scanner::{MessageVisitor, Scanner};
-use crate::replay::classifier::was_moved_by;
 use crate::replay::message::Message;
+use crate::replay::outcome::Counts;
+use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::returns::{EarlierMessages, MovedFingerprints, ReturnCounter, ReturnCriteria};
 use crate::replay::run::RunFence;
 
-/// Identifies the messages of a run.
+/// Identifies the messages of a run by their headers.
 #[derive(Clone)]
 pub struct ReturnSearch {
     /// The run as `namespace/name`, which its messages carry in a header.
     pub request: String,
     /// The maximum number of messages to read.
     pub scan_limit: u64,
-}
-
-struct ReturnCounter {
-    request: String,
-    fence: RunFence,
-    returned: u64,
-}
-
-impl MessageVisitor for ReturnCounter {
-    fn visit(&mut self, message: Message) {
-        self.returned += u64::from(was_moved_by(&message, &self.request, self.fence));
-    }
 }
 
 impl ReturnSearch {
@@ -40,10 +32,58 @@ impl ReturnSearch {
         fence: RunFence,
         stop: &CancellationToken,
     ) -> Result<Option<u64>, ScanError> {
+        let found = self.to_tracker().count(scanner, fence, EarlierMessages::default(), stop).await?;
+        Ok(found.map(|found| found.returned))
+    }
+
+    pub(super) fn to_tracker(&self) -> ReturnTracker {
+        let (request, queues) = (self.request.clone(), PipelineQueues::default());
+        ReturnTracker::new(ReturnCriteria { request, queues, may_drop_headers: false }, self.scan_limit)
+    }
+}
+
+/// Remembers the messages that a worker moves, and finds them again. Clones share the remembered messages.
+#[derive(Clone)]
+pub(crate) struct ReturnTracker {
+    criteria: ReturnCriteria,
+    /// The maximum number of messages to read.
+    pub(crate) scan_limit: u64,
+    moved: Arc<Mutex<MovedFingerprints>>,
+}
+
+impl ReturnTracker {
+    pub(crate) fn new(criteria: ReturnCriteria, scan_limit: u64) -> Self {
+        Self { criteria, scan_limit, moved: Arc::default() }
+    }
+
+    pub(super) fn moved(&self) -> MutexGuard<'_, MovedFingerprints> {
+        self.moved.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// `None` if the scanner's queue holds more messages than may be read.
+    pub(crate) async fn count(
+        &self,
+        scanner: &Scanner,
+        fence: RunFence,
+        earlier: EarlierMessages,
+        stop: &CancellationToken,
+    ) -> Result<Option<ReturnCounter>, ScanError> {
         if scanner.queue.as_ref().and_then(|queue| queue.ready).is_some_and(|ready| ready > self.scan_limit) {
             return Ok(None);
         }
-        let counter = ReturnCounter { request: self.request.clone(), fence, returned: 0 };
-        Ok(Some(scanner.scan(self.scan_limit, stop, counter).await?.returned))
+        let counter = ReturnCounter::new(self.criteria.clone(), &self.moved(), fence, earlier);
+        scanner.scan(self.scan_limit, stop, counter).await.map(Some)
     }
+}
+
+impl MessageVisitor for ReturnCounter {
+    fn visit(&mut self, message: Message) {
+        self.add(&message);
+    }
+}
+
+/// The messages that a run has left in the replayed queue.
+pub(crate) fn left_in_queue(fence: RunFence, counts: &Counts) -> EarlierMessages {
+    let removed = counts.replayed + counts.quarantined + counts.disappeared + counts.uncounted;
+    EarlierMessages { count: fence.count.saturating_sub(removed), were_read: true }
 }

@@ -1,7 +1,7 @@
 //! Pauses a run whose messages return, that is, fail again and are dead letters once more.
 //!
 //! The circuit breaker sees only how many messages arrive in the replayed queue. If these are too many, the run pauses
-//! and counts the messages that carry its headers. If those are too many, it waits, and tests with a few messages
+//! and counts its own messages among them. If those are too many, it waits, and tests with a few messages
 //! (canary).
 
 use std::collections::VecDeque;

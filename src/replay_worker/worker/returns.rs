@@ -10,10 +10,12 @@ use super::{RETRY_DELAY, WorkResult, Worker};
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{self, ProgressOutcome, ProgressState};
 use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::returns::left_in_queue;
 use crate::broker::replay::scanner::{LockPolicy, Scanner};
 use crate::broker::replay::{RunReport, may_have_consumers};
 use crate::broker::{BrokerError, Management};
 use crate::replay::drain::{DrainState, TargetDrain};
+use crate::replay::returns::EarlierMessages;
 use crate::replay::run::RunFence;
 use crate::replay_worker::task::ReplayTask;
 
@@ -24,6 +26,8 @@ const DEPTH_INTERVAL: Duration = Duration::from_secs(6);
 #[derive(Default)]
 struct ReturnedMessages {
     returned: u64,
+    /// Dead letters that may be moved messages.
+    unidentified: u64,
     /// Why a queue was skipped because of a limit or permission that a user has set.
     skipped: Option<String>,
     /// Why more messages may have returned, or may still return.
@@ -54,7 +58,7 @@ impl Worker<'_> {
         let find = async {
             let (waited, unfinished) =
                 self.wait_for_consumers(guard.wait_for_returns, task, management, stop).await?;
-            let found = self.count_returns(task, fence, stop).await?;
+            let found = self.count_returns(task, fence, left_in_queue(fence, &report.counts), stop).await?;
             Some((waited, ReturnedMessages { unknown: found.unknown.or(unfinished), ..found }))
         };
         let found = tokio::select! {
@@ -70,6 +74,12 @@ impl Worker<'_> {
             ReturnedMessages { skipped: Some(why), .. } => {
                 with(reached, &format!("whether some came back is unknown: {why}"))
             }
+            ReturnedMessages { unidentified: count @ 1.., .. } => with(
+                reached,
+                &format!(
+                    "whether some came back is unknown: {count} of the dead letters may be moved messages without Redrive's headers, or other failures"
+                ),
+            ),
             ReturnedMessages { .. } => with(reached, &format!("none came back within {}", span(waited))),
         })
     }
@@ -134,19 +144,29 @@ impl Worker<'_> {
         &self,
         task: &ReplayTask,
         fence: RunFence,
+        left: EarlierMessages,
         stop: &CancellationToken,
     ) -> Option<ReturnedMessages> {
-        let (search, mut found) = (task.return_search(), ReturnedMessages::default());
+        let (search, mut found) = (&task.returns, ReturnedMessages::default());
         for from in task.failure_queues() {
+            let count = task.depths_before.get(&from.queue).copied().unwrap_or_default();
+            let earlier = if from.queue == task.from.queue {
+                left
+            } else {
+                EarlierMessages { count, were_read: false }
+            };
             let count = async || {
                 let scanner = Scanner::open(&from, "redrive end of a replay", LockPolicy::Required).await?;
-                let returned = search.count(&scanner, fence, stop).await;
+                let returned = search.count(&scanner, fence, earlier, stop).await;
                 scanner.close().await;
                 returned
             };
             loop {
                 match count().await {
-                    Ok(Some(returned)) => found.returned += returned,
+                    Ok(Some(counted)) => {
+                        found.returned += counted.returned;
+                        found.unidentified += counted.unidentified;
+                    }
                     Ok(None) => {
                         let (queue, limit) = (&from.queue, search.scan_limit);
                         found.skipped =

@@ -1,0 +1,215 @@
+//! Recognises the messages of a run that are dead letters again, even if a framework has dropped Redrive's headers.
+
+use std::collections::{HashMap, VecDeque};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use super::classifier::was_moved_by;
+use super::death;
+use super::envelope::envelope;
+use super::failure::Failure;
+use super::message::Message;
+use super::pipeline_queues::PipelineQueues;
+use super::rewrite::header;
+use super::run::RunFence;
+
+/// The maximum number of moved messages that a worker remembers, with 16 bytes each.
+const MAX_REMEMBERED: usize = 250_000;
+
+/// A hash of the parts of a dead letter that are the same after each failure. It is valid only within one process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct MessageFingerprint(u64);
+
+impl MessageFingerprint {
+    pub(crate) fn of(message: &Message) -> Self {
+        let hasher = BuildHasherDefault::<DefaultHasher>::new();
+        if let Some(envelope) = envelope(message) {
+            return Self(hasher.hash_one(envelope.field(["Message", "message"])));
+        }
+        Self(match message.properties.message_id.as_deref().filter(|id| !id.is_empty()) {
+            Some(id) => hasher.hash_one(id),
+            None => hasher.hash_one((&message.properties.correlation_id, stable_body(&message.body))),
+        })
+    }
+}
+
+/// Formats that record a failure in the body: how the body begins, and where its unchanged end begins.
+const CHANGING_BODIES: [(&[u8], &[u8]); 3] = [
+    // Symfony Messenger, Dramatiq, and older versions of Sneakers.
+    (br#"O:36:\"Symfony"#, br"Envelope\0message"),
+    (br#"{"queue_name":"#, br#""message_id":"#),
+    (br#"{"error":"#, br#""payload":"#),
+];
+
+fn stable_body(body: &[u8]) -> &[u8] {
+    let format = CHANGING_BODIES.into_iter().find(|(start, _)| body.starts_with(start));
+    let at = format.and_then(|(_, end)| body.windows(end.len()).rposition(|window| window == end));
+    &body[at.unwrap_or_default()..]
+}
+
+/// The latest messages that a worker has published, each with the time in milliseconds since 1970.
+#[derive(Debug, Default)]
+pub(crate) struct MovedFingerprints(VecDeque<(MessageFingerprint, u64)>);
+
+impl MovedFingerprints {
+    pub(crate) fn record(&mut self, fingerprint: MessageFingerprint, time: u64) {
+        if self.0.len() == MAX_REMEMBERED {
+            self.0.pop_front();
+        }
+        self.0.push_back((fingerprint, time));
+    }
+}
+
+/// What identifies the returns of one run.
+#[derive(Clone, Debug)]
+pub(crate) struct ReturnCriteria {
+    /// The run as `namespace/name`.
+    pub(crate) request: String,
+    pub(crate) queues: PipelineQueues,
+    /// Whether the application handles failures itself. Otherwise it rejects messages, which keeps their headers.
+    pub(crate) may_drop_headers: bool,
+}
+
+/// The messages of a queue that were there before the run.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct EarlierMessages {
+    /// Their number. It is too high if some have expired, or another replay has moved them.
+    pub(crate) count: u64,
+    /// Whether the plan has read them, so that they have the redelivered flag.
+    pub(crate) were_read: bool,
+}
+
+/// Counts the returns among the messages of one queue, which it gets in their order.
+#[derive(Debug)]
+pub(crate) struct ReturnCounter {
+    criteria: ReturnCriteria,
+    fence: RunFence,
+    earlier: EarlierMessages,
+    /// The moved messages that were not found yet.
+    missing: HashMap<MessageFingerprint, u32>,
+    pub(crate) returned: u64,
+    /// Dead letters that are neither recognised as returns, nor known to be other messages.
+    pub(crate) unidentified: u64,
+}
+
+impl ReturnCounter {
+    /// Counts the messages that have moved since the time of the fence.
+    pub(crate) fn new(
+        criteria: ReturnCriteria,
+        moved: &MovedFingerprints,
+        fence: RunFence,
+        earlier: EarlierMessages,
+    ) -> Self {
+        let mut missing = HashMap::new();
+        for (fingerprint, _) in moved.0.iter().filter(|(_, time)| *time >= fence.time) {
+            *missing.entry(*fingerprint).or_default() += 1;
+        }
+        Self { criteria, fence, earlier, missing, returned: 0, unidentified: 0 }
+    }
+
+    pub(crate) fn add(&mut self, message: &Message) {
+        let ReturnCriteria { request, queues, may_drop_headers } = &self.criteria;
+        let is_new = self.earlier.count == 0 || (self.earlier.were_read && !message.redelivered);
+        self.earlier.count = self.earlier.count.saturating_sub(1);
+        let has_own_headers = was_moved_by(message, request, self.fence);
+        let missing = self.missing.get_mut(&MessageFingerprint::of(message)).filter(|count| **count > 0);
+        // This run would have replaced the headers of another replay.
+        let is_other = || {
+            message.properties.header(header::REQUEST).is_some()
+                || (!is_new && death::last_time(message).is_some_and(|time| time < self.fence.time / 1_000))
+                || Failure::of(message, queues).is_foreign(queues)
+        };
+        let may_be_rebuilt = is_new && *may_drop_headers;
+        if has_own_headers || (may_be_rebuilt && missing.is_some() && !is_other()) {
+            self.returned += 1;
+            missing.into_iter().for_each(|count| *count -= 1);
+        } else if (may_be_rebuilt || missing.is_some()) && !is_other() {
+            self.unidentified += 1;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replay::message::HeaderValue;
+
+    fn message(body: &str) -> Message {
+        Message { body: body.into(), redelivered: true, ..Message::default() }
+    }
+
+    fn with_header(body: &str, name: &str, value: &str) -> Message {
+        let mut message = message(body);
+        message.properties.headers = Some([(name.to_owned(), HeaderValue::from(value))].into());
+        message
+    }
+
+    fn counter(moved: &[(&str, u64)], earlier: u64) -> ReturnCounter {
+        let queues = PipelineQueues { work_queue: Some("jobs".to_owned()), ..PipelineQueues::default() };
+        let criteria = ReturnCriteria { request: "shop/run".to_owned(), queues, may_drop_headers: true };
+        let mut fingerprints = MovedFingerprints::default();
+        for (body, time) in moved {
+            fingerprints.record(MessageFingerprint::of(&message(body)), *time);
+        }
+        let earlier = EarlierMessages { count: earlier, were_read: true };
+        ReturnCounter::new(criteria, &fingerprints, RunFence { count: 0, time: 5 }, earlier)
+    }
+
+    /// The returned and the unidentified messages.
+    fn count(mut counter: ReturnCounter, queue: &[Message]) -> (u64, u64) {
+        queue.iter().for_each(|message| counter.add(message));
+        (counter.returned, counter.unidentified)
+    }
+
+    #[test]
+    fn a_return_is_recognised_after_its_framework_has_changed_the_body() {
+        for format in [
+            "ID",
+            r#"O:36:\"Symfony\\Envelope\":2:{s:3:\"ERROR\";s:45:\"\0Envelope\0message\";s:1:\"ID\";}"#,
+            r#"{"queue_name":"jobs","actor_name":"a","options":{"traceback":"ERROR"},"message_id":"ID"}"#,
+            r#"{"error":"ERROR","num_attempts":3,"payload":"ID"}"#,
+        ] {
+            let body = |id: &str, error: &str| format.replace("ID", id).replace("ERROR", error);
+            let found = |id| count(counter(&[(&body("a", "one"), 5)], 0), &[message(&body(id, "two"))]);
+            assert_eq!((found("a"), found("b")), ((1, 0), (0, 1)), "{format}");
+        }
+    }
+
+    #[test]
+    fn a_message_id_identifies_a_message_whatever_its_body() {
+        let of = |id: &str, body| {
+            let mut message = message(body);
+            message.properties.message_id = Some(id.to_owned());
+            MessageFingerprint::of(&message)
+        };
+        assert_eq!(of("1", "a"), of("1", "b"));
+        assert_ne!(of("1", "a"), of("2", "a"));
+    }
+
+    #[test]
+    fn dead_letters_of_earlier_times_other_queues_and_other_replays_are_no_returns() {
+        let queue = [
+            message("earlier"),
+            with_header("a", "NServiceBus.FailedQ", "mails"),
+            with_header("a", header::REQUEST, "shop/other"),
+        ];
+        assert_eq!(count(counter(&[("a", 5)], 1), &queue), (0, 0));
+    }
+
+    #[test]
+    fn equal_messages_count_only_if_they_are_new_and_as_often_as_they_have_moved_since_the_fence() {
+        assert_eq!(count(counter(&[("a", 5)], 1), &[message("a")]), (0, 1));
+        assert_eq!(count(counter(&[("a", 4), ("a", 5)], 0), &[message("a"), message("a")]), (1, 1));
+    }
+
+    #[test]
+    fn a_return_is_recognised_in_the_place_of_a_message_that_has_expired() {
+        assert_eq!(count(counter(&[("a", 5)], 9), &[Message { redelivered: false, ..message("a") }]), (1, 0));
+    }
+
+    #[test]
+    fn consumers_that_reject_leave_only_an_equal_message_in_doubt() {
+        let mut counter = counter(&[("a", 5)], 0);
+        counter.criteria.may_drop_headers = false;
+        assert_eq!(count(counter, &[message("a"), message("b")]), (0, 1));
+    }
+}

@@ -421,3 +421,36 @@ async fn returns_without_headers_are_counted_and_pause_a_replay() {
     }
     world.leave().await;
 }
+
+const REPORT_ONE_FAILURE: &str = "
+import pika, sys
+parameters = pika.URLParameters(sys.argv[1])
+parameters.virtual_host = sys.argv[2]
+with pika.BlockingConnection(parameters) as connection:
+    delivery = next(connection.channel().consume('jobs', auto_ack=True))
+    assert report_failure(parameters, *delivery, KeyError('currency'))
+";
+
+#[tokio::test]
+async fn the_printed_code_reports_the_error_and_the_routing_key_to_an_external_dlq() {
+    let (world, _) = declare("43", "24-shared-error-queue").await;
+    let wire = Wire::open(&world).await;
+    import(&world, &["--queue", "jobs"]).await;
+    wire.publish("jobs", "job.new", numbered(0..1)).await;
+    let (_, code, _) = run(&["client", "jobs", "-n", &world.namespace, "--for", "pika"], &[]).await;
+    let python =
+        Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/hack/dev")).arg("python").output().unwrap();
+    let uri = std::env::var("REDRIVE_BROKER_43_AMQP_URI").unwrap();
+    let mut consumer = Command::new(String::from_utf8(python.stdout).unwrap().trim());
+    assert!(
+        consumer.args(["-c", &(code + REPORT_ONE_FAILURE), &uri, &world.vhost]).status().unwrap().success()
+    );
+
+    let report = inspect(&world, "jobs").await;
+    assert!(report["causes"][0].to_string().contains("KeyError"), "{report}");
+    let mut deliveries = wire.deliveries("jobs").await;
+    replay(&world, "all", "jobs", json!({})).await;
+    assert_eq!(world.until_phase("all", "Completed").await.summary().unwrap().replayed, 1);
+    assert_eq!(deliveries.next().await.unwrap().unwrap().routing_key.as_str(), "job.new");
+    world.leave().await;
+}

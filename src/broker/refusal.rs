@@ -16,7 +16,8 @@ const MAX_REASON: usize = 500;
 pub(crate) const DECODING_PROXY: &str = "a proxy in front of it decodes %2F in paths: configure the proxy to pass paths unchanged, or connect to the broker directly";
 
 /// Measured: 4.0.5 refuses a token of 5 KB; 4.3.6 accepts 9 KB, and refuses 20 KB.
-const LONG_TOKEN: &str = "the token is too long for the management API: request a token with fewer groups or scopes";
+const LONG_TOKEN: &str =
+    "the token is too long for the management API: request a token with fewer groups or scopes";
 
 /// What a call is about, for messages.
 #[derive(Clone, Debug)]

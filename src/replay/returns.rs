@@ -4,13 +4,13 @@ use std::collections::{HashMap, VecDeque};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::classifier::was_moved_by;
-use super::death;
-use super::envelope::envelope;
 use super::failure::Failure;
-use super::message::Message;
+use super::framework::{self, php};
+use super::message::{HeaderValue, Message};
 use super::pipeline_queues::PipelineQueues;
 use super::rewrite::header;
 use super::run::RunFence;
+use super::{death, envelope};
 
 /// The maximum number of moved messages that a worker remembers, with 16 bytes each.
 const MAX_REMEMBERED: usize = 250_000;
@@ -22,28 +22,19 @@ pub(crate) struct MessageFingerprint(u64);
 impl MessageFingerprint {
     pub(crate) fn of(message: &Message) -> Self {
         let hasher = BuildHasherDefault::<DefaultHasher>::new();
-        if let Some(envelope) = envelope(message) {
-            return Self(hasher.hash_one(envelope.field(["Message", "message"])));
-        }
-        Self(match message.properties.message_id.as_deref().filter(|id| !id.is_empty()) {
+        let content = envelope::open(message);
+        let properties = content.as_ref().map_or(&message.properties, |content| &content.properties);
+        let body = content.as_ref().and_then(|content| content.body.as_ref()).unwrap_or(&message.body);
+        let by_framework = framework::values(message, |row| row.id).next();
+        let id = by_framework.as_ref().and_then(HeaderValue::as_text).or(properties.message_id.as_deref());
+        Self(match id.filter(|id| !id.is_empty()) {
             Some(id) => hasher.hash_one(id),
-            None => hasher.hash_one((&message.properties.correlation_id, stable_body(&message.body))),
+            None => hasher.hash_one((
+                &properties.correlation_id,
+                php::application_message(body).as_ref().unwrap_or(body),
+            )),
         })
     }
-}
-
-/// Formats that record a failure in the body: how the body begins, and where its unchanged end begins.
-const CHANGING_BODIES: [(&[u8], &[u8]); 3] = [
-    // Symfony Messenger, Dramatiq, and older versions of Sneakers.
-    (br#"O:36:\"Symfony"#, br"Envelope\0message"),
-    (br#"{"queue_name":"#, br#""message_id":"#),
-    (br#"{"error":"#, br#""payload":"#),
-];
-
-fn stable_body(body: &[u8]) -> &[u8] {
-    let format = CHANGING_BODIES.into_iter().find(|(start, _)| body.starts_with(start));
-    let at = format.and_then(|(_, end)| body.windows(end.len()).rposition(|window| window == end));
-    &body[at.unwrap_or_default()..]
 }
 
 /// The latest messages that a worker has published, each with the time in milliseconds since 1970.
@@ -106,15 +97,18 @@ impl ReturnCounter {
         Self { criteria, fence, earlier, missing, returned: 0, unidentified: 0 }
     }
 
-    pub(crate) fn add(&mut self, message: &Message) {
+    pub(crate) fn add(&mut self, mut message: Message) {
+        // This run would have replaced the headers of another replay.
+        let has_replay_headers = message.properties.header(header::REQUEST).is_some();
+        envelope::expose_replay_headers(&mut message);
+        let message = &message;
         let ReturnCriteria { request, queues, may_drop_headers } = &self.criteria;
         let is_new = self.earlier.count == 0 || (self.earlier.were_read && !message.redelivered);
         self.earlier.count = self.earlier.count.saturating_sub(1);
         let has_own_headers = was_moved_by(message, request, self.fence);
         let missing = self.missing.get_mut(&MessageFingerprint::of(message)).filter(|count| **count > 0);
-        // This run would have replaced the headers of another replay.
         let is_other = || {
-            message.properties.header(header::REQUEST).is_some()
+            has_replay_headers
                 || (!is_new && death::last_time(message).is_some_and(|time| time < self.fence.time / 1_000))
                 || Failure::of(message, queues).is_foreign(queues)
         };
@@ -131,7 +125,6 @@ impl ReturnCounter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replay::message::HeaderValue;
 
     fn message(body: &str) -> Message {
         Message { body: body.into(), redelivered: true, ..Message::default() }
@@ -156,7 +149,7 @@ mod tests {
 
     /// The returned and the unidentified messages.
     fn count(mut counter: ReturnCounter, queue: &[Message]) -> (u64, u64) {
-        queue.iter().for_each(|message| counter.add(message));
+        queue.iter().for_each(|message| counter.add(message.clone()));
         (counter.returned, counter.unidentified)
     }
 
@@ -164,9 +157,9 @@ mod tests {
     fn a_return_is_recognised_after_its_framework_has_changed_the_body() {
         for format in [
             "ID",
-            r#"O:36:\"Symfony\\Envelope\":2:{s:3:\"ERROR\";s:45:\"\0Envelope\0message\";s:1:\"ID\";}"#,
-            r#"{"queue_name":"jobs","actor_name":"a","options":{"traceback":"ERROR"},"message_id":"ID"}"#,
-            r#"{"error":"ERROR","num_attempts":3,"payload":"ID"}"#,
+            r#"O:36:\"Symfony\\Component\\Messenger\\Envelope\":2:{s:6:\"stamps\";s:3:\"ERROR\";s:7:\"message\";s:1:\"ID\";}"#,
+            r#"{"queue_name":"jobs","actor_name":"a","options":{"traceback":"ERROR"},"message_id":"ID","message_timestamp":1}"#,
+            r#"{"error":"ERROR","num_attempts":3,"failed_at":"","payload":"IDAAA"}"#,
         ] {
             let body = |id: &str, error: &str| format.replace("ID", id).replace("ERROR", error);
             let found = |id| count(counter(&[(&body("a", "one"), 5)], 0), &[message(&body(id, "two"))]);

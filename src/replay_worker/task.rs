@@ -139,6 +139,7 @@ impl ReplayTask {
     /// Every error of a connection.
     pub(super) async fn check(&mut self, management: &Management) -> Result<Option<String>, ScanError> {
         let checked = check_again(&self.run, &self.routes, management, &self.from).await?;
+        self.returns.criteria.queues = checked.queues.clone();
         self.run.criteria.queues = checked.queues;
         self.frame_max = checked.frame_max;
         self.needs_routing_keys = checked.needs_routing_keys;

@@ -435,7 +435,9 @@ with pika.BlockingConnection(parameters) as connection:
 async fn the_printed_code_reports_the_error_and_the_routing_key_to_an_external_dlq() {
     let (world, _) = declare("43", "24-shared-error-queue").await;
     let wire = Wire::open(&world).await;
-    import(&world, &["--queue", "jobs"]).await;
+    import(&world, &[]).await;
+    // The route alone can't show the work queue.
+    world.broker.bind(&world.vhost, "jobs", "q", "mails", "both").await;
     wire.publish("jobs", "job.new", numbered(0..1)).await;
     let (_, code, _) = run(&["client", "jobs", "-n", &world.namespace, "--for", "pika"], &[]).await;
     let python =

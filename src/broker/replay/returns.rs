@@ -45,7 +45,7 @@ impl ReturnSearch {
 /// Remembers the messages that a worker moves, and finds them again. Clones share the remembered messages.
 #[derive(Clone)]
 pub(crate) struct ReturnTracker {
-    criteria: ReturnCriteria,
+    pub(crate) criteria: ReturnCriteria,
     /// The maximum number of messages to read.
     pub(crate) scan_limit: u64,
     moved: Arc<Mutex<MovedFingerprints>>,
@@ -78,7 +78,7 @@ impl ReturnTracker {
 
 impl MessageVisitor for ReturnCounter {
     fn visit(&mut self, message: Message) {
-        self.add(&message);
+        self.add(message);
     }
 }
 

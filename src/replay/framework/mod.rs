@@ -38,6 +38,8 @@ pub struct FrameworkFormat {
     pub origin: Option<(OriginWitness, FieldLocation, Option<FieldLocation>)>,
     /// The message's type, or the name of its task.
     pub message_type: FieldLocations,
+    /// An id that is the same after each failure, if the framework does not use the property `message_id`.
+    pub(super) id: FieldLocations,
     /// A count of attempts, and how many attempts it leaves out.
     pub attempts: Option<(FieldLocation, u64)>,
     /// What would deny a replayed message its retries, or its way back to the dead-letter queue.

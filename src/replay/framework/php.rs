@@ -39,6 +39,13 @@ pub(crate) fn stamp_values(body: &[u8], class: &str, property: &str) -> Option<V
     Some(stamps.filter_map(|stamp| stamp.field(property)?.to_header()).collect())
 }
 
+/// The application's message, which a failure does not change. `None` if the body is no valid envelope.
+pub(crate) fn application_message(body: &[u8]) -> Option<Vec<u8>> {
+    let input = decode(body)?;
+    let (_, envelope) = PhpParser::parse(&input)?;
+    Some(input[envelope.field("message")?.bytes.clone()].to_vec())
+}
+
 /// The body without the stamps of a class. `None` if it is invalid, or if the rest could change its meaning.
 pub(crate) fn without_stamps(body: &[u8], class: &str) -> Option<Vec<u8>> {
     let input = decode(body)?;

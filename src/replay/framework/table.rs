@@ -44,6 +44,7 @@ const EMPTY: FrameworkFormat = FrameworkFormat {
     routes_by_queue_name: false,
     origin: None,
     message_type: &[],
+    id: &[],
     attempts: None,
     retry_state: &[],
     deadline: &[],
@@ -59,6 +60,9 @@ const REDRIVE: FrameworkFormat = FrameworkFormat {
     error_message: &[Header("x-error-message")],
     frames: &[Header("x-error-stack")],
     failure_time: &[Header("x-error-time")],
+    work_queue: &[Header("x-error-queue")],
+    // Consumers copy headers to messages for other queues.
+    retry_state: &[Header("x-error-queue")],
     exported: &["x-error-", "x-opt-category"],
     ..EMPTY
 };
@@ -68,6 +72,7 @@ const CELERY: FrameworkFormat = FrameworkFormat {
     name: "Celery",
     markers: &[Field(Header("task"))],
     message_type: &[Header("task")],
+    id: &[Header("id")],
     attempts: Some((Header("retries"), 1)),
     retry_state: &[Header("retries")],
     deadline: &[Header("expires")],
@@ -246,6 +251,7 @@ const LARAVEL: FrameworkFormat = FrameworkFormat {
     name: "Laravel",
     markers: &[Field(Header("laravel"))],
     message_type: &[Body("displayName")],
+    id: &[Body("uuid")],
     attempts: Some((InHeader("laravel", "attempts"), 1)),
     retry_state: &[InHeader("laravel", "attempts")],
     hazard: Some(FrameworkHazard::RetriesUntil(Body("retryUntil"))),
@@ -258,6 +264,7 @@ const DRAMATIQ: FrameworkFormat = FrameworkFormat {
     markers: &[JsonBody("queue_name", &["actor_name", "message_timestamp"])],
     exception: &[Body("options.traceback")],
     message_type: &[Body("actor_name")],
+    id: &[Body("message_id")],
     attempts: Some((Body("options.retries"), 1)),
     retry_state: &[Body("options.retries")],
     time_to_live: &[Body("options.max_age")],

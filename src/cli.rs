@@ -16,6 +16,7 @@ mod confirm;
 mod console;
 mod controller;
 mod crds;
+mod delivery_limit;
 mod export;
 #[cfg(any(test, fuzzing))]
 pub(crate) mod fuzz;

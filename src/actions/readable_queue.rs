@@ -16,6 +16,7 @@ use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, Scanner};
 use crate::replay::pipeline_queues::PipelineQueues;
+use crate::topology::read_safety::ReaderOptions;
 
 /// How long a reader waits for the lock. A survey or a plan usually ends within this time.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -41,12 +42,20 @@ pub(crate) struct ReadableQueue {
     /// The headers that may be shown in addition to those of failures; `None` for all.
     pub(crate) headers: Option<Vec<String>>,
     pub(crate) allows_bodies: bool,
+    pub(crate) reader: ReaderOptions,
 }
 
 impl ReadableQueue {
     /// Any queue of a broker. Only the broker user's permissions apply.
     pub(crate) fn without_pipeline(vhost: String, name: String) -> Self {
-        Self { vhost, name, queues: PipelineQueues::default(), headers: None, allows_bodies: true }
+        Self {
+            vhost,
+            name,
+            queues: PipelineQueues::default(),
+            headers: None,
+            allows_bodies: true,
+            reader: ReaderOptions::default(),
+        }
     }
 
     /// A queue of a pipeline, unless a replay is reading it.
@@ -83,6 +92,7 @@ impl ReadableQueue {
             queues: PipelineQueues::of(&checked),
             headers: Some(policy.audit_headers),
             allows_bodies: policy.allow_body,
+            reader: pipeline.spec.reader_options(),
         })
     }
 
@@ -99,7 +109,7 @@ impl ReadableQueue {
         loop {
             match Scanner::open(&from, command, LockPolicy::IfPermitted).await {
                 Err(BrokerError::InUse { .. }) if began.elapsed() < LOCK_TIMEOUT => {}
-                scanner => return Ok(scanner?),
+                scanner => return Ok(scanner?.for_reader(self.reader)),
             }
             stop.run_until_cancelled(tokio::time::sleep(LOCK_INTERVAL)).await.ok_or(ScanError::Cancelled)?;
         }

@@ -56,7 +56,7 @@ impl Management {
         Ok(answer.and_then(|answer| answer.get("message_bytes")?.as_i64()))
     }
 
-    async fn queue_columns(
+    pub(super) async fn queue_columns(
         &self,
         vhost: &str,
         queue: &str,

@@ -18,6 +18,7 @@ use super::lenient::Lenient;
 use super::path;
 use super::wire::QueueRow;
 use crate::topology::observed::{BrokerFacts, Totals};
+use crate::topology::versions::NOT_RABBITMQ;
 
 #[doc(hidden)]
 pub use super::http::WriteSupervision;
@@ -32,7 +33,8 @@ const TOTALS: &str = "?disable_stats=true&enable_queue_totals=true";
 pub struct Overview {
     /// Version and exchange types.
     pub facts: BrokerFacts,
-    /// The version as the broker writes it, such as `4.3.6` or `4.4.0-rc.1`.
+    /// The version as the broker writes it, such as `4.3.6` or `4.4.0-rc.1`. Another product has its name in front,
+    /// and the numbers 0.0.0 unless it is based on RabbitMQ.
     pub version: String,
     /// The cluster's name, which operators may change at any time; see
     /// [`Management::internal_cluster_id`] for a stable identifier.
@@ -40,6 +42,13 @@ pub struct Overview {
     /// Whether the broker runs without statistics (API-03); totals still work
     /// where `enable_queue_totals` is set or asked for.
     pub statistics_disabled: bool,
+}
+
+impl Overview {
+    /// The name of the product, unless it is RabbitMQ.
+    pub(crate) fn other_product(&self) -> Option<&str> {
+        self.version.rsplit_once(' ').map(|(product, _)| product)
+    }
 }
 
 /// The response of `/api/whoami`.
@@ -205,12 +214,14 @@ impl Management {
         Ok(answer.get("value").and_then(Value::as_str).map(str::to_owned))
     }
 
-    /// The feature flag that managed pipelines need on this broker, unless it is known to be enabled.
-    pub(crate) async fn missing_feature_flag(
-        &self,
-        facts: &BrokerFacts,
-    ) -> Result<Option<&'static str>, BrokerError> {
-        let Some(name) = facts.required_feature_flag() else { return Ok(None) };
+    /// What rules out managed pipelines, apart from the version: the product, or a feature flag.
+    pub(crate) async fn why_unmanageable(&self, overview: &Overview) -> Result<Option<String>, BrokerError> {
+        if let Some(product) = overview.other_product() {
+            return Ok(Some(format!(
+                "Redrive declares queues only on RabbitMQ, and this is {product:?}: use deadLetter.ownership External"
+            )));
+        }
+        let Some(name) = overview.facts.required_feature_flag() else { return Ok(None) };
         let about = CallDescription::new("list", "feature flags", "");
         let call = ManagementCall::get(path::api(&["feature-flags"])?, "?columns=name,state", about);
         let flags: Vec<Value> = match self.send(call, &[]).await {
@@ -218,7 +229,9 @@ impl Management {
             answer => answer?.json().await?,
         };
         let is_enabled = flags.iter().any(|flag| flag["name"] == name && flag["state"] == "enabled");
-        Ok((!is_enabled).then_some(name))
+        Ok((!is_enabled).then(|| format!(
+                "RabbitMQ does not report the feature flag {name} as enabled, and may drop retried messages without \
+                 it: run rabbitmqctl enable_feature_flag {name}")))
     }
 
     /// The authenticated user and its tags.
@@ -366,11 +379,16 @@ fn alarm(alarm: &Value) -> String {
 /// Parses an overview, or returns why it is not from RabbitMQ.
 fn parse_overview(answer: &Value) -> Result<Overview, &'static str> {
     let text = |key| answer.get(key).and_then(Value::as_str);
-    let version = text("rabbitmq_version").ok_or("/api/overview has no rabbitmq_version")?;
-    if text("product_name").is_some_and(|name| !name.contains("RabbitMQ")) {
-        return Err("it is another product");
-    }
-    let numbers = parse_version(version).ok_or("its rabbitmq_version is not a version number")?;
+    let other_product = text("product_name").filter(|name| !name.contains("RabbitMQ"));
+    let other_product = other_product.or(text("lavinmq_version").map(|_| "LavinMQ"));
+    let (version, numbers) = match text("rabbitmq_version") {
+        Some(version) => {
+            (version, parse_version(version).ok_or("its rabbitmq_version is not a version number")?)
+        }
+        None if other_product.is_some() => ("?", NOT_RABBITMQ),
+        None => return Err("/api/overview has no rabbitmq_version"),
+    };
+    let words = other_product.into_iter().chain(version.split(' ').next());
     let types = answer
         .get("exchange_types")
         .and_then(Value::as_array)
@@ -379,7 +397,7 @@ fn parse_overview(answer: &Value) -> Result<Overview, &'static str> {
         types.iter().filter_map(|entry| entry.get("name")?.as_str()).map(str::to_owned).collect();
     Ok(Overview {
         facts: BrokerFacts { version: numbers, exchange_types },
-        version: super::refusal::bounded(version),
+        version: words.map(super::refusal::bounded).collect::<Vec<_>>().join(" "),
         cluster_name: super::refusal::bounded(text("cluster_name").unwrap_or_default()),
         statistics_disabled: answer.get("disable_stats").and_then(Value::as_bool).unwrap_or_default(),
     })

@@ -80,6 +80,16 @@ impl Management {
         self.put(policy_path(vhost, policy)?, policy_body(policy, ""), policy_call(vhost, policy)).await
     }
 
+    pub(super) async fn put_operator_policy(
+        &self,
+        vhost: &str,
+        policy: &Policy,
+    ) -> Result<Declared, BrokerError> {
+        let about = CallDescription::new("write", format!("operator policy {:?}", policy.name), vhost);
+        self.put(path::api(&["operator-policies", vhost, &policy.name])?, policy_body(policy, ""), about)
+            .await
+    }
+
     /// Writes a policy so that it has reached the existing queues when this returns, under an equivalent pattern.
     ///
     /// The broker stores a policy and then applies it, in the process of the HTTP request. If the connection ends in

@@ -12,8 +12,8 @@ use super::{CommandOutcome, fail};
 use crate::api::RetryPipeline;
 
 const AFTER_HELP: &str = "\
-With a pipeline the command checks that it is Ready, and the settings of its
-consumers. It lists what it can't see.
+With a pipeline the command checks that it is Ready, that its dead letters can be
+read, and the settings of its consumers. It lists what it can't see.
 
 Without a pipeline it checks the installation: CRDs, admission policies, your
 rights, the operator, its audit stream, and the brokers of the pipelines in the

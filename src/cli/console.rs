@@ -36,6 +36,11 @@ pub(super) struct ConsoleArguments {
     #[arg(long, value_name = "PORT")]
     port: Option<u16>,
 
+    /// With --broker: read queues even if Redrive does not know the broker's product or version, their type, or a key
+    /// of their policy. A setting that is known to lose messages still forbids reading.
+    #[arg(long)]
+    allow_unknown_settings: bool,
+
     #[command(flatten)]
     broker: BrokerAccess,
 
@@ -73,7 +78,7 @@ async fn serve(arguments: &ConsoleArguments) -> Result<(), String> {
 }
 
 async fn source(
-    ConsoleArguments { broker, cluster, .. }: &ConsoleArguments,
+    ConsoleArguments { broker, cluster, allow_unknown_settings, .. }: &ConsoleArguments,
 ) -> Result<ConsoleSource, String> {
     let flags = cluster.flags();
     if let Some(endpoint) = broker.endpoint()? {
@@ -81,14 +86,18 @@ async fn source(
             Some((flag, _)) => Err(format!("with --broker the console uses no cluster: remove {flag}")),
             None => {
                 let access = broker.clone();
-                Ok(ConsoleSource::Broker(Box::new(move || {
+                let reach = Box::new(move || {
                     access
                         .with_current_token(&endpoint)
                         .map(ReachedBroker::direct)
                         .map_err(ActionError::Unavailable)
-                })))
+                });
+                Ok(ConsoleSource::Broker { reach, allows_unknown: *allow_unknown_settings })
             }
         };
+    }
+    if *allow_unknown_settings {
+        return Err("--allow-unknown-settings needs --broker: set deadLetter.allowUnknownSettings in a pipeline instead".to_owned());
     }
     let flags = flags.into_iter().filter(|(flag, _)| *flag != "-n");
     Ok(ConsoleSource::Cluster {

@@ -14,7 +14,8 @@ use crate::replay::export::ExportedMessage;
 
 const AFTER_HELP: &str = "\
 The command writes one line for each selected message to standard output, and
-a summary to standard error. All messages stay in the queue.
+a summary to standard error. All messages stay in the queue, and RabbitMQ marks
+them as redelivered: see docs/reference/reading.md.
 
 With a pipeline, a line has the body only if replayPolicy.allowBody is true. It
 has the headers in replayPolicy.auditHeaders, and those that record the failure.

@@ -18,6 +18,7 @@ use crate::broker::Endpoint;
 use crate::topology::effective::PolicyIndex;
 use crate::topology::import::{self, AdoptionEffect, ImportInput, ImportResult, QueueClients, UnfitQueue};
 use crate::topology::observed::{BrokerFacts, Observed};
+use crate::topology::read_safety::ReadVhost;
 use manifest::ImportedManifest;
 
 const AFTER_HELP: &str = "\
@@ -260,9 +261,16 @@ fn describe(
         import::import_with_dlqs(input, matches, &wanted.dead_letter_queues)
     });
     let mut written = Vec::new();
-    for described in std::mem::take(&mut found.pipelines) {
+    let policies =
+        &PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref()).for_broker(facts);
+    let vhost = ReadVhost { name: &wanted.vhost, broker: facts, observed, policies };
+    for mut described in std::mem::take(&mut found.pipelines) {
+        // The steps of an adoption can change the queue's settings.
+        let is_unchanged = described.effect == AdoptionEffect::Nothing;
+        let warning = vhost.warning(&described.pipeline.dlq, false).filter(|_| is_unchanged);
+        described.remarks.extend(warning.iter().map(|text| format!("Warning: {text}")));
         match ImportedManifest::new(&described, &text::comments(&described), &wanted.vhost, &wanted.broker) {
-            Ok(manifest) => written.push(manifest),
+            Ok(manifest) => written.push(ImportedManifest { warning, ..manifest }),
             Err(why) => found.unfit.push(UnfitQueue {
                 queue: described.pipeline.spec.source.queue.clone(),
                 related: Vec::new(),

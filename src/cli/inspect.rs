@@ -13,8 +13,8 @@ use crate::actions::inspect::{self, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
 
 const AFTER_HELP: &str = "\
-All messages stay in the queue, unchanged. They keep their order, unless
---scan-limit ends the read of a quorum queue early.
+All messages stay in the queue, and RabbitMQ marks them as redelivered. The
+command refuses a queue that a read could harm: see docs/reference/reading.md.
 
 The output begins with the causes of their failures, which include error texts.
 It then counts the messages by dead-letter reason, origin, age and error type,

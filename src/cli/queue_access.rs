@@ -34,6 +34,16 @@ pub(super) struct QueueAccess {
     /// The vhost of --queue. Default: /.
     #[arg(long, value_name = "VHOST", conflicts_with = "pipeline")]
     vhost: Option<String>,
+
+    /// If a delivery limit forbids reading the queue, lift it permanently with a policy for this queue. On a terminal
+    /// the command otherwise asks.
+    #[arg(long)]
+    lift_delivery_limit: bool,
+
+    /// Read the queue even if Redrive does not know the broker's product or version, the queue's type, or a key of
+    /// its policy. A setting that is known to lose messages still forbids reading.
+    #[arg(long)]
+    allow_unknown_settings: bool,
 }
 
 /// A queue that is ready to be read.
@@ -53,7 +63,7 @@ impl QueueAccess {
         cluster: &Cluster,
         check: impl FnOnce(&mut ReadableQueue) -> Result<(), String>,
     ) -> Result<ChosenQueue, String> {
-        let (queue, broker, pipeline) = if let Some(name) = &self.pipeline {
+        let (mut queue, broker, pipeline) = if let Some(name) = &self.pipeline {
             let cluster = cluster.connect().await?;
             let pipeline = answered(cluster.api::<RetryPipeline>().get(name)).await?;
             let (flag, from) = match self.quarantine.clone() {
@@ -80,6 +90,8 @@ impl QueueAccess {
             check(&mut queue)?;
             (queue, ReachedBroker::direct(access.clone().or_environment().required_endpoint()?), None)
         };
+        queue.reader.allows_unknown |= self.allow_unknown_settings;
+        super::delivery_limit::offer_to_lift(&queue, &broker, self.lift_delivery_limit).await?;
         let stop = CancellationToken::new();
         stop_on_signals(stop.clone())?;
         Ok(ChosenQueue { queue, broker, stop, pipeline })

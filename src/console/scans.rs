@@ -34,7 +34,7 @@ const DEPTH_INTERVAL: SignedDuration = SignedDuration::from_secs(3);
 #[derive(Clone)]
 pub(super) enum QueueSource {
     Pipeline { cluster: Arc<Connected>, pipeline: Arc<RetryPipeline>, from: ReplayFrom },
-    Broker { broker: Arc<ReachedBroker>, vhost: String, queue: String },
+    Broker { broker: Arc<ReachedBroker>, vhost: String, queue: String, allows_unknown: bool },
 }
 
 impl QueueSource {
@@ -45,8 +45,10 @@ impl QueueSource {
     /// Fails while a replay reads the queue.
     pub(super) async fn open(&self) -> Result<(ReadableQueue, Arc<ReachedBroker>), String> {
         match self {
-            Self::Broker { broker, vhost, queue } => {
-                Ok((ReadableQueue::without_pipeline(vhost.clone(), queue.clone()), broker.clone()))
+            Self::Broker { broker, vhost, queue, allows_unknown } => {
+                let mut queue = ReadableQueue::without_pipeline(vhost.clone(), queue.clone());
+                queue.reader.allows_unknown = *allows_unknown;
+                Ok((queue, broker.clone()))
             }
             Self::Pipeline { cluster, pipeline, from } => {
                 let queue = ReadableQueue::of_pipeline(cluster, pipeline, from)

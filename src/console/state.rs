@@ -26,7 +26,7 @@ pub(crate) enum ConsoleSource {
         flags: String,
     },
     /// The queues of a broker, read-only. Each page calls the function, because tokens expire.
-    Broker(Box<dyn Fn() -> Result<ReachedBroker, ActionError> + Send + Sync>),
+    Broker { reach: Box<dyn Fn() -> Result<ReachedBroker, ActionError> + Send + Sync>, allows_unknown: bool },
 }
 
 pub(super) struct Console {
@@ -82,7 +82,7 @@ impl Console {
                 list::in_namespace(cluster).await?
             }
             ConsoleSource::Cluster { cluster, .. } => list::everywhere(cluster).await?,
-            ConsoleSource::Broker(_) => return Err(no_cluster()),
+            ConsoleSource::Broker { .. } => return Err(no_cluster()),
         })
     }
 
@@ -90,7 +90,7 @@ impl Console {
     pub(super) fn flags(&self, namespace: &str) -> String {
         match &self.source {
             ConsoleSource::Cluster { flags, .. } => format!(" -n {namespace}{flags}"),
-            ConsoleSource::Broker(_) => String::new(),
+            ConsoleSource::Broker { .. } => String::new(),
         }
     }
 
@@ -101,8 +101,13 @@ impl Console {
         name: String,
         filter: &MessageFilter,
     ) -> Result<ShownQueue, PageError> {
-        let source = if let ConsoleSource::Broker(reach) = &self.source {
-            QueueSource::Broker { broker: Arc::new(reach()?), vhost: scope.clone(), queue: name.clone() }
+        let source = if let ConsoleSource::Broker { reach, allows_unknown } = &self.source {
+            QueueSource::Broker {
+                broker: Arc::new(reach()?),
+                vhost: scope.clone(),
+                queue: name.clone(),
+                allows_unknown: *allows_unknown,
+            }
         } else {
             let cluster = self.cluster_for(&scope, &name)?;
             let pipeline = Arc::new(cluster.api::<RetryPipeline>().get(&name).await?);

@@ -12,6 +12,7 @@ mod broker_budget;
 mod broker_events;
 mod claims;
 mod crds;
+mod delivery_counts;
 mod dlq_identity;
 pub mod dlq_replay;
 mod events;
@@ -108,6 +109,7 @@ pub(crate) struct Context {
     pub(crate) event_sources: broker_events::EventSources,
     pub(crate) queue_metrics: queue_metrics::QueueMetrics,
     pub(crate) survey_times: survey_times::SurveyTimes,
+    pub(crate) delivery_counts: delivery_counts::DeliveryCounts,
     pub(crate) unlisted_bindings: retry_pipeline::UnlistedBindings,
     pub(crate) backoff: backoff::ReconcileBackoff,
     pub(crate) events: events::EventPublisher,
@@ -292,6 +294,7 @@ fn context(
         event_sources: broker_events::EventSources::default(),
         queue_metrics: queue_metrics::QueueMetrics::default(),
         survey_times: survey_times::SurveyTimes::default(),
+        delivery_counts: delivery_counts::DeliveryCounts::default(),
         unlisted_bindings: retry_pipeline::UnlistedBindings::default(),
         store,
         backoff: backoff::ReconcileBackoff::default(),

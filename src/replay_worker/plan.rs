@@ -25,12 +25,13 @@ use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::counts::{SelectionCounter, SelectionCounts};
 use crate::replay::plan::facts::PreflightFacts;
 use crate::replay::plan::failure_route::{FailureDestination, FailureRoute};
-use crate::replay::plan::preflight::{self, findings};
+use crate::replay::plan::preflight::{self, findings_with};
 use crate::replay::plan::{self, PlannedReplay};
 use crate::replay::rewrite::Wire;
 use crate::replay::run::{ReplayTarget, RunFence};
 use crate::replay::selection::CompiledSelection;
 use crate::topology::observed::BrokerFacts;
+use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
 use crate::topology::validate::Problem;
 
 /// What a plan is made from.
@@ -88,6 +89,7 @@ pub(crate) async fn make_plan(
         ReplayedQueue { endpoint, guard, vhost: pipeline.spec.vhost().to_owned(), queue: run.from.clone() };
     let scan = async {
         let scanner = Scanner::open(&from, "redrive plan of a replay", LockPolicy::Required).await?;
+        let scanner = scanner.for_reader(pipeline.spec.reader_options());
         let plan = plan_with(&scanner, &run, &stop).await;
         scanner.close().await;
         plan
@@ -119,10 +121,11 @@ async fn plan_with(
     run: &ReplayRun,
     stop: &CancellationToken,
 ) -> Result<ReplayPlan, ScanError> {
-    let facts = facts(run, &scanner.broker, scanner.preflight()).await?;
+    let refusals = scanner.refusals();
+    let facts = facts(run, &scanner.broker, scanner.read_facts(), scanner.preflight()).await?;
     let routing_keys = check_routing_keys(run, scanner.preflight()).await?;
     let failure_route = failure_route(run, &facts, scanner.preflight()).await?;
-    let counts = match dangers(run, &facts) {
+    let counts = match dangers(run, &facts, &refusals) {
         Some(_) => None,
         None => {
             let mut run = ReplayRun {
@@ -135,7 +138,7 @@ async fn plan_with(
     };
     let ReplayRun { immutable, pace, guard, asked, limits, .. } = run;
     let input = plan::PlanInput { spec: immutable, pace, guard, asked: *asked, limit: limits.messages };
-    let mut plan = ReplayPlan::from(PlannedReplay::new(&input, &facts, counts));
+    let mut plan = ReplayPlan::from(PlannedReplay::with_refusals(&input, &facts, &refusals, counts));
     plan.settings_hash = Some(settings_hash(run));
     plan.findings.extend(routing_keys);
     Ok(plan)
@@ -206,11 +209,13 @@ pub(crate) fn settings_hash(run: &ReplayRun) -> String {
 async fn facts(
     run: &ReplayRun,
     broker: &BrokerFacts,
+    read_facts: &ReadFacts,
     reader: PreflightReader<'_>,
 ) -> Result<PreflightFacts, ScanError> {
     let limit_queue = run.rewriting.replay_limit_queue.as_deref();
-    let facts =
+    let mut facts =
         reader.facts(broker, TouchedObjects { from: &run.from, target: &run.target, limit_queue }).await?;
+    facts.from_queue.iter_mut().for_each(|queue| queue.correct_unknown_type(read_facts));
     match facts.unavailable_queue() {
         Some(queue) => Err(ScanError::Unavailable { queue: queue.to_owned() }),
         None => Ok(facts),
@@ -218,8 +223,8 @@ async fn facts(
 }
 
 /// What forbids a run, whatever the messages are.
-fn dangers(run: &ReplayRun, facts: &PreflightFacts) -> Option<String> {
-    let found = findings(facts, &run.asked, &run.guard, None);
+fn dangers(run: &ReplayRun, facts: &PreflightFacts, refusals: &[ReadRefusal]) -> Option<String> {
+    let found = findings_with(facts, refusals, &run.asked, &run.guard, None);
     let grave = found.iter().filter(|finding| finding.severity == preflight::PreflightSeverity::Error);
     let texts: Vec<&str> = grave.map(|finding| finding.message.as_str()).collect();
     (!texts.is_empty()).then(|| texts.join("; "))
@@ -234,18 +239,21 @@ pub(super) async fn check_again(
     planned: &[String],
     management: &Management,
     from: &ReplayedQueue,
+    options: ReaderOptions,
 ) -> Result<PreflightResult, ScanError> {
     let ReplayedQueue { endpoint, guard, vhost, .. } = from;
     let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive start of a replay").await?;
     let reader = PreflightReader { management, connection: &connection, endpoint, vhost };
-    let facts = facts(run, &management.overview().await?.facts, reader).await?;
+    let overview = management.overview().await?;
+    let (read_facts, _) = management.read_facts(&overview, vhost, &from.queue).await?.unwrap_or_default();
+    let facts = facts(run, &overview.facts, &read_facts, reader).await?;
     let routing_keys = check_routing_keys(run, reader).await?;
     if let Some(finding) = &routing_keys {
         tracing::warn!("{}", finding.message);
     }
     let routes: Vec<String> =
         facts.target.routes().iter().take(MAX_PLAN_ITEMS).map(|route| cut(route, MAX_PLAN_VALUE)).collect();
-    let danger = dangers(run, &facts).or_else(|| {
+    let danger = dangers(run, &facts, &read_refusals(&read_facts, options)).or_else(|| {
         (routes != planned).then(|| {
             format!(
                 "the target reaches different queues than when the plan was made ({} and not {}): make a new replay",

@@ -16,6 +16,7 @@ use crate::broker::{BrokerError, Management, ObjectNames};
 use crate::replay::outcome::{Checkpoint, ReplayOutcome, RunEnd};
 use crate::replay::returns::ReturnCriteria;
 use crate::replay::run::{ReadResources, ReplayTarget, RunFence};
+use crate::topology::read_safety::ReaderOptions;
 
 /// One run, ready to be driven.
 #[derive(Clone)]
@@ -24,6 +25,7 @@ pub(super) struct ReplayTask {
     pub(super) returns: ReturnTracker,
     /// The depths of the other failure queues before the run. Only the run's first worker knows them.
     pub(super) depths_before: BTreeMap<String, u64>,
+    pub(super) reader: ReaderOptions,
     run: ReplayRun,
     checkpoint: Option<Checkpoint>,
     planned: Option<RunFence>,
@@ -110,6 +112,7 @@ pub(super) fn new_task(
         returns: ReturnTracker::new(criteria, run.limits.scan),
         depths_before: BTreeMap::new(),
         from,
+        reader: pipeline.spec.reader_options(),
         run,
         checkpoint,
         planned,
@@ -138,7 +141,7 @@ impl ReplayTask {
     /// # Errors
     /// Every error of a connection.
     pub(super) async fn check(&mut self, management: &Management) -> Result<Option<String>, ScanError> {
-        let checked = check_again(&self.run, &self.routes, management, &self.from).await?;
+        let checked = check_again(&self.run, &self.routes, management, &self.from, self.reader).await?;
         self.returns.criteria.queues = checked.queues.clone();
         self.run.criteria.queues = checked.queues;
         self.frame_max = checked.frame_max;

@@ -3,14 +3,24 @@
 use super::effective::PolicyIndex;
 use super::model::{Arg, Args, Destination, PRIORITIES};
 use super::names::{OWNER_EXCHANGE, is_replay_lock};
-use super::observed::Observed;
+use super::observed::{Observed, ObservedQueue};
 use super::routes::{DeadLetterRoute, follow};
 use super::validate::Pipeline;
 
 /// Whether a queue other than the work queue may dead-letter to the DLQ.
 #[must_use]
 pub fn has_other_senders(pipeline: &Pipeline, observed: &Observed, policies: &PolicyIndex) -> bool {
-    let dlq = &pipeline.dlq;
+    dead_letter_senders(&pipeline.dlq, observed, policies)
+        .iter()
+        .any(|(name, _)| *name != pipeline.spec.source.queue)
+}
+
+/// The other queues that may dead-letter to a queue.
+pub(super) fn dead_letter_senders<'a>(
+    dlq: &str,
+    observed: &'a Observed,
+    policies: &PolicyIndex,
+) -> Vec<(&'a str, &'a ObservedQueue)> {
     let senders = exchanges_before(dlq, observed);
     let has_sender = |settings: &Args, key: &str| {
         senders.iter().any(|exchange| matches!(settings.get(key), Some(Arg::Str(name)) if name == exchange))
@@ -19,15 +29,17 @@ pub fn has_other_senders(pipeline: &Pipeline, observed: &Observed, policies: &Po
     let by_policy =
         observed.policies.iter().any(|policy| has_sender(&policy.definition, "dead-letter-exchange"));
     // A policy for all queues also matches the lock that a replay holds on this very DLQ.
-    let is_other = |name: &str| name != dlq && name != pipeline.spec.source.queue && !is_replay_lock(name);
+    let is_other = |name: &str| name != dlq && !is_replay_lock(name);
     let others = observed.queues.iter().filter(|(name, _)| is_other(name));
     others
         .filter(|(_, queue)| by_policy || has_sender(&queue.arguments, "x-dead-letter-exchange"))
-        .filter_map(|(name, queue)| DeadLetterRoute::of(name, queue, policies))
-        .any(|route| {
+        .map(|(name, queue)| (name.as_str(), queue))
+        .filter(|(name, queue)| {
+            let Some(route) = DeadLetterRoute::of(name, queue, policies) else { return false };
             let reached = follow(observed, policies, route.exchange, route.key);
             reached.queues.contains(dlq) || (reached.unknown.is_some() && senders.contains(&route.exchange))
         })
+        .collect()
 }
 
 /// The exchanges from which bindings lead to a queue, and the default exchange.

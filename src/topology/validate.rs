@@ -319,13 +319,9 @@ pub enum Unsupported {
     Plugin(String),
 }
 
-/// Refuses a managed pipeline if its broker lacks [`BrokerFacts::required_feature_flag`].
-pub(crate) fn check_feature_flag(pipeline: &Pipeline, missing: Option<&str>) -> Option<Unsupported> {
-    let flag = missing.filter(|_| !pipeline.spec.dead_letter.is_external)?;
-    Some(Unsupported::Version(format!(
-        "RabbitMQ does not report the feature flag {flag} as enabled, and may drop retried messages without it: run \
-         rabbitmqctl enable_feature_flag {flag}"
-    )))
+/// Refuses a managed pipeline if there is a reason why its broker can't have one.
+pub(crate) fn check_manageable(pipeline: &Pipeline, why_not: Option<&str>) -> Option<Unsupported> {
+    why_not.filter(|_| !pipeline.spec.dead_letter.is_external).map(|why| Unsupported::Version(why.to_owned()))
 }
 
 /// Checks a pipeline against the broker it is for.

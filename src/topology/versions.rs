@@ -12,6 +12,9 @@ const OLDEST: VersionNumbers = (3, 8, 13);
 /// 3.13.0 added the headers `x-last-death-*`, and 3.13.7 the Raft states of a queue in the management API.
 const OLDEST_MANAGED: VersionNumbers = (3, 13, 7);
 
+/// The version of a product that is not based on RabbitMQ.
+pub(crate) const NOT_RABBITMQ: VersionNumbers = (0, 0, 0);
+
 const DELAYED_RETRY: VersionNumbers = (4, 3, 1);
 
 /// A delivery limit that no message reaches. It fits the 32-bit integers of client libraries.
@@ -52,6 +55,7 @@ impl BrokerFacts {
         let text = |(major, minor, patch): VersionNumbers| format!("{major}.{minor}.{patch}");
         let oldest = if is_external { OLDEST } else { OLDEST_MANAGED };
         let lack = match self.version {
+            NOT_RABBITMQ => return (!is_external).then(|| "managed pipelines need RabbitMQ".to_owned()),
             version if version >= oldest => return None,
             version if version < OLDEST => {
                 return Some(format!("RabbitMQ {} is too old: use {} or newer", text(version), text(oldest)));
@@ -111,5 +115,33 @@ impl BrokerFacts {
     #[must_use]
     pub fn has_delayed_retry(&self) -> bool {
         self.version >= DELAYED_RETRY
+    }
+}
+
+/// Differences that matter to a read.
+impl BrokerFacts {
+    /// Whether the effects of a read are known for this version.
+    pub(super) fn has_known_reads(&self) -> bool {
+        (OLDEST..(5, 0, 0)).contains(&self.version)
+    }
+
+    /// Whether it is newer than the versions whose arguments `read_safety` lists.
+    pub(super) fn may_have_new_arguments(&self) -> bool {
+        self.version >= (4, 4, 0)
+    }
+
+    /// Whether quorum queues know `overflow`. Otherwise they always drop their oldest messages.
+    pub(super) fn has_quorum_overflow(&self) -> bool {
+        self.version >= (3, 8, 10)
+    }
+
+    /// Whether quorum queues have a delayed retry, at least by arguments.
+    pub(super) fn can_delay_requeues(&self) -> bool {
+        self.version >= (4, 3, 0)
+    }
+
+    /// Whether the consumer of a quorum queue may set its own timeout.
+    pub(crate) fn has_timeout_per_consumer(&self) -> bool {
+        self.version >= (4, 3, 0)
     }
 }

@@ -19,6 +19,7 @@ mod logs;
 mod messages;
 #[path = "../support/patience.rs"]
 mod patience;
+mod read_safety;
 mod replay;
 mod replay_plan;
 #[path = "../support/broker.rs"]

@@ -57,6 +57,7 @@ mod outages;
 mod own;
 mod platforms;
 
+mod read_safety;
 mod recovery;
 mod refused;
 mod released;

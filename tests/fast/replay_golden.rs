@@ -231,7 +231,7 @@ fn odd_messages_are_told_one_kind_by_another() {
 fn a_queue_that_reading_would_destroy_is_not_read() {
     let origin = QueueFacts {
         delivery_limit: None,
-        max_length: Some(1_000),
+        max_length: Some(100),
         message_ttl: Some(1_209_600_000),
         consumers: Some(1),
         ..queue("orders.dlq")

@@ -22,6 +22,10 @@ pub struct DeadLetter {
     /// letter. Default: true if Redrive declared the queue and it has no consumer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub survey: Option<bool>,
+    /// Read the dead letters even if Redrive does not know the broker's product or version, the queue's type, or a
+    /// key of its policy. A setting that is known to lose messages still forbids reading. Default false.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub allow_unknown_settings: bool,
     /// The queue's name, with {queue} for the work queue. Default "{queue}.dlq".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::dead_letter_name")]

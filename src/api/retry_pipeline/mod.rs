@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 
 use super::conditions::PipelineCondition;
 use super::{is_false, rules, schema};
+use crate::topology::read_safety::ReaderOptions;
 
 /// A retry pipeline: a work queue, its retries and its dead-letter queue.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -171,6 +172,12 @@ impl RetryPipeline {
 }
 
 impl RetryPipelineSpec {
+    /// The options for a read of its dead letters that a user has requested.
+    pub(crate) fn reader_options(&self) -> ReaderOptions {
+        let allows_unknown = self.dead_letter.as_ref().is_some_and(|dlq| dlq.allow_unknown_settings);
+        ReaderOptions { allows_unknown, is_periodic: false }
+    }
+
     /// The connection that replays and inspections use.
     #[must_use]
     pub fn broker_for_replays(&self) -> Broker {

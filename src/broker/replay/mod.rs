@@ -19,6 +19,7 @@ pub mod preflight;
 mod publisher;
 mod queue_counter;
 pub mod queue_read;
+mod read_check;
 mod reader;
 mod replay_exchange;
 mod replayed_queue;

@@ -7,8 +7,11 @@ use futures::future::{BoxFuture, Shared};
 use tokio::time::sleep;
 
 use super::lock;
+use super::queue_read::ScanError;
+use super::replayed_queue::ReplayedQueue;
 use super::session::{Session, SessionSettings};
-use crate::broker::{BrokerError, amqp};
+use crate::broker::{BrokerError, Management, amqp};
+use crate::topology::read_safety::{ReadFacts, ReaderOptions};
 
 const FIRST_DELAY: Duration = Duration::from_millis(500);
 const MAX_DELAY: Duration = Duration::from_secs(5);
@@ -18,14 +21,14 @@ pub(super) enum OpeningResult {
     /// With the number of ready messages.
     Opened(Box<Session>, u64),
     /// Another attempt follows.
-    Retrying(BrokerError),
+    Retrying(ScanError),
     /// Another attempt with the same credentials is unlikely to succeed.
     Failed(BrokerError),
 }
 
 pub(super) struct SessionOpening {
     settings: SessionSettings,
-    attempt: Option<BoxFuture<'static, Result<(Session, u64), BrokerError>>>,
+    attempt: Option<BoxFuture<'static, Result<(Session, u64), ScanError>>>,
     /// The ready messages that the attempt waits for.
     expected: u64,
     delay: Duration,
@@ -80,21 +83,22 @@ impl SessionOpening {
                 self.waits_for_lock = true;
                 return OpeningResult::Opened(Box::new(session), ready);
             }
+            Err(ScanError::Broker(error)) if !self.is_retried(&error) => return OpeningResult::Failed(error),
             Err(error) => error,
         };
-        let is_retried = match &error {
+        self.delay = (self.delay * 2).clamp(FIRST_DELAY, MAX_DELAY);
+        self.start_attempt(None);
+        OpeningResult::Retrying(error)
+    }
+
+    fn is_retried(&self, error: &BrokerError) -> bool {
+        match error {
             BrokerError::InUse { .. } => self.waits_for_lock,
             BrokerError::NotFound { .. } => false,
             // The node of a classic queue is down.
             BrokerError::Refused { status: amqp::code::NOT_FOUND, .. } => true,
             error => error.is_transient(),
-        };
-        if !is_retried {
-            return OpeningResult::Failed(error);
         }
-        self.delay = (self.delay * 2).clamp(FIRST_DELAY, MAX_DELAY);
-        self.start_attempt(None);
-        OpeningResult::Retrying(error)
     }
 
     pub(super) fn close(&mut self, session: Session) {
@@ -122,12 +126,22 @@ impl SessionOpening {
     }
 }
 
+/// A policy can change between two passes, and the run then waits until it is corrected. Unknown settings and length
+/// limits count only at the start of a run: a queue that fills up loses less if the run continues.
+async fn check_settings(from: &ReplayedQueue) -> Result<(), ScanError> {
+    let management = Management::new(&from.endpoint, from.guard.clone())?;
+    let facts = management.current_read_facts(&from.vhost, &from.queue).await?.unwrap_or_default();
+    let facts = ReadFacts { max_length: None, max_bytes: None, ..facts };
+    let refusal = facts.refusal(ReaderOptions { allows_unknown: true, is_periodic: false });
+    refusal.map_or(Ok(()), |why| Err(ScanError::Unsafe(why)))
+}
+
 async fn open(
     number: u32,
     settings: &SessionSettings,
     session: Option<Session>,
     expected: u64,
-) -> Result<(Session, u64), BrokerError> {
+) -> Result<(Session, u64), ScanError> {
     let session = match session {
         Some(session) => session,
         None => Session::open(number, settings).await?,
@@ -135,7 +149,8 @@ async fn open(
     let from = &settings.from;
     let count = async {
         lock::acquire(&session.reading(), &from.endpoint, &from.vhost, &from.queue).await?;
-        session.queue_counter.settled(expected).await
+        check_settings(from).await?;
+        Ok(session.queue_counter.settled(expected).await?)
     };
     match count.await {
         Ok(ready) => Ok((session, ready)),

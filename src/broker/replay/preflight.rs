@@ -20,9 +20,6 @@ use crate::topology::routes::{self, DeadLetterRoute};
 /// The longest way through exchanges that is followed.
 const MAX_HOPS: usize = 16;
 
-/// The version from which on a consumer may bring its own timeout.
-pub(super) const OWN_TIMEOUT: (u32, u32, u32) = (4, 3, 0);
-
 /// Reads the facts for the preflight checks from a broker.
 #[derive(Clone, Copy)]
 pub struct PreflightReader<'a> {
@@ -84,7 +81,7 @@ impl PreflightReader<'_> {
             target,
             limit_queue,
             alarms,
-            own_timeout: broker.version >= OWN_TIMEOUT,
+            own_timeout: broker.has_timeout_per_consumer(),
             frame_max: self.connection.frame_max(),
             has_amqp10_clients: self.management.has_amqp10_clients(self.vhost).await.unwrap_or(false),
         })
@@ -102,7 +99,7 @@ impl PreflightReader<'_> {
 
     /// The queues of these names that exist, with counts. To publish to a queue takes no permission on it, so that only
     /// those of the replayed queue must be exact.
-    async fn queues(
+    pub(super) async fn queues(
         &self,
         observed: &Observed,
         names: BTreeSet<String>,

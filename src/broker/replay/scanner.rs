@@ -4,20 +4,21 @@
 //! blocking thread. A scan that is cancelled, or whose visitor panics, leaves the queue in its order.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
 use super::lock;
-use super::preflight::{OWN_TIMEOUT, PreflightReader};
+use super::preflight::PreflightReader;
 use super::queue_read::{QueueRead, ScanError};
 use super::replayed_queue::ReplayedQueue;
 use crate::broker::{BrokerError, Management, MessageSink, ReadingConnection, amqp, stream};
 use crate::replay::message::Message;
 use crate::replay::plan::facts::{QueueFacts, QueueKind};
-use crate::replay::plan::preflight::danger_of_reading;
 use crate::replay::size;
 use crate::topology::observed::BrokerFacts;
+use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
 
 /// The consumer timeout that a scan requests, if the broker supports that.
 pub const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
@@ -52,6 +53,10 @@ pub struct Scanner {
     pub queue: Option<QueueFacts>,
     /// False only with [`LockPolicy::IfPermitted`].
     pub has_lock: bool,
+    read_facts: ReadFacts,
+    reader: ReaderOptions,
+    /// The highest delivery count that its scans have seen.
+    delivery_count: AtomicI64,
 }
 
 impl Scanner {
@@ -63,12 +68,14 @@ impl Scanner {
         Self::new(from, ReadingConnection::open(&from.endpoint, &from.guard, &from.vhost, name), policy).await
     }
 
-    /// Takes the lock over the connection of a run, which may have it already.
+    /// Takes the lock over the connection of a run, which may have it already. The run has passed the check for unknown
+    /// settings when it began.
     pub(super) async fn over(
         from: &ReplayedQueue,
         connection: Arc<ReadingConnection>,
     ) -> Result<Self, BrokerError> {
-        Self::new(from, std::future::ready(Ok(connection)), LockPolicy::Required).await
+        let scanner = Self::new(from, std::future::ready(Ok(connection)), LockPolicy::Required).await?;
+        Ok(scanner.for_reader(ReaderOptions { allows_unknown: true, is_periodic: false }))
     }
 
     async fn new<C: Into<Arc<ReadingConnection>>>(
@@ -77,15 +84,62 @@ impl Scanner {
         policy: LockPolicy,
     ) -> Result<Self, BrokerError> {
         let management = Management::new(&from.endpoint, from.guard.clone())?;
-        let broker = management.overview().await?.facts;
+        let overview = management.overview().await?;
         let connection: Arc<ReadingConnection> = connect.await?.into();
         let has_lock = match lock::acquire(&connection, &from.endpoint, &from.vhost, &from.queue).await {
             Err(BrokerError::Forbidden { .. }) if policy == LockPolicy::IfPermitted => false,
             locked => locked.map(|()| true)?,
         };
-        let mut scanner = Self { from: from.clone(), connection, management, broker, queue: None, has_lock };
-        scanner.queue = scanner.preflight().queue(&from.queue).await?;
-        Ok(scanner)
+        let ReplayedQueue { endpoint, vhost, queue: name, .. } = from;
+        let (mut read_facts, observed) =
+            management.read_facts(&overview, vhost, name).await?.unwrap_or_default();
+        let preflight = PreflightReader { management: &management, connection: &connection, endpoint, vhost };
+        let mut queue = preflight.queues(&observed, [name.clone()].into(), name).await?.remove(name);
+        if let Some(queue) = &mut queue {
+            read_facts.messages = queue.ready.map_or(read_facts.messages, u64::cast_signed);
+            queue.correct_unknown_type(&read_facts);
+        }
+        Ok(Self {
+            from: from.clone(),
+            connection,
+            management,
+            broker: overview.facts,
+            queue,
+            has_lock,
+            read_facts,
+            reader: ReaderOptions::default(),
+            delivery_count: AtomicI64::new(0),
+        })
+    }
+
+    pub(crate) fn for_reader(self, reader: ReaderOptions) -> Self {
+        Self { reader, ..self }
+    }
+
+    /// Lets the check use the highest delivery count that an earlier scanner has seen.
+    pub(crate) fn with_delivery_count(mut self, count: i64) -> Self {
+        self.read_facts.delivery_count = count;
+        self
+    }
+
+    /// The highest delivery count that its scans have seen, or 0.
+    pub(crate) fn delivery_count(&self) -> i64 {
+        self.delivery_count.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn read_facts(&self) -> &ReadFacts {
+        &self.read_facts
+    }
+
+    /// Why [`Self::scan`] will refuse the queue.
+    pub(crate) fn refusals(&self) -> Vec<ReadRefusal> {
+        read_refusals(&self.read_facts, self.reader)
+    }
+
+    fn check(&self) -> Result<(), ScanError> {
+        let delivery_count = self.delivery_count().max(self.read_facts.delivery_count);
+        let refusal = ReadFacts { delivery_count, ..self.read_facts.clone() }.refusal(self.reader);
+        refusal.map_or(Ok(()), |why| Err(ScanError::Unsafe(why)))
     }
 
     /// Reads further facts over the same connection.
@@ -125,18 +179,18 @@ impl Scanner {
         if !facts.available {
             return Err(ScanError::Unavailable { queue: queue.clone() });
         }
-        let stop = &stop.child_token();
-        let mut sink = VisitorThread { visitor: Some(visitor), batch: Vec::new(), bytes: 0, stop };
+        self.check()?;
+        let (stop, delivery_count) = (&stop.child_token(), &self.delivery_count);
+        let mut sink =
+            VisitorThread { visitor: Some(visitor), batch: Vec::new(), bytes: 0, stop, delivery_count };
         let read = if facts.kind == QueueKind::Stream {
             stream::read(&self.connection, queue, None, limit, stop, &mut sink)
                 .await
                 .map_err(ScanError::Failed)
-        } else if let Some(danger) = danger_of_reading(facts) {
-            Err(ScanError::Unsafe(danger))
         } else {
             let (connection, is_quorum) = (&*self.connection, facts.kind == QueueKind::Quorum);
             let consumer_timeout =
-                (is_quorum && self.broker.version >= OWN_TIMEOUT).then_some(CONSUMER_TIMEOUT);
+                (is_quorum && self.broker.has_timeout_per_consumer()).then_some(CONSUMER_TIMEOUT);
             let read = QueueRead {
                 connection,
                 endpoint,
@@ -157,6 +211,8 @@ impl Scanner {
         };
         let visitor = sink.visitor.ok_or_else(panicked)?;
         read?;
+        // Only the messages show how much of a delivery limit is used.
+        self.check()?;
         if stop.is_cancelled() { Err(ScanError::Cancelled) } else { Ok(visitor) }
     }
 
@@ -176,6 +232,7 @@ struct VisitorThread<'a, V> {
     batch: Vec<Message>,
     bytes: usize,
     stop: &'a CancellationToken,
+    delivery_count: &'a AtomicI64,
 }
 
 impl<V: MessageVisitor> VisitorThread<'_, V> {
@@ -193,6 +250,13 @@ impl<V: MessageVisitor> VisitorThread<'_, V> {
 
 impl<V: MessageVisitor> MessageSink for VisitorThread<'_, V> {
     async fn take(&mut self, message: Message) {
+        // On a first delivery the header is the publisher's.
+        let count = message
+            .properties
+            .header("x-delivery-count")
+            .filter(|_| message.redelivered)
+            .and_then(|count| count.as_count());
+        self.delivery_count.fetch_max(count.unwrap_or_default().cast_signed(), Ordering::Relaxed);
         self.bytes += message.body.len() + size::header_frame(&message.properties);
         self.batch.push(message);
         if self.batch.len() >= BATCH_MESSAGES || self.bytes >= BATCH_BYTES {

@@ -27,6 +27,9 @@ pub(super) struct ConsumersReport {
     /// Why the pipeline is not Ready; missing if it is.
     #[serde(skip_serializing_if = "Option::is_none")]
     not_ready: Option<String>,
+    /// Why queues with dead letters can't be read.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    unreadable: Vec<String>,
     /// Missing if the queue does not exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     consumers: Option<Vec<CheckedConsumer>>,
@@ -82,6 +85,7 @@ pub(super) async fn check(
     Ok(ConsumersReport {
         queue: clean(queue),
         not_ready: not_ready(pipeline),
+        unreadable: unreadable_queues(broker, pipeline).await.map_err(|error| error.to_string())?,
         consumers: consumers.map(|all| all.iter().map(|one| CheckedConsumer::new(one, queue)).collect()),
         why_no_consumer,
         declaration: (nothing_consumes && !has_consumed && !pipeline.spec.has_external_dlq())
@@ -91,10 +95,26 @@ pub(super) async fn check(
     })
 }
 
+async fn unreadable_queues(
+    broker: &ReachedBroker,
+    pipeline: &RetryPipeline,
+) -> Result<Vec<String>, BrokerError> {
+    let management = Management::new(&broker.endpoint, broker.guard.clone())?;
+    let mut refusals = Vec::new();
+    for queue in pipeline.dead_letter_queues() {
+        let facts = management.current_read_facts(pipeline.spec.vhost(), queue).await?;
+        refusals.extend(
+            facts.and_then(|facts| facts.refusal(pipeline.spec.reader_options())).map(|why| clean(&why)),
+        );
+    }
+    Ok(refusals)
+}
+
 impl ConsumersReport {
     pub(super) fn outcome(&self) -> CommandOutcome {
         let is_mistaken = |consumers: &Vec<CheckedConsumer>| consumers.iter().any(|one| one.is_mistaken);
         match self.not_ready.is_some()
+            || !self.unreadable.is_empty()
             || self.reported.is_some()
             || self.consumers.as_ref().is_none_or(is_mistaken)
         {
@@ -104,9 +124,21 @@ impl ConsumersReport {
     }
 
     pub(super) fn text(&self) -> String {
-        let Self { queue, not_ready, consumers, why_no_consumer, declaration, reported, not_checked } = self;
+        let Self {
+            queue,
+            not_ready,
+            unreadable,
+            consumers,
+            why_no_consumer,
+            declaration,
+            reported,
+            not_checked,
+        } = self;
         let mut out =
             not_ready.iter().map(|why| format!("The pipeline is not Ready: {why}\n")).collect::<String>();
+        for why in unreadable {
+            let _ = writeln!(out, "Dead letters can't be inspected or replayed: {why}");
+        }
         let _ = match consumers.as_ref().map(Vec::len) {
             None => writeln!(out, "{queue} does not exist."),
             Some(1) => writeln!(out, "{queue}: 1 consumer"),

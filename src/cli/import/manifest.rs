@@ -19,6 +19,8 @@ pub(super) struct ImportedManifest {
     pub(super) name: String,
     pub(super) effect: AdoptionEffect,
     pub(super) is_external: bool,
+    /// Why its DLQ can't be read.
+    pub(super) warning: Option<String>,
     pub(super) resource: serde_json::Value,
     /// The document, with comments above it.
     pub(super) text: String,
@@ -67,6 +69,7 @@ impl ImportedManifest {
             name: identity.name.clone(),
             effect: described.effect.clone(),
             is_external: spec.has_external_dlq(),
+            warning: None,
             resource: serde_json::json!(document),
             text: format!("{comments}{yaml}"),
         })
@@ -209,6 +212,7 @@ fn dead_letter(dead_letter: &topology::DeadLetterSpec) -> Result<Option<DeadLett
     Ok(Some(DeadLetter {
         ownership: dead_letter.is_external.then_some(DeadLetterOwnership::External),
         survey: None,
+        allow_unknown_settings: false,
         additional_queues: dead_letter.additional_queues.clone(),
         name: Some(dead_letter.template.clone()),
         retention: dead_letter.retention.map(Duration::from_millis),

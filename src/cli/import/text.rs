@@ -1,5 +1,7 @@
 //! What `redrive import` prints: manifests with comments, and a report of the rest.
 
+use std::collections::BTreeSet;
+
 use super::manifest::ImportedManifest;
 use crate::cli::replay::text::{clean, number};
 use crate::topology::import::{AdoptionEffect, ImportResult, ImportedPipeline, UnfitQueue};
@@ -86,6 +88,8 @@ pub(super) fn report(written: &[ImportedManifest], found: &ImportResult, queues:
             counted(all, "RetryPipeline", "RetryPipelines")
         ),
     });
+    let warnings: BTreeSet<_> = written.iter().filter_map(|manifest| manifest.warning.as_deref()).collect();
+    warnings.iter().take(LISTED).for_each(|text| out.push_str(&format!("warning: {}\n", clean(text))));
     if !found.unfit.is_empty() {
         out.push_str(&format!(
             "Not described, though part of dead-lettering: {}:\n",

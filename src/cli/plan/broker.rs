@@ -42,8 +42,8 @@ pub(super) async fn read(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<
         };
         found.insert(vhost.to_owned(), observed);
     }
-    let missing_feature_flag = management.missing_feature_flag(&overview.facts).await?;
-    Ok(PlanBroker::observed(endpoint.base_url(), overview, missing_feature_flag, found))
+    let why_unmanageable = management.why_unmanageable(&overview).await?;
+    Ok(PlanBroker::observed(endpoint.base_url(), overview, why_unmanageable, found))
 }
 
 /// The quorum queues that these pipelines would take into use: they exist, and have no ownership marker yet.

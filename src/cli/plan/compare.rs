@@ -23,7 +23,7 @@ use crate::topology::warnings::warnings;
 /// A broker with the objects in its vhosts, read or assumed.
 pub(super) struct PlanBroker {
     facts: BrokerFacts,
-    missing_feature_flag: Option<&'static str>,
+    why_unmanageable: Option<String>,
     version: String,
     /// `None` without `--broker`.
     address: Option<String>,
@@ -39,7 +39,7 @@ impl PlanBroker {
         let exchange_types = types.into_iter().map(str::to_owned).collect();
         Self {
             facts: BrokerFacts { version: version.numbers, exchange_types },
-            missing_feature_flag: None,
+            why_unmanageable: None,
             version: version.to_string(),
             address: None,
             vhosts: BTreeMap::new(),
@@ -51,12 +51,12 @@ impl PlanBroker {
     pub(super) fn observed(
         address: String,
         overview: Overview,
-        missing_feature_flag: Option<&'static str>,
+        why_unmanageable: Option<String>,
         vhosts: BTreeMap<String, Result<Observed, String>>,
     ) -> Self {
         Self {
             facts: overview.facts,
-            missing_feature_flag,
+            why_unmanageable,
             version: overview.version,
             address: Some(address),
             vhosts,
@@ -180,8 +180,8 @@ pub(super) fn pipeline(
 }
 
 fn check_broker(pipeline: &Pipeline, broker: &PlanBroker) -> Result<(), Vec<String>> {
-    let flag = validate::check_feature_flag(pipeline, broker.missing_feature_flag);
-    let unsupported = validate::check_broker(pipeline, &broker.facts).into_iter().chain(flag);
+    let unmanageable = validate::check_manageable(pipeline, broker.why_unmanageable.as_deref());
+    let unsupported = validate::check_broker(pipeline, &broker.facts).into_iter().chain(unmanageable);
     let texts: Vec<String> =
         unsupported.map(|(Unsupported::Version(text) | Unsupported::Plugin(text))| text).collect();
     if texts.is_empty() { Ok(()) } else { Err(texts) }

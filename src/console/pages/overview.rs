@@ -19,7 +19,7 @@ use crate::console::state::{Console, ConsoleSource};
 use crate::topology::names::is_replay_lock;
 
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
-    if let ConsoleSource::Broker(reach) = &console.source {
+    if let ConsoleSource::Broker { reach, .. } = &console.source {
         return queues(&console, &reach()?).await;
     }
     let (mut pipelines, mut replays) =

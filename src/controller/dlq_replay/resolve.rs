@@ -18,6 +18,7 @@ use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
 use crate::controller::retry_pipeline::{ResolveError, check_also, find, fresh_endpoint};
 use crate::replay_worker::audit::Stream;
+use crate::topology::read_safety::ReaderOptions;
 use crate::topology::rights::UsedName;
 
 /// The pipeline of a replay as the API server has it now, or `None` if it does not exist.
@@ -66,7 +67,9 @@ pub(in crate::controller) async fn dlq_scanner(
         vhost: pipeline.spec.vhost().to_owned(),
         queue: pipeline.spec.dead_letter_name(),
     };
-    Ok(Scanner::open(&from, name, LockPolicy::Required).await?)
+    let scanner = Scanner::open(&from, name, LockPolicy::Required).await?;
+    let reader = ReaderOptions { is_periodic: true, ..pipeline.spec.reader_options() };
+    Ok(scanner.for_reader(reader).with_delivery_count(context.delivery_counts.get(pipeline)))
 }
 
 /// Why the grants of the RabbitmqCluster forbid the replay's target, or `None` if they permit it. Objects of the

@@ -30,6 +30,7 @@ pub(super) async fn count(
     let scanner = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
     context.survey_times.begin(&uid(pipeline));
     let result = scan(&scanner, &run, stop).await;
+    context.delivery_counts.record(pipeline, scanner.delivery_count());
     scanner.close().await;
     context.survey_times.end(&uid(pipeline), Duration::ZERO);
     result

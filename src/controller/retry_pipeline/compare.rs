@@ -21,9 +21,10 @@ use crate::topology::observed::Observed;
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::{BlockedBy, Plan, PlannedStep, Step};
 use crate::topology::queue_troubles::{QueueTrouble, troubles};
+use crate::topology::read_safety::ReadVhost;
 use crate::topology::retired_queues;
-use crate::topology::validate::{Unsupported, check_broker, check_feature_flag};
-use crate::topology::warnings::warnings;
+use crate::topology::validate::{Unsupported, check_broker, check_manageable};
+use crate::topology::warnings::{SpecWarning, warnings};
 
 /// The result of a comparison.
 pub(super) struct Comparison {
@@ -83,7 +84,7 @@ pub(super) fn compare(
 ) -> Comparison {
     let PreparedPipeline { object, settled, .. } = pipeline;
     let mut unsupported = check_broker(&pipeline.pipeline, &state.broker.facts);
-    unsupported.extend(check_feature_flag(&pipeline.pipeline, state.broker.missing_feature_flag));
+    unsupported.extend(check_manageable(&pipeline.pipeline, state.broker.why_unmanageable.as_deref()));
     let contested = claims.contested(&pipeline.pipeline.identity.uid, inventory);
     let context = ComparisonInput {
         pipeline: &pipeline.pipeline,
@@ -210,18 +211,41 @@ fn pipeline_state(
             true => seen.verdicts.get(&pipeline.pipeline.spec.source.queue).copied(),
             false => Some(ConsumerVerdict::Unknown(BlindSpot::NoStatistics)),
         },
-        warnings: warnings(
-            &pipeline.pipeline,
-            &diff.desired,
-            &vhost.broker.facts,
-            &vhost.observed,
-            &vhost.policies,
-        ),
+        warnings: [
+            warnings(
+                &pipeline.pipeline,
+                &diff.desired,
+                &vhost.broker.facts,
+                &vhost.observed,
+                &vhost.policies,
+            ),
+            unreadable_queues(pipeline, &diff.desired, vhost),
+        ]
+        .concat(),
         at_most_once: diff::at_most_once_queues(&diff.desired, &vhost.observed)
             .into_iter()
             .map(str::to_owned)
             .collect(),
     }
+}
+
+fn unreadable_queues(pipeline: &PreparedPipeline, desired: &Desired, vhost: &VhostState) -> Vec<SpecWarning> {
+    let spec = &pipeline.object.spec;
+    let vhost = ReadVhost {
+        name: spec.vhost(),
+        broker: &vhost.broker.facts,
+        observed: &vhost.observed,
+        policies: &vhost.policies,
+    };
+    let queues = desired.queues.iter().filter(|wanted| {
+        matches!(
+            wanted.role,
+            QueuePurpose::DeadLetter | QueuePurpose::Quarantine(_) | QueuePurpose::ParkingLot
+        )
+    });
+    let texts =
+        queues.filter_map(|wanted| vhost.warning(&wanted.queue.name, spec.reader_options().allows_unknown));
+    texts.map(|text| SpecWarning { topic: "unreadable", text }).collect()
 }
 
 fn depths(desired: &Desired, observed: &Observed) -> Vec<(QueuePurpose, String, Option<i64>)> {

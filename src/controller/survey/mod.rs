@@ -119,6 +119,7 @@ async fn survey(
     let open = resolve::dlq_scanner(pipeline, context, "redrive survey");
     let scanner = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
     let result = scan(&scanner, pipeline, &checked, stop).await;
+    context.delivery_counts.record(pipeline, scanner.delivery_count());
     scanner.close().await;
     result
 }

@@ -42,7 +42,7 @@ impl PolledVhost {
     pub(super) fn new(state: &VhostState, detection: impl Hash) -> Self {
         let VhostState { broker, observed, activity, .. } = state;
         let mut hasher = DefaultHasher::new();
-        (&broker.id, broker.facts.version, broker.missing_feature_flag, detection).hash(&mut hasher);
+        (&broker.id, broker.facts.version, broker.why_unmanageable.as_deref(), detection).hash(&mut hasher);
         observed.hash_objects(&mut hasher);
         activity.seen.hash(&mut hasher);
         let counts = observed.queues.keys().map(|queue| counts(state, queue)).collect();

@@ -150,7 +150,7 @@ impl VhostWorker {
         let overview = self.management.overview().await?;
         let id = self.management.internal_cluster_id().await?;
         let known = KnownBroker {
-            missing_feature_flag: self.management.missing_feature_flag(&overview.facts).await?,
+            why_unmanageable: self.management.why_unmanageable(&overview).await?,
             facts: overview.facts,
             id,
             has_statistics: !overview.statistics_disabled,

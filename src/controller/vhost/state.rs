@@ -30,7 +30,7 @@ pub(crate) struct VhostState {
 #[derive(Clone, Debug)]
 pub(crate) struct KnownBroker {
     pub(crate) facts: BrokerFacts,
-    pub(crate) missing_feature_flag: Option<&'static str>,
+    pub(crate) why_unmanageable: Option<String>,
     pub(crate) id: Option<String>,
     pub(crate) has_statistics: bool,
     pub(super) read: Instant,

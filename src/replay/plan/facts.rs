@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::topology::desired::DEFAULT_DELIVERY_LIMIT;
+use crate::topology::read_safety::{DeliveryLimit, ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
+
 /// How long a consumer may hold a message by default.
 const DEFAULT_CONSUMER_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
@@ -49,6 +52,37 @@ pub struct QueueFacts {
     pub message_ttl: Option<i64>,
     /// How long a consumer may hold a message; `None` for the broker's default.
     pub consumer_timeout: Option<Duration>,
+}
+
+impl QueueFacts {
+    /// Lists of queues show an unknown type as a stream, so that Redrive declares nothing on it. A reader treats it as
+    /// a classic queue.
+    pub(crate) fn correct_unknown_type(&mut self, read: &ReadFacts) {
+        if self.kind == QueueKind::Stream && !read.is_stream {
+            self.kind = QueueKind::Classic;
+        }
+    }
+}
+
+impl From<&QueueFacts> for ReadFacts {
+    fn from(queue: &QueueFacts) -> Self {
+        let deliveries = queue.delivery_limit.unwrap_or(DEFAULT_DELIVERY_LIMIT);
+        Self {
+            name: queue.name.clone(),
+            is_exclusive: queue.exclusive,
+            has_single_active_consumer: queue.single_active_consumer,
+            delivery_limit: (queue.kind == QueueKind::Quorum && deliveries >= 0).then(|| DeliveryLimit {
+                deliveries,
+                is_default: queue.delivery_limit.is_none(),
+                remedy: queue.delivery_limit_remedy.clone(),
+                ..DeliveryLimit::default()
+            }),
+            max_length: queue.max_length.filter(|_| !queue.rejects),
+            max_bytes: queue.max_length_bytes.filter(|_| !queue.rejects),
+            messages: queue.ready.unwrap_or_default().cast_signed(),
+            ..Self::default()
+        }
+    }
 }
 
 /// An exchange that a run publishes to.
@@ -130,6 +164,14 @@ pub struct PreflightFacts {
 }
 
 impl PreflightFacts {
+    /// The refusals that follow from these facts alone.
+    pub(super) fn read_refusals(&self) -> Vec<ReadRefusal> {
+        self.from_queue
+            .iter()
+            .flat_map(|queue| read_refusals(&queue.into(), ReaderOptions::default()))
+            .collect()
+    }
+
     /// Whether the consumer of the replayed queue may set its own consumer timeout: a classic queue refuses that.
     #[must_use]
     pub fn takes_timeout(&self) -> bool {

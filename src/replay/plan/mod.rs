@@ -15,6 +15,7 @@ pub mod preflight;
 use std::time::Duration;
 
 use super::run::{RunGuard, RunPace};
+use crate::topology::read_safety::ReadRefusal;
 use counts::SelectionCounts;
 use facts::PreflightFacts;
 use preflight::{PreflightFinding, PreflightSeverity, RequestedRun};
@@ -63,7 +64,18 @@ impl PlannedReplay {
     /// Makes a plan. `summary` is missing where the findings of `facts` alone are errors.
     #[must_use]
     pub fn new(request: &PlanInput<'_>, facts: &PreflightFacts, summary: Option<SelectionCounts>) -> Self {
-        let findings = preflight::findings(facts, &request.asked, request.guard, summary.as_ref());
+        Self::with_refusals(request, facts, &facts.read_refusals(), summary)
+    }
+
+    /// As [`Self::new`], with the refusals of a complete check of the replayed queue.
+    pub(crate) fn with_refusals(
+        request: &PlanInput<'_>,
+        facts: &PreflightFacts,
+        refusals: &[ReadRefusal],
+        summary: Option<SelectionCounts>,
+    ) -> Self {
+        let findings =
+            preflight::findings_with(facts, refusals, &request.asked, request.guard, summary.as_ref());
         let routes = facts.target.routes();
         let in_queue = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
         let moving = summary.as_ref().map(|summary| {

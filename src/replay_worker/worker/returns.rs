@@ -157,6 +157,7 @@ impl Worker<'_> {
             };
             let count = async || {
                 let scanner = Scanner::open(&from, "redrive end of a replay", LockPolicy::Required).await?;
+                let scanner = scanner.for_reader(task.reader);
                 let returned = search.count(&scanner, fence, earlier, stop).await;
                 scanner.close().await;
                 returned

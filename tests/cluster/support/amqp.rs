@@ -59,6 +59,11 @@ impl Wire {
         Self { endpoint, vhost, connection, channel }
     }
 
+    /// Closes the connection, which requeues its unacknowledged messages.
+    pub(crate) async fn close(self) {
+        self.connection.close(200, "done".into()).await.unwrap();
+    }
+
     /// Publishes messages, all of which must find a queue.
     pub(crate) async fn publish(&self, exchange: &str, key: &str, messages: Vec<BasicProperties>) {
         let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };

@@ -19,7 +19,7 @@ fn queue() -> Queue {
 #[rstest]
 #[case::a_page(Answer::Body(200, "text/html", format!("<html>{FOREIGN}</html>")))]
 #[case::json_of_something_else(Answer::json(200, &format!(r#"{{"text":"{FOREIGN}"}}"#)))]
-#[case::another_broker(Answer::json(200, &OVERVIEW.replace("\"RabbitMQ\"", &format!("\"{FOREIGN}\""))))]
+#[case::a_product_without_exchanges(Answer::json(200, &format!(r#"{{"product_name":"{FOREIGN}"}}"#)))]
 #[case::a_list(Answer::json(200, &format!(r#"["{FOREIGN}"]"#)))]
 #[case::no_such_page(Answer::Body(404, "text/html", FOREIGN.to_owned()))]
 #[case::no_such_object(Answer::json(404, &format!(r#"{{"error":"Object Not Found","reason":"{FOREIGN}"}}"#)))]

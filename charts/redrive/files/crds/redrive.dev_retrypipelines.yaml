@@ -127,6 +127,9 @@ spec:
                     maxItems: 8
                     type: array
                     x-kubernetes-list-type: atomic
+                  allowUnknownSettings:
+                    description: Read the dead letters even if Redrive does not know the broker's product or version, the queue's type, or a key of its policy. A setting that is known to lose messages still forbids reading. Default false.
+                    type: boolean
                   groupSize:
                     description: 'Replicas of the dead-letter, quarantine and parking lot queues, if they are quorum queues, 1 to 15. Default: the broker''s.'
                     format: int32

@@ -3,8 +3,14 @@
 use super::super::facts::{PreflightFacts, QueueFacts, QueueKind};
 use super::{PreflightFindings, RequestedRun, span};
 use crate::topology::names;
+use crate::topology::read_safety::ReadRefusal;
 
-pub(super) fn check(facts: &PreflightFacts, asked: &RequestedRun, found: &mut PreflightFindings) {
+pub(super) fn check(
+    facts: &PreflightFacts,
+    refusals: &[ReadRefusal],
+    asked: &RequestedRun,
+    found: &mut PreflightFindings,
+) {
     let name = &facts.from;
     let Some(queue) = &facts.from_queue else {
         let message =
@@ -21,8 +27,8 @@ pub(super) fn check(facts: &PreflightFacts, asked: &RequestedRun, found: &mut Pr
         );
         return found.error("OriginIsStream", message);
     }
-    check_reading(queue, found);
-    check_holding(queue, found);
+    refusals.iter().for_each(|refusal| found.error(refusal.check, &refusal.message));
+    check_expiry(queue, found);
     check_consumers(queue, found);
     check_deadline(facts, queue, asked, found);
     if queue.ready == Some(0) {
@@ -30,41 +36,8 @@ pub(super) fn check(facts: &PreflightFacts, asked: &RequestedRun, found: &mut Pr
     }
 }
 
-/// Whether reading and returning would destroy messages.
-pub(super) fn check_reading(queue: &QueueFacts, found: &mut PreflightFindings) {
+fn check_expiry(queue: &QueueFacts, found: &mut PreflightFindings) {
     let name = &queue.name;
-    let unlimited = queue.delivery_limit.is_some_and(|limit| limit < 0);
-    if queue.kind == QueueKind::Quorum && !unlimited {
-        let limit =
-            queue.delivery_limit.map_or("the broker's default of 20".to_owned(), |limit| limit.to_string());
-        let message = format!(
-            "the queue {name:?} drops messages after {limit} deliveries, so reading could delete them: {}",
-            queue.delivery_limit_remedy
-        );
-        found.error("OriginDeliveryLimit", message);
-    }
-    if queue.exclusive {
-        let message = format!("the queue {name:?} is exclusive to another connection: close that connection");
-        found.error("OriginExclusive", message);
-    }
-    if queue.single_active_consumer {
-        let message = format!(
-            "the queue {name:?} has a single active consumer, behind which a replay would wait forever: declare it without x-single-active-consumer"
-        );
-        found.error("OriginSingleActiveConsumer", message);
-    }
-}
-
-/// Checks whether messages could be lost while they are held, or when they are requeued.
-pub(super) fn check_holding(queue: &QueueFacts, found: &mut PreflightFindings) {
-    let name = &queue.name;
-    let limited = queue.max_length.is_some() || queue.max_length_bytes.is_some();
-    if limited && !queue.rejects {
-        let message = format!(
-            "the queue {name:?} drops its oldest messages when it is full, including messages that are requeued after a read: set overflow to reject-publish, or remove its limit"
-        );
-        found.error("OriginDropsHead", message);
-    }
     if let Some(ttl) = queue.message_ttl {
         let message = format!(
             "messages leave the queue {name:?} after {}, moved or not: replay well before that, or raise deadLetter.retention",

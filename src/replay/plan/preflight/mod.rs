@@ -16,6 +16,7 @@ use super::facts::{PreflightFacts, QueueFacts};
 pub use super::finding::{PreflightFinding, PreflightSeverity};
 use crate::replay::run::RunGuard;
 use crate::topology::names;
+use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions};
 
 /// The finding of a plan that has read only a part of the queue.
 pub const SCAN_LIMIT_CHECK: &str = "ScanLimit";
@@ -53,8 +54,19 @@ pub fn findings(
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
 ) -> Vec<PreflightFinding> {
+    findings_with(facts, &facts.read_refusals(), asked, guard, summary)
+}
+
+/// As [`findings`], with the refusals of a complete check of the replayed queue.
+pub(crate) fn findings_with(
+    facts: &PreflightFacts,
+    refusals: &[ReadRefusal],
+    asked: &RequestedRun,
+    guard: &RunGuard,
+    summary: Option<&SelectionCounts>,
+) -> Vec<PreflightFinding> {
     let mut found = PreflightFindings::default();
-    from::check(facts, asked, &mut found);
+    from::check(facts, refusals, asked, &mut found);
     target::check(facts, asked, guard, summary, &mut found);
     if let Some(summary) = summary {
         messages::check(facts, asked, summary, &mut found);
@@ -66,13 +78,10 @@ pub fn findings(
 }
 
 /// Why reading a queue could delete its messages, or would never end.
+#[deprecated = "QueueFacts lacks some dangerous settings: use Scanner, which checks all of them"]
 #[must_use]
 pub fn danger_of_reading(queue: &QueueFacts) -> Option<String> {
-    let mut found = PreflightFindings::default();
-    from::check_reading(queue, &mut found);
-    from::check_holding(queue, &mut found);
-    let errors = found.0.into_iter().filter(|finding| finding.severity == PreflightSeverity::Error);
-    errors.map(|finding| finding.message).reduce(|all, next| format!("{all}; {next}"))
+    ReadFacts::from(queue).refusal(ReaderOptions::default())
 }
 
 /// The findings so far.

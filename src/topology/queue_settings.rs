@@ -1,0 +1,174 @@
+//! The settings that a queue gets from its arguments, its policy and its operator policy together.
+
+use super::effective::{PolicyIndex, Subject, top_priority};
+use super::model::{ApplyTo, Arg, Policy, QueueType};
+use super::names::{exact_pattern, shell_word};
+use super::observed::{BrokerFacts, ObservedQueue};
+
+const DELIVERY_LIMIT: &str = "delivery-limit";
+
+/// The places that may set a key. The broker applies any one of several policies with the same priority, so each
+/// method assumes the worst of them.
+pub(crate) struct QueueSettings<'a> {
+    name: &'a str,
+    queue: &'a ObservedQueue,
+    user: Vec<&'a Policy>,
+    operator: Vec<&'a Policy>,
+    /// `None` stands for any version from 4.0 on.
+    broker: Option<&'a BrokerFacts>,
+}
+
+impl<'a> QueueSettings<'a> {
+    pub(crate) fn new(
+        name: &'a str,
+        queue: &'a ObservedQueue,
+        policies: &'a PolicyIndex,
+        broker: Option<&'a BrokerFacts>,
+    ) -> Self {
+        let subject = Subject::Queue(queue.kind);
+        let user = top_priority(policies.user(name, subject));
+        let operator = top_priority(policies.operator(name, subject));
+        Self { name, queue, user, operator, broker }
+    }
+
+    pub(super) fn policies(&self) -> impl Iterator<Item = &'a Policy> {
+        self.user.iter().chain(&self.operator).copied()
+    }
+
+    pub(super) fn has_user_policy(&self) -> bool {
+        !self.user.is_empty()
+    }
+
+    fn argument(&self, key: &str) -> Option<&'a Arg> {
+        self.queue.arguments.get(&format!("x-{key}"))
+    }
+
+    fn values(&self, key: &str) -> impl Iterator<Item = &'a Arg> {
+        self.argument(key)
+            .into_iter()
+            .chain(self.policies().filter_map(move |policy| policy.definition.get(key)))
+    }
+
+    /// The lowest number, which is the one that the broker applies.
+    pub(crate) fn lowest(&self, key: &str) -> Option<i64> {
+        self.values(key)
+            .filter_map(|value| if let Arg::Int(number) = value { Some(*number) } else { None })
+            .min()
+    }
+
+    /// The policies from which a key can get its value, with `None` if it can be left to the argument.
+    fn deciding_policies(&self, key: &str) -> Vec<Option<&'a Policy>> {
+        let choices = |tied: &[&'a Policy]| -> Vec<_> {
+            let with_key = tied.iter().map(|policy| policy.definition.contains_key(key).then_some(*policy));
+            with_key.chain(tied.is_empty().then_some(None)).collect()
+        };
+        let user = choices(&self.user);
+        choices(&self.operator)
+            .iter()
+            .flat_map(|operator| user.iter().map(|user| operator.or(*user)))
+            .collect()
+    }
+
+    pub(crate) fn has_single_active_consumer(&self) -> bool {
+        self.argument("single-active-consumer") == Some(&Arg::Bool(true))
+    }
+
+    /// Whether a full queue refuses messages. Quorum queues follow the policy, classic queues the argument (POL-18).
+    pub(crate) fn rejects(&self) -> bool {
+        let argument = self.argument("overflow");
+        let policies = self.deciding_policies("overflow").into_iter();
+        policies.map(|policy| policy?.definition.get("overflow")).all(|policy| match self.queue.kind {
+            // With `reject-publish-dlx` it drops the oldest messages (`rabbit_quorum_queue:overflow/3`).
+            QueueType::Quorum => {
+                self.broker.is_none_or(BrokerFacts::has_quorum_overflow)
+                    && policy.or(argument) == Some(&"reject-publish".into())
+            }
+            _ => matches!(argument.or(policy), Some(Arg::Str(text)) if text.starts_with("reject-publish")),
+        })
+    }
+
+    /// The policy or argument that delays the messages of a closed channel. These count as failed deliveries, so the
+    /// type `returned` does not delay them (`rabbit_fifo:should_delay0/4`).
+    pub(super) fn requeue_delay(&self) -> Option<String> {
+        const TYPE: &str = "delayed-retry-type";
+        let can_delay =
+            self.queue.kind == QueueType::Quorum && self.broker.is_none_or(BrokerFacts::can_delay_requeues);
+        self.lowest("delayed-retry-min").filter(|_| can_delay)?;
+        self.deciding_policies(TYPE).into_iter().find_map(|policy| {
+            let value = policy.map_or(self.argument(TYPE), |policy| policy.definition.get(TYPE))?;
+            let source =
+                policy.map_or(format!("its argument x-{TYPE}"), |one| format!("the policy {:?}", one.name));
+            (!matches!(value, Arg::Str(text) if text == "disabled" || text == "returned")).then_some(source)
+        })
+    }
+
+    fn has_default_limit(&self) -> bool {
+        self.broker.is_none_or(BrokerFacts::limits_deliveries_by_default)
+    }
+
+    /// The limit that a value sets, or `None` if it lifts the limit.
+    pub(super) fn to_limit(&self, value: &Arg) -> Option<i64> {
+        match value {
+            Arg::Int(limit) if *limit >= 0 => Some(*limit),
+            Arg::Int(_) if self.has_default_limit() => None,
+            _ => Some(0),
+        }
+    }
+
+    /// The lowest limit that is set anywhere: a policy's limit beats an argument's -1, and the other way round.
+    pub(crate) fn delivery_limit(&self) -> Option<i64> {
+        self.values(DELIVERY_LIMIT).filter_map(|value| self.to_limit(value)).min()
+    }
+
+    pub(crate) fn may_have_default_delivery_limit(&self) -> bool {
+        self.has_default_limit()
+            && self.argument(DELIVERY_LIMIT).is_none()
+            && self.deciding_policies(DELIVERY_LIMIT).contains(&None)
+    }
+
+    /// The operator policy that lifts the delivery limit, or what to do instead. It applies in addition to the user
+    /// policy, but overrides other operator policies, so it copies their keys.
+    pub(super) fn unlimited_policy(&self) -> Result<Policy, String> {
+        let is_limit = |value: Option<&Arg>| value.and_then(|value| self.to_limit(value)).is_some();
+        if is_limit(self.argument(DELIVERY_LIMIT)) {
+            return Err("no policy lifts its argument x-delivery-limit, so move the messages with a shovel to a queue without it".to_owned());
+        }
+        match self.policies().find(|policy| is_limit(policy.definition.get(DELIVERY_LIMIT))) {
+            limiting if !self.has_default_limit() => {
+                let name = limiting.map(|policy| format!(" {:?}", policy.name)).unwrap_or_default();
+                return Err(format!("remove delivery-limit for this queue from its policy{name}"));
+            }
+            Some(policy) if self.user.contains(&policy) => {
+                let name = &policy.name;
+                return Err(format!(
+                    "set delivery-limit to -1 for this queue in the policy {name:?}, and keep it so"
+                ));
+            }
+            _ => {}
+        }
+        let overridden = self.operator.first();
+        let mut definition = overridden.map(|policy| policy.definition.clone()).unwrap_or_default();
+        definition.insert(DELIVERY_LIMIT.to_owned(), Arg::Int(-1));
+        Ok(Policy {
+            name: format!("unlimited-{}", self.name),
+            pattern: exact_pattern(self.name),
+            apply_to: ApplyTo::QuorumQueues,
+            priority: overridden.map_or(0, |policy| policy.priority.saturating_add(1)),
+            definition,
+        })
+    }
+
+    /// How to lift the delivery limit, as the end of a sentence.
+    pub(crate) fn delivery_limit_remedy(&self, vhost: &str) -> String {
+        let Policy { name, pattern, priority, definition, .. } = match self.unlimited_policy() {
+            Ok(policy) => policy,
+            Err(instead) => return instead,
+        };
+        let [vhost, name, pattern, definition] =
+            [vhost, &name, &pattern, &serde_json::json!(definition).to_string()].map(shell_word);
+        format!(
+            "lift the limit permanently with the flag --lift-delivery-limit of redrive inspect, or with: rabbitmqctl \
+             set_operator_policy -p {vhost} --apply-to quorum_queues --priority {priority} {name} {pattern} {definition}"
+        )
+    }
+}

@@ -1,0 +1,199 @@
+//! Whether a queue may be read: [`read_refusals`] decides for every reader.
+//!
+//! A read consumes without acknowledging, and requeues by closing its channels. It is permitted only if every setting
+//! of the queue is known to keep the messages then.
+
+mod facts;
+mod known;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use self::facts::{ReadVhost, ReportedQueue};
+use super::model::Policy;
+
+/// The lowest limit with which a queue is read. Each read uses one delivery, and shows only afterwards how many were
+/// left. The limit must therefore leave room for many refused reads.
+const MIN_DELIVERY_LIMIT: i64 = 1_000;
+
+/// A limit that no message reaches, even in a loop of redeliveries in its work queue.
+const UNREACHABLE_DELIVERY_LIMIT: i64 = 1_000_000_000;
+
+/// A queue that drops its oldest messages needs room for this many arrivals, and for a tenth of its limit.
+const MIN_ROOM: i64 = 10;
+
+/// The finding that [`DeliveryLimit::lifting_policy`] resolves.
+pub(crate) const DELIVERY_LIMIT_CHECK: &str = "OriginDeliveryLimit";
+
+/// The effective settings and the state of a queue, as far as they matter to a read.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ReadFacts {
+    pub(crate) name: String,
+    /// The product, version, queue type and keys whose effect is unknown, each as a noun phrase.
+    pub(crate) unknown: Vec<String>,
+    pub(crate) is_stream: bool,
+    pub(crate) is_auto_delete: bool,
+    pub(crate) is_exclusive: bool,
+    pub(crate) has_single_active_consumer: bool,
+    /// The policy or argument that delays requeued messages.
+    pub(crate) requeue_delay: Option<String>,
+    pub(crate) delivery_limit: Option<DeliveryLimit>,
+    pub(crate) reported_delivery_limit: Option<i64>,
+    /// The highest delivery count that a read has seen.
+    pub(crate) delivery_count: i64,
+    /// The limits above which the queue drops its oldest messages.
+    pub(crate) max_length: Option<i64>,
+    pub(crate) max_bytes: Option<i64>,
+    pub(crate) messages: i64,
+    pub(crate) bytes: Option<i64>,
+}
+
+/// The deliveries after which a queue drops a message.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct DeliveryLimit {
+    pub(crate) deliveries: i64,
+    pub(crate) is_default: bool,
+    /// A queue whose dead letters can arrive with their deliveries used up.
+    pub(crate) exhausting_sender: Option<String>,
+    /// How to lift the limit, as the end of a sentence.
+    pub(crate) remedy: String,
+    /// The operator policy that lifts the limit, if one can.
+    pub(crate) lifting_policy: Option<Policy>,
+    /// Whether a new user policy would displace an existing one.
+    pub(crate) has_user_policy: bool,
+}
+
+/// What differs between readers.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ReaderOptions {
+    pub(crate) allows_unknown: bool,
+    /// Whether it reads periodically. It then leaves half of a delivery limit to users.
+    pub(crate) is_periodic: bool,
+}
+
+/// What a refusal depends on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RefusalBasis {
+    Settings,
+    /// The next statistics of the broker may resolve it.
+    Statistics,
+}
+
+/// One reason not to read a queue.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ReadRefusal {
+    /// The name of the finding in a plan.
+    pub(crate) check: &'static str,
+    pub(crate) basis: RefusalBasis,
+    /// The cause and the remedy. It has no counts, so that a status with it changes only with the settings.
+    pub(crate) message: String,
+}
+
+/// All reasons not to read a queue. No option overrides a known loss.
+pub(crate) fn read_refusals(queue: &ReadFacts, reader: ReaderOptions) -> Vec<ReadRefusal> {
+    use RefusalBasis::{Settings, Statistics};
+    let mut refusals = Vec::new();
+    let mut refuse = |check, basis, text: &str| {
+        refusals.push(ReadRefusal { check, basis, message: format!("the queue {:?} {text}", queue.name) });
+    };
+    if !queue.unknown.is_empty() && !reader.allows_unknown {
+        let text = format!(
+            "is not known to keep its messages when it is read, because Redrive does not know {}: to read it anyway, \
+             use --allow-unknown-settings, or set deadLetter.allowUnknownSettings in its pipeline",
+            queue.unknown.join(", ")
+        );
+        refuse("OriginUnknownSettings", Settings, &text);
+    }
+    if queue.is_auto_delete {
+        let text = "is auto-delete, so the end of a read would delete it with all messages: declare a queue without \
+            auto-delete for the dead letters. Any other consumer, including a shovel, deletes this queue too when it stops";
+        refuse("OriginAutoDelete", Settings, text);
+    }
+    if queue.is_exclusive {
+        refuse(
+            "OriginExclusive",
+            Settings,
+            "is exclusive to another connection, and is deleted when that connection closes: declare it without the flag exclusive",
+        );
+    }
+    if queue.has_single_active_consumer {
+        let text = "has a single active consumer, behind which a replay would wait forever: declare it without x-single-active-consumer";
+        refuse("OriginSingleActiveConsumer", Settings, text);
+    }
+    if let Some(source) = &queue.requeue_delay {
+        let text = format!(
+            "has a delayed retry from {source}, so each read would hide its messages: give it a policy of a higher \
+             priority with delayed-retry-type: disabled, or exclude it from the policy that sets the delay"
+        );
+        refuse("OriginDelayedRetry", Settings, &text);
+    }
+    if let Some((basis, text)) = overflow_danger(queue) {
+        refuse("OriginDropsHead", basis, &text);
+    }
+    // Last, because its remedy can end with a command.
+    let wanted = queue.delivery_limit.as_ref();
+    if let Some(text) = wanted.and_then(|limit| limit.danger(queue.delivery_count, reader)) {
+        refuse(DELIVERY_LIMIT_CHECK, Settings, &text);
+    } else if let Some(reported) = queue.reported_delivery_limit
+        && reported < wanted.map_or(UNREACHABLE_DELIVERY_LIMIT, |limit| limit.deliveries)
+    {
+        let text = format!(
+            "reports that it drops messages after {} deliveries, unlike its visible settings, so reading could delete \
+             them: check its policies, and change one of them so that the broker applies it again",
+            reported.max(0)
+        );
+        refuse(DELIVERY_LIMIT_CHECK, Statistics, &text);
+    }
+    refusals
+}
+
+fn overflow_danger(queue: &ReadFacts) -> Option<(RefusalBasis, String)> {
+    let is_near = |(limit, used): (i64, i64)| limit.saturating_sub(used) < MIN_ROOM.max(limit / 10);
+    let limits = [queue.max_length.zip(Some(queue.messages)), queue.max_bytes.zip(queue.bytes)];
+    let (basis, state) = if limits.into_iter().flatten().any(is_near) {
+        (RefusalBasis::Settings, "is near its limit")
+    } else if queue.max_bytes.is_some() && queue.bytes.is_none() {
+        (RefusalBasis::Statistics, "the broker does not report its size")
+    } else {
+        return None;
+    };
+    let text = format!(
+        "drops its oldest messages when it is full, including messages that are requeued after a read, and {state}: \
+         set overflow to reject-publish, or remove its limit"
+    );
+    Some((basis, text))
+}
+
+impl DeliveryLimit {
+    fn danger(&self, count: i64, reader: ReaderOptions) -> Option<String> {
+        let Self { deliveries, remedy, .. } = self;
+        let reserve = deliveries / if reader.is_periodic { 2 } else { 10 };
+        let detail = match &self.exhausting_sender {
+            _ if *deliveries == 0 => " (before RabbitMQ 4.0 a negative limit means 0)".to_owned(),
+            _ if *deliveries < MIN_DELIVERY_LIMIT => String::new(),
+            Some(sender) => format!(", including the deliveries in the queue {sender:?}"),
+            None if count >= deliveries - reserve => format!(", and some have at most {reserve} left"),
+            None => return None,
+        };
+        let default = if self.is_default { "the broker's default of " } else { "" };
+        Some(format!(
+            "drops messages after {default}{deliveries} deliveries{detail}, so reading could delete them: {remedy}"
+        ))
+    }
+}
+
+impl ReadFacts {
+    /// All refusals as one string, or `None` if the queue may be read.
+    pub(crate) fn refusal(&self, reader: ReaderOptions) -> Option<String> {
+        let messages = read_refusals(self, reader).into_iter().map(|refusal| refusal.message);
+        messages.reduce(|all, next| format!("{all}; {next}"))
+    }
+}
+
+impl<'a> ReadVhost<'a> {
+    /// A warning if the declarations of the vhost already show that a queue will be refused.
+    pub(crate) fn warning(&self, queue: &'a str, allows_unknown: bool) -> Option<String> {
+        let facts = self.facts(queue, &ReportedQueue { bytes: Some(0), ..ReportedQueue::default() })?;
+        let refusal = facts.refusal(ReaderOptions { allows_unknown, is_periodic: false })?;
+        Some(format!("dead letters can't be inspected or replayed: {refusal}"))
+    }
+}

@@ -1,0 +1,179 @@
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::topology::effective::PolicyIndex;
+use crate::topology::model::QueueType::{self, Classic, Quorum, Stream};
+use crate::topology::model::{ApplyTo, Args};
+use crate::topology::observed::{BrokerFacts, Observed, ObservedQueue, Totals};
+use crate::topology::versions::VersionNumbers;
+
+const V313: VersionNumbers = (3, 13, 7);
+const V42: VersionNumbers = (4, 2, 5);
+const V43: VersionNumbers = (4, 3, 0);
+const ANYWAY: ReaderOptions = ReaderOptions { allows_unknown: true, is_periodic: false };
+
+/// Adds a queue with 50 messages. Keys with `x-` become its arguments, and the others its policy.
+fn add_queue(observed: &mut Observed, name: &str, kind: QueueType, settings: &Value) {
+    let keys = |is_argument| -> Args {
+        let all =
+            settings.as_object().unwrap().iter().filter(|(key, _)| key.starts_with("x-") == is_argument);
+        all.map(|(key, value)| (key.clone(), value.clone().into())).collect()
+    };
+    let totals = Totals { ready: Some(50), ..Totals::default() };
+    let queue = ObservedQueue {
+        kind,
+        durable: true,
+        auto_delete: false,
+        exclusive: false,
+        arguments: keys(true),
+        totals,
+    };
+    observed.queues.insert(name.to_owned(), queue);
+    let (name, pattern) = (format!("for-{name}"), format!("^{name}$"));
+    observed.policies.push(Policy {
+        name,
+        pattern,
+        apply_to: ApplyTo::All,
+        priority: 1,
+        definition: keys(false),
+    });
+}
+
+fn vhost(kind: QueueType, settings: &Value) -> Observed {
+    let mut observed = Observed::default();
+    add_queue(&mut observed, "dlq", kind, settings);
+    observed
+}
+
+fn facts(version: VersionNumbers, observed: &Observed, reported: &ReportedQueue) -> ReadFacts {
+    let broker = &BrokerFacts { version, exchange_types: [].into() };
+    let policies = &PolicyIndex::new(&observed.policies, None).for_broker(broker);
+    ReadVhost { name: "/", broker, observed, policies }.facts("dlq", reported).unwrap()
+}
+
+fn sized() -> ReportedQueue {
+    ReportedQueue { bytes: Some(1_000), ..ReportedQueue::default() }
+}
+
+#[track_caller]
+fn assert_refused(facts: &ReadFacts, reader: ReaderOptions, part: &str) {
+    let refusal = facts.refusal(reader).unwrap();
+    assert!(refusal.contains(part), "{refusal}");
+}
+
+#[rstest]
+#[case(V313, Quorum, json!({}))]
+#[case(V43, Quorum, json!({"delivery-limit": -1}))]
+#[case(V43, Quorum, json!({"delivery-limit": 1_000}))]
+#[case(V43, Classic, json!({"x-max-length": 60, "max-length-bytes": 2_000}))]
+#[case(V43, Classic, json!({"x-max-length": 50, "overflow": "reject-publish"}))]
+#[case(V43, Classic, json!({"x-team": "billing", "x-delivery-limit": 1}))]
+#[case(V313, Classic, json!({"ha-mode": "all", "queue-mode": "lazy"}))]
+#[case(V43, Stream, json!({"x-max-length-bytes": 1}))]
+#[case(V42, Quorum, json!({"delivery-limit": -1, "x-delayed-retry-type": "all", "x-delayed-retry-min": 1}))]
+#[case(V43, Quorum, json!({"delivery-limit": -1, "x-delayed-retry-type": "all", "x-delayed-retry-min": 1, "delayed-retry-type": "disabled"}))]
+fn harmless_settings_are_read(
+    #[case] version: VersionNumbers,
+    #[case] kind: QueueType,
+    #[case] settings: Value,
+) {
+    assert_eq!(facts(version, &vhost(kind, &settings), &sized()).refusal(ReaderOptions::default()), None);
+}
+
+#[rstest]
+#[case(V313, Quorum, json!({"x-delivery-limit": -1}), "a negative limit means 0")]
+#[case(V313, Quorum, json!({"delivery-limit": 5}), "remove delivery-limit")]
+#[case(V42, Quorum, json!({}), "default of 20")]
+#[case((5, 0, 0), Quorum, json!({}), "default of 20")]
+#[case(V43, Quorum, json!({"x-delivery-limit": -1, "delivery-limit": 999}), "after 999 deliveries")]
+#[case(V43, Classic, json!({"x-max-length": 59}), "near its limit")]
+#[case(V43, Classic, json!({"max-length-bytes": 1_100}), "near its limit")]
+#[case((3, 8, 9), Quorum, json!({"max-length": 50, "overflow": "reject-publish"}), "near its limit")]
+#[case(V43, Quorum, json!({"delayed-retry-type": "failed", "x-delayed-retry-min": 1}), "the policy \"for-dlq\"")]
+fn known_losses_are_refused_whatever_the_options(
+    #[case] version: VersionNumbers,
+    #[case] kind: QueueType,
+    #[case] settings: Value,
+    #[case] part: &str,
+) {
+    assert_refused(&facts(version, &vhost(kind, &settings), &sized()), ANYWAY, part);
+}
+
+#[rstest]
+#[case((5, 0, 0), json!({}), sized(), "RabbitMQ 5.0")]
+#[case((3, 7, 28), json!({}), sized(), "RabbitMQ 3.7")]
+#[case(V43, json!({"shred": true}), sized(), "the key \"shred\" of the policy \"for-dlq\"")]
+#[case((4, 4, 0), json!({"x-shred": true}), sized(), "the argument \"x-shred\"")]
+#[case(V43, json!({}), ReportedQueue { queue_type: Some("jms".into()), ..sized() }, "the queue type \"jms\"")]
+#[case(V43, json!({}), ReportedQueue { other_product: Some("OtherMQ".into()), ..sized() }, "the product \"OtherMQ\"")]
+fn unknown_settings_are_refused_by_name_unless_allowed(
+    #[case] version: VersionNumbers,
+    #[case] settings: Value,
+    #[case] reported: ReportedQueue,
+    #[case] name: &str,
+) {
+    let facts = facts(version, &vhost(Classic, &settings), &reported);
+    assert_refused(&facts, ReaderOptions::default(), name);
+    assert_eq!(facts.refusal(ANYWAY), None);
+}
+
+#[test]
+fn delivery_limit_counts_for_every_queue_of_another_product() {
+    let reported = ReportedQueue { other_product: Some("OtherMQ".into()), ..sized() };
+    let observed = vhost(Classic, &json!({"x-delivery-limit": 3}));
+    assert_refused(&facts((0, 0, 0), &observed, &reported), ANYWAY, "after 3 deliveries");
+}
+
+#[rstest]
+fn reported_limit_counts_if_the_policy_has_not_reached_the_queue(#[values(20, -1)] limit: i64) {
+    let reported = ReportedQueue { delivery_limit: Some(limit), ..sized() };
+    assert_refused(
+        &facts(V42, &vhost(Quorum, &json!({"delivery-limit": -1})), &reported),
+        ANYWAY,
+        "reports that it drops",
+    );
+}
+
+#[test]
+fn byte_limit_is_refused_without_a_size() {
+    let observed = vhost(Classic, &json!({"max-length-bytes": 1_000_000}));
+    assert_refused(&facts(V43, &observed, &ReportedQueue::default()), ANYWAY, "does not report its size");
+}
+
+#[test]
+fn policy_with_a_ttl_hides_no_limit_of_a_quorum_queue_before_3_10() {
+    let mut observed = vhost(Quorum, &json!({"message-ttl": 1}));
+    let limiting = vhost(Quorum, &json!({"delivery-limit": 3})).policies.remove(0);
+    observed.policies.push(Policy { name: "limit".into(), priority: 0, ..limiting });
+    assert_refused(&facts((3, 9, 9), &observed, &sized()), ANYWAY, "after 3 deliveries");
+    assert_eq!(facts((3, 10, 0), &observed, &sized()).refusal(ANYWAY), None);
+}
+
+#[test]
+fn periodic_readers_leave_half_of_a_limit_and_users_a_tenth() {
+    let facts = facts(V42, &vhost(Quorum, &json!({"delivery-limit": 1_000})), &sized());
+    for (is_periodic, first_refused) in [(true, 500), (false, 900)] {
+        let is_refused = |delivery_count| {
+            ReadFacts { delivery_count, ..facts.clone() }
+                .refusal(ReaderOptions { is_periodic, ..ANYWAY })
+                .is_some()
+        };
+        assert_eq!([first_refused - 1, first_refused].map(is_refused), [false, true]);
+    }
+}
+
+#[test]
+fn high_limit_is_refused_on_4_3_if_an_earlier_queue_can_use_it_up() {
+    let mut observed = vhost(Quorum, &json!({"delivery-limit": 5_000}));
+    let to = |queue| json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue});
+    add_queue(&mut observed, "wait", Quorum, &to("dlq"));
+    assert_eq!(facts(V43, &observed, &sized()).refusal(ANYWAY), None);
+    let mut work = to("wait");
+    work["delivery-limit"] = json!(5_000);
+    add_queue(&mut observed, "work", Quorum, &work);
+    assert_refused(&facts(V43, &observed, &sized()), ANYWAY, "in the queue \"work\"");
+    assert_eq!(facts(V42, &observed, &sized()).refusal(ANYWAY), None);
+}

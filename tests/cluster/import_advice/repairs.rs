@@ -109,6 +109,7 @@ async fn a_pipeline_replaces_a_retry_queue_whose_messages_have_their_own_ttl() {
 async fn an_error_queue_is_declared_again_with_the_arguments_of_a_dlq() {
     const ERRORS: &str = "orders.queue_error";
     let (world, wire) = started(json!({"x-queue-type": "quorum"})).await;
+    world.broker.delete(&["queues", &world.vhost, FAILED]).await;
     world.broker.put(&["exchanges", &world.vhost, ERRORS], json!({"type": "fanout", "durable": true})).await;
     let declare_errors = async |arguments| {
         declare(&world, ERRORS, arguments).await;

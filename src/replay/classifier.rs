@@ -3,11 +3,10 @@
 use std::cell::Cell;
 
 use super::compatibility::{CompatibilityRules, ConsumerPreparation, IncompatibleFormat, check_amqp10};
-use super::id::replay_id;
 use super::message::{HeaderValue, Message};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
-use super::rewrite::{PublishAddress, Purpose, Wire, header, replays, rewrite_with_id};
+use super::rewrite::{DeadLetterIdentity, PublishAddress, Purpose, Wire, header, replays, rewrite_edited};
 use super::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use super::selection::schedule::{MessageSchedule, recoveries};
 use super::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
@@ -191,7 +190,7 @@ impl ReplayClassifier {
     }
 
     fn publish_to(&self, mut message: Message, to: PublishAddress<'_>, purpose: Purpose) -> MessageDecision {
-        let (id, now) = (replay_id(&self.rewriting.run, &message), (self.clock)());
+        let (identity, now) = (DeadLetterIdentity::of(&message, &self.rewriting), (self.clock)());
         let mut incompatibility = check_amqp10(&message.properties);
         if purpose == Purpose::Replay && !self.compatibility.only_stores {
             let (queues, keep_expiration) = (self.queues(), self.rewriting.keep_expiration);
@@ -203,7 +202,7 @@ impl ReplayClassifier {
         if incompatibility.is_some() && !self.compatibility.allows_incompatible {
             return MessageDecision::Leave(KeptReason::Incompatible);
         }
-        match rewrite_with_id(message, id, to, purpose, &self.rewriting, self.wire, now) {
+        match rewrite_edited(message, identity, to, purpose, &self.rewriting, self.wire, now) {
             Ok(message) => MessageDecision::Publish {
                 message: Box::new(message),
                 over_limit: purpose == Purpose::Quarantine,

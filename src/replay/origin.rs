@@ -5,8 +5,8 @@
 //! against the allowed exchanges.
 
 use super::death::{self, Death};
-use super::framework::FRAMEWORKS;
 pub use super::framework::OriginWitness;
+use super::framework::{FAILURE_STAMP, FRAMEWORKS};
 use super::message::{HeaderValue, Message};
 
 #[doc(hidden)]
@@ -64,8 +64,29 @@ fn by_redrive(message: &Message) -> Option<Origin> {
     Some(Origin { exchange, routing_key, witness: OriginWitness::Redrive })
 }
 
+/// The first death, unless it was in a delay queue to which a consumer has published a copy by that queue's name.
+pub(super) fn first_failure(message: &Message) -> Option<Death> {
+    let is_expiry = |death: &Death| death.reason.as_deref() == Some("expired");
+    let first = death::first(message)?;
+    if !is_expiry(&first) || first.routing_keys.first() != first.queue.as_ref() {
+        return Some(first);
+    }
+    let later = death::deaths(message)
+        .entries
+        .into_iter()
+        .rfind(|death| !is_expiry(death) && death.queue != first.queue);
+    match (later, by_framework(message)) {
+        (Some(later), Some(Origin { exchange, routing_key, .. })) => {
+            Some(Death { exchange: Some(exchange), routing_keys: vec![routing_key], ..later })
+        }
+        (Some(later), None) => Some(later),
+        // Without a sign of a later delivery, it may have expired in its work queue.
+        (None, _) => FAILURE_STAMP.read(message).is_none().then_some(first),
+    }
+}
+
 fn by_broker(message: &Message) -> Option<Origin> {
-    let Death { exchange, routing_keys, .. } = death::first(message)?;
+    let Death { exchange, routing_keys, .. } = first_failure(message)?;
     let routing_key = routing_keys.into_iter().next()?;
     Some(Origin { exchange: exchange?, routing_key, witness: OriginWitness::Broker })
 }

@@ -4,11 +4,11 @@
 //! the result can be published, or [`Unmovable`] reports why not. Left out: what only the
 //! broker knows, such as a body above its own limit.
 
-use super::death;
+use super::death::Death;
 use super::framework::{self, FieldLocation};
 use super::id::replay_id;
 use super::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties};
-use super::origin::header as origin;
+use super::origin::{first_failure, header as origin};
 use super::run::{FailureHandling, Rewriting};
 use super::size;
 
@@ -139,14 +139,26 @@ pub fn rewrite(
     wire: Wire,
     now: u64,
 ) -> Result<Outgoing, Unmovable> {
-    let id = replay_id(&rewriting.run, &message);
-    rewrite_with_id(message, id, to, purpose, rewriting, wire, now)
+    let identity = DeadLetterIdentity::of(&message, rewriting);
+    rewrite_edited(message, identity, to, purpose, rewriting, wire, now)
 }
 
-/// As [`rewrite`], for a message that was edited after its replay id was computed.
-pub(super) fn rewrite_with_id(
-    message: Message,
+/// What a replay records of a dead letter as it was read.
+pub(super) struct DeadLetterIdentity {
     id: String,
+    first: Option<Death>,
+}
+
+impl DeadLetterIdentity {
+    pub(super) fn of(message: &Message, rewriting: &Rewriting) -> Self {
+        Self { id: replay_id(&rewriting.run, message), first: first_failure(message) }
+    }
+}
+
+/// As [`rewrite`], for a message that was edited since it was read.
+pub(super) fn rewrite_edited(
+    message: Message,
+    DeadLetterIdentity { id, first }: DeadLetterIdentity,
     to: PublishAddress<'_>,
     purpose: Purpose,
     rewriting: &Rewriting,
@@ -155,7 +167,7 @@ pub(super) fn rewrite_with_id(
 ) -> Result<Outgoing, Unmovable> {
     check(&message, rewriting, wire)?;
     let replay_headers = replay_headers(&message, purpose, rewriting, id, now);
-    let origin_headers = origin_headers(&message);
+    let origin_headers = origin_headers(&message, first);
     let counters = framework::formats(&message).flat_map(|format| format.retry_state);
     let counters: Vec<_> = counters.copied().filter(|counter| !counter.is_content()).collect();
     let mut properties = strip(message.properties, &counters, rewriting);
@@ -237,7 +249,7 @@ fn replay_headers(
 }
 
 /// The first origin of the message. The headers of an earlier replay are kept as a whole.
-fn origin_headers(message: &Message) -> HeaderTable {
+fn origin_headers(message: &Message, first: Option<Death>) -> HeaderTable {
     let mut headers = HeaderTable::new();
     let mut add = |name: &str, value: Option<HeaderValue>| {
         if let Some(value) = value.filter(|_| message.properties.header(name).is_none()) {
@@ -248,7 +260,7 @@ fn origin_headers(message: &Message) -> HeaderTable {
     add(origin::USER_ID, message.properties.user_id.clone().map(text));
     let names = [origin::QUEUE, origin::EXCHANGE, origin::KEYS, origin::REASON, origin::TIME];
     let known = names.iter().any(|name| message.properties.header(name).is_some());
-    if !known && let Some(first) = death::first(message) {
+    if !known && let Some(first) = first {
         let keys = HeaderValue::Array(first.routing_keys.into_iter().map(text).collect());
         add(origin::QUEUE, first.queue.map(text));
         add(origin::EXCHANGE, first.exchange.map(text));

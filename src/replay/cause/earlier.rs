@@ -2,9 +2,11 @@
 //! these ids still select their messages.
 
 use super::Cause;
+use crate::replay::death::{self, Death};
 use crate::replay::error_type::{HEADER, first_word};
 use crate::replay::framework::{self, EASYNETQ, REBUS_DETAILS, SNEAKERS_INFO};
-use crate::replay::message::Message;
+use crate::replay::message::{HeaderValue, Message};
+use crate::replay::origin;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::stack_trace::root_cause;
 
@@ -13,13 +15,24 @@ const MAX_ENVELOPE: usize = 1 << 20;
 
 /// Reduces the message to the parts that were read. `None` if the id can't have changed.
 pub(super) fn earlier_id(message: &Message, queues: &PipelineQueues) -> Option<String> {
-    if queues.routes.is_none() && framework::formats(message).all(|format| format.markers.is_empty()) {
+    let delay = death::first(message).filter(|first| origin::first_failure(message).as_ref() != Some(first));
+    if delay.is_none()
+        && queues.routes.is_none()
+        && framework::formats(message).all(|format| format.markers.is_empty())
+    {
         return None;
     }
     let (properties, routing_key) = (message.properties.clone(), message.routing_key.clone());
     let mut reduced = Message { properties, routing_key, ..Message::default() };
     let headers = reduced.properties.headers.get_or_insert_default();
     headers.retain(|name, _| name != SNEAKERS_INFO && !name.starts_with("X-Message-Stamp-"));
+    // A delay queue was the origin.
+    if let Some(Death { exchange: Some(exchange), queue: Some(key), .. }) = delay {
+        headers.entry(origin::header::EXCHANGE.to_owned()).or_insert(exchange.as_str().into());
+        headers
+            .entry(origin::header::KEYS.to_owned())
+            .or_insert(HeaderValue::Array(vec![key.as_str().into()]));
+    }
     // An exception behind its own message was free text.
     let details = headers.get(REBUS_DETAILS).and_then(|details| details.as_lossy_text());
     if details.is_some_and(|details| root_cause(&details).is_none()) {

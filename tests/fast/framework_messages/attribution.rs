@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use redrive::replay::cause::Cause;
 use redrive::replay::failure::{Failure, is_hidden};
+use redrive::replay::origin::origin;
 use redrive::replay::run::KeptReason;
 use redrive::replay::vhost_routes::VhostRoutes;
 use redrive::topology::model::{Arg, Args, Binding, Destination, QueueType};
@@ -123,4 +124,23 @@ fn a_delayed_message_has_the_same_id_without_a_pipeline_and_returns_with_the_key
         moved(shared(), &json!({"select": {"causes": [cause.id()]}}), &delayed()).routing_key,
         "order"
     );
+}
+
+#[rstest]
+#[case(recorded("rabbitkit"), Some("shop order.placed"))]
+#[case(recorded("laravel"), Some(" orders"))]
+#[case(recorded("symfony"), None)]
+#[case::expired_in_its_work_queue(
+    json!({"headers": {"x-death": [{"queue": "orders", "reason": "expired", "exchange": "shop", "routing-keys": ["orders"]}]}}),
+    Some("shop orders"),
+)]
+fn a_delay_queue_is_no_origin_before_or_after_a_replay(
+    #[case] dead_letter: Value,
+    #[case] expected: Option<&str>,
+) {
+    let properties = moved(external("orders"), &json!({}), &dead_letter).properties;
+    for message in [message(&dead_letter), Message { properties, ..Message::default() }] {
+        let found = origin(&message).map(|origin| format!("{} {}", origin.exchange, origin.routing_key));
+        assert_eq!(found.as_deref(), expected);
+    }
 }

@@ -40,7 +40,7 @@ fn check_expiry(queue: &QueueFacts, found: &mut PreflightFindings) {
     let name = &queue.name;
     if let Some(ttl) = queue.message_ttl {
         let message = format!(
-            "messages leave the queue {name:?} after {}, moved or not: replay well before that, or raise deadLetter.retention",
+            "messages leave the queue {name:?} after {}, moved or not: replay well before that, or raise its message TTL (deadLetter.retention, if Redrive declares the queue)",
             names::duration(ttl)
         );
         found.info("OriginExpires", message);

@@ -142,6 +142,8 @@ pub(crate) struct ManagementHttp {
     pub(crate) proved: OnceCell<()>,
     /// Whether encoded slashes are known to reach the broker unchanged.
     pub(crate) keeps_slashes: Mutex<bool>,
+    /// The version in the last overview.
+    pub(super) version: Mutex<Option<(u32, u32, u32)>>,
 }
 
 impl ManagementHttp {
@@ -167,6 +169,7 @@ impl ManagementHttp {
             read_timeouts: AtomicU32::new(1),
             supervision: WriteSupervision::default(),
             proved: OnceCell::new(),
+            version: Mutex::default(),
             keeps_slashes: Mutex::new(false),
         })
     }

@@ -195,7 +195,15 @@ impl Management {
         let call = ManagementCall::get(path::api(&["overview"])?, "", about);
         let answer: Value = self.http.send(call, &[]).await?.json().await?;
         self.http.set_queue_count(answer["object_totals"]["queues"].as_u64().unwrap_or_default());
-        parse_overview(&answer).map_err(|why| BrokerError::NotRabbit { address: self.http.address(), why })
+        let overview = parse_overview(&answer)
+            .map_err(|why| BrokerError::NotRabbit { address: self.http.address(), why })?;
+        *self.http.version.lock().await = Some(overview.facts.version);
+        Ok(overview)
+    }
+
+    /// The broker's version, once any call has succeeded.
+    pub(super) async fn known_version(&self) -> Option<(u32, u32, u32)> {
+        *self.http.version.lock().await
     }
 
     /// The cluster's identity, which survives restarts, renames and restores

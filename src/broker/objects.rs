@@ -40,6 +40,7 @@ impl Management {
         let lists = futures::try_join!(self.policies("policies", vhost), self.operator_policies(vhost));
         let (policies, operator_policies) = self.explained(vhost, lists).await?;
         let mut observed = Observed::default();
+        observed.version = self.known_version().await;
         observed.policies = policies;
         observed.operator_policies = operator_policies;
         let (queues, exchanges) = futures::try_join!(

@@ -78,6 +78,7 @@ impl Management {
         );
         let (_, _, _, policies, operator_policies) = self.explained(vhost, result).await?;
         observed.exchanges = exchanges;
+        observed.version = self.known_version().await;
         observed.policies = policies;
         observed.operator_policies = operator_policies;
         observed.set_bindings(bindings);

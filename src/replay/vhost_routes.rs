@@ -35,7 +35,7 @@ impl VhostRoutes {
     /// `observed` has the whole vhost.
     #[must_use]
     pub fn new(observed: Observed, dlq: &str) -> Self {
-        let policies = PolicyIndex::new(&observed.policies, None);
+        let policies = PolicyIndex::of(&observed);
         let (mut dead_letter_routes, mut senders) = (HashMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
         for (name, queue) in observed.queues.iter().filter(|(name, _)| *name != dlq && !is_replay_lock(name))
         {

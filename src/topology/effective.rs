@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use super::model::{ApplyTo, Policy, QueueType};
 use super::names::escape;
-use super::observed::BrokerFacts;
+use super::observed::{BrokerFacts, Observed};
 use super::versions::{VersionNumbers, skips_policy_with};
 
 /// What a policy is matched against.
@@ -77,6 +77,12 @@ impl PolicyIndex {
         }
         let operator = operator.unwrap_or_default().iter().cloned().map(Arc::new).map(compile).collect();
         Self { user: general, operator, exact, by_name, version: (4, 0, 0) }
+    }
+
+    /// Compiles the policies of a vhost, by the rules of the broker that it was read from.
+    pub(crate) fn of(observed: &Observed) -> Self {
+        let index = Self::new(&observed.policies, observed.operator_policies.as_deref());
+        Self { version: observed.version.unwrap_or(index.version), ..index }
     }
 
     /// Uses the rules of this broker's version.

@@ -146,6 +146,8 @@ pub struct Observed {
     pub default_queue_type: Option<QueueType>,
     /// The vhost's limit `max-queues`, where it was asked for.
     pub max_queues: Option<usize>,
+    /// The version of the broker that was read.
+    pub(crate) version: Option<(u32, u32, u32)>,
     /// In the order of their destinations.
     bindings: Vec<Binding>,
     /// Where the bindings to a destination are.

@@ -133,8 +133,7 @@ pub(super) fn pipeline(
 
     let assumed = broker_state.address.is_none().then(|| assume(&pipeline));
     let (known, observed) = (observed, assumed.as_ref().unwrap_or(observed));
-    let policies = PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref())
-        .for_broker(&broker_state.facts);
+    let policies = PolicyIndex::of(observed);
     let mut diff = difference(manifest, &pipeline, broker_state, observed, &policies, &inventory);
     let taken = claims.claim_names(
         &broker_state.place(manifest),

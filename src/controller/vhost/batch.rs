@@ -312,8 +312,7 @@ fn expected_state(state: Arc<VhostState>, plans: &[BegunPlan]) -> VhostState {
     let steps: Vec<&Step> = plans.flat_map(|plan| &plan.steps).map(|planned| &planned.step).collect();
     state.observed.advance(steps);
     let observed = &state.observed;
-    state.policies = PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref())
-        .for_broker(&state.broker.facts);
+    state.policies = PolicyIndex::of(observed);
     // What was adopted from deleted pipelines has its new markers by then.
     state.existing_pipelines = None;
     state

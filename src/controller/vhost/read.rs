@@ -107,8 +107,7 @@ impl VhostWorker {
         read: Instant,
     ) -> VhostState {
         VhostState {
-            policies: PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref())
-                .for_broker(&broker.facts),
+            policies: PolicyIndex::of(&observed),
             broker,
             observed,
             activity: self.activity.current(),

@@ -10,7 +10,7 @@ use crate::topology::queue_settings::QueueSettings;
 
 /// The policies of what was observed.
 pub(super) fn policies(observed: &Observed) -> PolicyIndex {
-    PolicyIndex::new(&observed.policies, observed.operator_policies.as_deref())
+    PolicyIndex::of(observed)
 }
 
 /// The facts of a queue, except those that need a request to the queue itself.

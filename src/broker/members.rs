@@ -10,6 +10,7 @@ use super::http::{CallDescription, ManagementCall};
 use super::management::{IN_FLIGHT, Management};
 use super::path;
 use crate::topology::observed::Leaderless;
+use crate::topology::versions::reports_raft_states;
 
 impl Management {
     /// The nodes with a copy of a queue that are down at present. A classic queue has no copies.
@@ -27,7 +28,7 @@ impl Management {
     }
 
     /// Those of these quorum queues that have no leader. The list of queues and a passive declaration report
-    /// them as working. A queue that no longer exists is left out.
+    /// them as working. A queue that no longer exists is left out, and so is each queue of a broker that can't tell.
     ///
     /// # Errors
     /// Every error of a connection.
@@ -36,6 +37,9 @@ impl Management {
         vhost: &str,
         queues: BTreeSet<String>,
     ) -> Result<BTreeMap<String, Leaderless>, BrokerError> {
+        if !self.known_version().await.is_none_or(reports_raft_states) {
+            return Ok(BTreeMap::new());
+        }
         let verify = async |queue: String| match self.why_leaderless(vhost, &queue).await {
             Err(BrokerError::NotFound { .. }) => Ok(None),
             state => state.map(|state| state.map(|state| (queue, state))),

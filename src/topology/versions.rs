@@ -26,6 +26,11 @@ pub(crate) fn release_of_series(major: u32, minor: u32) -> VersionNumbers {
     releases.find(|release| (release.0, release.1) == (major, minor)).unwrap_or((major, minor, 0))
 }
 
+/// Whether the management API has the Raft states of a quorum queue.
+pub(crate) fn reports_raft_states(version: VersionNumbers) -> bool {
+    version >= OLDEST_MANAGED
+}
+
 pub(super) fn is_mirroring_key(key: &str) -> bool {
     key.starts_with("ha-")
 }

@@ -98,7 +98,7 @@ pub(super) fn verify(
         .map_err(|problems| Refused::new(sentence(problems.iter()), BY_HAND))?;
     let unsupported = validate::check_broker(&pipeline, input.facts);
     if let Some(Unsupported::Version(text) | Unsupported::Plugin(text)) = unsupported.into_iter().next() {
-        return Err(Refused::new(text, BY_HAND));
+        return Err(Refused::new(text, "change the broker as described, and import again"));
     }
     let Diff { desired, plan, .. } = difference(input, &pipeline);
     let others = owned(&desired).find_map(|object| Some((taken.get(&object)?.clone(), object)));

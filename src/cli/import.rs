@@ -267,10 +267,12 @@ fn describe(
     for mut described in std::mem::take(&mut found.pipelines) {
         // The steps of an adoption can change the queue's settings.
         let is_unchanged = described.effect == AdoptionEffect::Nothing;
-        let warning = vhost.warning(&described.pipeline.dlq, false).filter(|_| is_unchanged);
-        described.remarks.extend(warning.iter().map(|text| format!("Warning: {text}")));
+        let dlqs = [described.pipeline.dlq.clone()].into_iter().chain(described.pipeline.additional_dlqs());
+        let warnings: Vec<_> =
+            dlqs.filter(|_| is_unchanged).filter_map(|dlq| vhost.warning(&dlq, false)).collect();
+        described.remarks.extend(warnings.iter().map(|text| format!("Warning: {text}")));
         match ImportedManifest::new(&described, &text::comments(&described), &wanted.vhost, &wanted.broker) {
-            Ok(manifest) => written.push(ImportedManifest { warning, ..manifest }),
+            Ok(manifest) => written.push(ImportedManifest { warnings, ..manifest }),
             Err(why) => found.unfit.push(UnfitQueue {
                 queue: described.pipeline.spec.source.queue.clone(),
                 related: Vec::new(),

@@ -19,8 +19,8 @@ pub(super) struct ImportedManifest {
     pub(super) name: String,
     pub(super) effect: AdoptionEffect,
     pub(super) is_external: bool,
-    /// Why its DLQ can't be read.
-    pub(super) warning: Option<String>,
+    /// Why its DLQs can't be read.
+    pub(super) warnings: Vec<String>,
     pub(super) resource: serde_json::Value,
     /// The document, with comments above it.
     pub(super) text: String,
@@ -69,7 +69,7 @@ impl ImportedManifest {
             name: identity.name.clone(),
             effect: described.effect.clone(),
             is_external: spec.has_external_dlq(),
-            warning: None,
+            warnings: Vec::new(),
             resource: serde_json::json!(document),
             text: format!("{comments}{yaml}"),
         })

@@ -88,7 +88,7 @@ pub(super) fn report(written: &[ImportedManifest], found: &ImportResult, queues:
             counted(all, "RetryPipeline", "RetryPipelines")
         ),
     });
-    let warnings: BTreeSet<_> = written.iter().filter_map(|manifest| manifest.warning.as_deref()).collect();
+    let warnings: BTreeSet<_> = written.iter().flat_map(|manifest| &manifest.warnings).collect();
     warnings.iter().take(LISTED).for_each(|text| out.push_str(&format!("warning: {}\n", clean(text))));
     if !found.unfit.is_empty() {
         out.push_str(&format!(

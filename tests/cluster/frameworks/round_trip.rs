@@ -23,6 +23,8 @@ struct Setup {
     dlq: &'static str,
     /// Whether only the application knows its DLQ, so that `import` needs `--dead-letter-queue`.
     needs_dlq_flag: bool,
+    /// Whether it polls. A replay then needs `requireConsumers: false`, and does not count returned messages.
+    polls: bool,
     /// Deliveries to the handler until a message is a dead letter.
     attempts: usize,
     /// Strings that `inspect` shows for the cause.
@@ -36,12 +38,12 @@ const fn setup(
     attempts: usize,
 ) -> Setup {
     let cause = &["InvalidOrder", "can't handle"];
-    Setup { application, edit: None, work_queue, dlq, needs_dlq_flag: false, attempts, cause }
+    Setup { application, edit: None, work_queue, dlq, needs_dlq_flag: false, polls: false, attempts, cause }
 }
 
 /// By default, Spring AMQP 4.2 records neither the error type nor a stack trace.
 const SPRING: Setup = Setup { cause: &["can't handle"], ..setup("spring-boot", "orders", "failed", 4) };
-const SYMFONY: Setup = Setup { needs_dlq_flag: true, ..setup("symfony", "orders", "failed", 4) };
+const SYMFONY: Setup = Setup { needs_dlq_flag: true, polls: true, ..setup("symfony", "orders", "failed", 4) };
 /// Rascal records no error type.
 const RASCAL: Setup = Setup { cause: &["can't handle"], ..setup("rascal", "orders", "dead_letters", 3) };
 
@@ -73,15 +75,15 @@ async fn replayed_messages_get_fresh_retries_and_are_kept_until_they_succeed(#[c
     let pipeline = import(&world, setup).await;
     let cause = inspect(&world, &pipeline, setup).await;
 
-    let result = replay(&world, "too-early", &pipeline, &cause).await;
+    let result = replay(&world, "too-early", &pipeline, &cause, setup).await;
     until_failed(&world, &broken, setup, 2).await;
-    assert!(result.contains("5 of 5 moved messages came back"), "{result}");
+    assert_returns(&result, "5 of 5 moved messages came back", setup);
     assert_eq!(inspect(&world, &pipeline, setup).await, cause, "the same failure has the same cause");
     broken.stop();
 
     // The application declares its queues again, now alongside the pipeline.
     let repaired = App::start(&world, &source, Release::Repaired);
-    let result = replay(&world, "repaired", &pipeline, &cause).await;
+    let result = replay(&world, "repaired", &pipeline, &cause, setup).await;
     let mut once = deliveries(1);
     once.retain(|name, _| name.starts_with("bad"));
     world.until_messages(&[(setup.work_queue, 0), (setup.dlq, 0)]).await;
@@ -89,7 +91,7 @@ async fn replayed_messages_get_fresh_retries_and_are_kept_until_they_succeed(#[c
         if repaired.deliveries() == once { Ok(()) } else { Err(repaired.said()) }
     })
     .await;
-    assert!(result.contains("none came back"), "{result}");
+    assert_returns(&result, "none came back", setup);
     repaired.stop();
     world.leave().await;
 }
@@ -142,11 +144,11 @@ async fn inspect(world: &World, pipeline: &str, setup: Setup) -> String {
 }
 
 /// Replays a cause, and returns the message of the result.
-async fn replay(world: &World, name: &str, pipeline: &str, cause: &str) -> String {
+async fn replay(world: &World, name: &str, pipeline: &str, cause: &str, setup: Setup) -> String {
     let spec = json!({
         "pipelineRef": {"name": pipeline}, "select": {"causes": [cause]},
         // Longer than the retries of each application.
-        "guard": {"requireConsumers": null, "waitForReturns": "30s"},
+        "guard": {"requireConsumers": !setup.polls, "waitForReturns": "30s"},
     });
     world.replay(name, spec).await;
     let has_ended =
@@ -154,4 +156,12 @@ async fn replay(world: &World, name: &str, pipeline: &str, cause: &str) -> Strin
     let replay = world.until_replay(name, "has ended", has_ended).await;
     assert_eq!(moved(&replay), 5, "{:#}", json!(replay.status));
     text_of(&replay, "Succeeded")
+}
+
+fn assert_returns(result: &str, wanted: &str, setup: Setup) {
+    if setup.polls {
+        assert_eq!(result, "every selected message was moved");
+    } else {
+        assert!(result.contains(wanted), "{result}");
+    }
 }

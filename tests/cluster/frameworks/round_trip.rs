@@ -100,7 +100,7 @@ async fn replayed_messages_get_fresh_retries_and_are_kept_until_they_succeed(#[c
 async fn until_started(world: &World, app: &App, setup: Setup) {
     until_declared(world, app, setup.work_queue).await;
     eventually("the application consumes", async || {
-        let queue = world.broker.queue(&world.vhost, setup.work_queue).await;
+        let queue = world.broker.totals(&world.vhost, setup.work_queue).await;
         let counts = [&queue["consumers"], &queue["message_stats"]["get_empty"]];
         if counts.iter().any(|count| count.as_u64() > Some(0)) { Ok(()) } else { Err(app.said()) }
     })

@@ -24,8 +24,7 @@ async def handle(body: bytes) -> None:
 async def consume():
     retry = RetryConfig(max_retries=2, delays=(1, 2))
     broker.subscriber(queue="orders", exchange="shop", routing_key="order.placed", retry=retry)(handle)
-    await broker.start()
-    await asyncio.Event().wait()
+    await broker.run()
 
 
 async def publish():

@@ -80,7 +80,7 @@ impl ReplayClassifier {
     ) -> Self {
         let (unjudged, compatibility, incompatibility) = Default::default();
         Self {
-            selection,
+            selection: selection.for_discard(matches!(target, ReplayTarget::Discard)),
             target,
             rewriting,
             wire,

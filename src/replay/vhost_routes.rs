@@ -106,9 +106,11 @@ impl VhostRoutes {
             let senders = self.senders.get(&(message.exchange.clone(), message.routing_key.clone()));
             senders.filter(|queues| queues.len() == 1 && self.senders.len() > 1).cloned().map(Arc::new)
         };
-        let is_consistent =
-            |queue: &ReachedQueueNames| delivered.as_ref().is_none_or(|all| queue.is_subset(all));
-        by_name.or_else(by_route).filter(is_consistent).or(delivered)
+        match (by_name.or_else(by_route), delivered) {
+            // The facts contradict each other, for example because a binding was removed.
+            (Some(named), Some(all)) if !named.is_subset(&all) => Some(Arc::new(&*named | &*all)),
+            (named, all) => named.or(all),
+        }
     }
 }
 

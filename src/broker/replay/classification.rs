@@ -6,6 +6,7 @@ use std::sync::Arc;
 use lapin::message::Delivery;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
+use super::read_check::HighestDeliveryCount;
 use super::signals::{ClassifierInput, OutgoingPublish, ReaderOutput};
 use super::size_limit::MessageSizeLimit;
 use crate::replay::classifier::MessageClassifier;
@@ -51,6 +52,7 @@ pub(super) struct ClassifierThread<J> {
     pub(super) classifier: J,
     pub(super) keeps_records: bool,
     pub(super) size_limit: MessageSizeLimit,
+    pub(super) delivery_count: HighestDeliveryCount,
 }
 
 impl<J: MessageClassifier> ClassifierThread<J> {
@@ -77,6 +79,7 @@ impl<J: MessageClassifier> ClassifierThread<J> {
 
     fn classify(&mut self, tag: Tag, delivery: Delivery, fence: RunFence) -> ClassifiedMessage {
         let mut message = convert::message(delivery);
+        self.delivery_count.record(&message);
         self.classifier.prepare(&mut message);
         let size = size::header_frame(&message.properties).saturating_add(message.body.len());
         let classified = |decision, content| ClassifiedMessage { tag, bytes: size as u64, decision, content };

@@ -134,8 +134,11 @@ pub(crate) async fn run_with_tracker<J: MessageClassifier, R: Journal>(
         senders: SessionSenders { unclassified, signals: signal_sender },
         size_limit: size_limit.clone(),
         crashes: Arc::default(),
+        delivery_count: Default::default(),
     };
-    let thread = ClassifierThread { classifier, keeps_records: journal.keeps_records(), size_limit };
+    let delivery_count = settings.delivery_count.clone();
+    let thread =
+        ClassifierThread { classifier, keeps_records: journal.keeps_records(), size_limit, delivery_count };
     let thread = tokio::task::spawn_blocking(move || thread.run(classifier_input, &classifier_output));
     let (queue, clock) = (from.queue.clone(), WallClock::start());
     let opening = SessionOpening::new(settings, checkpoint.is_some());

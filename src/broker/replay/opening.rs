@@ -128,10 +128,10 @@ impl SessionOpening {
 
 /// A policy can change between two passes, and the run then waits until it is corrected. Unknown settings and length
 /// limits count only at the start of a run: a queue that fills up loses less if the run continues.
-async fn check_settings(from: &ReplayedQueue) -> Result<(), ScanError> {
+async fn check_settings(from: &ReplayedQueue, delivery_count: i64) -> Result<(), ScanError> {
     let management = Management::new(&from.endpoint, from.guard.clone())?;
     let facts = management.current_read_facts(&from.vhost, &from.queue).await?.unwrap_or_default();
-    let facts = ReadFacts { max_length: None, max_bytes: None, ..facts };
+    let facts = ReadFacts { max_length: None, max_bytes: None, delivery_count, ..facts };
     let refusal = facts.refusal(ReaderOptions { allows_unknown: true, is_periodic: false });
     refusal.map_or(Ok(()), |why| Err(ScanError::Unsafe(why)))
 }
@@ -149,7 +149,7 @@ async fn open(
     let from = &settings.from;
     let count = async {
         lock::acquire(&session.reading(), &from.endpoint, &from.vhost, &from.queue).await?;
-        check_settings(from).await?;
+        check_settings(from, settings.delivery_count.get()).await?;
         Ok(session.queue_counter.settled(expected).await?)
     };
     match count.await {

@@ -1,5 +1,7 @@
 //! Observes a queue for `topology::read_safety`, and lifts its delivery limit on request.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -7,6 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::broker::refusal::bounded;
 use crate::broker::{BrokerError, Management, ObjectNames, Overview};
+use crate::replay::message::{HeaderValue, Message};
 use crate::topology::effective::PolicyIndex;
 use crate::topology::model::Policy;
 use crate::topology::observed::Observed;
@@ -22,6 +25,25 @@ const STATISTICS_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The priority of a user policy that must yield to all policies that are written later.
 const LOWEST_PRIORITY: i64 = -1_000;
+
+/// The highest delivery count that a reader has seen. Clones share it.
+#[derive(Clone, Default)]
+pub(super) struct HighestDeliveryCount(Arc<AtomicI64>);
+
+impl HighestDeliveryCount {
+    pub(super) fn record(&self, message: &Message) {
+        // On a first delivery the header is the publisher's.
+        let header = message.properties.header("x-delivery-count").filter(|_| message.redelivered);
+        self.0.fetch_max(
+            header.and_then(HeaderValue::as_count).unwrap_or_default().cast_signed(),
+            Ordering::Relaxed,
+        );
+    }
+
+    pub(super) fn get(&self) -> i64 {
+        self.0.load(Ordering::Relaxed)
+    }
+}
 
 impl Management {
     /// What decides whether a queue may be read, and the objects that it was derived from. `None` for a missing queue.

@@ -4,7 +4,6 @@
 //! blocking thread. A scan that is cancelled, or whose visitor panics, leaves the queue in its order.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
@@ -12,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::lock;
 use super::preflight::PreflightReader;
 use super::queue_read::{QueueRead, ScanError};
+use super::read_check::HighestDeliveryCount;
 use super::replayed_queue::ReplayedQueue;
 use crate::broker::{BrokerError, Management, MessageSink, ReadingConnection, amqp, stream};
 use crate::replay::message::Message;
@@ -55,8 +55,7 @@ pub struct Scanner {
     pub has_lock: bool,
     read_facts: ReadFacts,
     reader: ReaderOptions,
-    /// The highest delivery count that its scans have seen.
-    delivery_count: AtomicI64,
+    delivery_count: HighestDeliveryCount,
 }
 
 impl Scanner {
@@ -108,7 +107,7 @@ impl Scanner {
             has_lock,
             read_facts,
             reader: ReaderOptions::default(),
-            delivery_count: AtomicI64::new(0),
+            delivery_count: HighestDeliveryCount::default(),
         })
     }
 
@@ -124,7 +123,7 @@ impl Scanner {
 
     /// The highest delivery count that its scans have seen, or 0.
     pub(crate) fn delivery_count(&self) -> i64 {
-        self.delivery_count.load(Ordering::Relaxed)
+        self.delivery_count.get()
     }
 
     pub(crate) fn read_facts(&self) -> &ReadFacts {
@@ -232,7 +231,7 @@ struct VisitorThread<'a, V> {
     batch: Vec<Message>,
     bytes: usize,
     stop: &'a CancellationToken,
-    delivery_count: &'a AtomicI64,
+    delivery_count: &'a HighestDeliveryCount,
 }
 
 impl<V: MessageVisitor> VisitorThread<'_, V> {
@@ -250,13 +249,7 @@ impl<V: MessageVisitor> VisitorThread<'_, V> {
 
 impl<V: MessageVisitor> MessageSink for VisitorThread<'_, V> {
     async fn take(&mut self, message: Message) {
-        // On a first delivery the header is the publisher's.
-        let count = message
-            .properties
-            .header("x-delivery-count")
-            .filter(|_| message.redelivered)
-            .and_then(|count| count.as_count());
-        self.delivery_count.fetch_max(count.unwrap_or_default().cast_signed(), Ordering::Relaxed);
+        self.delivery_count.record(&message);
         self.bytes += message.body.len() + size::header_frame(&message.properties);
         self.batch.push(message);
         if self.batch.len() >= BATCH_MESSAGES || self.bytes >= BATCH_BYTES {

@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use super::lock;
 use super::publisher::Publisher;
 use super::queue_counter::QueueCounter;
+use super::read_check::HighestDeliveryCount;
 use super::reader::{Channels, ReaderCommand, ReaderTask, ReadingEnd, UNCLASSIFIED_BYTES};
 use super::replay_exchange::ReplayExchange;
 use super::replayed_queue::ReplayedQueue;
@@ -52,6 +53,7 @@ pub(super) struct SessionSettings {
     pub(super) consumer_timeout: Option<u64>,
     pub(super) senders: SessionSenders,
     pub(super) size_limit: MessageSizeLimit,
+    pub(super) delivery_count: HighestDeliveryCount,
     pub(super) replay_exchange: Option<ReplayExchange>,
     /// Reads that the broker has ended with an error of its own.
     pub(super) crashes: Arc<AtomicU32>,

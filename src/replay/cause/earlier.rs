@@ -14,7 +14,7 @@ use crate::replay::stack_trace::root_cause;
 const MAX_ENVELOPE: usize = 1 << 20;
 
 /// Reduces the message to the parts that were read. `None` if the id can't have changed.
-pub(super) fn earlier_id(message: &Message, queues: &PipelineQueues) -> Option<String> {
+pub(in crate::replay) fn earlier_id(message: &Message, queues: &PipelineQueues) -> Option<String> {
     let delay = death::first(message).filter(|first| origin::first_failure(message).as_ref() != Some(first));
     if delay.is_none()
         && queues.routes.is_none()

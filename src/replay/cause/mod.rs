@@ -4,17 +4,16 @@ mod earlier;
 mod pattern;
 mod statistics;
 
-use std::collections::BTreeSet;
-
 use sha2::{Digest, Sha256};
 
+pub(super) use self::earlier::earlier_id;
 pub use self::statistics::{CauseExample, CauseStatistics, CauseSummary, CauseValues, SharedValue};
 use super::error_text::error_message;
 use super::error_type::error_type;
 use super::failure::{Failure, has_outdated_error};
 use super::message::{Message, truncate};
 use super::pipeline_queues::PipelineQueues;
-use super::{framework, origin};
+use super::{envelope, framework, origin};
 
 /// The letters of ids. They form no words, and YAML never reads them as a number or a boolean.
 const ID_LETTERS: &[u8; 20] = b"bcdfghjklmnpqrstvwxz";
@@ -57,6 +56,8 @@ impl Cause {
         }
         let message_type = framework::values(message, |row| row.message_type).find_map(|name| name.printed());
         let message_type = message_type.or_else(|| message.properties.kind.clone());
+        // Otherwise the id would be the earlier id of all errors in such envelopes, and select those too.
+        let message_type = message_type.or_else(|| Some(envelope::format_of(message)?.name.to_owned()));
         let key =
             origin::origin(message).map_or_else(|| message.routing_key.clone(), |origin| origin.routing_key);
         Self::Unreported {
@@ -95,12 +96,6 @@ impl Cause {
             Self::Unreported { reason, .. } => reason.as_deref().unwrap_or("published by a client"),
         }
     }
-}
-
-/// Whether the cause of a message has one of these ids, or had one in an earlier version.
-pub(super) fn has_any_id(message: &Message, queues: &PipelineQueues, ids: &BTreeSet<String>) -> bool {
-    ids.contains(&Cause::of(message, queues).id())
-        || earlier::earlier_id(message, queues).is_some_and(|id| ids.contains(&id))
 }
 
 /// Whether a string has the form of an id.

@@ -13,7 +13,7 @@ use std::time::Duration;
 pub use expression::{Expression, ExpressionError};
 
 use self::schedule::RecoverySchedule;
-use super::cause;
+use super::cause::{Cause, earlier_id};
 use super::error_type;
 use super::failure::{self, Failure};
 use super::message::{HeaderValue, Message};
@@ -59,6 +59,7 @@ pub struct CompiledSelection {
     criteria: Criteria,
     patterns: Vec<Pattern>,
     expression: Option<Expression>,
+    is_for_discard: bool,
 }
 
 /// The result of a selection for one message.
@@ -96,7 +97,7 @@ impl CompiledSelection {
         let compile = |source: &String| Expression::new(source, allow_body);
         let expression = criteria.expression.as_ref().map(compile).transpose()?;
         let patterns = criteria.routing_keys.iter().map(|pattern| Pattern::new(pattern)).collect();
-        Ok(Self { criteria, patterns, expression })
+        Ok(Self { criteria, patterns, expression, is_for_discard: false })
     }
 
     /// What it was compiled from.
@@ -109,6 +110,12 @@ impl CompiledSelection {
     #[must_use]
     pub fn queues(&self) -> &PipelineQueues {
         &self.criteria.queues
+    }
+
+    /// A discard deletes no message only because of its earlier cause id, which several causes can share, or because of
+    /// bindings, which can change after the plan.
+    pub(super) fn for_discard(self, is_for_discard: bool) -> Self {
+        Self { is_for_discard, ..self }
     }
 
     pub(crate) fn set_queues(&mut self, queues: PipelineQueues) {
@@ -146,12 +153,21 @@ impl CompiledSelection {
             }
             // A routing key or an id shows that the user knows whose message it is.
             Ok(true)
-                if self.patterns.is_empty() && message_ids.is_empty() && failure.is_ambiguous(queues) =>
+                if self.patterns.is_empty()
+                    && message_ids.is_empty()
+                    && self.is_ambiguous(&failure, message) =>
             {
                 SelectionAnswer::Unjudged(UnjudgedBy::Queue)
             }
             Ok(true) => SelectionAnswer::Yes,
         }
+    }
+
+    fn is_ambiguous(&self, failure: &Failure, message: &Message) -> bool {
+        let queues = self.queues();
+        let by_headers = || Failure::of(message, &PipelineQueues { routes: None, ..queues.clone() });
+        failure.is_ambiguous(queues)
+            || self.is_for_discard && queues.routes.is_some() && by_headers().is_ambiguous(queues)
     }
 
     fn fits_headers(&self, message: &Message) -> bool {
@@ -164,7 +180,9 @@ impl CompiledSelection {
 
     fn fits_cause(&self, message: &Message) -> bool {
         let Criteria { causes, queues, .. } = &self.criteria;
-        causes.is_empty() || cause::has_any_id(message, queues, causes)
+        causes.is_empty()
+            || causes.contains(&Cause::of(message, queues).id())
+            || !self.is_for_discard && earlier_id(message, queues).is_some_and(|id| causes.contains(&id))
     }
 
     fn fits_routing_key(&self, message: &Message) -> bool {

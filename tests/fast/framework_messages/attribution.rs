@@ -6,6 +6,7 @@ use redrive::replay::cause::Cause;
 use redrive::replay::failure::{Failure, is_hidden};
 use redrive::replay::origin::origin;
 use redrive::replay::run::KeptReason;
+use redrive::replay::selection::SelectionAnswer;
 use redrive::replay::vhost_routes::VhostRoutes;
 use redrive::topology::model::{Arg, Args, Binding, Destination, QueueType};
 use redrive::topology::observed::{Observed, ObservedExchange, ObservedQueue};
@@ -92,7 +93,8 @@ fn delayed() -> Value {
 #[case::origin_with_two_queues(spring("order.mail", "error"), None)]
 #[case::by_queue_name(spring("order.mail", "mails"), Some("mails"))]
 #[case::by_dead_letter_key(spring("order.mail", "o"), Some("orders"))]
-#[case::origin_excludes_the_route(spring("audit", "o"), Some("audit"))]
+#[case::origin_contradicts_the_route(spring("audit", "o"), None)]
+#[case::origin_contradicts_the_name(spring("order", "mails"), None)]
 #[case::by_delay_queue(delayed(), Some("orders"))]
 #[case::key_of_unknown_meaning(json!({"exchange": "dlx", "routingKey": "orders"}), None)]
 fn a_message_moves_only_to_its_own_queue_and_is_shown_if_that_is_unknown(
@@ -104,6 +106,31 @@ fn a_message_moves_only_to_its_own_queue_and_is_shown_if_that_is_unknown(
     assert_eq!(is_hidden(&message, &shared()), queue.is_some_and(|queue| queue != "orders"));
     let decision = decide(&mut classifier(shared(), &json!({})), message);
     assert_eq!(matches!(decision, MessageDecision::Publish { .. }), queue == Some("orders"));
+}
+
+#[test]
+fn discard_leaves_a_message_that_only_bindings_attribute() {
+    let mut discard = discarding(Criteria { queues: shared(), ..Criteria::default() });
+    assert_eq!(decide(&mut discard, message(&recorded("kicks"))), MessageDecision::Discard);
+    assert_ne!(decide(&mut discard, message(&spring("order", "error"))), MessageDecision::Discard);
+}
+
+#[test]
+fn cause_without_an_error_selects_no_message_with_an_error() {
+    let sneakers = |info: &str| message(&json!({"headers": {"retry_info": info}}));
+    let rejected = sneakers(r#"{"error":"reject","num_attempts":3}"#);
+    let raised = sneakers(r#"{"error_class":"KeyError","error_message":"no url","num_attempts":3}"#);
+    let criteria = |of: &Message| Criteria {
+        causes: [Cause::of(of, &external("orders")).id()].into(),
+        queues: external("orders"),
+        ..Criteria::default()
+    };
+    let answer = |of| CompiledSelection::new(criteria(of), false).unwrap().answer(&raised, FENCE);
+    assert_eq!(answer(&rejected), SelectionAnswer::No);
+    // A message without headers still has the id that all three had.
+    let plain = Message::default();
+    assert_eq!(answer(&plain), SelectionAnswer::Yes);
+    assert_ne!(decide(&mut discarding(criteria(&plain)), raised.clone()), MessageDecision::Discard);
 }
 
 #[test]

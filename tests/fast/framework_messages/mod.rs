@@ -5,12 +5,12 @@ mod attribution;
 mod reading;
 mod replaying;
 
-use redrive::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName};
+use redrive::api::{DlqReplaySpec, ReplayPolicy, ReplayRun, RetryPipelineSpec, RunName};
 use redrive::replay::classifier::{MessageClassifier, ReplayClassifier};
 use redrive::replay::message::{HeaderValue, Message, Outgoing, Properties};
 use redrive::replay::pipeline_queues::{DeadLetterQueueUse, PipelineQueues};
 use redrive::replay::rewrite::Wire;
-use redrive::replay::run::{MessageDecision, RunFence};
+use redrive::replay::run::{MessageDecision, ReplayTarget, RunFence};
 use redrive::replay::selection::{CompiledSelection, Criteria};
 use serde_json::{Value, json};
 
@@ -67,8 +67,7 @@ fn external(work_queue: &str) -> PipelineQueues {
     }
 }
 
-/// The classifier of a replay with these fields.
-fn classifier(queues: PipelineQueues, fields: &Value) -> ReplayClassifier {
+fn replay_run(fields: &Value) -> ReplayRun {
     let pipeline = json!({
         "broker": {"secretRef": {"name": "s"}}, "source": {"queue": {"name": "orders"}},
         "deadLetter": {"quarantine": [{"category": "crash", "reasons": ["delivery_limit"]}]},
@@ -78,8 +77,22 @@ fn classifier(queues: PipelineQueues, fields: &Value) -> ReplayClassifier {
     json_patch::merge(&mut spec, fields);
     let spec: DlqReplaySpec = serde_json::from_value(spec).unwrap();
     let name = RunName { namespace: "shop", name: "r", uid: "u" };
-    let run = spec.to_run(name, &checked(&pipeline.to_topology()), &[], &ReplayPolicy::default()).unwrap();
-    let selection = CompiledSelection::new(Criteria { queues, ..run.criteria }, false).unwrap();
+    spec.to_run(name, &checked(&pipeline.to_topology()), &[], &ReplayPolicy::default()).unwrap()
+}
+
+/// The classifier of a replay with these fields.
+fn classifier(queues: PipelineQueues, fields: &Value) -> ReplayClassifier {
+    let mut run = replay_run(fields);
+    run.criteria.queues = queues;
+    to_classifier(run)
+}
+
+fn discarding(criteria: Criteria) -> ReplayClassifier {
+    to_classifier(ReplayRun { criteria, target: ReplayTarget::Discard, ..replay_run(&json!({})) })
+}
+
+fn to_classifier(run: ReplayRun) -> ReplayClassifier {
+    let selection = CompiledSelection::new(run.criteria, false).unwrap();
     let wire = Wire { frame_max: 0, max_body: None };
     ReplayClassifier::new(selection, run.target, run.rewriting, wire, Box::new(|| FENCE.time))
         .through(run.replay_exchange)

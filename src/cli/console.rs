@@ -120,7 +120,7 @@ mod tests {
         let words = ["console", "--broker", "http://rabbit.invalid", "--token-file", file.to_str().unwrap()];
         let matches = ConsoleArguments::augment_args(clap::Command::new("console")).get_matches_from(words);
         let source = source(&ConsoleArguments::from_arg_matches(&matches).unwrap()).await;
-        let Ok(ConsoleSource::Broker(reach)) = source else { panic!("no broker") };
+        let Ok(ConsoleSource::Broker { reach, .. }) = source else { panic!("no broker") };
         std::fs::write(&file, "second\n").unwrap();
         let broker = reach().unwrap();
         std::fs::remove_file(file).unwrap();

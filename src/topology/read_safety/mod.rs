@@ -88,7 +88,7 @@ pub(crate) struct ReadRefusal {
     pub(crate) message: String,
 }
 
-/// All reasons not to read a queue. No option overrides a known loss.
+/// The reasons not to read a queue. No option overrides a known loss.
 pub(crate) fn read_refusals(queue: &ReadFacts, reader: ReaderOptions) -> Vec<ReadRefusal> {
     use RefusalBasis::{Settings, Statistics};
     let mut refusals = Vec::new();
@@ -142,6 +142,10 @@ pub(crate) fn read_refusals(queue: &ReadFacts, reader: ReaderOptions) -> Vec<Rea
             reported.max(0)
         );
         refuse(DELIVERY_LIMIT_CHECK, Statistics, &text);
+    }
+    // A reader waits for current statistics only if nothing else forbids the read.
+    if refusals.iter().any(|refusal| refusal.basis == Settings) {
+        refusals.retain(|refusal| refusal.basis == Settings);
     }
     refusals
 }

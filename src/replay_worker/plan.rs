@@ -273,6 +273,7 @@ pub(super) async fn check_again(
         danger.or_else(|| routing_keys.filter(|_| needs_routing_keys).map(|finding| finding.message));
     Ok(PreflightResult {
         danger,
+        target_capacity: facts.target.capacity(run.limits.resources.mean_size),
         queues: reader.with_routes(&run.criteria.queues, &run.from).await?,
         frame_max: facts.frame_max,
         consumer_timeout: facts.consumer_timeout(),
@@ -287,6 +288,7 @@ pub(super) async fn check_again(
 pub(super) struct PreflightResult {
     /// What forbids the run by now.
     pub(super) danger: Option<String>,
+    pub(super) target_capacity: Option<u64>,
     /// The pipeline's queues, with the current routes.
     pub(super) queues: PipelineQueues,
     /// The largest frame that the broker takes, which bounds a message's headers.

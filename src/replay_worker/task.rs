@@ -34,6 +34,7 @@ pub(super) struct ReplayTask {
     /// The queues in which moved messages wait for their consumers, including retry queues.
     draining: BTreeSet<String>,
     frame_max: u32,
+    target_capacity: Option<u64>,
     sets_consumer_timeout: bool,
     needs_routing_keys: bool,
 }
@@ -119,6 +120,7 @@ pub(super) fn new_task(
         routes,
         draining,
         frame_max: 0,
+        target_capacity: None,
         sets_consumer_timeout: false,
         needs_routing_keys: false,
     })
@@ -144,6 +146,7 @@ impl ReplayTask {
         let checked = check_again(&self.run, &self.routes, management, &self.from, self.reader).await?;
         self.returns.criteria.queues = checked.queues.clone();
         self.run.criteria.queues = checked.queues;
+        self.target_capacity = checked.target_capacity;
         self.frame_max = checked.frame_max;
         self.needs_routing_keys = checked.needs_routing_keys;
         self.sets_consumer_timeout = checked.sets_consumer_timeout;
@@ -185,5 +188,6 @@ pub(super) async fn drive(
         sets_consumer_timeout,
         request,
     };
-    replay::run_with_tracker(assignment, task.returns, controls, reports, journal, stop).await
+    replay::run_with_tracker(assignment, task.returns, task.target_capacity, controls, reports, journal, stop)
+        .await
 }

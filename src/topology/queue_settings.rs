@@ -136,7 +136,9 @@ impl<'a> QueueSettings<'a> {
         match self.policies().find(|policy| is_limit(policy.definition.get(DELIVERY_LIMIT))) {
             limiting if !self.has_default_limit() => {
                 let name = limiting.map(|policy| format!(" {:?}", policy.name)).unwrap_or_default();
-                return Err(format!("remove delivery-limit for this queue from its policy{name}"));
+                return Err(format!(
+                    "remove delivery-limit for this queue from its policy or operator policy{name}"
+                ));
             }
             Some(policy) if self.user.contains(&policy) => {
                 let name = &policy.name;
@@ -167,7 +169,7 @@ impl<'a> QueueSettings<'a> {
         let [vhost, name, pattern, definition] =
             [vhost, &name, &pattern, &serde_json::json!(definition).to_string()].map(shell_word);
         format!(
-            "lift the limit permanently with the flag --lift-delivery-limit of redrive inspect, or with: rabbitmqctl \
+            "lift the limit permanently with --lift-delivery-limit when you run redrive inspect on this queue, or with: rabbitmqctl \
              set_operator_policy -p {vhost} --apply-to quorum_queues --priority {priority} {name} {pattern} {definition}"
         )
     }

@@ -131,3 +131,22 @@ async fn resumed_replay_waits_while_a_new_policy_forbids_reading() {
     world.until_messages(&[(DLQ, 0), (SOURCE, 30)]).await;
     world.leave().await;
 }
+
+#[tokio::test]
+async fn replay_waits_before_its_target_drops_messages() {
+    let world = World::with_dead_letters("drop-head", json!({"allowedTargets": ["Queue"]}), 10).await;
+    let queue = json!({"durable": true, "arguments": {"x-max-length": 10}});
+    world.broker.put(&["queues", &world.vhost, "small"], queue).await;
+    world.broker.fill(&world.vhost, "small", 5).await;
+    world.replay("r", json!({"to": {"queue": {"name": "small"}}, "pace": {"messagesPerSecond": 100}})).await;
+    world
+        .until_replay("r", "waits", |replay| {
+            json!(replay.status)["progress"].to_string().contains("nearly full")
+        })
+        .await;
+    assert_eq!(Wire::open(&world).await.ready("small").await, 8);
+    world.broker.purge(&world.vhost, "small").await;
+    world.until_phase("r", "Completed").await;
+    world.until_messages(&[(DLQ, 0), ("small", 7)]).await;
+    world.leave().await;
+}

@@ -108,13 +108,14 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     stop: CancellationToken,
 ) -> Result<RunEnd, BrokerError> {
     let search = ReturnSearch { request: assignment.request.clone(), scan_limit: assignment.limits.scan };
-    run_with_tracker(assignment, search.to_tracker(), controls, reports, journal, stop).await
+    run_with_tracker(assignment, search.to_tracker(), None, controls, reports, journal, stop).await
 }
 
 /// As [`run`]. `returns` remembers the moved messages, for the circuit breaker and for a count after the run.
 pub(crate) async fn run_with_tracker<J: MessageClassifier, R: Journal>(
     assignment: Assignment<J>,
     returns: ReturnTracker,
+    target_capacity: Option<u64>,
     controls: watch::Receiver<ReplayControls>,
     reports: watch::Sender<RunReport>,
     journal: R,
@@ -143,7 +144,8 @@ pub(crate) async fn run_with_tracker<J: MessageClassifier, R: Journal>(
     let (queue, clock) = (from.queue.clone(), WallClock::start());
     let opening = SessionOpening::new(settings, checkpoint.is_some());
     let setup = Setup { limits, controls: controls.borrow().clone(), checkpoint, planned };
-    let (engine, journal) = (Engine::new(setup, clock.now()), Arc::new(journal));
+    let (engine, journal) =
+        (Engine::new(setup, clock.now()).with_target_capacity(target_capacity), Arc::new(journal));
     let driver = Driver::new(DriverParts { engine, from, returns, opening, journal, clock, reports });
     let end = driver.run(Inputs { controls, classified, signals, stop }).await;
     // The thread ends with the driver's ends of its channels.

@@ -68,6 +68,7 @@ pub struct Engine {
     flow: Flow,
     checkpoints: Checkpoints,
     checks: QueueChecks,
+    target_capacity: Option<u64>,
     guard: ReturnGuard,
     rate: RateLimit,
     meter: RateMeter,
@@ -103,10 +104,16 @@ impl Engine {
             flow: Flow::default(),
             checkpoints: Checkpoints::default(),
             checks: QueueChecks::default(),
+            target_capacity: None,
             guard,
             meter: RateMeter::default(),
             outbox: Outbox::default(),
         }
+    }
+
+    /// Never raises the depth of the target above `target_capacity`, including the messages in flight.
+    pub(crate) fn with_target_capacity(self, target_capacity: Option<u64>) -> Self {
+        Self { target_capacity, ..self }
     }
 
     /// Handles a batch of events, and returns the commands that follow from them. `now` never decreases.
@@ -290,7 +297,7 @@ impl Engine {
         now: Duration,
     ) {
         let Some(check) = self.checks.on_answer(number, ready) else { return };
-        self.checks.check_target(target, &self.controls.guard, now);
+        self.checks.check_target(target, &self.controls.guard, self.target_capacity, check.moved, now);
         if self.checks.is_queue_drained(ready, self.pass.counts.received, now) {
             self.pass.cancel(&mut self.outbox);
         }
@@ -467,6 +474,8 @@ impl Engine {
         let is_possible = self.outbox.is_due(backoff, now)
             && !self.flow.is_blocked
             && self.checks.target_problem.is_none()
+            && (self.target_capacity.is_none()
+                || self.progress.moved() + self.flow.unsettled < self.checks.full_at)
             && !self.flow.waiting.is_empty()
             && self.flow.unsettled < self.checkpoints.window(&self.controls.pace)
             && !self.progress.is_limit_reached(self.flow.unsettled)

@@ -28,6 +28,8 @@ pub(super) struct QueueChecks {
     empty_since: Option<(Duration, u64)>,
     /// Why the target must get no messages, and since when.
     pub(super) target_problem: Option<(String, Duration)>,
+    /// The number of moved messages at which the target could reach its capacity, by the last check.
+    pub(super) full_at: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -91,9 +93,24 @@ impl QueueChecks {
         Some(DepthCheck { ready, ..pending.state })
     }
 
-    pub(super) fn check_target(&mut self, target: Option<TargetQueueState>, guard: &RunGuard, now: Duration) {
+    /// `moved` is the count from when the check was requested: later messages may be missing from the depth.
+    pub(super) fn check_target(
+        &mut self,
+        target: Option<TargetQueueState>,
+        guard: &RunGuard,
+        capacity: Option<u64>,
+        moved: u64,
+        now: Duration,
+    ) {
         let since = self.target_problem.as_ref().map_or(now, |(_, since)| *since);
-        self.target_problem = target.and_then(|target| target_problem(target, guard)).map(|why| (why, since));
+        let room =
+            capacity.zip(target).map_or(u64::MAX, |(capacity, target)| capacity.saturating_sub(target.ready));
+        self.full_at = moved.saturating_add(room);
+        let full = || {
+            (room == 0).then(|| "the target is nearly full, and would drop its oldest messages".to_owned())
+        };
+        self.target_problem =
+            target.and_then(|target| target_problem(target, guard)).or_else(full).map(|why| (why, since));
     }
 
     /// Whether the queue has ended before the fence, because messages expired or another client took them.

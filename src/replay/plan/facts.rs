@@ -121,6 +121,15 @@ pub enum TargetFacts {
 }
 
 impl TargetFacts {
+    /// The depth up to which a run fills its one target queue, if that queue drops its oldest messages. A fifth of the
+    /// limit is left to other publishers. `mean_size` converts a limit in bytes.
+    pub(crate) fn capacity(&self, mean_size: u64) -> Option<u64> {
+        let [queue] = self.reached()[..] else { return None };
+        let by_bytes = queue.max_length_bytes.and_then(|bytes| bytes.unsigned_abs().checked_div(mean_size));
+        let limit = queue.max_length.map(i64::unsigned_abs).into_iter().chain(by_bytes).min()?;
+        (!queue.rejects).then_some(limit - limit / 5)
+    }
+
     /// The queues that are reached, as far as they are known.
     #[must_use]
     pub fn reached(&self) -> Vec<&QueueFacts> {

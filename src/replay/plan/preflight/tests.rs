@@ -112,6 +112,8 @@ fn each_trap_of_the_origin_queue_is_found() {
         (with_origin(|queue| queue.exclusive = true), Error, "OriginExclusive"),
         (with_origin(|queue| queue.single_active_consumer = true), Error, "OriginSingleActiveConsumer"),
         (with_origin(|queue| queue.max_length = Some(5)), Error, "OriginDropsHead"),
+        (with_origin(|queue| (queue.max_length, queue.rejects) = (Some(100), true)), Warning, "OriginFills"),
+        (with_origin(|queue| queue.max_length = Some(150)), Warning, "OriginFills"),
         (with_origin(|queue| queue.max_length_bytes = Some(5)), Error, "OriginDropsHead"),
         (with_origin(|queue| queue.message_ttl = Some(5)), Info, "OriginExpires"),
         (with_origin(|queue| queue.consumers = Some(1)), Warning, "OriginHasConsumers"),
@@ -130,7 +132,7 @@ fn a_classic_origin_has_no_delivery_limit_and_a_rejecting_one_drops_nothing() {
         queue.consumer_timeout = Some(Duration::from_secs(7_200));
     };
     assert_eq!(found(&with_origin(classic)), []);
-    let rejecting = |queue: &mut QueueFacts| (queue.max_length, queue.rejects) = (Some(5), true);
+    let rejecting = |queue: &mut QueueFacts| (queue.max_length_bytes, queue.rejects) = (Some(5), true);
     assert_eq!(found(&with_origin(rejecting)), []);
 }
 

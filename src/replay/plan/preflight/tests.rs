@@ -103,7 +103,7 @@ fn nothing_speaks_against_a_queue_that_is_right() {
 fn each_trap_of_the_origin_queue_is_found() {
     use PreflightSeverity::{Error, Info, Warning};
     let missing = PreflightFacts { from_queue: None, ..facts() };
-    let cases: [(PreflightFacts, PreflightSeverity, &str); 13] = [
+    let cases: [(PreflightFacts, PreflightSeverity, &str); 15] = [
         (missing, Error, "OriginMissing"),
         (with_origin(|queue| queue.available = false), Error, "OriginUnavailable"),
         (with_origin(|queue| queue.kind = QueueKind::Stream), Error, "OriginIsStream"),

@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_id_identifies_a_message_whatever_its_body() {
+    fn fingerprint_ignores_the_body_if_the_message_has_an_id() {
         let of = |id: &str, body| {
             let mut message = message(body);
             message.properties.message_id = Some(id.to_owned());

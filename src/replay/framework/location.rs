@@ -155,7 +155,7 @@ impl FieldLocation {
     }
 }
 
-/// `*` is the first field, whatever its name.
+/// `*` matches the first field of a table.
 fn field_of_table<'a>(table: &'a HeaderValue, name: &str) -> Option<&'a HeaderValue> {
     match table {
         HeaderValue::Table(fields) if name == "*" => fields.values().next(),

@@ -17,7 +17,7 @@ const EXAMINED: &[&str] = &[
     "single-active-consumer",
 ];
 
-/// Keys with which a read removes no message, whatever their values.
+/// Keys for which every value is safe: a read removes no message.
 const HARMLESS: &[&str] = &[
     // A requeued message keeps its expiry time, and a read only postpones the expiry of the queue.
     "expires",

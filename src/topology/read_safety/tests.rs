@@ -93,7 +93,7 @@ fn harmless_settings_are_read(
 #[case(V43, Classic, json!({"max-length-bytes": 1_100}), "near its limit")]
 #[case((3, 8, 9), Quorum, json!({"max-length": 50, "overflow": "reject-publish"}), "near its limit")]
 #[case(V43, Quorum, json!({"delayed-retry-type": "failed", "x-delayed-retry-min": 1}), "the policy \"for-dlq\"")]
-fn known_losses_are_refused_whatever_the_options(
+fn known_losses_are_refused_even_if_unknown_settings_are_allowed(
     #[case] version: VersionNumbers,
     #[case] kind: QueueType,
     #[case] settings: Value,

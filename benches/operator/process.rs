@@ -24,7 +24,7 @@ impl Operator {
     pub(crate) fn start_with(namespace: &str, more: &[&str]) -> Result<Self> {
         let log = std::env::temp_dir().join(format!("redrive-bench-{}.log", std::process::id()));
         let file = File::options().create(true).append(true).open(&log)?;
-        let child = Command::new(env!("CARGO_BIN_EXE_redrive"))
+        let child = Command::new(binary())
             .args(["controller", "--allow-local-brokers", "--watch-namespace", namespace])
             .args(more)
             // Unless the environment asks for more, it says what is wrong and no more.
@@ -53,9 +53,7 @@ impl Operator {
 
     /// The highest resident memory so far, in KiB.
     pub(crate) fn peak(&self) -> Result<f64> {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid()))?;
-        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).ok_or("no VmHWM")?;
-        Ok(line.trim().trim_end_matches(" kB").parse()?)
+        peak(self.pid())
     }
 
     /// Asks it to stop and waits.
@@ -85,6 +83,18 @@ impl Drop for Operator {
             let _ = self.child.wait();
         }
     }
+}
+
+/// The binary to measure: `REDRIVE_BENCH_BINARY`, or else the binary of this build.
+pub(crate) fn binary() -> String {
+    std::env::var("REDRIVE_BENCH_BINARY").unwrap_or_else(|_| env!("CARGO_BIN_EXE_redrive").to_owned())
+}
+
+/// Peak resident memory of a running process in KiB.
+pub(crate) fn peak(pid: u32) -> Result<f64> {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).ok_or("no VmHWM")?;
+    Ok(line.trim().trim_end_matches(" kB").parse()?)
 }
 
 /// Resident memory of a process in KiB.

@@ -1,12 +1,10 @@
-//! The broker under test: one vhost with a replayed queue and a target, filled and emptied, and
-//! the broker's own shovel between them.
+//! One pipeline with its own vhost and namespace: fills its DLQ, and runs shovels between its queues.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use lapin::options::{BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions, QueuePurgeOptions};
+use lapin::options::{BasicPublishOptions, ConfirmSelectOptions, QueuePurgeOptions};
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
 use lapin::{BasicProperties, Channel, Connection};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -14,27 +12,28 @@ use redrive::broker::{AddressGuard, Endpoint, amqp};
 use reqwest::{Client, Method, StatusCode, Url};
 use serde_json::{Value, json};
 
-use crate::Result;
+use crate::meter::{self, Meter};
+use crate::namespace::LabNamespace;
+use crate::{Result, poll};
 
 /// The variable with the broker's AMQP address.
 pub(crate) const AMQP_URI: &str = "REDRIVE_BROKER_43_AMQP_URI";
-/// The vhost of these figures.
-pub(crate) const VHOST: &str = "redrive-bench-replay";
-/// Where messages come from.
-pub(crate) const ORIGIN: &str = "work.dlq";
-/// Where they go to.
-pub(crate) const TARGET: &str = "work";
+pub(crate) const DLQ: &str = "work.dlq";
+pub(crate) const WORK_QUEUE: &str = "work";
 
 /// Bytes in each message.
 const BODY: usize = 1_024;
 /// Publishes whose confirms are awaited together.
 const PORTION: usize = 1_000;
 /// One message in so many has the header that a selection may ask for.
-pub(crate) const ONE_IN: u64 = 1_000;
+pub(crate) const ONE_IN: u64 = 10;
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A connection to the broker, and its management API.
 pub(crate) struct Lab {
-    pub(crate) endpoint: Arc<Endpoint>,
+    pub(crate) namespace: LabNamespace,
+    vhost: String,
+    endpoint: Endpoint,
     uri: Url,
     client: Client,
     connection: Connection,
@@ -51,8 +50,8 @@ pub(crate) enum Link {
     Network,
 }
 
-/// Where the broker is, by the variables of `hack/dev`.
-pub(crate) fn endpoint() -> Result<Endpoint> {
+/// The keys of a connection Secret, from the variables of `hack/dev`.
+fn connection_secret() -> Result<BTreeMap<&'static str, String>> {
     let named =
         |key: &str| std::env::var(key).map_err(|_| format!("{key} names no broker: see hack/README.md"));
     let uri = Url::parse(&named("REDRIVE_BROKER_43_URI")?)?;
@@ -70,57 +69,69 @@ pub(crate) fn endpoint() -> Result<Endpoint> {
         ("username", user),
         ("password", password),
     ];
-    let data: BTreeMap<String, Vec<u8>> =
-        data.into_iter().map(|(key, value)| (key.to_owned(), value.into_bytes())).collect();
-    Ok(Endpoint::from_secret(&data)?)
+    Ok(data.into())
 }
 
 impl Lab {
-    /// Makes the vhost anew.
-    pub(crate) async fn start() -> Result<Self> {
-        let endpoint = Arc::new(endpoint()?);
+    /// Runs `measure` in a new lab, and deletes the lab even if `measure` fails.
+    pub(crate) async fn run<T>(figure: &str, measure: impl AsyncFnOnce(&Self) -> Result<T>) -> Result<T> {
+        let lab = Self::create(format!("bench-{figure}-{}", std::process::id())).await?;
+        let result = async {
+            lab.namespace.create_pipeline(json!(connection_secret()?)).await?;
+            measure(&lab).await
+        }
+        .await;
+        let deleted = lab.call(Method::DELETE, &format!("/api/vhosts/{}", lab.vhost), &Value::Null).await;
+        let deleted = deleted.and(lab.namespace.delete().await);
+        result.and_then(|value| deleted.map(|()| value))
+    }
+
+    async fn create(vhost: String) -> Result<Self> {
+        let secret =
+            connection_secret()?.into_iter().map(|(key, value)| (key.to_owned(), value.into_bytes()));
+        let endpoint = Endpoint::from_secret(&secret.collect())?;
+        let namespace = LabNamespace::create(&vhost).await?;
         let uri = Url::parse(&std::env::var("REDRIVE_BROKER_43_URI")?)?;
         let client = Client::builder().no_proxy().build()?;
         let http =
             |method: Method, path: String| client.request(method, uri.join(&path).unwrap_or(uri.clone()));
         let user = encoded(&endpoint.credentials.username);
-        let _ = http(Method::DELETE, format!("/api/vhosts/{VHOST}")).send().await?;
-        let made = http(Method::PUT, format!("/api/vhosts/{VHOST}")).json(&json!({})).send().await?;
+        let made = http(Method::PUT, format!("/api/vhosts/{vhost}")).json(&json!({})).send().await?;
         made.error_for_status()?;
         let rights = json!({"configure": ".*", "write": ".*", "read": ".*"});
-        let path = format!("/api/permissions/{VHOST}/{user}");
+        let path = format!("/api/permissions/{vhost}/{user}");
         http(Method::PUT, path).json(&rights).send().await?.error_for_status()?;
         let guard = AddressGuard::new(true, []);
-        let connection = amqp::connect(&endpoint, &guard, VHOST, "redrive bench").await?;
+        let connection = amqp::connect(&endpoint, &guard, &vhost, "redrive bench").await?;
         let channel = connection.create_channel().await?;
         channel.confirm_select(ConfirmSelectOptions::default()).await?;
-        for queue in [ORIGIN, TARGET] {
-            let durable = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };
-            let mut arguments = FieldTable::default();
-            arguments.insert("x-queue-type".into(), AMQPValue::LongString("quorum".into()));
-            arguments.insert("x-delivery-limit".into(), AMQPValue::LongInt(-1));
-            channel.queue_declare(queue.into(), durable, arguments).await?;
-        }
-        Ok(Self { endpoint, uri, client, connection, channel, shovels: AtomicU32::default() })
+        Ok(Self {
+            namespace,
+            vhost,
+            endpoint,
+            uri,
+            client,
+            connection,
+            channel,
+            shovels: AtomicU32::default(),
+        })
     }
 
-    /// Empties both queues, and puts so many dead letters into the replayed queue.
+    /// Purges the work queue, and adds dead letters until the DLQ has `count`.
     pub(crate) async fn fill(&self, count: u64) -> Result<()> {
         self.fill_with(count, BODY).await
     }
 
     /// As [`Self::fill`], with bodies of `size` bytes.
     pub(crate) async fn fill_with(&self, count: u64, size: usize) -> Result<()> {
-        for queue in [ORIGIN, TARGET] {
-            self.channel.queue_purge(queue.into(), QueuePurgeOptions::default()).await?;
-        }
+        self.channel.queue_purge(WORK_QUEUE.into(), QueuePurgeOptions::default()).await?;
         let body = vec![b'x'; size];
         let mut confirms = Vec::with_capacity(PORTION);
-        for number in 0..count {
+        for number in self.ready(DLQ).await?..count {
             let options = BasicPublishOptions::default();
             let published = self
                 .channel
-                .basic_publish("".into(), ORIGIN.into(), options, &body, dead_letter(number))
+                .basic_publish("".into(), DLQ.into(), options, &body, dead_letter(number))
                 .await?;
             confirms.push(published);
             if confirms.len() * size >= PORTION * BODY || number + 1 == count {
@@ -134,37 +145,40 @@ impl Lab {
 
     /// How many messages of a queue are ready.
     pub(crate) async fn ready(&self, queue: &str) -> Result<u64> {
-        let ready = amqp::ready_count(&self.connection, &self.endpoint, VHOST, queue).await?;
+        let ready = amqp::ready_count(&self.connection, &self.endpoint, &self.vhost, queue).await?;
         Ok(ready.unwrap_or_default().into())
     }
 
-    /// Moves everything with the broker's shovel, and says how long that takes.
-    pub(crate) async fn shovel(&self, count: u64, link: Link) -> Result<Duration> {
+    pub(crate) async fn await_depth(&self, queue: &str, count: u64) -> Result<()> {
+        let what = format!("{count} messages in queue {queue}");
+        poll(&what, POLL_INTERVAL, async || Ok((self.ready(queue).await? == count).then_some(()))).await
+    }
+
+    /// Moves all messages to an empty queue with the broker's shovel, and returns the duration.
+    pub(crate) async fn shovel(&self, from: &str, to: &str, link: Link) -> Result<Duration> {
+        let (vhost, count) = (&self.vhost, self.ready(from).await?);
         let uri = match link {
-            Link::Inside => format!("amqp:///{VHOST}"),
-            Link::Network => format!("{}/{VHOST}", std::env::var(AMQP_URI)?),
+            Link::Inside => format!("amqp:///{vhost}"),
+            Link::Network => format!("{}/{vhost}", std::env::var(AMQP_URI)?),
         };
         // A broker starts no second shovel of a name that has ended.
         let number = self.shovels.fetch_add(1, Ordering::Relaxed);
         let name = format!("bench-{}-{number}", std::process::id());
-        let path = format!("/api/parameters/shovel/{VHOST}/{name}");
+        let path = format!("/api/parameters/shovel/{vhost}/{name}");
         let definition = json!({"value": {
-            "src-protocol": "amqp091", "src-uri": uri, "src-queue": ORIGIN,
+            "src-protocol": "amqp091", "src-uri": uri, "src-queue": from,
             "src-prefetch-count": 1_000, "src-delete-after": "queue-length",
-            "dest-protocol": "amqp091", "dest-uri": uri, "dest-queue": TARGET,
+            "dest-protocol": "amqp091", "dest-uri": uri, "dest-queue": to,
             "ack-mode": "on-confirm",
         }});
+        let meter = Meter::start(None);
         let began = Instant::now();
         self.call(Method::PUT, &path, &definition).await?;
-        while self.ready(TARGET).await? < count {
-            if began.elapsed() > Duration::from_secs(120) {
-                return Err(format!("the shovel moved {} of {count}", self.ready(TARGET).await?).into());
-            }
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
+        self.await_depth(to, count).await?;
         let took = began.elapsed();
+        eprintln!("    shovel, {link:?}: {took:.2?}, {}", meter::text(&meter.used()));
         while self.client.get(self.uri.join(&path)?).send().await?.status() != StatusCode::NOT_FOUND {
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(took)
     }
@@ -172,11 +186,6 @@ impl Lab {
     async fn call(&self, method: Method, path: &str, body: &Value) -> Result<()> {
         self.client.request(method, self.uri.join(path)?).json(body).send().await?.error_for_status()?;
         Ok(())
-    }
-
-    /// Takes everything away again.
-    pub(crate) async fn clean(self) -> Result<()> {
-        self.call(Method::DELETE, &format!("/api/vhosts/{VHOST}"), &Value::Null).await
     }
 }
 
@@ -190,7 +199,7 @@ fn dead_letter(number: u64) -> BasicProperties {
     let mut death = FieldTable::default();
     death.insert("count".into(), AMQPValue::LongLongInt(1));
     death.insert("exchange".into(), text("work.exchange"));
-    death.insert("queue".into(), text(TARGET));
+    death.insert("queue".into(), text(WORK_QUEUE));
     death.insert("reason".into(), text("rejected"));
     death.insert("routing-keys".into(), AMQPValue::FieldArray(FieldArray::from(vec![text("work.created")])));
     death.insert("time".into(), AMQPValue::Timestamp(1_700_000_000));
@@ -201,10 +210,10 @@ fn dead_letter(number: u64) -> BasicProperties {
     );
     for (header, value) in [
         ("x-first-death-exchange", "work.exchange"),
-        ("x-first-death-queue", TARGET),
+        ("x-first-death-queue", WORK_QUEUE),
         ("x-first-death-reason", "rejected"),
         ("x-last-death-exchange", "work.exchange"),
-        ("x-last-death-queue", TARGET),
+        ("x-last-death-queue", WORK_QUEUE),
         ("x-last-death-reason", "rejected"),
     ] {
         headers.insert(header.into(), text(value));

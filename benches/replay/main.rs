@@ -1,33 +1,31 @@
 //! What a replay costs, side by side with the broker's own shovel in one run on one machine.
 //!
-//! Needs the broker of `hack/dev`, or another named by the same variables. Times on a busy
-//! machine mean little alone: read the ratios.
+//! Needs the cluster and the broker of `hack/dev`, with the CRDs installed. Times on a busy machine
+//! mean little alone: read the ratios.
 
 mod lab;
 #[path = "../operator/meter.rs"]
 mod meter;
-mod mover;
+mod namespace;
 #[path = "../operator/process.rs"]
-#[allow(dead_code)] // the other bench starts operators
+#[allow(dead_code)] // the other bench uses the rest
 mod process;
 mod publish_proxy;
 #[path = "../operator/table.rs"]
 #[allow(dead_code)] // the other bench uses the rest
 mod table;
+mod worker;
 
 use std::process::ExitCode;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use lab::{Lab, Link};
-use meter::Meter;
-use mover::Order;
+use lab::{DLQ, Lab, Link, WORK_QUEUE};
+use publish_proxy::PublishProxy;
 use redrive::replay::run::ReadResources;
+use reqwest::Url;
+use serde_json::{Value, json};
 use table::{Figure, Verdict};
-
-/// As a worker: the system's allocator keeps what was needed for a moment.
-#[cfg(all(feature = "jemalloc", target_os = "linux"))]
-#[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+use worker::{MeasuredReplay, run_replay};
 
 /// Whatever goes wrong ends the run with its text.
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
@@ -35,16 +33,20 @@ pub(crate) type Result<T> = std::result::Result<T, Error>;
 
 const USAGE: &str = "figures: shovel memory sizes rate; none means all";
 
-/// Messages of a comparison.
+/// The size of the largest exact plan.
 const MANY: u64 = 100_000;
-/// Messages by which memory must not grow.
-const A_MILLION: u64 = 1_000_000;
+const A_MILLION: u64 = MANY * lab::ONE_IN;
 /// Rounds, alternating; the one with the middle ratio counts.
 const ROUNDS: usize = 3;
-/// Seconds over which a rate is measured.
-const MINUTE: u64 = 60;
-/// As the shovel's prefetch.
-const WINDOW: u32 = 1_000;
+/// The duration of a rate measurement. At the highest rate it gives the largest exact plan.
+const RATE_SECONDS: u64 = 50;
+/// The default of `pace.batch`.
+const DEFAULT_BATCH: u16 = 50;
+/// The minimum speed, relative to a shovel over connections.
+const MIN_RATIO: f64 = 1.4;
+/// In MiB.
+const MAX_WORKER_MEMORY: f64 = 64.0;
+const TIMEOUT: Duration = Duration::from_secs(1_800);
 
 fn main() -> ExitCode {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
@@ -54,10 +56,6 @@ fn main() -> ExitCode {
         Some("help" | "--help" | "-h") => {
             println!("{USAGE}");
             Ok(true)
-        }
-        Some(mover::WORD) => {
-            let order = arguments.get(1).map_or("", String::as_str);
-            runtime.block_on(mover::carry_out(order)).map(|()| true)
         }
         _ => runtime.block_on(measure(&arguments)),
     };
@@ -79,161 +77,167 @@ async fn measure(wanted: &[String]) -> Result<bool> {
         return Err(format!("there is no figure {unknown:?}\n{USAGE}").into());
     }
     let wants = |figure: &str| wanted.is_empty() || wanted.iter().any(|name| name == figure);
-    let lab = Lab::start().await?;
     let mut figures = Vec::new();
-    if wants("shovel") {
-        for audit in [false, true] {
-            against_shovel(&lab, audit, &mut figures).await?;
-        }
-    }
-    if wants("memory") {
-        memory(&lab, &mut figures).await?;
-    }
-    if wants("sizes") {
-        sizes(&lab, &mut figures).await?;
-    }
-    if wants("rate") {
-        for per_second in [1, 20, 200, 2_000] {
-            rate(&lab, per_second, &mut figures).await?;
-        }
-    }
-    lab.clean().await?;
+    let result = collect_figures(wants, &mut figures).await;
     table::print(&figures);
-    Ok(figures.iter().all(|figure| figure.verdict != Verdict::Broken))
+    result.map(|()| figures.iter().all(|figure| figure.verdict != Verdict::Broken))
 }
 
-/// How long each took in one round.
+async fn collect_figures(wants: impl Fn(&str) -> bool, figures: &mut Vec<Figure>) -> Result<()> {
+    let mut exact_replay = None;
+    if wants("shovel") {
+        exact_replay = Lab::run("shovel", async |lab| against_shovel(lab, figures).await).await?;
+    }
+    if wants("memory") {
+        Lab::run("memory", async |lab| memory(lab, exact_replay, figures).await).await?;
+    }
+    if wants("sizes") {
+        Lab::run("sizes", async |lab| sizes(lab, figures).await).await?;
+    }
+    if wants("rate") {
+        for parallel_rates in [&[10, 30, 50, 100][..], &[2_000]] {
+            let runs = parallel_rates.iter().map(async |&per_second| {
+                Lab::run(&format!("rate{per_second}"), async |lab| rate(lab, per_second).await).await
+            });
+            for result in futures::future::join_all(runs).await {
+                figures.extend(result?);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Calls `check` until it returns a value or an error.
+async fn poll<T>(
+    what: &str,
+    interval: Duration,
+    mut check: impl AsyncFnMut() -> Result<Option<T>>,
+) -> Result<T> {
+    let began = Instant::now();
+    while began.elapsed() < TIMEOUT {
+        if let Some(value) = check().await? {
+            return Ok(value);
+        }
+        tokio::time::sleep(interval).await;
+    }
+    Err(format!("timed out waiting for {what}").into())
+}
+
+/// Replays without throttling, and checks the kind of plan. The window equals the shovel's prefetch.
+async fn run_at_full_speed(lab: &Lab, select: Value, selected: u64) -> Result<MeasuredReplay> {
+    let pace = json!({"messagesPerSecond": 100_000, "batch": 100_000, "window": 1_000});
+    let replay = run_replay(lab, json!({"pace": pace, "select": select}), selected, None).await?;
+    let exact = replay.plan.exact.as_ref().map(|exact| exact.messages.unsigned_abs());
+    if selected <= MANY && exact != Some(selected) {
+        return Err(format!("the plan of {selected} messages is not exact: {:?}", replay.plan).into());
+    }
+    if selected > MANY && replay.plan.cut_off.is_none() {
+        return Err(format!("the plan of {selected} messages has no cut-off: {:?}", replay.plan).into());
+    }
+    Ok(replay)
+}
+
 struct Round {
-    ours: Duration,
+    replay: MeasuredReplay,
     inside: Duration,
     network: Duration,
 }
 
-/// Alternating runs over the same messages.
-async fn against_shovel(lab: &Lab, audit: bool, figures: &mut Vec<Figure>) -> Result<()> {
+/// Returns the replay whose worker needed the most memory.
+async fn against_shovel(lab: &Lab, figures: &mut Vec<Figure>) -> Result<Option<MeasuredReplay>> {
     let mut rounds = Vec::new();
     for number in 1..=ROUNDS {
-        eprintln!("  round {number}, audit {audit}");
-        rounds.push(round(lab, audit).await?);
+        eprintln!("  round {number}");
+        lab.fill(MANY).await?;
+        let network = lab.shovel(DLQ, WORK_QUEUE, Link::Network).await?;
+        // This shovel also refills the DLQ.
+        let inside = lab.shovel(WORK_QUEUE, DLQ, Link::Inside).await?;
+        rounds.push(Round { replay: run_at_full_speed(lab, Value::Null, MANY).await?, inside, network });
     }
-    let with = if audit { "audit to standard output" } else { "audit off" };
     // Inside the broker a shovel needs no connection: no client can be as cheap.
-    for (link, limit) in [(Link::Network, Some(if audit { 0.8 } else { 1.0 })), (Link::Inside, None)] {
-        let its = |round: &Round| if link == Link::Network { round.network } else { round.inside };
-        let ratio = |round: &Round| its(round).div_duration_f64(round.ours);
+    for (link, limit) in [(Link::Inside, None), (Link::Network, Some(MIN_RATIO))] {
+        let shovel = |round: &Round| if link == Link::Network { round.network } else { round.inside };
+        let ratio = |round: &Round| shovel(round).div_duration_f64(round.replay.worker.move_time);
         rounds.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
-        let middle = &rounds[ROUNDS / 2];
-        let per_second = |took: Duration| format!("{:.0}/s", 100_000.0 / took.as_secs_f64());
+        let median = &rounds[ROUNDS / 2];
+        let per_second = |took: Duration| format!("{:.0}/s", MANY as f64 / took.as_secs_f64());
         figures.push(Figure {
-            ours: per_second(middle.ours),
-            reference: format!("shovel {}", per_second(its(middle))),
-            ratio: Some(ratio(middle)),
+            what: format!("{MANY} messages of 1 KiB, exact plan, shovel: {link:?}"),
+            ours: per_second(median.replay.worker.move_time),
+            reference: format!("shovel {}", per_second(shovel(median))),
+            ratio: Some(ratio(median)),
             limit: limit.map_or_else(String::new, |least| format!("≥ {least:.1}×")),
-            verdict: limit.map_or(Verdict::Shown, |least| Verdict::below(least / ratio(middle), 1.0)),
-            ..Figure::time(format!("100,000 messages of 1 KiB, {with}, shovel: {link:?}"), middle.ours, None)
+            verdict: limit.map_or(Verdict::Shown, |least| Verdict::below(least / ratio(median), 1.0)),
         });
     }
-    Ok(())
+    let median = &rounds[ROUNDS / 2].replay;
+    figures.extend([
+        Figure::time("… the plan", median.plan_time, None),
+        Figure::time("… the move", median.worker.move_time, None),
+        Figure::time("… the worker, from start to exit", median.worker.lifetime, None),
+    ]);
+    Ok(rounds.into_iter().map(|round| round.replay).max_by(|a, b| a.worker.peak.total_cmp(&b.worker.peak)))
 }
 
-async fn round(lab: &Lab, audit: bool) -> Result<Round> {
-    let mut shovels = Vec::new();
-    for link in [Link::Inside, Link::Network] {
-        lab.fill(MANY).await?;
-        let meter = Meter::start(None);
-        let took = lab.shovel(MANY, link).await?;
-        eprintln!("    shovel, {link:?}: {took:.2?}, {}", meter::text(&meter.used()));
-        shovels.push(took);
-    }
-    lab.fill(MANY).await?;
-    let meter = Meter::start(None);
-    let moved = Order { audit, ..Order::fast(WINDOW) }.send().await?;
-    let used = meter.used();
-    whole(lab, MANY, &moved).await?;
-    let ours = Duration::from_secs_f64(moved.seconds);
-    let (worker, peak) = (moved.cpu, moved.peak / 1024.0);
-    eprintln!("    ours: {ours:.2?}, worker {worker:.1}, {}, peak {peak:.0} MiB", meter::text(&used));
-    Ok(Round { ours, inside: shovels[0], network: shovels[1] })
-}
-
-/// Nothing may be lost, and nothing doubled where nothing failed.
-async fn whole(lab: &Lab, count: u64, moved: &mover::Moved) -> Result<()> {
-    let (left, arrived) = (lab.ready(lab::ORIGIN).await?, lab.ready(lab::TARGET).await?);
-    if (left, arrived, moved.replayed) != (0, count, count) {
-        return Err(format!("of {count} messages {left} are left and {arrived} arrived: {moved:?}").into());
-    }
-    Ok(())
-}
-
-async fn memory(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
-    for rare in [false, true] {
-        let what = if rare { "1 in 1,000 selected" } else { "all selected" };
-        let mut first = None;
-        for count in [MANY, A_MILLION] {
-            lab.fill(count).await?;
-            let moved = Order { rare, ..Order::fast(500) }.send().await?;
-            let selected = if rare { count / lab::ONE_IN } else { count };
-            if moved.replayed != selected || lab.ready(lab::ORIGIN).await? != count - selected {
-                return Err(format!("{selected} of {count} were to move: {moved:?}").into());
+/// `measured` is a replay of all of [`MANY`] messages, which then is not repeated.
+async fn memory(lab: &Lab, mut measured: Option<MeasuredReplay>, figures: &mut Vec<Figure>) -> Result<()> {
+    for (count, selected, select) in [
+        (MANY, MANY, Value::Null),
+        (A_MILLION, MANY, json!({"headers": {"x-rare": "yes"}})),
+        (A_MILLION, A_MILLION, Value::Null),
+    ] {
+        let replay = match measured.take() {
+            Some(replay) => replay,
+            None => {
+                lab.fill(count).await?;
+                run_at_full_speed(lab, select, selected).await?
             }
-            let peak = moved.peak / 1024.0;
-            figures.push(Figure::quantity(
-                format!("peak with {count} messages, {what}"),
-                peak,
-                "MiB",
-                Some(64.0),
-            ));
-            match first {
-                None => first = Some(peak),
-                Some(first) => {
-                    figures.push(Figure::quantity("… growth from 100,000", peak - first, "MiB", Some(8.0)));
-                }
-            }
-        }
+        };
+        let kind = if replay.plan.exact.is_some() { "exact plan" } else { "cut-off" };
+        figures.extend(peaks(&format!("{selected} of {count} messages, {kind}"), &replay, MAX_WORKER_MEMORY));
     }
     Ok(())
 }
 
-/// Without a plan, so that the worker knows nothing about the sizes in advance.
 async fn sizes(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
-    for (count, size) in [(20_000, 1_024), (600, 1_000_000), (50, 14_000_000)] {
+    for (count, size) in [(600, 1_000_000), (50, 14_000_000)] {
         lab.fill_with(count, size).await?;
-        let moved = Order::fast(500).send().await?;
-        whole(lab, count, &moved).await?;
-        let what = format!("peak with {count} messages of {size} bytes");
-        figures.push(Figure::quantity(
-            what,
-            moved.peak / 1024.0,
-            "MiB",
-            Some(ReadResources::DEFAULT_MEMORY.into()),
-        ));
+        let replay = run_at_full_speed(lab, Value::Null, count).await?;
+        let limit = ReadResources::DEFAULT_MEMORY.into();
+        figures.extend(peaks(&format!("{count} messages of {size} bytes"), &replay, limit));
     }
     Ok(())
 }
 
-async fn rate(lab: &Lab, per_second: u32, figures: &mut Vec<Figure>) -> Result<()> {
-    let batch = 50.min(per_second);
-    lab.fill(u64::from(per_second) * (MINUTE + 30)).await?;
-    let order = Order { per_second, batch, audit: true, seconds: Some(MINUTE + 5), ..Order::fast(500) };
-    let (moved, tenths) = order.send_timed().await?;
-    let (published, arrived) = (tenths.iter().sum::<u64>(), lab.ready(lab::TARGET).await?);
-    if (published, arrived) != (moved.replayed, moved.replayed) {
-        return Err(format!("{published} messages were published and {arrived} arrived: {moved:?}").into());
+fn peaks(what: &str, replay: &MeasuredReplay, limit: f64) -> [Figure; 2] {
+    [
+        Figure::quantity(format!("worker's peak, {what}"), replay.worker.peak, "MiB", Some(limit)),
+        Figure::quantity("… operator's peak while it plans", replay.operator_peak, "MiB", None),
+    ]
+}
+
+async fn rate(lab: &Lab, per_second: u32) -> Result<[Figure; 2]> {
+    let count = u64::from(per_second) * RATE_SECONDS;
+    lab.fill(count).await?;
+    let broker = Url::parse(&std::env::var(lab::AMQP_URI)?)?.socket_addrs(|| Some(5672))?;
+    let proxy = PublishProxy::start(*broker.first().ok_or("the broker has no address")?).await?;
+    run_replay(lab, json!({"pace": {"messagesPerSecond": per_second}}), count, Some(&proxy)).await?;
+    let tenths = proxy.tenths()?;
+    let published: u64 = tenths.iter().sum();
+    if published != count {
+        return Err(format!("the proxy saw {published} publishes for {count} messages").into());
     }
-    let minute = usize::try_from(MINUTE * 10)?;
-    // The first batch may come at once.
-    let within: u64 = tenths.iter().skip(10).take(minute - 10).sum();
-    let mean = within as f64 / (MINUTE as f64 - 1.0);
-    let off = (mean / f64::from(per_second) - 1.0).abs() * 100.0;
-    figures.push(Figure::quantity(format!("{per_second}/s over a minute: off by"), off, "%", Some(3.0)));
-    let most = tenths.iter().max().copied().unwrap_or_default();
-    let allowed = u64::from(batch) + u64::from(per_second.div_ceil(10));
-    let holds = most <= allowed;
-    figures.push(Figure::count(
-        "… most publishes in a tenth of a second",
-        most,
-        &format!("≤ {allowed}"),
-        holds,
-    ));
-    Ok(())
+    let mean = proxy.mean_rate(DEFAULT_BATCH.into())?;
+    let deviation = (mean / f64::from(per_second) - 1.0).abs() * 100.0;
+    let burst = tenths.into_iter().max().unwrap_or_default();
+    let allowed = u64::from(DEFAULT_BATCH) + u64::from(per_second.div_ceil(10));
+    Ok([
+        Figure::quantity(format!("{per_second}/s gives {mean:.1}/s: off by"), deviation, "%", Some(3.0)),
+        Figure::count(
+            "… most publishes in a tenth of a second",
+            burst,
+            &format!("≤ {allowed}"),
+            burst <= allowed,
+        ),
+    ])
 }

@@ -42,6 +42,15 @@ impl PublishProxy {
         Ok(proxy)
     }
 
+    /// Publishes per second, without the first `burst` publishes.
+    pub(crate) fn mean_rate(&self, burst: usize) -> Result<f64> {
+        let times = self.times.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some([first, between @ .., last]) = times.get(burst..) else {
+            return Err("too few messages were published".into());
+        };
+        Ok((between.len() + 1) as f64 / last.duration_since(*first).as_secs_f64())
+    }
+
     /// The number of publishes in each tenth of a second, from the first publish on.
     pub(crate) fn tenths(&self) -> Result<Vec<u64>> {
         let times = self.times.lock().unwrap_or_else(PoisonError::into_inner);
@@ -87,7 +96,9 @@ async fn forward_frames(
         // One more byte ends the frame.
         let mut payload = vec![0; u32::from_be_bytes(size) as usize + 1];
         from.read_exact(&mut payload).await?;
-        if kind == METHOD_FRAME && payload.starts_with(&BASIC_PUBLISH) {
+        // The publish with which a worker checks its permissions is not mandatory.
+        let is_mandatory = matches!(payload[..], [.., flags, _] if flags & 1 == 1);
+        if kind == METHOD_FRAME && payload.starts_with(&BASIC_PUBLISH) && is_mandatory {
             times.lock().unwrap_or_else(PoisonError::into_inner).push(Instant::now());
         }
         to.write_all(&header).await?;

@@ -10,7 +10,7 @@ use super::cluster::Connected;
 use super::error::{ActionError, chain};
 use crate::api::{Broker, RetryPipeline};
 use crate::broker::Endpoint;
-use crate::controller::rabbitmq_cluster::{Clusters, resource_of};
+use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
 
 /// One of a pipeline's connections. For a RabbitmqCluster that is its default user.
 pub(crate) async fn of_broker(

@@ -11,6 +11,7 @@ mod backoff;
 mod broker_budget;
 mod broker_events;
 mod claims;
+mod cluster_watch;
 mod crds;
 mod delivery_counts;
 mod dlq_identity;
@@ -21,7 +22,6 @@ mod metrics;
 mod patch_status;
 mod pipeline_name;
 mod queue_metrics;
-pub(crate) mod rabbitmq_cluster;
 mod recovery;
 mod replay_settings;
 pub(crate) mod retry_pipeline;
@@ -48,16 +48,17 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use self::broker_events::{BrokerEvents, Listeners};
+use self::cluster_watch::ClusterWatch;
 use self::pipeline_name::PipelineName;
-use self::rabbitmq_cluster::watch::ClusterWatch;
 use self::retry_pipeline::watch_pipelines;
 use self::shared_pipeline::SharedPipeline;
 use crate::api::RetryPipeline;
 use crate::broker::{AddressGuard, BrokerMeter, WriteSupervision};
+use crate::kubernetes::rabbitmq_cluster;
 use crate::ops::metrics::{Metrics, Reconciles};
 use crate::ops::term::Term;
 
-pub use crate::replay_worker::job::WorkerPodTemplate;
+pub use crate::kubernetes::replay::job::WorkerPodTemplate;
 pub use broker_events::EventSettings;
 pub use crds::check as check_crds;
 pub(crate) use crds::check_once as check_crds_once;
@@ -199,8 +200,7 @@ pub async fn run(
         let pipelines =
             run_pipelines(watch_pipelines(apis, writer, gone, listed), due, &shutdown, context.clone());
         let replays = dlq_replay::work(parts, &shutdown, context.clone());
-        let clusters =
-            rabbitmq_cluster::watch::run(client, &context.settings.namespaces, wake, shutdown.clone());
+        let clusters = cluster_watch::run(client, &context.settings.namespaces, wake, shutdown.clone());
         let surveys = survey::run(context.clone(), &shutdown);
         let recovery = recovery::run(context.clone(), &shutdown);
         let listeners = listeners(broker_events, guard, &context);

@@ -7,7 +7,7 @@ use tokio::sync::Notify;
 
 use super::{DEFAULT_VHOST, EventSource};
 use crate::broker::Endpoint;
-use crate::controller::rabbitmq_cluster::ClusterName;
+use crate::kubernetes::rabbitmq_cluster::ClusterName;
 
 /// The clusters whose events are read.
 #[derive(Debug, Default)]

@@ -10,9 +10,9 @@ use tokio_util::sync::CancellationToken;
 use super::super::Context;
 use super::super::backoff::jittered;
 use super::super::pipeline_name::PipelineName;
-use super::super::rabbitmq_cluster::{ClusterFacts, ClusterName};
 use super::resolve::{BrokerReference, source};
 use super::uid;
+use crate::kubernetes::rabbitmq_cluster::{ClusterFacts, ClusterName};
 
 /// Triggers pipelines whose connection has changed, once in a poll interval until the shutdown.
 pub(crate) async fn run(

@@ -12,11 +12,11 @@ use kube::ResourceExt;
 
 use super::super::Context;
 use super::super::api_server::WriteError;
-use super::super::rabbitmq_cluster::resource_of;
 use super::{conditions, freshness, report, resolve, update_status};
 use crate::api::RetryPipeline;
 use crate::api::annotations::ACCEPT_BROKER;
 use crate::api::conditions::PipelineReason;
+use crate::kubernetes::rabbitmq_cluster::resource_of;
 
 /// Removes what the status records of the broker before, if another one takes its place. Returns the
 /// resource as it is then.

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use kube::ResourceExt;
 
 use super::super::Context;
-use super::super::rabbitmq_cluster::{
-    self, ClusterFacts, ClusterName, check_names, check_namespace, resource_of,
-};
 use super::super::secrets::{self, SecretKey};
 use crate::api::conditions::PipelineReason;
 use crate::api::{Broker, RetryPipeline};
 use crate::broker::Endpoint;
+use crate::kubernetes::rabbitmq_cluster::{
+    self, ClusterFacts, ClusterName, check_names, check_namespace, resource_of,
+};
 use crate::topology::rights::{UsedName, uses};
 use crate::topology::validate::Pipeline;
 

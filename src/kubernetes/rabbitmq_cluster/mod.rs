@@ -7,10 +7,9 @@
 //! If the cluster operator is not installed, there are no clusters to refer to, and Redrive still runs.
 
 mod error;
-mod facts;
+pub(crate) mod facts;
 mod locate;
 mod rights;
-pub(crate) mod watch;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -140,12 +139,12 @@ impl Clusters {
 
     /// Records what the watch shows of a cluster. Returns whether a registered cluster has changed, which is
     /// then read again.
-    fn record_facts(&self, key: &ClusterName, shown: Option<&ClusterFacts>) -> bool {
+    pub(crate) fn record_facts(&self, key: &ClusterName, shown: Option<&ClusterFacts>) -> bool {
         self.memory().record_facts(key, shown)
     }
 
     /// The clusters that pipelines refer to.
-    fn asked_for(&self) -> Vec<ClusterName> {
+    pub(crate) fn asked_for(&self) -> Vec<ClusterName> {
         self.memory().clusters.keys().cloned().collect()
     }
 

@@ -3,7 +3,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::api::conditions::PipelineReason;
-use crate::controller::rabbitmq_cluster::facts::tests::facts;
+use crate::kubernetes::rabbitmq_cluster::facts::tests::facts;
 
 const PLAIN: [(&str, u16); 3] = [("amqp", 5672), ("management", 15_672), ("prometheus", 15_692)];
 const SECURE: [(&str, u16); 3] = [("amqps", 5671), ("management-tls", 15_671), ("prometheus-tls", 15_691)];

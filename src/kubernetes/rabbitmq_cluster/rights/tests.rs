@@ -1,7 +1,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::controller::rabbitmq_cluster::facts::tests::facts;
+use crate::kubernetes::rabbitmq_cluster::facts::tests::facts;
 
 fn with(allowed: &str, grants: &str) -> ClusterFacts {
     let annotations =

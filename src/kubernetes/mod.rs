@@ -1,0 +1,4 @@
+//! Access to Kubernetes that the operator, the replay workers and the commands share.
+
+pub(crate) mod rabbitmq_cluster;
+pub(crate) mod replay;

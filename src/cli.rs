@@ -96,7 +96,7 @@ enum Command {
     Cancel(steer::ReplayControlArguments),
     /// Pause a replay.
     Suspend(steer::ReplayControlArguments),
-    /// Resume a paused replay.
+    /// Resume a paused replay, or send its test messages now.
     Resume(steer::ReplayControlArguments),
     /// Compare a pipeline with its broker immediately.
     Reconcile(reconcile::ReconcileArguments),

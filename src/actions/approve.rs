@@ -8,6 +8,9 @@ use super::cluster::Connected;
 use super::error::ActionError;
 use crate::api::{DlqReplay, ReplayPlan, Severity};
 
+/// How often an approval is sent while other writers change the replay.
+const MAX_ATTEMPTS: u32 = 5;
+
 /// A replay that the user can approve.
 pub(crate) struct PendingApproval {
     pub(crate) replay: DlqReplay,
@@ -34,7 +37,7 @@ pub(crate) async fn review(
     Ok(PendingApproval { replay, plan, approver })
 }
 
-/// Approves exactly the reviewed plan.
+/// Approves the reviewed plan. Writes nothing if the plan has changed, because an approval can't be withdrawn.
 pub(crate) async fn approve(
     cluster: &Connected,
     pending: &PendingApproval,
@@ -46,37 +49,59 @@ pub(crate) async fn approve(
     if let Some(comment) = comment {
         approval["comment"] = comment.into();
     }
-    // The UID excludes a replay that was created again under the same name.
-    let patch = json!({"metadata": {"uid": replay.metadata.uid}, "spec": {"approval": approval}});
-    Ok(cluster
-        .api::<DlqReplay>()
-        .patch(&replay.name_any(), &super::patch_parameters(), &Patch::Merge(patch))
-        .await?)
+    let (api, name) = (cluster.api::<DlqReplay>(), replay.name_any());
+    let mut attempt = 1;
+    loop {
+        let current = api.get(&name).await?;
+        require_unchanged(pending, &current)?;
+        let metadata = json!({"resourceVersion": current.resource_version()});
+        let patch = Patch::Merge(json!({"metadata": metadata, "spec": {"approval": approval}}));
+        match api.patch(&name, &super::patch_parameters(), &patch).await.map_err(ActionError::from) {
+            Err(ActionError::Conflict(_)) if attempt < MAX_ATTEMPTS => attempt += 1,
+            result => return result,
+        }
+    }
+}
+
+fn require_unchanged(pending: &PendingApproval, current: &DlqReplay) -> Result<(), ActionError> {
+    let PendingApproval { replay, plan, approver } = pending;
+    // An edit of the pace or the guard precedes the new plan that it causes.
+    let is_unchanged = current.uid() == replay.uid()
+        && current.spec.pace == replay.spec.pace
+        && current.spec.guard == replay.spec.guard
+        && current.plan().is_some_and(|current| current.hash == plan.hash);
+    if !is_unchanged {
+        let why = "the plan has changed since you reviewed it, and nothing was approved: review it again";
+        return Err(ActionError::Conflict(why.to_owned()));
+    }
+    approvable(current, approver).map(drop)
 }
 
 /// The plan, if this user can approve it.
 pub(crate) fn approvable<'a>(replay: &'a DlqReplay, approver: &str) -> Result<&'a ReplayPlan, ActionError> {
     let conflict = |why: &str| Err(ActionError::Conflict(why.to_owned()));
-    let status = replay.status.as_ref();
+    let (status, noun) = (replay.status.as_ref(), replay.spec.operation().noun());
     if let Some(summary) = status.and_then(|status| status.summary.as_ref()) {
         return conflict(&format!(
-            "the replay has ended ({}: {}): create a new one",
+            "the {noun} has ended ({}: {}): create a new one",
             summary.result, summary.message
         ));
     }
     if replay.spec.cancel || replay.metadata.deletion_timestamp.is_some() {
-        return conflict("the replay was cancelled or deleted: create a new one");
+        return conflict(&format!("the {noun} was cancelled or deleted: create a new one"));
     }
     if replay.spec.dry_run {
-        return conflict("the replay is a dry run, which moves nothing: there is nothing to approve");
+        return conflict(&format!(
+            "the {noun} is a dry run, which moves nothing: there is nothing to approve"
+        ));
     }
     if let Some(approval) = &replay.spec.approval {
         let (by, limit) = (&approval.approved_by, approval.max_messages);
-        return conflict(&format!("{by} has already approved the replay, for at most {limit} messages"));
+        return conflict(&format!("{by} has already approved the {noun}, for at most {limit} messages"));
     }
     if replay.spec.requested_by.as_deref() == Some(approver) {
         let why =
-            format!("{approver} requested this replay and can't approve it: ask another user to approve it");
+            format!("{approver} requested this {noun} and can't approve it: ask another user to approve it");
         return Err(ActionError::Forbidden(why));
     }
     let Some(plan) = status.and_then(|status| status.plan.as_ref()) else {
@@ -88,7 +113,7 @@ pub(crate) fn approvable<'a>(replay: &'a DlqReplay, approver: &str) -> Result<&'
     let errors = plan.findings.iter().filter(|finding| finding.severity == Severity::Error);
     let errors: Vec<&str> = errors.map(|finding| finding.message.as_str()).collect();
     if !errors.is_empty() {
-        return conflict(&format!("the replay can't start: {}", errors.join("; ")));
+        return conflict(&format!("the {noun} can't start: {}", errors.join("; ")));
     }
     if plan.matching == 0 {
         return conflict("the plan selects no messages: there is nothing to approve");

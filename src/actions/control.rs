@@ -1,19 +1,31 @@
 //! Suspends, resumes and cancels a replay.
 
+use jiff::Timestamp;
+use kube::ResourceExt;
 use kube::api::Patch;
 use serde_json::json;
 
 use super::cluster::Connected;
 use super::error::ActionError;
 use crate::api::DlqReplay;
-use crate::api::annotations::CHANGED_BY;
+use crate::api::annotations::{CHANGED_BY, TEST_NOW};
 
 /// A change to a replay that has not ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReplayAction {
     Cancel,
     Suspend,
+    /// Ends a suspension, and sends the test messages if the circuit breaker has paused the replay.
     Resume,
+}
+
+impl ReplayAction {
+    /// Whether the action makes this replay send its test messages.
+    pub(crate) fn starts_test(self, replay: &DlqReplay) -> bool {
+        self == Self::Resume
+            && !replay.spec.cancel
+            && replay.progress().is_some_and(|progress| progress.next_test.is_some())
+    }
 }
 
 /// Changes the replay, and records the user if the spec changes.
@@ -22,13 +34,18 @@ pub(crate) async fn control(
     name: &str,
     action: ReplayAction,
 ) -> Result<DlqReplay, ActionError> {
-    let api = cluster.api::<DlqReplay>();
-    let replay = api.get(name).await?;
-    if replay.status.as_ref().is_some_and(|status| status.summary.is_some()) {
-        return Err(ActionError::Conflict(format!(
-            "the replay has already ended, {}",
-            replay.describe_phase()
-        )));
+    change(cluster, &cluster.api().get(name).await?, action).await
+}
+
+/// Like [`control`], for a replay that the caller has read.
+pub(crate) async fn change(
+    cluster: &Connected,
+    replay: &DlqReplay,
+    action: ReplayAction,
+) -> Result<DlqReplay, ActionError> {
+    if replay.summary().is_some() {
+        let (noun, phase) = (replay.spec.operation().noun(), replay.describe_phase());
+        return Err(ActionError::Conflict(format!("the {noun} has already ended, {phase}")));
     }
     let (spec, is_change) = match action {
         ReplayAction::Cancel => (json!({"cancel": true}), !replay.spec.cancel),
@@ -38,11 +55,13 @@ pub(crate) async fn control(
     let mut metadata = json!({"uid": replay.metadata.uid});
     if is_change {
         let generation = replay.metadata.generation.unwrap_or_default() + 1;
-        let uid = replay.metadata.uid.unwrap_or_default();
+        let uid = replay.uid().unwrap_or_default();
         metadata["annotations"] =
             json!({CHANGED_BY: format!("{uid}/{generation} {}", cluster.own_name().await?)});
     }
-    Ok(api
-        .patch(name, &super::patch_parameters(), &Patch::Merge(json!({"metadata": metadata, "spec": spec})))
-        .await?)
+    if action.starts_test(replay) {
+        metadata["annotations"][TEST_NOW] = Timestamp::now().to_string().into();
+    }
+    let patch = Patch::Merge(json!({"metadata": metadata, "spec": spec}));
+    Ok(cluster.api().patch(&replay.name_any(), &super::patch_parameters(), &patch).await?)
 }

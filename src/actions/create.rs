@@ -3,10 +3,11 @@
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::PostParams;
+use serde_json::json;
 
 use super::cluster::Connected;
 use super::error::ActionError;
-use crate::api::{DlqReplay, RetryPipeline};
+use crate::api::{DlqReplay, RetryPipeline, Selection};
 
 /// The longest name of a DlqReplay.
 const MAX_NAME: usize = 63;
@@ -28,26 +29,35 @@ pub(crate) async fn create(
     // Required if no admission policy sets it. A policy sets the same name.
     replay.spec.requested_by = Some(cluster.own_name().await?);
     let (api, name) = (cluster.api::<DlqReplay>(), replay.name_any());
-    // The API server drops fields that its CRD lacks, and the replay would then select all messages.
-    let has_causes =
-        |replay: &DlqReplay| replay.spec.select.as_ref().is_some_and(|select| !select.causes.is_empty());
-    let dry_run = PostParams { dry_run: true, ..PostParams::default() };
-    if has_causes(&replay) && api.create(&dry_run, &replay).await.is_ok_and(|stored| !has_causes(&stored)) {
-        return Err(ActionError::Invalid(
-            "the cluster's CRDs have no select.causes: upgrade Redrive first".to_owned(),
-        ));
-    }
+    // The API server drops fields that its CRD lacks, and the replay would then select more messages.
+    let mut dry_run = replay.spec.select.is_some();
     let mut attempt = 1;
     loop {
-        match api.create(&PostParams::default(), &replay).await {
+        match api.create(&PostParams { dry_run, ..PostParams::default() }, &replay).await {
             Err(kube::Error::Api(status))
                 if is_generated && status.is_already_exists() && attempt < MAX_NAME_ATTEMPTS =>
             {
                 attempt += 1;
                 replay.metadata.name = Some(format!("{name}-{attempt}"));
             }
+            Ok(stored) if dry_run => {
+                require_selectors(replay.spec.select.as_ref(), &stored.spec.select.unwrap_or_default())?;
+                dry_run = false;
+            }
             result => return Ok(result?),
         }
+    }
+}
+
+/// Fails if the API server has dropped a field of the selection.
+fn require_selectors(sent: Option<&Selection>, stored: &Selection) -> Result<(), ActionError> {
+    let (sent, kept) = (json!(sent), json!(stored));
+    let mut fields = sent.as_object().into_iter().flat_map(|fields| fields.keys());
+    match fields.find(|field| kept.get(field).is_none()) {
+        Some(field) => Err(ActionError::Invalid(format!(
+            "the cluster's CRDs have no select.{field}: upgrade Redrive first"
+        ))),
+        None => Ok(()),
     }
 }
 
@@ -62,6 +72,15 @@ pub(crate) fn generated_name(pipeline: &str, now: Timestamp) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn selector_that_older_crds_drop_is_refused() {
+        let stored = Selection { limit: Some(1), ..Selection::default() };
+        let sent = Selection { fingerprints: vec!["bcdfghjklmnpqrst".to_owned()], ..stored.clone() };
+        assert_eq!(require_selectors(Some(&sent), &sent), Ok(()));
+        let error = require_selectors(Some(&sent), &stored).unwrap_err().to_string();
+        assert_eq!(error, "the cluster's CRDs have no select.fingerprints: upgrade Redrive first");
+    }
 
     #[test]
     fn a_name_says_which_pipeline_and_when() {

@@ -14,6 +14,7 @@ use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::MessageVisitor;
 use crate::replay::cause::Cause;
 use crate::replay::export::{ExportRules, ExportedMessage};
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework;
 use crate::replay::message::Message;
 use crate::replay::plan::facts::QueueKind;
@@ -30,6 +31,8 @@ pub(crate) struct ExportSummary {
     pub(crate) exported: u64,
     /// Messages behind the scan limit.
     pub(crate) unread: u64,
+    /// Listed fingerprints for which no message was read.
+    pub(crate) missing_fingerprints: u64,
     /// Messages to which the selection can't be applied.
     pub(crate) unjudged: u64,
     /// Messages that match, and have failed in the queue of another pipeline.
@@ -91,10 +94,11 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
             .is_some_and(|queue| queue.kind != QueueKind::Stream && queue.consumers > Some(0));
         let export = scanner.scan(scan_limit, stop, self).await;
         scanner.close().await;
-        let Self { written, summary, .. } = export?;
+        let Self { selection, written, summary, .. } = export?;
         written.map_err(|error| ScanError::Failed(format!("the export is incomplete: {error}")))?;
         Ok(ExportSummary {
             unread: ready.unwrap_or_default().saturating_sub(summary.read),
+            missing_fingerprints: selection.missing_fingerprints(),
             is_unlocked,
             has_consumers,
             ..summary
@@ -104,19 +108,25 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
 
 impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisitor for MessageExport<W> {
     fn visit(&mut self, message: Message) {
-        let (queues, summary) = (self.selection.queues(), &mut self.summary);
+        let summary = &mut self.summary;
         summary.read += 1;
         summary.redelivery_warning =
             summary.redelivery_warning.take().or_else(|| framework::redelivery_warning(&message));
-        if summary.exported == self.limit || self.written.is_err() {
+        let is_full = summary.exported == self.limit;
+        // A listed fingerprint beyond the limit must not count as missing.
+        if (is_full && self.selection.criteria().fingerprints.is_empty()) || self.written.is_err() {
             return;
         }
         // The selection sees the message as a replay does; the export keeps all its headers.
         let mut selected = message.clone();
-        queues.remove_foreign_headers(&mut selected);
-        match self.selection.answer(&selected, self.fence) {
+        self.selection.queues().remove_foreign_headers(&mut selected);
+        let fingerprint = Fingerprint::of(&message);
+        match self.selection.select_next(&selected, fingerprint, self.fence) {
+            _ if is_full => {}
             SelectionAnswer::Yes => {
-                let exported = ExportedMessage::new(message, &Cause::of(&selected, queues), &self.rules);
+                let cause = Cause::of(&selected, self.selection.queues());
+                let exported =
+                    ExportedMessage::new(message, &cause, &self.rules).with_fingerprint(fingerprint);
                 self.written = (self.write)(&exported);
                 summary.exported += 1;
                 let room = MAX_OMITTED.saturating_sub(summary.omitted_headers.len());

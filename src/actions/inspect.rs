@@ -14,6 +14,7 @@ use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::MessageVisitor;
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::facts::QueueKind;
@@ -75,6 +76,7 @@ struct InspectionCounter {
 
 impl MessageVisitor for InspectionCounter {
     fn visit(&mut self, mut message: Message) {
+        let sample_fingerprint = (self.report.oldest.len() < self.samples).then(|| Fingerprint::of(&message));
         self.queues.remove_foreign_headers(&mut message);
         self.report.read += 1;
         self.report.redelivery_warning =
@@ -84,9 +86,10 @@ impl MessageVisitor for InspectionCounter {
             return;
         }
         self.report.work_queue_unknown += u64::from(failure::has_unknown_queue(&message, &self.queues));
-        if self.report.oldest.len() < self.samples {
+        if let Some(fingerprint) = sample_fingerprint {
             self.report.oldest.push(MessageSample::new(
                 &message,
+                fingerprint,
                 &self.queues,
                 &self.headers,
                 self.with_bodies,

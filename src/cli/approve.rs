@@ -7,6 +7,7 @@ use super::print;
 use super::replay::follow::{Until, follow};
 use super::replay::{Ending, failed, text};
 use crate::actions::approve::{self, PendingApproval};
+use crate::api::ReplayOperation;
 
 const AFTER_HELP: &str = "\
 The approval is valid only for this plan and for at most --max-messages
@@ -32,7 +33,7 @@ pub(super) struct ApproveArguments {
     #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
     name: String,
 
-    /// Maximum number of messages to move. Default: all that the plan selects.
+    /// Maximum number of messages to move or delete. Default: all that the plan selects.
     #[arg(long, visible_alias = "limit", value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..))]
     max_messages: Option<i64>,
 
@@ -66,15 +67,27 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, String> {
     let PendingApproval { replay, plan, approver: me } = &pending;
     let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
     print(&format!("{}\n", text::plan(replay, plan)));
-    if !arguments.yes
-        && !confirm(&format!("As {me}, approve moving at most {} messages?", text::number(most)))?
-    {
+    let (question, consequence) = wording(&pending, most);
+    if !arguments.yes && !confirm(&format!("As {me}, approve {question}?"))? {
         return Err("not approved".to_owned());
     }
     let approved = approve::approve(&cluster, &pending, most, arguments.comment.as_deref()).await?;
-    print(&format!("approved by {me}: at most {} messages move\n", text::number(most)));
+    print(&format!("approved by {me}: {consequence}\n"));
     match arguments.watch {
-        true => follow(&cluster, &approved, Until::Ended, true, OutputFormat::Text).await,
+        true => follow(&cluster, &approved, Until::Ended, OutputFormat::Text).await,
         false => Ok(Ending::Good),
     }
+}
+
+/// What the approver is asked, and what follows from the approval.
+fn wording(PendingApproval { replay, plan, .. }: &PendingApproval, most: i64) -> (String, String) {
+    let operation = replay.spec.operation();
+    if operation == ReplayOperation::Replay {
+        let most = text::number(most);
+        return (format!("moving at most {most} messages"), format!("at most {most} messages move"));
+    }
+    // A higher limit adds no message to an exact plan.
+    let messages = if plan.exact.is_some() { most.min(text::most(replay, plan)) } else { most };
+    let action = text::action(operation, messages);
+    (format!("the request to {action}"), format!("Redrive will {action}"))
 }

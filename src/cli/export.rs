@@ -78,7 +78,8 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
 
 /// What keeps the export from being a complete archive.
 fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
-    let ExportSummary { unread, unjudged, work_queue_unknown, omitted_headers, .. } = summary;
+    let ExportSummary { unread, missing_fingerprints, unjudged, work_queue_unknown, omitted_headers, .. } =
+        summary;
     let headers: Vec<String> = omitted_headers.iter().map(|name| clean(name)).collect();
     let gaps = [
         (
@@ -89,13 +90,14 @@ fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
             !headers.is_empty(),
             format!("the export lacks headers that replayPolicy.auditHeaders doesn't list: {}", headers.join(", ")),
         ),
+        (*missing_fingerprints > 0, format!("{missing_fingerprints} of the listed fingerprints were not found in the queue")),
         (*unread > 0, format!("{unread} messages were not read: raise --scan-limit")),
         (summary.has_consumers, "it lacks the messages that the queue's consumers hold: stop them".to_owned()),
         (
             summary.is_unlocked,
             "it may lack messages that a replay or a survey holds: give the broker user configure permission on redrive.lock.*".to_owned(),
         ),
-(*work_queue_unknown > 0, format!("{work_queue_unknown} messages with work queue unknown are not exported: select them with --routing-key or --message-id")),
+        (*work_queue_unknown > 0, format!("{work_queue_unknown} messages with work queue unknown are not exported: select them with --routing-key, --message-id or --fingerprint")),
         (
             *unjudged > 0,
             format!("{unjudged} messages are not exported, because the selection can't be applied to them"),

@@ -4,8 +4,15 @@ use std::fs::File;
 use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-/// Larger files are refused, as they can't be manifests.
-const MAX_BYTES: u64 = 16 * 1024 * 1024;
+/// The size above which an input is refused.
+#[derive(Clone, Copy)]
+pub(super) struct SizeLimit {
+    pub(super) mebibytes: u64,
+    /// The end of the error message.
+    pub(super) explanation: &'static str,
+}
+
+const MANIFEST_LIMIT: SizeLimit = SizeLimit { mebibytes: 16, explanation: " and can't be a manifest" };
 
 /// The files of a directory that are read.
 const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
@@ -35,15 +42,20 @@ impl InputFiles {
 
 fn read(argument: &str, recursive: bool) -> Vec<(String, Result<String, String>)> {
     if argument == "-" {
-        return vec![("standard input".to_owned(), text(std::io::stdin().lock()))];
+        return vec![("standard input".to_owned(), read_text(argument, MANIFEST_LIMIT))];
     }
     let path = Path::new(argument);
     if !path.is_dir() {
-        return vec![(argument.to_owned(), file(path))];
+        return vec![(argument.to_owned(), file(path, MANIFEST_LIMIT))];
     }
     let problem = match files_in(path, recursive) {
         Ok(files) if files.is_empty() => "contains no file that ends with .yaml, .yml or .json".to_owned(),
-        Ok(files) => return files.iter().map(|path| (path.display().to_string(), file(path))).collect(),
+        Ok(files) => {
+            return files
+                .iter()
+                .map(|path| (path.display().to_string(), file(path, MANIFEST_LIMIT)))
+                .collect();
+        }
         Err(error) => format!("can't be read: {error}"),
     };
     vec![(argument.to_owned(), Err(problem))]
@@ -65,19 +77,25 @@ fn files_in(directory: &Path, recursive: bool) -> std::io::Result<Vec<PathBuf>> 
     Ok(files)
 }
 
-fn file(path: &Path) -> Result<String, String> {
+/// The text of a file, or of standard input for `-`.
+pub(super) fn read_text(argument: &str, limit: SizeLimit) -> Result<String, String> {
+    if argument == "-" { text(std::io::stdin().lock(), limit) } else { file(Path::new(argument), limit) }
+}
+
+fn file(path: &Path, limit: SizeLimit) -> Result<String, String> {
     match File::open(path) {
-        Ok(open) => text(open),
+        Ok(open) => text(open, limit),
         Err(error) if error.kind() == ErrorKind::NotFound => Err("does not exist".to_owned()),
         Err(error) => Err(format!("can't be read: {error}")),
     }
 }
 
-fn text(file: impl Read) -> Result<String, String> {
+fn text(file: impl Read, limit: SizeLimit) -> Result<String, String> {
+    let max_bytes = limit.mebibytes * 1024 * 1024;
     let mut bytes = Vec::new();
-    file.take(MAX_BYTES + 1).read_to_end(&mut bytes).map_err(|error| format!("can't be read: {error}"))?;
-    if bytes.len() as u64 > MAX_BYTES {
-        return Err(format!("is larger than {} MiB and can't be a manifest", MAX_BYTES / 1024 / 1024));
+    file.take(max_bytes + 1).read_to_end(&mut bytes).map_err(|error| format!("can't be read: {error}"))?;
+    if bytes.len() as u64 > max_bytes {
+        return Err(format!("is larger than {} MiB{}", limit.mebibytes, limit.explanation));
     }
     let text = decode(bytes).ok_or("is not text in UTF-8 or UTF-16")?;
     if text.contains('\0') {

@@ -2,6 +2,7 @@
 
 mod batch;
 mod ending;
+mod fingerprints;
 mod flags;
 pub(super) mod follow;
 mod manifest;
@@ -28,7 +29,7 @@ Exit codes:
   0  created; with --watch or --wait: all selected messages were moved, or the
      plan of a dry run is ready
   1  an error, or the replay failed
-  3  completed, but some selected messages could not be moved
+  3  completed, but some selected messages stayed or were no longer in the queue
   4  ended early: stopped by its guard or a limit, or cancelled by a user
   5  with --wait: the replay waits for approval
   6  refused: no message was moved
@@ -272,7 +273,7 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Endi
         // Standard output is for the result.
         OutputFormat::Json | OutputFormat::Yaml => eprint!("{done}"),
     }
-    follow(&cluster, &created, until, false, arguments.output).await
+    follow(&cluster, &created, until, arguments.output).await
 }
 
 fn until(arguments: &ReplayArguments) -> Option<Until> {

@@ -2,8 +2,11 @@
 
 use super::cluster::Cluster;
 use super::print;
-use super::replay::{Ending, failed};
-use crate::actions::control::{ReplayAction, control};
+use super::replay::{Ending, failed, text};
+use crate::actions::control::{ReplayAction, change};
+use crate::actions::error::ActionError;
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, ReplayOperation};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ReplayControlArguments {
@@ -17,17 +20,39 @@ pub(super) struct ReplayControlArguments {
 
 /// Changes the replay, unless it has ended.
 pub(super) fn run(arguments: &ReplayControlArguments, action: ReplayAction) -> Ending {
-    let done = match action {
-        ReplayAction::Cancel => {
-            "cancelled: it ends when the messages in flight are settled, and never runs again"
-        }
-        ReplayAction::Suspend => "suspended: it pauses when the messages in flight are settled",
-        ReplayAction::Resume => "resumed",
-    };
-    let change = async {
-        control(&arguments.cluster.connect().await?, &arguments.name, action).await?;
-        print(&format!("dlqreplay/{} {done}\n", arguments.name));
+    let changed = async {
+        let cluster = arguments.cluster.connect().await?;
+        let replay = cluster.api().get(&arguments.name).await.map_err(ActionError::from)?;
+        change(&cluster, &replay, action).await?;
+        print(&format!("dlqreplay/{} {}\n", arguments.name, describe_effect(&replay, action)));
         Ok(Ending::Good)
     };
-    super::block_on(change).unwrap_or_else(failed)
+    super::block_on(changed).unwrap_or_else(failed)
+}
+
+/// `replay` is the state before the action.
+fn describe_effect(replay: &DlqReplay, action: ReplayAction) -> String {
+    let operation = replay.spec.operation();
+    let is_replay = operation == ReplayOperation::Replay;
+    let (subject, settled) = match is_replay {
+        true => ("it".to_owned(), "settled"),
+        false => (format!("the {}", operation.noun()), operation.participle()),
+    };
+    let when = format!("when the messages in flight are {settled}");
+    match action {
+        ReplayAction::Cancel => format!("cancelled: {subject} ends {when}, and never runs again"),
+        _ if replay.spec.cancel => format!("stays cancelled: {subject} never runs again"),
+        ReplayAction::Suspend => format!("suspended: {subject} pauses {when}"),
+        _ if action.starts_test(replay) => {
+            format!("resumed: {subject} sends its test messages now, and continues if they succeed")
+        }
+        _ if !replay.spec.suspend => {
+            format!("unchanged: {subject} is not suspended ({})", text::phase(replay))
+        }
+        _ if replay.spec.approval.is_none() && replay.phase() == Some(ReplayReason::AwaitingApproval) => {
+            format!("resumed: {subject} still needs an approval")
+        }
+        ReplayAction::Resume if is_replay => "resumed".to_owned(),
+        ReplayAction::Resume => format!("resumed: the selected messages will be {settled}"),
+    }
 }

@@ -5,6 +5,7 @@ use serde_json::{Map, Value, json};
 
 use super::cause::Cause;
 use super::error_text::is_error_text;
+use super::fingerprint::Fingerprint;
 use super::framework::{FRAMEWORKS, SNEAKERS_INFO};
 use super::message::{HeaderTable, HeaderValue, Message, Properties};
 use super::pipeline_queues::OWN_HEADERS;
@@ -35,6 +36,8 @@ pub struct ExportRules {
 #[serde(rename_all = "camelCase")]
 pub struct ExportedMessage {
     cause: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fingerprint: Option<String>,
     exchange: String,
     routing_key: String,
     properties: Map<String, Value>,
@@ -60,6 +63,7 @@ impl ExportedMessage {
             properties.headers.take().into_iter().flatten().partition(is_permitted);
         Self {
             cause: cause.id(),
+            fingerprint: None,
             exchange,
             routing_key,
             properties: properties_to_json(properties),
@@ -68,6 +72,11 @@ impl ExportedMessage {
             body_bytes: body.len(),
             body: rules.with_bodies.then(|| text_to_json(&body)),
         }
+    }
+
+    /// Adds the fingerprint of the message as it was read. The caller of [`Self::new`] may have edited the message.
+    pub(crate) fn with_fingerprint(self, fingerprint: Fingerprint) -> Self {
+        Self { fingerprint: Some(fingerprint.to_string()), ..self }
     }
 }
 

@@ -206,3 +206,23 @@ async fn a_stream_is_read_from_its_beginning() {
     }
     world.leave().await;
 }
+
+#[tokio::test]
+async fn fingerprint_from_inspect_exports_one_message_for_each_mention() {
+    let policy = json!({"allowBody": true, "auditHeaders": ["x-tenant-id", "x-token"]});
+    let world = with_dead_letters("inspect-fingerprint", policy).await;
+    publish(&world, DLQ, 1, "a").await;
+    let report: Value = serde_json::from_str(&inspect(&world, &["-o", "json"], &[]).await.1).unwrap();
+    let fingerprint = report["oldest"][1]["fingerprint"].as_str().unwrap();
+    let (_, text, _) = inspect(&world, &[], &[]).await;
+    assert!(text.contains(&format!("m-1\n       fingerprint  {fingerprint}\n")), "{text}");
+    for (mentions, limit, exported, exit_code) in [(1, "9", 1, 0), (2, "1", 1, 0), (3, "9", 2, 2)] {
+        let list = vec![fingerprint; mentions].join(",");
+        let export = ["export", "orders", "-n", &world.namespace, "--fingerprint", &list, "--limit", limit];
+        let (code, out, err) = run(&export, &[]).await;
+        assert_eq!((code, out.lines().count()), (exit_code, exported), "{err}");
+        assert_eq!(out.matches(&format!("\"fingerprint\":\"{fingerprint}\"")).count(), exported, "{out}");
+        assert_eq!(err.contains("1 of the listed fingerprints were not found"), exit_code == 2, "{err}");
+    }
+    world.leave().await;
+}

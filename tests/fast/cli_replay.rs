@@ -2,7 +2,7 @@
 
 use rstest::rstest;
 
-use crate::cli::{assert_golden, redrive};
+use crate::cli::{assert_golden, redrive, redrive_with};
 use crate::command::Ended;
 
 const WHY: [&str; 2] = ["--justification", "fix for ORD-1123 deployed in 4.2.1"];
@@ -29,6 +29,8 @@ fn every_flag_of_a_replay_has_its_field() {
                  --min-returns 2 --canary-messages 1 --canary-after 1m --canary-tries 2 --pause-above-target-depth 9 \
                  --without-consumers --max-unroutable 4 --retry-failures --keep-expiration --max-replays-per-message 7 \
                  --idempotency-header x-key --idempotency-generate --not-before 2026-11-29T23:00:00+01:00 \
+                 --fingerprint bbbbbbbbbbbbbbbb,cccccccccccccccc --fingerprint bbbbbbbbbbbbbbbb \
+                 --failed-after 2026-11-28T23:00:00+01:00 --failed-before 2026-11-29T10:00:00.5Z \
                  --deadline 2h --suspend --ttl 720h";
     let mut flags: Vec<&str> = flags.split_whitespace().collect();
     flags.extend(["--expression", "headers[\"x-tenant-id\"] == \"42\""]);
@@ -63,12 +65,49 @@ fn a_replay_without_a_name_gets_one_with_the_time() {
 #[case::rate(&["replay", "orders", "--justification", WHY[1], "--rate", "0"], "0 is not in 1..=100000")]
 #[case::duration(&["replay", "orders", "--justification", WHY[1], "--older-than", "2 days"], "is not a duration: write whole numbers")]
 #[case::time(&["replay", "orders", "--justification", WHY[1], "--not-before", "tomorrow"], "write a time with its UTC offset, such as 2026-11-29T22:00:00Z")]
+#[case::date(&["export", "orders", "--failed-after", "2026-11-29"], "write a time with its UTC offset")]
+#[case::period(&["export", "orders", "--failed-after", "2026-11-29T22:00:00Z", "--failed-before", "2026-11-29T23:00:00+01:00"], "--failed-before must be later than --failed-after")]
+#[case::fingerprint(&["export", "orders", "--fingerprint", ""], "a fingerprint has 16 letters")]
+#[case::list(&["export", "orders", "--fingerprints-from", "nowhere"], "--fingerprints-from nowhere: the input does not exist")]
 #[case::ramp(&["replay", "orders", "--justification", WHY[1], "--ramp-every", "1m"], "--ramp-from <PER-SECOND>")]
 #[case::both(&["replay", "orders", "--justification", WHY[1], "--watch", "--wait"], "cannot be used with")]
 #[case::kubeconfig(&["approve", "orders-1", "--kubeconfig", "nowhere"], "nowhere")]
 #[case::most(&["approve", "orders-1", "--max-messages", "0"], "0 is not in 1..")]
 fn a_flag_that_can_not_be_used_is_explained(#[case] arguments: &[&str], #[case] why: &str) {
     let ended = redrive(arguments);
+    assert_eq!((ended.code, ended.out.as_str()), (1, ""));
+    assert!(ended.err.contains(why), "{}", ended.err);
+}
+
+const FINGERPRINT: &str = "bcdfghjklmnpqrst";
+
+/// Selects one fingerprint by its flag, and a list from standard input.
+fn replay_listed(list: &[u8]) -> Ended {
+    let flags = ["--print", "--fingerprint", FINGERPRINT, "--fingerprints-from", "-"];
+    redrive_with(&[&["replay", "orders"], &WHY[..], &flags].concat(), list, &[])
+}
+
+#[test]
+fn fingerprint_list_in_any_encoding_keeps_repetitions() {
+    let exported = serde_json::json!({"fingerprint": FINGERPRINT, "body": "a\nb"});
+    let list = format!("\u{feff}{FINGERPRINT}\r\n\r\n \"{FINGERPRINT}\"\r\n{exported}");
+    let utf16: Vec<u8> = list.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let longest = format!("{FINGERPRINT}\n").repeat(9_999);
+    for (list, count) in [(list.as_bytes(), 4), (&utf16, 4), (longest.as_bytes(), 10_000)] {
+        let ended = replay_listed(list);
+        assert_eq!((ended.code, ended.out.matches(FINGERPRINT).count()), (0, count), "{}", ended.err);
+    }
+}
+
+#[rstest]
+#[case::empty("", 1, "the list is empty")]
+#[case::blank("\u{feff} \r\n", 2, "the list is empty")]
+#[case::message_id("\nord-1000", 1, "line 2: a fingerprint has 16 letters")]
+#[case::older_export(include_str!("../released/f263f3a/export.jsonl"), 1, "line 1 is not a JSON object with a fingerprint")]
+#[case::too_long("bcdfghjklmnpqrst\n", 10_001, "--fingerprints-from -: more than 10000")]
+#[case::too_long_with_the_flag("bcdfghjklmnpqrst\n", 10_000, "--fingerprint: more than 10000")]
+fn fingerprint_list_that_is_unusable_is_refused(#[case] line: &str, #[case] times: usize, #[case] why: &str) {
+    let ended = replay_listed(line.repeat(times).as_bytes());
     assert_eq!((ended.code, ended.out.as_str()), (1, ""));
     assert!(ended.err.contains(why), "{}", ended.err);
 }

@@ -18,6 +18,9 @@ manifest:
       firstDeathQueues: [orders.queue]
       routingKeys: ["orders.*"]
       messageIds: ["4711"]
+      fingerprints: [bcdfghjklmnpqrst, bcdfghjklmnpqrst]
+      failedAfter: "2026-11-28T22:00:00Z"
+      failedBefore: "2026-11-29T22:00:00Z"
       olderThan: 10m
       newerThan: 48h
       expression: 'headers["x-tenant-id"] == "42" && size(body) < 65536'
@@ -39,6 +42,7 @@ manifest:
     allowFanout: false
     dryRun: false
     notBefore: "2026-11-29T22:00:00Z"
+    planExpiresAfter: 1h
     deadline: 2h
     suspend: false
     cancel: false
@@ -179,3 +183,15 @@ base: replay
 manifest: {spec: {select: {causes: [TimeoutError]}}}
 refused:
   - 'spec.select: the id of a cause has ten letters: copy it from `redrive inspect`'
+---
+case: the id of a cause instead of a fingerprint
+base: replay
+manifest: {spec: {select: {fingerprints: [qdgkfrpjpn]}}}
+refused:
+  - 'spec.select: a fingerprint has 16 letters: copy it from `redrive inspect` or `redrive export`'
+---
+case: an empty period, compared by value
+base: replay
+manifest: {spec: {select: {failedAfter: "2026-11-29T22:00:00Z", failedBefore: "2026-11-29T23:00:00+01:00"}}}
+refused:
+  - 'spec.select: no message fails after failedAfter and before failedBefore: make failedBefore the later time'

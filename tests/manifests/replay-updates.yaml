@@ -357,6 +357,37 @@ updates:
 refused:
   - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
 ---
+case: planExpiresAfter changes
+base: replay
+manifest: {spec: {planExpiresAfter: 1h}}
+updates:
+  - {spec: {planExpiresAfter: 2h}}
+refused:
+  - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
+---
+case: planExpiresAfter is added
+base: replay
+updates:
+  - {spec: {planExpiresAfter: 1h}}
+refused:
+  - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
+---
+case: planExpiresAfter is removed
+base: replay
+manifest: {spec: {planExpiresAfter: 1h}}
+updates:
+  - {spec: {planExpiresAfter: null}}
+refused:
+  - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
+---
+case: a fingerprint is listed a second time
+base: replay
+manifest: {spec: {select: {fingerprints: [bcdfghjklmnpqrst]}}}
+updates:
+  - {spec: {select: {fingerprints: [bcdfghjklmnpqrst, bcdfghjklmnpqrst]}}}
+refused:
+  - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
+---
 case: ttlAfterFinished changes
 base: replay
 manifest: {spec: {ttlAfterFinished: 1h}}

@@ -88,3 +88,25 @@ fn what_has_ended_is_not_approved() {
     let why = refused(json!({}), json!({"plan": plan(), "summary": summary}), "approver@example.com");
     assert_eq!(why, "the replay has ended (Stopped: it came back): create a new one");
 }
+
+#[rstest]
+#[case::suspended(json!({"suspend": true}), Some("abc"), None)]
+#[case::new_plan(json!({}), Some("def"), Some("the plan has changed"))]
+#[case::planning_again(json!({}), None, Some("the plan has changed"))]
+#[case::faster(json!({"pace": {"messagesPerSecond": 99}}), Some("abc"), Some("the plan has changed"))]
+#[case::cancelled(json!({"cancel": true}), Some("abc"), Some("the replay was cancelled"))]
+fn approval_after_a_change_needs_the_reviewed_plan(
+    #[case] spec: Value,
+    #[case] hash: Option<&str>,
+    #[case] refusal: Option<&str>,
+) {
+    let reviewed = replay(json!({}), json!({"plan": plan()}));
+    let plan = reviewed.plan().unwrap().clone();
+    let current = hash.map(|hash| ReplayPlan { hash: hash.to_owned(), ..plan.clone() });
+    let pending = PendingApproval { replay: reviewed, plan, approver: "approver@example.com".to_owned() };
+    let result = require_unchanged(&pending, &replay(spec, json!({"plan": current})));
+    match refusal {
+        Some(beginning) => assert!(result.unwrap_err().to_string().starts_with(beginning)),
+        None => result.unwrap(),
+    }
+}

@@ -7,6 +7,7 @@ use crate::api::timestamp;
 use crate::replay::body::decoded;
 use crate::replay::error_type::error_type;
 use crate::replay::failure::{self, Failure};
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::{HeaderValue, Message};
 use crate::replay::origin;
 use crate::replay::pipeline_queues::PipelineQueues;
@@ -23,6 +24,7 @@ const MAX_VALUE: usize = 255;
 pub(crate) struct MessageSample {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) id: Option<String>,
+    pub(crate) fingerprint: String,
     /// The exchange and the routing key of the first publish.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) origin: Option<MessageOrigin>,
@@ -56,6 +58,7 @@ impl MessageSample {
     /// A message with the permitted headers, and with its body if `with_body` is set.
     pub(super) fn new(
         message: &Message,
+        fingerprint: Fingerprint,
         queues: &PipelineQueues,
         headers: &[String],
         with_body: bool,
@@ -67,6 +70,7 @@ impl MessageSample {
         };
         Self {
             id: message.properties.message_id.as_deref().map(short),
+            fingerprint: fingerprint.to_string(),
             origin: origin::origin(message).map(|origin| MessageOrigin {
                 exchange: short(&origin.exchange),
                 routing_key: short(&origin.routing_key),
@@ -85,6 +89,7 @@ impl MessageSample {
     pub(super) fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {
         let Self {
             id,
+            fingerprint: _,
             origin,
             reason,
             first_queue,
@@ -134,14 +139,21 @@ mod tests {
         let headers = [("x-tenant-id", "42"), ("authorization", "secret")];
         message.properties.headers =
             Some(HeaderTable::from(headers.map(|(name, value)| (name.to_owned(), value.into()))));
+        let fingerprint = "bcdfghjklmnpqrst";
         let sample = |headers: &[String], with_body| {
-            json!(MessageSample::new(&message, &PipelineQueues::default(), headers, with_body))
+            json!(MessageSample::new(
+                &message,
+                fingerprint.parse().unwrap(),
+                &PipelineQueues::default(),
+                headers,
+                with_body
+            ))
         };
         assert_eq!(
             sample(&["x-tenant-id".to_owned(), "x-absent".to_owned()], false),
-            json!({"headers": [["x-tenant-id", "42"]]})
+            json!({"fingerprint": fingerprint, "headers": [["x-tenant-id", "42"]]})
         );
-        assert_eq!(sample(&[], true), json!({"headers": [], "body": "card"}));
+        assert_eq!(sample(&[], true), json!({"fingerprint": fingerprint, "headers": [], "body": "card"}));
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub(super) fn report(report: &InspectReport) -> String {
         let unknown = count(report.work_queue_unknown);
         let _ = writeln!(
             out,
-            "{unknown} with work queue unknown: a replay moves them only with --routing-key or --message-id"
+            "{unknown} with work queue unknown: a replay moves them only with --routing-key, --message-id or --fingerprint"
         );
     }
     causes(&mut out, report);
@@ -102,6 +102,7 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
     let mut row = |name: &str, text: &str| {
         let _ = writeln!(out, "       {name:<12} {text}");
     };
+    row("fingerprint", &message.fingerprint);
     if let Some(origin) = &message.origin {
         row("from", &format!("{:?} with key {:?}", origin.exchange, origin.routing_key));
     }

@@ -19,7 +19,7 @@ use crate::actions::create::{create, generated_name};
 use crate::actions::error::ActionError;
 use crate::api::annotations::BATCH;
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, DlqReplaySpec, PipelineRef, RetryPipeline};
+use crate::api::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayOperation, RetryPipeline};
 use crate::cli::cluster::Cluster;
 use crate::cli::confirm::{confirm, require_terminal};
 use crate::cli::print;
@@ -100,7 +100,7 @@ impl BatchMember {
             self.replay.summary().is_some_and(|summary| summary.result != ReplayReason::Completed);
         match self.planned() {
             _ if has_error || self.is_started || self.awaits_approval() => text::phase(&self.replay),
-            Some(0) => "nothing to replay".to_owned(),
+            Some(0) => format!("nothing to {}", self.replay.spec.operation().verb()),
             Some(_) => "ready".to_owned(),
             None => format!("no plan yet; {}", text::phase(&self.replay)),
         }
@@ -167,12 +167,15 @@ impl ReplayBatch {
         let ready = || self.members.iter().filter(|member| member.has_work());
         let (replays, messages) = (ready().count(), ready().filter_map(BatchMember::planned).sum());
         if replays > 0 && !spec.dry_run {
-            let question = format!("Replay {} messages of {replays} pipelines?", text::number(messages));
-            if !arguments.yes && !ask(question).await? {
-                return Err("not confirmed; no message was moved".to_owned());
+            let operation = spec.operation();
+            let action = format!("{} in {replays} pipelines", text::action(operation, messages));
+            if arguments.yes {
+                eprintln!("confirmed by --yes: {action}");
+            } else if !ask(format!("{}?", text::capitalize(&action))).await? {
+                return Err(format!("not confirmed; no message was {}", operation.participle()));
             }
             self.follow(arguments.parallel.into()).await?;
-            print(&format!("\n{}", self.results()));
+            print(&format!("\n{}", self.results(operation)));
         }
         let ending = |member: &BatchMember| match member.replay.summary() {
             Some(summary) => Ending::of(summary.result),
@@ -184,7 +187,7 @@ impl ReplayBatch {
     async fn plan(&mut self, pipelines: &[(String, String)], spec: &DlqReplaySpec) -> Result<(), String> {
         let now = Timestamp::now();
         let id = now.strftime("%Y%m%d-%H%M%S").to_string();
-        eprintln!("planning {} replays with the label {BATCH}={id}", pipelines.len());
+        eprintln!("planning {} {}s with the label {BATCH}={id}", pipelines.len(), spec.operation().noun());
         for (namespace, name) in pipelines {
             let pipeline_ref = PipelineRef { name: name.clone() };
             let spec = DlqReplaySpec { pipeline_ref, suspend: true, ..spec.clone() };
@@ -262,15 +265,25 @@ impl ReplayBatch {
         out
     }
 
-    fn results(&self) -> String {
+    fn results(&self, operation: ReplayOperation) -> String {
         let row = |member: &BatchMember| {
             let summary = member.replay.summary().filter(|_| member.is_started)?;
             let counts = [summary.replayed, summary.returned.unwrap_or_default()].map(text::number);
             let [moved, returned] = counts;
             Some([member.pipeline(), member.replay.name_any(), moved, returned, summary.result.to_string()])
         };
-        let head = ["PIPELINE", "REPLAY", "MOVED", "FAILED AGAIN", "RESULT"].map(str::to_owned);
-        table(&[head].into_iter().chain(self.members.iter().filter_map(row)).collect::<Vec<_>>(), 2..4)
+        let head = ["pipeline", operation.noun(), operation.participle(), "failed again", "result"]
+            .map(str::to_uppercase);
+        let rows = [head].into_iter().chain(self.members.iter().filter_map(row));
+        if operation == ReplayOperation::Replay {
+            return table(&rows.collect::<Vec<_>>(), 2..4);
+        }
+        table(
+            &rows
+                .map(|[pipeline, name, count, _, result]| [pipeline, name, count, result])
+                .collect::<Vec<_>>(),
+            2..3,
+        )
     }
 
     /// A suspended replay would block the recovery of its pipeline.

@@ -33,16 +33,15 @@ pub(in crate::cli) enum Until {
 
 /// Follows a replay. Fails if the replay is deleted before it has ended.
 ///
-/// `knows_plan` is true if the plan was already shown. As JSON or YAML, the result is the resource in the end.
+/// Prints each plan but the one that `replay` already has. As JSON or YAML, the result is the resource in the end.
 pub(in crate::cli) async fn follow(
     cluster: &Connected,
     replay: &DlqReplay,
     until: Until,
-    knows_plan: bool,
     output: OutputFormat,
 ) -> Result<Ending, String> {
     let name = replay.metadata.name.clone().unwrap_or_default();
-    let mut screen = Screen::new(knows_plan, output);
+    let mut screen = Screen::new(replay, output);
     let mut seen = pin!(watch_object(cluster.api::<DlqReplay>(), &name).default_backoff());
     while let Some(event) = seen.next().await {
         match event {
@@ -89,21 +88,32 @@ struct Screen {
     bar: Option<ProgressBar>,
     lines: ProgressLines,
     began: Instant,
-    knows_plan: bool,
+    /// The hash of the last plan that the user has seen.
+    shown_plan: Option<String>,
     output: OutputFormat,
 }
 
 impl Screen {
-    fn new(knows_plan: bool, output: OutputFormat) -> Self {
+    fn new(replay: &DlqReplay, output: OutputFormat) -> Self {
+        let shown_plan = replay.plan().map(|plan| plan.hash.clone());
         let bar = std::io::stderr().is_terminal().then(bar);
-        Self { bar, lines: ProgressLines::default(), began: Instant::now(), knows_plan, output }
+        Self { bar, lines: ProgressLines::default(), began: Instant::now(), shown_plan, output }
+    }
+
+    /// The plan as text, unless the user has seen it.
+    fn next_plan(&mut self, replay: &DlqReplay) -> Option<String> {
+        let plan = replay.plan()?;
+        let heading = match self.shown_plan.replace(plan.hash.clone()) {
+            Some(shown) if shown == plan.hash => return None,
+            Some(_) => "The plan was made again:\n",
+            None => "",
+        };
+        Some(format!("{heading}{}\n", text::plan(replay, plan)))
     }
 
     fn show(&mut self, replay: &DlqReplay, is_end: bool) {
-        let status = replay.status.as_ref();
-        if let Some(plan) = status.and_then(|status| status.plan.as_ref()).filter(|_| !self.knows_plan) {
-            self.knows_plan = true;
-            self.result(&format!("{}\n", text::plan(replay, plan)));
+        if let Some(plan) = self.next_plan(replay) {
+            self.result(&plan);
         }
         let Some(bar) = &self.bar else {
             for line in self.lines.next(replay, is_end, self.began.elapsed()) {
@@ -111,11 +121,16 @@ impl Screen {
             }
             return;
         };
-        if let Some(plan) = status.and_then(|status| status.plan.as_ref()) {
+        if let Some(plan) = replay.plan() {
             bar.set_length(text::most(replay, plan).max(0).unsigned_abs());
         }
         let mut message = text::phase(replay);
-        if let Some(progress) = status.and_then(|status| status.progress.as_ref()) {
+        let is_new = std::mem::replace(&mut self.lines.phase, message.clone()) != message;
+        if is_new && replay.phase() == Some(ReplayReason::Paused) {
+            // The bar would cut off the time of the next test.
+            bar.println(&message);
+        }
+        if let Some(progress) = replay.progress() {
             bar.set_position(progress.replayed.max(0).unsigned_abs());
             let line = text::progress(replay, progress);
             // The reason for a pause comes first, as the end of a long line is cut off.
@@ -251,6 +266,23 @@ mod tests {
         // Approved a moment ago, and not seen by the operator yet.
         let approval = json!({"approvedBy": "a", "maxMessages": 1, "planHash": "h"});
         assert_eq!(ending(&replay("AwaitingApproval", None, approval), Until::EndedOrAwaitsApproval), None);
+    }
+
+    #[test]
+    fn plan_that_is_made_again_is_shown_only_if_it_differs() {
+        let planning = replay("Planning", None, Value::Null);
+        let planned = |hash| {
+            let plan = json!({
+                "hash": hash, "made": "2026-11-29T22:00:00Z", "inSource": 9, "matching": 7, "routeCount": 1,
+                "collidingIds": 0,
+            });
+            DlqReplay { status: serde_json::from_value(json!({"plan": plan})).unwrap(), ..planning.clone() }
+        };
+        let mut screen = Screen::new(&planning, OutputFormat::Text);
+        assert!(screen.next_plan(&planned("a")).unwrap().starts_with("r: dead letters"));
+        assert_eq!(screen.next_plan(&planning), None);
+        assert_eq!(screen.next_plan(&planned("a")), None);
+        assert!(screen.next_plan(&planned("b")).unwrap().starts_with("The plan was made again:\n"));
     }
 
     #[test]

@@ -48,6 +48,7 @@ pub(super) fn manifest(
         requested_by: None,
         approval: None,
         not_before: arguments.not_before.map(Time),
+        plan_expires_after: None,
         deadline: arguments.deadline,
         suspend: arguments.suspend,
         cancel: false,

@@ -2,10 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::flags::{Header, Reason};
+use jiff::{RoundMode, Timestamp, TimestampRound, Unit};
+
+use super::fingerprints::{FingerprintListError, read_list};
+use super::flags::{Header, Reason, moment};
 use crate::api::rules::NO_CAUSE_ID;
-use crate::api::{DeathReason, Duration, Selection};
+use crate::api::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, Selection, Time};
 use crate::replay::cause;
+use crate::replay::fingerprint::Fingerprint;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct SelectionArguments {
@@ -33,6 +37,28 @@ pub(in crate::cli) struct SelectionArguments {
     /// Select the message with this id. Repeat the flag for several.
     #[arg(long = "message-id", value_name = "ID", help_heading = "Selection")]
     message_ids: Vec<String>,
+
+    /// Select the message with this fingerprint, as redrive inspect and export show it. Repeat the flag for several.
+    #[arg(
+        long = "fingerprint",
+        value_name = "FINGERPRINT",
+        value_delimiter = ',',
+        help_heading = "Selection"
+    )]
+    fingerprints: Vec<Fingerprint>,
+
+    /// Read up to 10000 fingerprints from a file, or - for standard input. Each line is a fingerprint or a line of
+    /// redrive export.
+    #[arg(long, value_name = "FILE", help_heading = "Selection")]
+    fingerprints_from: Option<String>,
+
+    /// Select messages that were dead-lettered at this time or later, such as 2026-11-29T22:00:00Z.
+    #[arg(long, value_name = "TIME", value_parser = failure_time, help_heading = "Selection")]
+    failed_after: Option<Timestamp>,
+
+    /// Select messages that were dead-lettered before this time.
+    #[arg(long, value_name = "TIME", value_parser = failure_time, help_heading = "Selection")]
+    failed_before: Option<Timestamp>,
 
     /// Select messages that were dead-lettered longer ago than this.
     #[arg(long, value_name = "DURATION", help_heading = "Selection")]
@@ -67,6 +93,9 @@ impl SelectionArguments {
                 ));
             }
         }
+        if self.failed_before.is_some() && self.failed_after >= self.failed_before {
+            return Err("--failed-before must be later than --failed-after".to_owned());
+        }
         let reasons: Vec<DeathReason> = self.reasons.iter().map(|reason| reason.0).collect();
         Ok(Selection {
             causes: self.causes.clone(),
@@ -75,6 +104,9 @@ impl SelectionArguments {
             first_death_queues: self.first_death_queues.clone(),
             routing_keys: self.routing_keys.clone(),
             message_ids: self.message_ids.clone(),
+            fingerprints: self.read_fingerprints()?,
+            failed_after: self.failed_after.map(Time),
+            failed_before: self.failed_before.map(Time),
             older_than: self.older_than,
             newer_than: self.newer_than,
             expression: self.expression.clone(),
@@ -83,6 +115,23 @@ impl SelectionArguments {
             empty_fields: Vec::new(),
         })
     }
+
+    fn read_fingerprints(&self) -> Result<Vec<String>, String> {
+        let mut all = self.fingerprints.clone();
+        if let Some(file) = &self.fingerprints_from {
+            all.extend(read_list(file).map_err(|error| format!("--fingerprints-from {file}: {error}"))?);
+        }
+        if all.len() > MAX_SELECTED_FINGERPRINTS {
+            return Err(format!("--fingerprint: {}", FingerprintListError::TooLong));
+        }
+        Ok(all.iter().map(ToString::to_string).collect())
+    }
+}
+
+/// A resource stores whole seconds, as a message does. Rounding up selects the same messages as the given time.
+fn failure_time(text: &str) -> Result<Timestamp, String> {
+    let whole_seconds = TimestampRound::new().smallest(Unit::Second).mode(RoundMode::Ceil);
+    moment(text)?.round(whole_seconds).map_err(|error| error.to_string())
 }
 
 fn cause_id(text: &str) -> Result<String, &'static str> {

@@ -3,9 +3,12 @@
 
 use std::time::Duration;
 
-use crate::api::{DlqReplaySpec, Expiration, OnFailure, ReplayPolicy, Selection};
+use crate::api::{DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection};
 use crate::cli::units;
 use crate::replay::run::{RunGuard, RunPace};
+
+/// The fingerprints that are shown one by one.
+const MAX_SHOWN_FINGERPRINTS: usize = 3;
 
 /// Each part with its name and its statements. The strings are not escaped.
 pub(super) fn settings(spec: &DlqReplaySpec) -> [(&'static str, Vec<String>); 4] {
@@ -18,7 +21,7 @@ pub(super) fn settings(spec: &DlqReplaySpec) -> [(&'static str, Vec<String>); 4]
     [
         ("Selection", selection(&spec.select.clone().unwrap_or_default())),
         ("Pace", pace),
-        ("Guard", spec.to_guard().map_or_else(invalid, |resolved| guard(&resolved))),
+        ("Guard", spec.to_guard().map_or_else(invalid, |resolved| guard(&resolved, spec.operation()))),
         ("Messages", messages(spec)),
     ]
 }
@@ -32,6 +35,9 @@ fn selection(select: &Selection) -> Vec<String> {
         first_death_queues,
         routing_keys,
         message_ids,
+        fingerprints,
+        failed_after,
+        failed_before,
         older_than,
         newer_than,
         expression,
@@ -51,6 +57,13 @@ fn selection(select: &Selection) -> Vec<String> {
     parts.extend(any_of("first dead-lettered in", first_death_queues));
     parts.extend(any_of("routing key", routing_keys));
     parts.extend(any_of("message id", message_ids));
+    let (shown, rest) = fingerprints.split_at(fingerprints.len().min(MAX_SHOWN_FINGERPRINTS));
+    parts.extend(any_of("fingerprint", shown));
+    if !rest.is_empty() {
+        parts.push(format!("  or {} more in spec.select.fingerprints", rest.len()));
+    }
+    parts.extend(failed_after.as_ref().map(|time| format!("failed at {} or later", time.0)));
+    parts.extend(failed_before.as_ref().map(|time| format!("failed before {}", time.0)));
     parts.extend(older_than.map(|age| format!("older than {age}")));
     parts.extend(newer_than.map(|age| format!("newer than {age}")));
     parts.extend(expression.as_ref().map(|expression| format!("expression {expression}")));
@@ -76,7 +89,7 @@ fn pace(pace: &RunPace) -> Vec<String> {
     parts
 }
 
-fn guard(guard: &RunGuard) -> Vec<String> {
+fn guard(guard: &RunGuard, operation: ReplayOperation) -> Vec<String> {
     let RunGuard {
         stop_on_return_percent: percent,
         sample,
@@ -89,7 +102,11 @@ fn guard(guard: &RunGuard) -> Vec<String> {
     } = guard;
     let consumers =
         if *require_consumers { "waits for a consumer" } else { "moves messages even without a consumer" };
-    let mut parts = vec![
+    let mut target = vec![format!("{consumers}, and stops after {max_unroutable} unroutable")];
+    target.extend(
+        pause_above_target_depth.map(|depth| format!("pauses while the target has more than {depth}")),
+    );
+    let breaker = [
         format!("pauses if {percent} % of the last {sample} messages fail again, and at least {min_returns}"),
         format!(
             "then tests {} messages every {}, and stops after {} failed tests",
@@ -97,16 +114,16 @@ fn guard(guard: &RunGuard) -> Vec<String> {
             span(canary.after),
             canary.tries
         ),
-        format!("{consumers}, and stops after {max_unroutable} unroutable"),
     ];
-    parts.extend(
-        pause_above_target_depth.map(|depth| format!("pauses while the target has more than {depth}")),
-    );
-    parts.push(match wait_for_returns.is_zero() {
+    let end = match wait_for_returns.is_zero() {
         true => "does not check for failures at its end".to_owned(),
         false => format!("waits at least {} for failures at its end", span(*wait_for_returns)),
-    });
-    parts
+    };
+    match operation {
+        ReplayOperation::Replay => breaker.into_iter().chain(target).chain([end]).collect(),
+        ReplayOperation::SetAside => target,
+        ReplayOperation::Discard => Vec::new(),
+    }
 }
 
 /// How moved messages are treated, as far as that differs from the defaults.
@@ -119,7 +136,8 @@ fn messages(spec: &DlqReplaySpec) -> Vec<String> {
     ];
     let mut parts: Vec<String> =
         flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text.to_owned()).collect();
-    parts.extend(spec.max_replays_per_message.map(|times| format!("are replayed at most {times} times")));
+    let max_replays = spec.max_replays_per_message.filter(|_| spec.operation() == ReplayOperation::Replay);
+    parts.extend(max_replays.map(|times| format!("are replayed at most {times} times")));
     parts.extend(
         spec.idempotency
             .as_ref()

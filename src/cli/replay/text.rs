@@ -1,14 +1,16 @@
-//! Plan, progress and summary of a replay as text. Pure.
+//! Plan, progress and summary of a replay as text.
 //!
 //! Producers choose the values of headers, so control characters in them are escaped.
 
 use std::fmt::Write as _;
 
+use jiff::Timestamp;
+
 use super::settings::settings;
 use crate::api::conditions::ReplayReason;
 use crate::api::{
-    Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayPlan, ReplayProgress, ReplaySummary,
-    ReplayTo, Severity,
+    Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayOperation, ReplayPlan,
+    ReplayProgress, ReplaySummary, ReplayTo, Severity,
 };
 use crate::cli::units;
 
@@ -69,20 +71,42 @@ pub(in crate::cli) fn most(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
     limit.into_iter().chain(approved).fold(plan.matching, i64::min)
 }
 
+/// An operation with its number of messages: `delete 5 messages permanently`.
+pub(in crate::cli) fn action(operation: ReplayOperation, messages: i64) -> String {
+    let noun = if messages == 1 { "message" } else { "messages" };
+    let warning = if operation == ReplayOperation::Discard { " permanently" } else { "" };
+    format!("{} {} {noun}{warning}", operation.verb(), number(messages))
+}
+
+pub(super) fn capitalize(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
 /// The plan of a replay, as `redrive replay` and `redrive approve` print it.
 #[must_use]
 pub fn plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
+    plan_at(replay, plan, Timestamp::now())
+}
+
+fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp) -> String {
+    let (operation, most) = (replay.spec.operation(), most(replay, plan));
     let mut out = head(replay);
     out.push('\n');
+    row(&mut out, "Operation", &action(operation, most));
     row(&mut out, "In the queue", &number(plan.in_queue));
-    let most = most(replay, plan);
-    let limited =
-        if most < plan.matching { format!(", of which {} move", number(most)) } else { String::new() };
+    let limited = match operation {
+        _ if most >= plan.matching => String::new(),
+        ReplayOperation::Replay => format!(", of which {} move", number(most)),
+        _ => format!(", of which {} will be {}", number(most), operation.participle()),
+    };
     row(&mut out, "Selected", &format!("{}{limited}", number(plan.matching)));
     if let Some(expected) = plan.expected_duration {
         row(&mut out, "Takes about", &units::span(expected.as_millis()));
     }
-    row(&mut out, "Reaches", &routes(plan));
+    if operation != ReplayOperation::Discard {
+        row(&mut out, "Reaches", &routes(plan));
+    }
     if plan.colliding_ids > 0 {
         row(&mut out, "Same id", &format!("{}, indistinguishable", number(plan.colliding_ids)));
     }
@@ -92,14 +116,38 @@ pub fn plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
         }
     }
     row(&mut out, "Plan", &clean(&plan.hash));
+    row(&mut out, "Plan age", &age(plan.made.0, now));
+    scope(&mut out, replay, plan);
     let cause =
         |cause: &CauseCount| Bucket { value: format!("{}  {}", cause.id, cause.summary), count: cause.count };
     buckets(&mut out, "cause", &plan.causes.iter().map(cause).collect::<Vec<_>>());
     if let Some(found) = &plan.histogram {
         histogram(&mut out, found);
     }
-    findings(&mut out, &plan.findings);
+    findings(&mut out, &plan.findings, operation);
     out
+}
+
+fn age(made: Timestamp, now: Timestamp) -> String {
+    match now.duration_since(made).as_mins() {
+        ..=0 => "under 1m".to_owned(),
+        minutes => format!("{}, made at {made}", units::span(minutes * 60_000)),
+    }
+}
+
+/// Which messages the plan covers. The plan of an older operator is neither exact nor has a cut-off.
+fn scope(out: &mut String, replay: &DlqReplay, plan: &ReplayPlan) {
+    match (&plan.exact, &plan.cut_off) {
+        (Some(_), _) => row(out, "Scope", "exact: the plan names its messages, and covers no others"),
+        (_, Some(time)) => {
+            row(out, "Scope", &format!("cut-off: matching messages that failed up to {}", time.0))
+        }
+        (None, None) => return,
+    }
+    let is_binding = plan.for_review || replay.spec.approval.is_some() || replay.admission().is_some();
+    if !is_binding && !replay.spec.dry_run {
+        row(out, "", "without an approval, a delayed start makes a new plan");
+    }
 }
 
 fn row(out: &mut String, name: &str, text: &str) {
@@ -150,7 +198,7 @@ pub(in crate::cli) fn buckets(out: &mut String, name: &str, values: &[Bucket]) {
     }
 }
 
-fn findings(out: &mut String, found: &[Finding]) {
+fn findings(out: &mut String, found: &[Finding], operation: ReplayOperation) {
     if found.is_empty() {
         return;
     }
@@ -161,7 +209,7 @@ fn findings(out: &mut String, found: &[Finding]) {
         let mark = match finding.severity {
             Severity::Info => "  - ",
             Severity::Warning => "  ! warning: ",
-            Severity::Error => "  ! the replay can't start: ",
+            Severity::Error => &format!("  ! the {} can't start: ", operation.noun()),
         };
         paragraph(out, mark, &clean(&finding.message));
     }
@@ -206,7 +254,8 @@ pub(in crate::cli) fn phase(replay: &DlqReplay) -> String {
 pub(in crate::cli) fn progress(replay: &DlqReplay, progress: &ReplayProgress) -> String {
     let plan = replay.status.as_ref().and_then(|status| status.plan.as_ref());
     let of = plan.map(|plan| format!(" of {}", number(most(replay, plan)))).unwrap_or_default();
-    let mut text = format!("{}{of} moved, {} read", number(progress.replayed), number(progress.examined));
+    let done = replay.spec.operation().participle();
+    let mut text = format!("{}{of} {done}, {} read", number(progress.replayed), number(progress.examined));
     if progress.failed > 0 {
         let _ = write!(text, ", {} failed", number(progress.failed));
     }
@@ -243,21 +292,24 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary) -> Stri
         return out;
     }
     row(&mut out, "Selected", &number(selected));
-    row(&mut out, "Moved", &number(ended.replayed));
+    row(&mut out, &capitalize(replay.spec.operation().participle()), &number(ended.replayed));
     let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
-    for (name, count) in [
-        ("Quarantined", ended.quarantined.unwrap_or_default()),
-        ("Stayed", ended.stayed.unwrap_or_default()),
-        ("Failed", ended.failed),
-        ("Skipped", ended.skipped),
-        ("Disappeared", ended.disappeared.unwrap_or_default()),
-        ("Uncounted", ended.uncounted.unwrap_or_default()),
-        ("Failed again", ended.returned.unwrap_or_default()),
-        ("Unaudited", ended.unaudited.unwrap_or_default()),
-        ("Maybe twice", ended.duplicates_possible),
+    let reasons =
+        ended.stayed_because.iter().map(|one| format!("{} {}", number(one.count), one.reason.explanation()));
+    for (name, count, details) in [
+        ("Quarantined", ended.quarantined, vec![]),
+        ("Stayed", ended.stayed, reasons.collect()),
+        ("Failed", Some(ended.failed), vec![]),
+        ("Skipped", Some(ended.skipped), vec![]),
+        ("Disappeared", ended.disappeared, vec!["no longer in the queue".to_owned()]),
+        ("Uncounted", ended.uncounted, vec![]),
+        ("Failed again", ended.returned, vec![]),
+        ("Unaudited", ended.unaudited, vec![]),
+        ("Maybe twice", Some(ended.duplicates_possible), vec![]),
     ] {
-        if count > 0 {
+        if let Some(count @ 1..) = count {
             row(&mut out, name, &number(count));
+            details.iter().for_each(|detail| row(&mut out, "", &format!("- {detail}")));
         }
     }
     if let Some(count) = progress.map(|progress| progress.beyond_fence).filter(|count| *count > 0) {

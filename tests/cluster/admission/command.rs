@@ -3,6 +3,8 @@
 
 use std::process::{Child, Command, Output, Stdio};
 
+use redrive::api::ReplayProgress;
+use redrive::api::annotations::TEST_NOW;
 use serde_json::{Value, json};
 
 use crate::admission::merged;
@@ -220,5 +222,36 @@ async fn the_api_servers_sentence_is_all_that_is_said() {
     let (code, ..) = run(&requester, &ask);
     assert_eq!(code, 0);
     refused(run(&requester, &ask), "dlqreplays.redrive.dev \"a\" already exists");
+    place.leave().await;
+}
+
+#[tokio::test]
+async fn approval_of_a_discard_without_a_prompt_names_the_deletion() {
+    let place = Place::new("command-discard").await;
+    let Some((requester, approver, operator)) = people(&place).await else { return place.leave().await };
+    run(&requester, &["replay", "orders", "--name", "a", "--to", "discard", "--limit", "5", "-j", WHY]);
+    let exact = json!({"plan": {"exact": {"messages": 7, "digest": "d"}}});
+    operator.edit_status("a", merged(&planned(), &exact)).await.unwrap();
+    let (_, out, err) = run(&approver, &["approve", "a", "--yes", "--max-messages", "100"]);
+    assert!(out.ends_with(": Redrive will delete 5 messages permanently\n"), "{out}{err}");
+    assert!(!out.contains("move") && !out.contains("replay"), "{out}");
+    place.leave().await;
+}
+
+#[tokio::test]
+async fn resume_requests_a_test_only_if_the_circuit_breaker_has_paused_the_replay() {
+    let place = Place::new("command-test-now").await;
+    let Some((requester, _, operator)) = people(&place).await else { return place.leave().await };
+    run(&requester, &["replay", "orders", "--name", "a", "-j", WHY]);
+    let resume = async |wanted: &str| {
+        assert_eq!(run(&requester, &["resume", "a"]), (0, format!("dlqreplay/a {wanted}\n"), String::new()));
+        requester.edit("a", json!({})).await.unwrap()["metadata"]["annotations"][TEST_NOW].clone()
+    };
+    operator.edit_status("a", json!({"conditions": condition("Paused", "no consumer")})).await.unwrap();
+    assert_eq!(resume("unchanged: it is not suspended (Paused: no consumer)").await, Value::Null);
+    let progress = merged(&json!(ReplayProgress::default()), &json!({"nextTest": "2026-11-29T22:05:00Z"}));
+    operator.edit_status("a", json!({"progress": progress})).await.unwrap();
+    let testing = "resumed: it sends its test messages now, and continues if they succeed";
+    assert_ne!(resume(testing).await, resume(testing).await);
     place.leave().await;
 }

@@ -10,10 +10,13 @@ use super::cluster::Cluster;
 use crate::manifests::{base, cases};
 
 /// Fields of the specification, each with the flag that takes its value.
-const FLAGS: [(&str, &str); 24] = [
+const FLAGS: [(&str, &str); 27] = [
     ("justification", "justification"),
     ("to/exchange/routingKey", "to-key"),
     ("select/causes/0", "cause"),
+    ("select/fingerprints/0", "fingerprint"),
+    ("select/failedAfter", "failed-after"),
+    ("select/failedBefore", "failed-before"),
     ("select/olderThan", "older-than"),
     ("select/newerThan", "newer-than"),
     ("select/expression", "expression"),

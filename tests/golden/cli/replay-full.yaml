@@ -43,6 +43,12 @@ spec:
     name: orders
   select:
     expression: headers["x-tenant-id"] == "42"
+    failedAfter: 2026-11-28T22:00:00Z
+    failedBefore: 2026-11-29T10:00:01Z
+    fingerprints:
+    - bbbbbbbbbbbbbbbb
+    - cccccccccccccccc
+    - bbbbbbbbbbbbbbbb
     firstDeathQueues:
     - q1
     - q2

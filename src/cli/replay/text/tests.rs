@@ -55,7 +55,7 @@ fn made() -> Value {
 }
 
 fn plan_of(replay: &DlqReplay) -> String {
-    plan(replay, replay.status.as_ref().unwrap().plan.as_ref().unwrap())
+    plan_at(replay, replay.plan().unwrap(), "2026-11-30T01:12:30Z".parse().unwrap())
 }
 
 #[test]
@@ -92,6 +92,7 @@ fn an_end_shows_what_became_of_the_messages() {
             "result": "CompletedWithFailures", "message": "3 of 9 messages stayed",
             "started": "2026-11-29T22:00:00Z", "finished": "2026-11-29T22:01:05Z", "matched": 9, "replayed": 5,
             "selected": 9, "stayed": 4, "failed": 3, "skipped": 1, "duplicatesPossible": 2,
+            "stayedBecause": [{"reason": "Unmovable", "count": 3}, {"reason": "TooManyReplays", "count": 1}],
         },
     });
     let ended = replay(json!({}), status);
@@ -188,4 +189,38 @@ fn a_replay_that_was_refused_shows_its_reason_and_no_counts() {
         summary(&replay(json!({}), json!({})), &ended),
         "PreflightFailed: the target queue does not exist\n"
     );
+}
+
+#[rstest::rstest]
+#[case("discard.txt", json!({"discard": {}}), "exact", json!({"messages": 7, "digest": "d"}))]
+#[case("set-aside.txt", json!({"parkingLot": {}}), "cutOff", json!("2026-11-29T22:00:00Z"))]
+fn operation_has_its_own_words_from_plan_to_summary(
+    #[case] golden: &str,
+    #[case] to: Value,
+    #[case] scope: &str,
+    #[case] value: Value,
+) {
+    let select = json!({
+        "fingerprints": vec!["bcdfghjklmnpqrst"; 2_000], "limit": 5,
+        "failedAfter": "2026-11-28T00:00:00Z", "failedBefore": "2026-11-29T00:00:00Z",
+    });
+    let status = json!({
+        "plan": {
+            "hash": "5f0c1d0e9a", "made": "2026-11-29T22:00:00Z", "inSource": 9, "matching": 7, "routeCount": 1,
+            "routes": ["orders.queue.dlq.parking"], "collidingIds": 0, "forReview": true, scope: value,
+        },
+        "progress": ReplayProgress { examined: 8, replayed: 4, ..ReplayProgress::default() },
+        "summary": {
+            "result": "CompletedWithFailures", "message": "why", "finished": "2026-11-29T22:01:05Z", "selected": 7,
+            "matched": 6, "replayed": 4, "stayed": 2, "stayedBecause": [{"reason": "AboveLimit", "count": 2}],
+            "disappeared": 1, "failed": 0, "skipped": 0, "duplicatesPossible": 0,
+        },
+    });
+    let ended = replay(json!({"to": to, "select": select}), status);
+    let parts = [
+        plan_of(&ended),
+        progress(&ended, ended.progress().unwrap()),
+        summary(&ended, ended.summary().unwrap()),
+    ];
+    assert_golden(golden, &parts.join("\n"));
 }

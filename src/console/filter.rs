@@ -2,20 +2,33 @@
 
 use std::collections::BTreeSet;
 
+use jiff::Timestamp;
 use regex::RegexBuilder;
 use serde::{Deserialize, Serialize};
 
 use super::error::PageError;
 use super::index::{MAX_HEADER_BYTES, MessageIndex, MessageRow};
 use crate::api::rules::NO_CAUSE_ID;
-use crate::api::{Category, Duration, ReplayFrom, Selection, TargetQueue};
+use crate::api::{Category, Duration, MAX_SELECTED_FINGERPRINTS, ReplayFrom, Selection, TargetQueue, Time};
 use crate::replay::cause;
 use crate::replay::export::is_failure_header;
+use crate::replay::fingerprint::Fingerprint;
 use crate::topology::names::shell_word;
 
-/// The limits of `select.messageIds` and `select.causes`.
-const MAX_IDS: usize = 500;
+/// The limit of `select.causes`.
 const MAX_CAUSES: usize = 64;
+/// The maximum number of fingerprints in a command.
+const MAX_FLAGS: usize = 50;
+
+/// A selection, and what a page has shown of it.
+#[derive(Debug, Default)]
+pub(super) struct ShownSelection {
+    pub(super) select: Selection,
+    /// `None` if the queue was not read.
+    pub(super) count: Option<usize>,
+    /// The error of the first message.
+    pub(super) example: Option<String>,
+}
 
 /// Empty fields filter nothing, because a form sends them all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +47,9 @@ pub(super) struct MessageFilter {
     pub(super) header: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) id: String,
+    /// Matches one message, even if the queue has equal messages.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(super) fingerprint: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) newer: String,
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -41,6 +57,12 @@ pub(super) struct MessageFilter {
     /// The first row of the list.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) start: Option<usize>,
+    /// For a new replay or an export: the scan that the page has shown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) scan: Option<i64>,
+    /// For a new replay or an export: the time from which the page has counted ages.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) at: Option<Timestamp>,
     /// For a new replay: `parking-lot` instead of the work queue.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) to: String,
@@ -76,7 +98,7 @@ impl MessageFilter {
     }
 
     /// All fields except the text.
-    fn exact_selection(&self) -> Result<Selection, String> {
+    fn criteria(&self) -> Result<Selection, String> {
         let given = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());
         let age = |text| {
             given(text)
@@ -99,19 +121,20 @@ impl MessageFilter {
             causes: given(&self.cause).into_iter().collect(),
             headers: header.into_iter().collect::<Result<_, _>>()?,
             message_ids: given(&self.id).into_iter().collect(),
+            fingerprints: given(&self.fingerprint).into_iter().collect(),
             newer_than: age(&self.newer)?,
             older_than: age(&self.older)?,
             ..Selection::default()
         })
     }
 
-    /// The matching rows with their positions. `now` is in seconds since 1970.
+    /// The matching rows with their positions.
     pub(super) fn rows<'a>(
         &self,
         index: &'a MessageIndex,
-        now: u64,
+        now: Timestamp,
     ) -> Result<Vec<(usize, &'a MessageRow)>, String> {
-        let Selection { headers, newer_than, older_than, .. } = self.exact_selection()?;
+        let Selection { headers, newer_than, older_than, .. } = self.criteria()?;
         let is_hidden =
             |name: &&String| index.queue.headers.as_ref().is_some_and(|listed| !listed.contains(name));
         if let Some(name) = headers.keys().find(is_hidden) {
@@ -126,51 +149,102 @@ impl MessageFilter {
         }
         let text = RegexBuilder::new(&regex::escape(self.text.trim())).case_insensitive(true).build();
         let text = text.map_err(|_| "the search text is too long".to_owned())?;
+        let fingerprint = (!self.fingerprint.is_empty()).then(|| self.fingerprint.parse::<Fingerprint>());
+        let fingerprint = fingerprint.transpose().map_err(|error| error.to_string())?;
+        let now = self.at.unwrap_or(now).as_second().unsigned_abs();
         let is_match = |row: &MessageRow| {
             let age = row.time.map(|time| std::time::Duration::from_secs(now.saturating_sub(time)));
             let mut texts = [&row.error, &row.routing_key].into_iter().chain(&row.id).chain(&row.headers);
             (self.cause.is_empty() || *row.cause == self.cause)
+                && fingerprint.is_none_or(|wanted| row.fingerprint == wanted)
                 && (self.id.is_empty() || row.id.as_deref() == Some(&self.id))
                 && (self.header.is_empty() || row.headers.iter().any(|header| **header == self.header))
                 && newer_than.is_none_or(|most| age.is_some_and(|age| age < most.to_std()))
                 && older_than.is_none_or(|least| age.is_some_and(|age| age > least.to_std()))
                 && (self.text.is_empty() || texts.any(|part| text.is_match(part)))
         };
-        Ok(index.rows.iter().enumerate().filter(|(_, row)| is_match(row)).collect())
+        let most = if fingerprint.is_some() { 1 } else { usize::MAX };
+        Ok(index.rows.iter().enumerate().filter(|(_, row)| is_match(row)).take(most).collect())
     }
 
-    /// The selection of the matching messages. `select` has no text search, so that a text becomes the ids or the
-    /// causes of its rows. It is refused if these would select other rows too.
-    pub(super) fn selection(&self, index: Option<&MessageIndex>, now: u64) -> Result<Selection, String> {
-        let exact = self.exact_selection()?;
-        if self.text.is_empty() {
-            return Ok(exact);
+    /// A fingerprint would claim a message of an unknown work queue for this pipeline, so the user has to name it.
+    fn selectable_rows<'a>(
+        &self,
+        index: &'a MessageIndex,
+        now: Timestamp,
+    ) -> Result<Vec<&'a MessageRow>, String> {
+        let is_named = !(self.id.is_empty() && self.fingerprint.is_empty());
+        let rows = self.rows(index, now)?.into_iter().map(|(_, row)| row);
+        Ok(rows.filter(|row| is_named || !row.has_unknown_queue).collect())
+    }
+
+    /// Selects the matching rows by their fingerprints. Too many rows for that are selected by the filter and the
+    /// period of their failures.
+    pub(super) fn selection(
+        &self,
+        index: Option<&MessageIndex>,
+        now: Timestamp,
+    ) -> Result<ShownSelection, String> {
+        let criteria = self.criteria()?;
+        if index.is_none() && self.text.is_empty() {
+            return Ok(ShownSelection { select: criteria, ..ShownSelection::default() });
         }
         let index = index.ok_or("a search for text needs the messages: wait until the queue is read")?;
-        let (rows, candidates) =
-            (self.rows(index, now)?, Self { text: String::new(), ..self.clone() }.rows(index, now)?);
-        let values = |value: fn(&MessageRow) -> Option<&str>, most: usize| {
-            let values: BTreeSet<&str> = rows.iter().map(|(_, row)| value(row)).collect::<Option<_>>()?;
-            let selected =
-                candidates.iter().filter(|(_, row)| value(row).is_some_and(|value| values.contains(value)));
-            ((1..=most).contains(&values.len()) && selected.count() == rows.len())
-                .then(|| values.iter().map(|value| (*value).to_owned()).collect::<Vec<_>>())
+        let rows = self.selectable_rows(index, now)?;
+        let first = rows.first().ok_or("no message of this work queue matches")?;
+        let select = if rows.len() <= MAX_SELECTED_FINGERPRINTS {
+            let fingerprints = rows.iter().map(|row| row.fingerprint.to_string()).collect();
+            Selection { fingerprints, newer_than: None, older_than: None, ..criteria }
+        } else if self.text.is_empty() {
+            within_period(&criteria, &rows).unwrap_or(criteria)
+        } else {
+            // `select` has no text search.
+            let candidates = Self { text: String::new(), ..self.clone() }.selectable_rows(index, now)?;
+            let causes = whole_causes(&rows, &candidates).filter(|_| index.is_complete);
+            causes.and_then(|causes| within_period(&Selection { causes, ..criteria }, &rows)).ok_or_else(|| {
+                format!("this text matches more than {MAX_SELECTED_FINGERPRINTS} messages: narrow the search, or filter only by cause, header or age")
+            })?
         };
-        // An id would claim a message of an unknown work queue for this pipeline.
-        let by_id = values(|row| row.id.as_deref().filter(|_| !row.has_unknown_queue), MAX_IDS)
-            .map(|message_ids| Selection { message_ids, ..exact.clone() });
-        let causes = || values(|row| Some(&row.cause), MAX_CAUSES).filter(|_| index.is_complete);
-        by_id.or_else(|| causes().map(|causes| Selection { causes, ..exact })).ok_or_else(|| {
-            format!("this search matches neither whole causes nor 1 to {MAX_IDS} messages with their own ids: filter by cause, header or age")
-        })
+        Ok(ShownSelection { select, count: Some(rows.len()), example: Some(first.error.to_string()) })
+    }
+
+    /// The flags of a command with this filter, or else with its selection. `None` if they are too many to read.
+    pub(super) fn flags(&self, select: &Selection) -> Option<String> {
+        let criteria = self.criteria().ok().filter(|_| self.text.is_empty() && self.after.is_empty());
+        let select = criteria.as_ref().unwrap_or(select);
+        (select.fingerprints.len() <= MAX_FLAGS).then(|| selection_flags(select))
     }
 }
 
+/// The causes of the rows, unless other candidates have them too.
+fn whole_causes(rows: &[&MessageRow], candidates: &[&MessageRow]) -> Option<Vec<String>> {
+    let causes: BTreeSet<&str> = rows.iter().map(|row| &*row.cause).collect();
+    let selected = candidates.iter().filter(|row| causes.contains(&*row.cause)).count();
+    (causes.len() <= MAX_CAUSES && selected == rows.len())
+        .then(|| causes.into_iter().map(str::to_owned).collect())
+}
+
+/// Replaces ages by the period in which the rows have failed. `None` if that would leave out a row without a time.
+fn within_period(select: &Selection, rows: &[&MessageRow]) -> Option<Selection> {
+    let times: Vec<u64> = rows.iter().map(|row| row.time).collect::<Option<_>>()?;
+    let time = |second: u64| Timestamp::from_second(second.try_into().ok()?).ok().map(Time);
+    Some(Selection {
+        failed_after: Some(time(*times.iter().min()?)?),
+        failed_before: Some(time(times.iter().max()?.saturating_add(1))?),
+        newer_than: None,
+        older_than: None,
+        ..select.clone()
+    })
+}
+
 /// The flags of `redrive replay` and `redrive export` for the fields that a filter can set, each after a space.
-pub(super) fn selection_flags(select: &Selection) -> String {
+fn selection_flags(select: &Selection) -> String {
     let flags = (select.causes.iter().map(|id| ("cause", id.clone())))
         .chain(select.headers.iter().map(|(name, value)| ("header", format!("{name}={value}"))))
         .chain(select.message_ids.iter().map(|id| ("message-id", id.clone())))
+        .chain(select.fingerprints.iter().map(|fingerprint| ("fingerprint", fingerprint.clone())))
+        .chain(select.failed_after.iter().map(|time| ("failed-after", time.0.to_string())))
+        .chain(select.failed_before.iter().map(|time| ("failed-before", time.0.to_string())))
         .chain(select.newer_than.map(|age| ("newer-than", age.to_string())))
         .chain(select.older_than.map(|age| ("older-than", age.to_string())));
     // A value that begins with a dash would be taken for a flag.
@@ -186,6 +260,9 @@ mod tests {
     use super::*;
     use crate::actions::readable_queue::ReadableQueue;
 
+    const NOW: Timestamp = Timestamp::constant(1_000, 0);
+
+    /// The fingerprints of the rows consist of the letters b, c, d, f and g.
     fn index() -> MessageIndex {
         let queue = ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned());
         let mut index =
@@ -197,55 +274,106 @@ mod tests {
             ("cccccccccc", Some("twice"), "Invalid: zip", 900, "tenant=acme"),
             ("cccccccccc", None, "Invalid: iban", 900, "tenant=acme"),
         ];
-        index.rows.extend(rows.map(|(cause, id, error, time, header)| MessageRow {
-            cause: cause.into(),
-            id: id.map(Into::into),
-            error: error.into(),
-            time: Some(time),
-            headers: [header.into()].into(),
-            ..MessageRow::default()
-        }));
+        index.rows.extend(rows.into_iter().zip(["b", "c", "d", "f", "g"]).map(
+            |((cause, id, error, time, header), letter)| MessageRow {
+                fingerprint: letter.repeat(16).parse().unwrap(),
+                cause: cause.into(),
+                id: id.map(Into::into),
+                error: error.into(),
+                time: Some(time),
+                headers: [header.into()].into(),
+                routing_key: "".into(),
+                attempts: None,
+                has_unknown_queue: false,
+            },
+        ));
         index.is_complete = true;
         index
     }
 
-    #[test]
-    fn a_text_becomes_no_cause_whose_other_messages_are_unknown() {
-        let (filter, mut index) =
-            (MessageFilter { text: "invalid".to_owned(), ..MessageFilter::default() }, index());
-        index.is_complete = false;
-        assert!(filter.selection(Some(&index), 0).is_err());
+    /// Has too many copies of the last row for their fingerprints.
+    fn large_index() -> MessageIndex {
+        let mut index = index();
+        index.rows.extend(vec![index.rows[4].clone(); MAX_SELECTED_FINGERPRINTS]);
+        index
+    }
+
+    fn select(query: &str, index: &MessageIndex) -> Option<Selection> {
+        let filter = serde_urlencoded::from_str::<MessageFilter>(query).unwrap();
+        Some(filter.selection(Some(index), NOW).ok()?.select)
+    }
+
+    fn letters(query: &str, index: &MessageIndex) -> Option<String> {
+        Some(select(query, index)?.fingerprints.iter().map(|fingerprint| &fingerprint[..1]).collect())
     }
 
     #[rstest]
-    #[case("text=&header=", 5, Some(""))]
-    #[case("header=tenant%3Dacme&newer=5m", 3, Some(" --header 'tenant=acme' --newer-than 5m"))]
-    #[case("older=5m", 1, Some(" --older-than 5m"))]
-    #[case::a_whole_cause("text=INVALID", 3, Some(" --cause cccccccccc"))]
-    #[case::a_part_of_a_cause("text=:+us", 1, Some(" --message-id=-b"))]
-    #[case::an_id_of_two_messages("text=vat", 1, None)]
-    #[case::without_an_id("text=iban", 1, None)]
-    #[case::nothing_does_not_become_everything("text=.*", 0, None)]
-    fn a_selection_has_exactly_the_shown_rows(
-        #[case] query: &str,
-        #[case] rows: usize,
-        #[case] flags: Option<&str>,
-    ) {
-        let (filter, index) = (serde_urlencoded::from_str::<MessageFilter>(query).unwrap(), index());
-        assert_eq!(filter.rows(&index, 1_000).unwrap().len(), rows);
+    #[case("text=&header=", Some("bcdfg"))]
+    #[case("header=tenant%3Dacme&newer=5m", Some("dfg"))]
+    #[case("older=5m", Some("b"))]
+    #[case::ages_count_from_the_page("newer=15m&at=1970-01-01T00:16:00Z", Some("bcdfg"))]
+    #[case::a_whole_cause("text=INVALID", Some("dfg"))]
+    #[case::an_id_of_two_messages("text=vat", Some("d"))]
+    #[case::without_an_id("text=iban", Some("g"))]
+    #[case::nothing_does_not_become_everything("text=.*", None)]
+    fn selection_names_exactly_the_shown_rows(#[case] query: &str, #[case] expected: Option<&str>) {
+        assert_eq!(letters(query, &index()).as_deref(), expected);
+        assert_eq!(select(query, &index()).and_then(|select| select.newer_than.or(select.older_than)), None);
+    }
+
+    #[test]
+    fn fingerprint_selects_one_of_equal_messages() {
+        assert_eq!(letters("fingerprint=gggggggggggggggg", &large_index()).unwrap(), "g");
+    }
+
+    #[test]
+    fn message_of_an_unknown_work_queue_is_selected_only_by_name() {
+        let mut index = index();
+        index.rows[0].has_unknown_queue = true;
+        let found =
+            ["", "text=eu", "id=a", "fingerprint=bbbbbbbbbbbbbbbb"].map(|query| letters(query, &index));
+        assert_eq!(found.each_ref().map(Option::as_deref), [Some("cdfg"), None, Some("b"), Some("b")]);
+    }
+
+    #[test]
+    fn large_selection_is_bounded_by_its_failures_if_all_have_a_time() {
+        let mut index = large_index();
+        let time = |second| Some(Time(Timestamp::constant(second, 0)));
+        let period = Selection { failed_after: time(900), failed_before: time(901), ..Selection::default() };
+        assert_eq!(select("newer=5m", &index).unwrap(), period);
         assert_eq!(
-            filter.selection(Some(&index), 1_000).ok().as_ref().map(selection_flags).as_deref(),
-            flags
+            select("text=invalid", &index).unwrap(),
+            Selection { causes: vec!["c".repeat(10)], ..period }
         );
+        index.rows[4].time = None;
+        assert_eq!((select("", &index), select("text=invalid", &index)), (Some(Selection::default()), None));
+    }
+
+    #[test]
+    fn large_text_search_is_refused_unless_it_matches_whole_causes() {
+        let mut index = large_index();
+        assert_eq!(select("text=iban", &index), None);
+        index.is_complete = false;
+        assert_eq!(select("text=invalid", &index), None);
+    }
+
+    #[rstest]
+    #[case("header=tenant%3Dacme&newer=5m", " --header 'tenant=acme' --newer-than 5m")]
+    #[case("id=-b", " --message-id=-b")]
+    #[case("text=vat", " --fingerprint dddddddddddddddd")]
+    fn command_has_the_filter_or_the_fingerprints_of_a_text(#[case] query: &str, #[case] flags: &str) {
+        let filter = serde_urlencoded::from_str::<MessageFilter>(query).unwrap();
+        assert_eq!(filter.flags(&select(query, &index()).unwrap()).unwrap(), flags);
     }
 
     #[rstest]
     #[case("header=token%3Dx", "auditHeaders")]
     #[case("header=tenant", "NAME=VALUE")]
+    #[case("fingerprint=4711", "16 letters")]
     #[case("newer=yesterday", "duration")]
     fn a_filter_that_can_not_be_applied_is_refused(#[case] query: &str, #[case] remedy: &str) {
         let error =
-            serde_urlencoded::from_str::<MessageFilter>(query).unwrap().rows(&index(), 0).unwrap_err();
+            serde_urlencoded::from_str::<MessageFilter>(query).unwrap().rows(&index(), NOW).unwrap_err();
         assert!(error.contains(remedy), "{error}");
     }
 }

@@ -13,8 +13,9 @@ use crate::actions::readable_queue::ReadableQueue;
 use crate::replay::cause::{Cause, CauseSummary};
 use crate::replay::error_text::error_message;
 use crate::replay::export::{ExportRules, ExportedMessage, is_failure_header};
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework::redelivery_warning;
-use crate::replay::message::{Message, truncate};
+use crate::replay::message::{HeaderValue, Message, truncate};
 use crate::replay::statistics::MessageStatistics;
 use crate::replay::{body, death, failure, origin, rewrite};
 
@@ -31,8 +32,9 @@ const BLOCK_BYTES: usize = 64 << 10;
 const STRING_OVERHEAD: usize = 24;
 
 /// What lists show of a message, and what filters compare.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct MessageRow {
+    pub(super) fingerprint: Fingerprint,
     pub(super) cause: Box<str>,
     pub(super) id: Option<Box<str>>,
     pub(super) routing_key: Box<str>,
@@ -62,6 +64,8 @@ pub(super) struct MessageDetails<M = Value> {
     /// Why the body is not the complete, decoded one.
     pub(super) body_note: Option<String>,
     pub(super) events: Vec<MessageEvent>,
+    /// When it was set aside, in seconds since 1970.
+    pub(super) set_aside: Option<u64>,
 }
 
 /// The rows of a cause.
@@ -116,6 +120,7 @@ impl MessageIndex {
     pub(super) fn add(&mut self, mut message: Message) {
         self.read += 1;
         self.redelivery_warning = self.redelivery_warning.take().or_else(|| redelivery_warning(&message));
+        let fingerprint = Fingerprint::of(&message);
         self.queue.queues.remove_foreign_headers(&mut message);
         if failure::is_hidden(&message, &self.queue.queues) {
             self.of_other_queues += 1;
@@ -126,7 +131,7 @@ impl MessageIndex {
         }
         self.statistics.add(self.statistics.values(&message));
         let cause = Cause::of(&message, &self.queue.queues);
-        let row = MessageRow::new(&message, &cause, &self.queue);
+        let row = MessageRow::new(&message, fingerprint, &cause, &self.queue);
         let strings = row.headers.iter().chain(&row.id).chain([&row.cause, &row.routing_key, &row.error]);
         self.row_bytes +=
             size_of::<MessageRow>() + strings.map(|text| text.len() + STRING_OVERHEAD).sum::<usize>();
@@ -193,7 +198,7 @@ pub(super) fn largest_causes<'a>(
 }
 
 impl MessageRow {
-    fn new(message: &Message, cause: &Cause, queue: &ReadableQueue) -> Self {
+    fn new(message: &Message, fingerprint: Fingerprint, cause: &Cause, queue: &ReadableQueue) -> Self {
         let text = matches!(cause, Cause::Error { .. }).then(|| error_message(message)).flatten();
         let is_shown = |name: &String| match &queue.headers {
             Some(listed) => listed.contains(name),
@@ -206,9 +211,11 @@ impl MessageRow {
         });
         let key = origin::origin(message).map(|origin| origin.routing_key);
         Self {
+            fingerprint,
             cause: cause.id().into(),
             id: message.properties.message_id.as_deref().map(Into::into),
-            routing_key: truncate(key.as_ref().unwrap_or(&message.routing_key), MAX_HEADER_BYTES).into(),
+            routing_key: truncate(key.as_deref().unwrap_or(origin::arrival(message).1), MAX_HEADER_BYTES)
+                .into(),
             error: text
                 .map_or_else(|| cause.summary().into(), |text| format!("{}: {text}", cause.summary()).into()),
             time: failure::time(message),
@@ -222,6 +229,8 @@ impl MessageRow {
 impl MessageDetails<ExportedMessage> {
     fn new(mut message: Message, cause: &Cause, queue: &ReadableQueue) -> Self {
         let (body_bytes, events) = (message.body.len(), events(&message));
+        let set_aside =
+            message.properties.header(rewrite::header::SET_ASIDE_AT).and_then(HeaderValue::as_time);
         let is_withheld = queue.allows_bodies && failure::has_unknown_queue(&message, &queue.queues);
         let mut body_note = is_withheld.then(|| "hidden, because its work queue is unknown".to_owned());
         let with_bodies = queue.allows_bodies && !is_withheld;
@@ -237,7 +246,13 @@ impl MessageDetails<ExportedMessage> {
             message.body = decoded[..end.min(decoded.len())].to_vec();
         }
         let rules = ExportRules { headers: queue.headers.clone(), with_bodies };
-        Self { message: ExportedMessage::new(message, cause, &rules), body_bytes, body_note, events }
+        Self {
+            message: ExportedMessage::new(message, cause, &rules),
+            body_bytes,
+            body_note,
+            events,
+            set_aside,
+        }
     }
 }
 
@@ -250,9 +265,8 @@ fn events(message: &Message) -> Vec<MessageEvent> {
         MessageEvent { time: failure::publish_time(message), text }
     });
     let repeated = |count: u64| if count > 1 { format!(", {count} times") } else { String::new() };
-    let replayed = time(rewrite::header::AT).map(|time| MessageEvent {
-        time: Some(time),
-        text: format!("Replayed{}", repeated(rewrite::replays(message))),
+    let replayed = time(rewrite::header::AT).filter(|_| rewrite::replays(message) > 0).map(|time| {
+        MessageEvent { time: Some(time), text: format!("Replayed{}", repeated(rewrite::replays(message))) }
     });
     let mut deaths = death::deaths(message).entries;
     deaths.reverse();
@@ -275,7 +289,6 @@ fn events(message: &Message) -> Vec<MessageEvent> {
 #[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
     use super::*;
-    use crate::replay::message::HeaderValue;
 
     fn message(number: usize, headers: &[(&str, &str)], body: &[u8]) -> Message {
         let mut message = Message { body: body.to_vec(), ..Message::default() };

@@ -51,7 +51,7 @@ fn router(console: &Arc<Console>) -> Router {
     Router::new()
         .route("/", get(overview::show))
         .route(&queue, get(queue::show).post(queue::scan_again))
-        .route(&format!("{queue}/causes/{{id}}"), get(cause::show))
+        .route(&format!("{queue}/causes/{{id}}"), get(cause::show).post(queue::scan_again))
         .route(&format!("{queue}/messages/{{scan}}/{{position}}"), get(message::show))
         .route(&format!("{queue}/export"), get(export::download))
         .route(&format!("{queue}/replay"), get(new_replay::show).post(new_replay::create))

@@ -1,20 +1,22 @@
 //! One scan of a queue serves all its pages. It runs in the background, and pages show it while it grows.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures::future::join_all;
-use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use jiff::{SignedDuration, Timestamp};
+use kube::ResourceExt;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::index::MessageIndex;
 use crate::actions::cluster::Connected;
-use crate::actions::credentials;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{ReplayFrom, RetryPipeline};
+use crate::actions::{credentials, list};
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
 use crate::broker::Management;
 use crate::broker::replay::scanner::MessageVisitor;
 use crate::replay::message::Message;
@@ -27,8 +29,43 @@ const MAX_KEPT_BYTES: usize = 16 << 20;
 const MAX_SCANS: usize = 64;
 /// The time after which a page repeats a scan that has failed before it has read a message.
 const RETRY_DELAY: SignedDuration = SignedDuration::from_secs(30);
-/// The age at which a page reads the depths again.
-const DEPTH_INTERVAL: SignedDuration = SignedDuration::from_secs(3);
+/// The age at which a page reads the depths and the replays again.
+const CHECK_INTERVAL: SignedDuration = SignedDuration::from_secs(3);
+/// How long a page waits for that check.
+const CHECK_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(1);
+/// For how long after a scan the management API may still report an earlier depth.
+const STATISTICS_DELAY: SignedDuration = SignedDuration::from_secs(6);
+
+/// Why a scan may no longer show what is in its queue.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum QueueChange {
+    /// The name of a replay that has run since the scan, and has not ended.
+    OpenReplay(String),
+    EndedReplay,
+    Depth {
+        before: u64,
+        now: u64,
+    },
+    /// The broker reports no depth.
+    Unknown,
+}
+
+impl QueueChange {
+    /// An open replay comes first, because it prevents a new scan.
+    fn by_replays(replays: &[DlqReplay], scanned: Timestamp) -> Option<Self> {
+        let is_active = |replay: &&DlqReplay| {
+            let checkpoint = replay.progress().and_then(|progress| progress.last_checkpoint.as_ref());
+            matches!(replay.phase(), Some(ReplayReason::Running | ReplayReason::Canary))
+                || replay.summary().is_none() && checkpoint.is_some_and(|time| time.0 > scanned)
+        };
+        let has_ended = |replay: &DlqReplay| {
+            replay.progress().is_some()
+                && replay.summary().is_some_and(|summary| summary.finished.0 > scanned)
+        };
+        let open = replays.iter().find(is_active).map(|replay| Self::OpenReplay(replay.name_any()));
+        open.or_else(|| replays.iter().any(has_ended).then_some(Self::EndedReplay))
+    }
+}
 
 /// Where a queue and its rules come from.
 #[derive(Clone)]
@@ -81,6 +118,14 @@ impl QueueSource {
         }
     }
 
+    /// The pipeline's replays, including the automatic replays that its status omits.
+    async fn replays(&self) -> Vec<DlqReplay> {
+        let Self::Pipeline { cluster, pipeline, .. } = self else { return Vec::new() };
+        let mut replays = list::in_namespace::<DlqReplay>(cluster).await.unwrap_or_default();
+        replays.retain(|replay| replay.spec.pipeline_ref.name == pipeline.name_any());
+        replays
+    }
+
     fn was_replayed_since(&self, time: Timestamp) -> bool {
         let replays =
             self.pipeline().and_then(|pipeline| pipeline.status.as_ref()).map(|status| &status.replays);
@@ -101,10 +146,30 @@ pub(super) struct ScanProgress {
     pub(super) result: Option<Result<(), String>>,
     /// The messages in the pipeline's queues, including those that a reader holds; empty if the broker doesn't answer.
     pub(super) depths: BTreeMap<String, i64>,
-    depths_read: Option<Timestamp>,
+    pub(super) change: Option<QueueChange>,
+    checked: Option<Timestamp>,
     /// When a page repeats the failed scan. Without it only the user does.
     retry: Option<Timestamp>,
     broker: Option<Arc<ReachedBroker>>,
+}
+
+impl ScanProgress {
+    fn depth_change(&self) -> Option<QueueChange> {
+        let index = self.index.as_ref().filter(|_| self.result.is_some())?;
+        let Some(depth) = self.depths.get(&index.queue.name) else { return Some(QueueChange::Unknown) };
+        let (before, now) = (self.in_queue.max(index.read), depth.unsigned_abs());
+        (before != now).then_some(QueueChange::Depth { before, now })
+    }
+
+    /// Arrivals replace only an empty scan, so that a list does not change while the user chooses from it.
+    fn needs_repeat(&self, now: Timestamp) -> bool {
+        self.retry.is_some_and(|retry| retry <= now)
+            || self.index.is_some()
+                && matches!(
+                    self.change,
+                    Some(QueueChange::EndedReplay | QueueChange::Depth { before: 0, .. })
+                )
+    }
 }
 
 pub(super) struct QueueScan {
@@ -123,27 +188,43 @@ impl QueueScan {
         self.started.as_millisecond()
     }
 
-    /// Reads the depths for later pages, unless they are recent.
-    pub(super) fn refresh_depths(self: &Arc<Self>) {
-        let (mut progress, now) = (self.progress(), Timestamp::now());
-        let is_due = progress.depths_read.is_none_or(|time| now.duration_since(time) >= DEPTH_INTERVAL);
-        let Some(broker) = progress.broker.clone().filter(|_| is_due) else { return };
-        // No other read is due until this one has ended.
-        progress.depths_read = Some(Timestamp::MAX);
-        let scan = self.clone();
-        tokio::spawn(async move {
-            let depths = scan.read_depths(&broker).await.unwrap_or_default();
+    /// Reads the depths and the replays, unless they are recent. A slow answer serves later pages.
+    pub(super) async fn check_for_changes(self: &Arc<Self>) {
+        let (scan, now) = (self.clone(), Timestamp::now());
+        let broker = {
+            let mut progress = self.progress();
+            let is_due = progress.checked.is_none_or(|time| now.duration_since(time) >= CHECK_INTERVAL);
+            let Some(broker) = progress.broker.clone().filter(|_| is_due) else { return };
+            // No other check is due until this one has ended.
+            progress.checked = Some(Timestamp::MAX);
+            broker
+        };
+        let check = tokio::spawn(async move {
+            let (depths, replays) = tokio::join!(scan.read_depths(&broker), scan.source.replays());
             let mut progress = scan.progress();
-            (progress.depths, progress.depths_read) = (depths, Some(Timestamp::now()));
+            (progress.depths, progress.checked) = (depths.unwrap_or_default(), Some(Timestamp::now()));
+            let by_depth =
+                progress.depth_change().filter(|_| now.duration_since(scan.started) >= STATISTICS_DELAY);
+            progress.change = QueueChange::by_replays(&replays, scan.started).or(by_depth);
         });
+        let _ = tokio::time::timeout(CHECK_TIMEOUT, check).await;
     }
 
     async fn read_depths(&self, broker: &ReachedBroker) -> Option<BTreeMap<String, i64>> {
-        let pipeline = self.source.pipeline()?;
+        let (vhost, queues) = match &self.source {
+            QueueSource::Broker { vhost, queue, .. } => (vhost.as_str(), BTreeSet::from([queue.clone()])),
+            QueueSource::Pipeline { pipeline, .. } => {
+                let listed =
+                    pipeline.status.iter().flat_map(|status| &status.queues).map(|queue| queue.name.clone());
+                // The status of a new pipeline lists no queues yet.
+                let scanned = self.progress().index.as_ref().map(|index| index.queue.name.clone());
+                (pipeline.spec.vhost(), listed.chain(scanned).collect())
+            }
+        };
         let management = &Management::new(&broker.endpoint, broker.guard.clone()).ok()?;
-        let reads = pipeline.status.as_ref()?.queues.iter().map(|queue| async move {
-            let totals = management.queue_totals(pipeline.spec.vhost(), &queue.name).await.ok()??;
-            Some((queue.name.clone(), totals.totals.messages?))
+        let reads = queues.into_iter().map(|queue| async move {
+            let totals = management.queue_totals(vhost, &queue).await.ok()??;
+            Some((queue, totals.totals.messages?))
         });
         Some(join_all(reads).await.into_iter().flatten().collect())
     }
@@ -153,7 +234,6 @@ impl QueueScan {
         let (mut queue, broker) =
             scans.stop.run_until_cancelled(self.source.open()).await.ok_or("the console has stopped")??;
         self.progress().broker = Some(broker.clone());
-        self.refresh_depths();
         let scanner = queue
             .open(&broker, "redrive console", &scans.stop)
             .await
@@ -232,13 +312,13 @@ impl Scans {
         self.lock().iter().find(|scan| scan.source.is_same(source)).cloned()
     }
 
-    /// The last scan of a queue. A new one starts if the user requests it, if a replay has ended since, or some time
-    /// after a failure.
+    /// The last scan of a queue. A new one starts if the user requests it, if a replay has ended since, if an empty
+    /// queue has got messages, or some time after a failure.
     pub(super) fn current(self: &Arc<Self>, source: &QueueSource, is_requested: bool) -> Arc<QueueScan> {
         let (mut recent, now) = (self.lock(), Timestamp::now());
         let is_current = |scan: &Arc<QueueScan>| {
             let progress = scan.progress();
-            let is_due = progress.retry.is_some_and(|retry| retry <= now);
+            let is_due = progress.needs_repeat(now);
             progress.result.is_none() || !(is_requested || is_due || source.was_replayed_since(scan.started))
         };
         let last = recent
@@ -281,5 +361,59 @@ impl Scans {
 
     fn lock(&self) -> MutexGuard<'_, Vec<Arc<QueueScan>>> {
         self.recent.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+    use serde_json::json;
+
+    use super::*;
+    use crate::api::{ReplayProgress, Time};
+
+    #[rstest]
+    #[case(7, Some(7), None, false)]
+    #[case(7, Some(30), Some(QueueChange::Depth { before: 7, now: 30 }), false)]
+    #[case(0, Some(30), Some(QueueChange::Depth { before: 0, now: 30 }), true)]
+    #[case(7, None, Some(QueueChange::Unknown), false)]
+    fn scan_with_another_depth_is_marked_and_repeated_if_empty(
+        #[case] in_queue: u64,
+        #[case] depth: Option<i64>,
+        #[case] change: Option<QueueChange>,
+        #[case] is_repeated: bool,
+    ) {
+        let index =
+            Some(MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0));
+        let depths = depth.map(|depth| ("q".to_owned(), depth)).into_iter().collect();
+        let progress =
+            ScanProgress { index, in_queue, depths, result: Some(Ok(())), ..ScanProgress::default() };
+        assert_eq!(progress.depth_change(), change);
+        assert_eq!(ScanProgress { change, ..progress }.needs_repeat(Timestamp::UNIX_EPOCH), is_repeated);
+    }
+
+    #[rstest]
+    #[case(false, QueueChange::OpenReplay("fix".to_owned()))]
+    #[case(true, QueueChange::EndedReplay)]
+    fn replay_outdates_only_earlier_scans(
+        #[case] has_ended: bool,
+        #[case] change: QueueChange,
+    ) -> serde_json::Result<()> {
+        let [before, time, after] = [1, 2, 3].map(|second| Timestamp::constant(second, 0));
+        let progress = ReplayProgress { last_checkpoint: Some(Time(time)), ..ReplayProgress::default() };
+        let summary = json!({
+            "result": "Completed", "message": "", "finished": time,
+            "matched": 7, "replayed": 7, "failed": 0, "skipped": 0, "duplicatesPossible": 0,
+        });
+        let replays = [serde_json::from_value(json!({
+            "metadata": {"name": "fix"},
+            "spec": {"pipelineRef": {"name": "orders"}, "justification": ""},
+            "status": {"progress": progress, "summary": has_ended.then_some(summary)},
+        }))?];
+        assert_eq!(
+            [before, after].map(|scanned| QueueChange::by_replays(&replays, scanned)),
+            [Some(change), None]
+        );
+        Ok(())
     }
 }

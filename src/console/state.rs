@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio_util::sync::CancellationToken;
 
 use super::error::PageError;
-use super::filter::MessageFilter;
+use super::filter::{MessageFilter, ShownSelection};
 use super::scans::{QueueSource, Scans};
 use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
@@ -92,6 +93,22 @@ impl Console {
             ConsoleSource::Cluster { flags, .. } => format!(" -n {namespace}{flags}"),
             ConsoleSource::Broker { .. } => String::new(),
         }
+    }
+
+    /// The messages of a filter in the last scan. Refused if the filter comes from the page of another scan.
+    pub(super) fn selection(
+        &self,
+        source: &QueueSource,
+        filter: &MessageFilter,
+    ) -> Result<ShownSelection, PageError> {
+        let scan = self.scans.last(source).filter(|scan| filter.scan.is_none_or(|id| id == scan.id()));
+        let progress = scan.as_ref().map(|scan| scan.progress()).filter(|progress| progress.result.is_some());
+        let index = progress.as_ref().and_then(|progress| progress.index.as_ref());
+        if filter.scan.is_some() && index.is_none() {
+            let why = "the console no longer has the messages that the page showed: go back, and reload it";
+            return Err(ActionError::Conflict(why.to_owned()).into());
+        }
+        filter.selection(index, Timestamp::now()).map_err(PageError::invalid)
     }
 
     /// Reads the pipeline for each page, so that the user's current rights and its current rules apply.

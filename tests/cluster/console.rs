@@ -7,7 +7,7 @@ use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
 use serde_json::json;
 
-use crate::support::amqp::Wire;
+use crate::support::amqp::{Wire, header};
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::world::World;
 use crate::support::{eventually, kubectl, variable};
@@ -66,9 +66,9 @@ async fn console(world: &World, user: &str, verbs: &[&str]) -> Started {
     .await
 }
 
-async fn browse(scenario: &str, consoles: &[&Started]) {
+async fn browse(scenario: &str, arguments: &[&str]) {
     let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/console/run"));
-    command.arg(scenario).args(consoles.iter().map(|console| &console.word));
+    command.arg(scenario).args(arguments);
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
@@ -93,7 +93,7 @@ async fn one_cause_of_an_incident_is_replayed_in_six_clicks_with_an_approval() {
     let requester = console(&world, "requester", &["get", "list", "create", "patch"]).await;
     let approver = console(&world, "approver", &["get", "list", "patch", "approve"]).await;
 
-    browse("incident", &[&requester, &approver]).await;
+    browse("incident", &[&requester.word, &approver.word]).await;
     world.until_messages(&[(DLQ, 1_680), (SOURCE, 0)]).await;
     drop(application);
     world.leave().await;
@@ -137,7 +137,7 @@ async fn markup_stays_text_and_only_the_user_with_rights_changes_a_replay() {
     ]);
     let standalone = Started::new(command.env("REDRIVE_BROKER_PASSWORD", &secret["password"])).await;
 
-    browse("markup", &[&owner, &viewer, &standalone]).await;
+    browse("markup", &[&owner.word, &viewer.word, &standalone.word]).await;
     world.until_messages(&[(DLQ, 0), ("orders.queue.dlq.parking", 2), (SOURCE, 0)]).await;
     world.leave().await;
 }
@@ -149,6 +149,69 @@ async fn paused_retries_show_on_the_overview_and_on_the_pipelines_page() {
     world.create_ready("orders", json!({"recovery": {"circuitBreaker": {"mode": "ForceOpen"}}})).await;
     let viewer = console(&world, "viewer", &["get", "list"]).await;
 
-    browse("outage", &[&viewer]).await;
+    browse("outage", &[&viewer.word]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn replay_of_a_search_leaves_messages_that_arrived_after_the_scan() {
+    let mut world = World::for_replays("console-arrivals").await;
+    world.start();
+    world.create_ready("orders", json!({"replayPolicy": {"auditHeaders": ["tenant"]}})).await;
+    let (wire, secret) = (Wire::open(&world).await, world.secret());
+    let _application = wire.succeed(SOURCE).await;
+    let owner = console(&world, "owner", &["get", "list", "create", "patch"]).await;
+    let publish = format!("{}/api/exchanges/{}/amq.default/publish", secret["uri"], world.vhost);
+
+    browse("arrivals", &[&owner.word, &publish, &format!("{}:{}", secret["username"], secret["password"])])
+        .await;
+    let left: Vec<_> = wire.drain(DLQ).await.iter().filter_map(|message| header(message, "tenant")).collect();
+    assert_eq!((left.len(), left.iter().filter(|tenant| *tenant == "globex").count()), (29, 25));
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn paused_replay_is_tested_on_request_and_a_discard_says_delete() {
+    let mut world = World::for_replays("console-operations").await;
+    world.start();
+    let policy = json!({"allowedTargets": ["WorkQueue", "Discard"]});
+    world
+        .create_ready("orders", json!({"retry": {"mode": "None", "delays": null}, "replayPolicy": policy}))
+        .await;
+    let wire = Wire::open(&world).await;
+    let message = |number: usize| BasicProperties::default().with_message_id(number.to_string().into());
+    wire.publish("", DLQ, (0..500).map(message).collect()).await;
+    let select = json!({"messageIds": ["0", "498", "499"]});
+    world
+        .replay(
+            "cleanup",
+            json!({"to": {"discard": {}}, "select": select, "suspend": true, "requestedBy": "ann"}),
+        )
+        .await;
+    world.until_phase("cleanup", "AwaitingApproval").await;
+    let application = wire.fail(SOURCE).await;
+    let guard = json!({"canary": {"messages": 2, "after": "30m", "tries": 3}});
+    world.replay("broken", json!({"guard": guard, "pace": {"messagesPerSecond": 5}})).await;
+    let approver = console(&world, "approver", &["get", "list", "patch", "approve"]).await;
+
+    browse("operations", &[&approver.word]).await;
+    world.until_messages(&[(DLQ, 498)]).await;
+    application.stop().await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn depth_in_the_status_and_in_kubectl_includes_held_messages() {
+    let world = World::with_dead_letters("held-depth", json!({}), 47).await;
+    let reader = Wire::open(&world).await.keep(DLQ).await;
+    world
+        .until("orders", "the held messages are counted", |pipeline| {
+            let mut queues = pipeline.status.iter().flat_map(|status| &status.queues);
+            queues.any(|queue| queue.name == DLQ && (queue.ready, queue.messages) == (0, Some(47)))
+        })
+        .await;
+    let table = kubectl::say(&["get", "rp", "-n", &world.namespace]);
+    assert!(table.contains(" 47 "), "{table}");
+    reader.close(200, "done".into()).await.unwrap();
     world.leave().await;
 }

@@ -109,7 +109,7 @@ async function markup(ownerAddress, viewerAddress, brokerAddress) {
     return fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) }).then(() => {});
   });
   await button(page, "Make the plan").click();
-  await see(page, "no message has moved");
+  await see(page, "no message was moved");
   await isText("replay");
 
   await withoutRights(viewerAddress, new URL(page.url()).pathname);
@@ -140,12 +140,101 @@ async function markup(ownerAddress, viewerAddress, brokerAddress) {
   await link(page, "Set aside…").click();
   await page.getByLabel("Justification").fill("the customer has cancelled");
   await button(page, "Make the plan").click();
-  await see(page, "no message has moved");
+  await see(page, "no message was set aside");
   await button(page, "Start").click();
+  await see(page, "Set aside, of 2");
   await link(page, "Back to orders").click();
   await link(page, "orders.queue.dlq.parking").click();
   await see(page, "Causes in orders.queue.dlq.parking");
   await see(page, "2 messages read");
+  await page.locator("#messages a.row").first().click();
+  await see(page, "Set aside in orders.queue.dlq.parking");
+  assert.doesNotMatch(await page.innerText(".timeline"), /Replayed/);
+}
+
+async function makePlan(page) {
+  await page.getByLabel("Justification").fill("the fix is deployed");
+  await button(page, "Make the plan").click();
+}
+
+/** Dead letters of one cause and without ids arrive between all steps. Those of one tenant are equal. */
+async function arrivals(address, publishAddress, credentials) {
+  const page = await open(address);
+  const arrive = async (tenant, count) => {
+    const headers = { authorization: `Basic ${Buffer.from(credentials).toString("base64")}` };
+    const data = { routing_key: "orders.queue.dlq", properties: { headers: { tenant } }, payload: "", payload_encoding: "string" };
+    for (let sent = 0; sent < count; sent++) assert.ok((await page.request.post(publishAddress, { headers, data })).ok());
+  };
+  await arrive("acme", 7);
+  await link(page, /^orders$/).click();
+  await see(page, "7 messages read");
+  await arrive("globex", 25);
+  await arrive("acme", 1);
+  await page.getByLabel("Text").fill("acme");
+  await button(page, "Search").click();
+  await see(page, "the queue has 33 messages, 26 more than at the last read");
+  await check(page, "outdated");
+  assert.equal((await download(page, "Export")).trim().split("\n").length, 7);
+  await link(page, "Replay 7 messages…").click();
+  const outdatedForm = page.url();
+  await page.getByLabel("5 test messages first").check();
+  await makePlan(page);
+  for (const text of ["7 of 33 messages", "Exact: no other message is moved", "unless it is started"]) await see(page, text);
+  await arrive("acme", 2);
+  await button(page, "Start").click();
+  await see(page, "2 above the limit");
+  await link(page, "Replay the rest…").click();
+  await makePlan(page);
+  await see(page, "2 of 30 messages");
+  await button(page, "Start").click();
+  await link(page, "Back to orders").click();
+  await see(page, "28 messages read");
+  assert.equal((await page.request.get(outdatedForm)).status(), 409);
+
+  await page.goto(`${page.url()}?text=acme`);
+  await page.locator("a.row").first().click();
+  await link(page, "Open this message").waitFor();
+  const [cause, message] = [page.url(), await link(page, "Open this message").getAttribute("href")];
+  await arrive("acme", 1);
+  await button(page, "Read again").click();
+  await link(page, "Replay 4 messages…").waitFor();
+  assert.equal(page.url(), cause);
+  await page.goto(new URL(message, cause).href);
+  await see(page, /Fingerprint [a-z]{16}/);
+  await link(page, "Replay this message…").click();
+  await makePlan(page);
+  await see(page, "1 of 29 messages");
+  await page.goto(page.url().replace("shown=1", "shown=2"));
+  await see(page, "The plan has 1 message instead of the chosen 2");
+  await button(page, "Cancel the replay").click();
+  await see(page, "cancelled on request");
+}
+
+/** The circuit breaker has paused the replay `broken`. The suspended discard `cleanup` awaits its approval. */
+async function operations(address) {
+  const page = await open(address);
+  await link(page, "broken").click();
+  await see(page, "Next test at");
+  await check(page, "breaker");
+  const figure = (label) => page.locator(".figure", { hasText: label }).locator(".value");
+  const afterTest = { hasText: new RegExp(`^${Number(await figure("Moved, of").innerText()) + 2}$`) };
+  await button(page, "Test now").click();
+  await figure("Failed again").filter(afterTest).waitFor();
+  await button(page, "Cancel the replay").click();
+  await see(page, "not reached before the end");
+  await figure("Failed again").filter(afterTest).waitFor();
+
+  await page.goto(page.url().replace("broken", "cleanup"));
+  await see(page, "This discard will delete 3 messages permanently");
+  await check(page, "discard");
+  await button(page, "Approve this plan: delete 3 messages").click();
+  await button(page, "Start: delete 3 messages").click();
+  await link(page, "Back to orders").waitFor();
+  assert.deepEqual([await figure("Deleted, of 3").innerText(), await figure("No longer in the queue").innerText()], ["2", "1"]);
+  await check(page, "discarded");
+  await link(page, "History").click();
+  await page.getByRole("row", { name: /cleanup.*2 deleted Discard/ }).waitFor();
+  assert.match(await download(page, "CSV"), /"cleanup".*"Discard"/);
 }
 
 /** Without JavaScript, too. */
@@ -193,7 +282,7 @@ async function outage(address) {
 
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { incident, markup, outage }[scenario](...addresses);
+  await { arrivals, incident, markup, operations, outage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

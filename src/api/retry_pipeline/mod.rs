@@ -45,7 +45,7 @@ use crate::topology::read_safety::ReaderOptions;
     printcolumn(name = "Reason", type_ = "string", json_path = r#".status.conditions[?(@.type=="Ready")].reason"#, description = "The reason of the condition Ready"),
     printcolumn(name = "Mode", type_ = "string", json_path = ".status.effective.mode", description = "How failed messages are retried"),
     printcolumn(name = "Steps", type_ = "integer", json_path = ".status.effective.steps", description = "Retries before a message goes to the dead-letter queue"),
-    printcolumn(name = "DLQ", type_ = "integer", json_path = r#".status.queues[?(@.role=="DeadLetter")].ready"#, description = "Messages ready in the dead-letter queue"),
+    printcolumn(name = "DLQ", type_ = "integer", json_path = r#".status.queues[?(@.role=="DeadLetter")].messages"#, description = "Messages in the dead-letter queue, including unacknowledged ones"),
     printcolumn(name = "Drifted", type_ = "string", json_path = r#".status.conditions[?(@.type=="Drifted")].status"#, description = "Whether the broker differs from the pipeline"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     printcolumn(name = "Top cause", type_ = "string", json_path = ".status.deadLetters.topCause", priority = 1, description = "The largest cause in the dead-letter queue"),

@@ -1,6 +1,6 @@
 //! The status of a pipeline.
 //!
-//! Bounded everywhere: the largest allowed pipeline has a status below 64 KiB, a change under way
+//! Bounded everywhere: the largest allowed pipeline has a status below 72 KiB, a change under way
 //! included, and its replays add up to 30 kB more; etcd takes 1.5 MiB. The checks of the
 //! specification see to that: `topology::budget`.
 
@@ -343,6 +343,16 @@ pub struct QueueDepth {
     pub name: String,
     /// Messages ready for delivery.
     pub ready: i64,
+    /// All messages, including those that a consumer or a replay holds unacknowledged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub messages: Option<i64>,
+}
+
+impl QueueDepth {
+    /// Earlier operators report only the ready messages.
+    pub(crate) fn total(&self) -> i64 {
+        self.messages.unwrap_or(self.ready)
+    }
 }
 
 /// What a queue is for.
@@ -376,6 +386,9 @@ pub struct ReplayRecord {
     /// When it ended.
     #[schemars(schema_with = "schema::moment")]
     pub finished: Time,
+    /// Replay, SetAside or Discard.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operation: Option<crate::api::ReplayOperation>,
     /// How many messages it moved, including uncounted ones.
     pub moved: i64,
     /// A hash of its spec.from, unless that is the dead-letter queue.

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use super::layout::PageLayout;
 use super::lists::{self, describe, message_path, pattern};
 use super::message::stack_trace;
-use super::parts::{ago, chart, counted, date, facts, figure, now, number};
+use super::parts::{ago, chart, date, facts, figure, number};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult};
 use crate::console::error::PageError;
@@ -24,7 +24,7 @@ pub(in crate::console) async fn show(
     let progress = search.scan.progress();
     let index = progress.index.as_ref();
     let rows = index
-        .map(|index| search.filter.rows(index, now()))
+        .map(|index| search.filter.rows(index, search.now))
         .transpose()
         .map_err(PageError::invalid)?
         .unwrap_or_default();
@@ -39,10 +39,10 @@ pub(in crate::console) async fn show(
                 p.error.lead { (pattern(&text)) }
             }
             @if let Some(index) = index.filter(|_| !rows.is_empty()) {
-                div { (search.actions(&progress, &format!("Replay {}…", counted(rows.len(), "message")))) }
+                div { (search.actions(&progress)) }
                 (overview(&search, index, &rows, summary.as_ref()))
             } @else if progress.result == Some(Ok(())) {
-                p.card.empty { "No message in the queue matches this cause and search." }
+                p.card.empty { "No message of the last read matches this cause and search." }
             }
         }
         (search.form())
@@ -80,7 +80,7 @@ fn overview(
             section.card.large { h2 { "Failures" } (chart(times(), start)) div.heading.muted { span { (date(Some(start))) } span { "now" } } }
         }
         section.card {
-            div.heading { h2 { "Example" } a href=(message_path(search, position)) { "Open this message" } }
+            div.heading { h2 { "Example" } a href=(message_path(search, position, example)) { "Open this message" } }
             (facts([
                 ("Error", Some(html! { span.error { (example.error) } })),
                 ("Typical", Some(typical)),

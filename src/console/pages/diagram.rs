@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 
-use super::parts::{ago, number, seconds, words};
+use super::parts::{ago, number, plain_text, seconds, words};
 use crate::api::conditions::PipelineCondition;
 use crate::api::{Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::console::filter::MessageFilter;
@@ -25,7 +25,7 @@ pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<Str
     let stage = |title: &str, roles: &[QueueRole]| {
         let queues: Vec<&QueueDepth> = all.iter().filter(|queue| roles.contains(&queue.role)).collect();
         html! { @if !queues.is_empty() { li.stage { h3 { (title) } ul { @for queue in queues {
-            @let depth = depths.get(&queue.name).copied().unwrap_or(queue.ready);
+            @let depth = depths.get(&queue.name).copied().unwrap_or(queue.total());
             @let link = links.get(&queue.name);
             li.queue.alarm[depth > 0 && link.is_some()] {
                 @if let Some(address) = link { a href=(address) { (queue.name) } } @else { span { (queue.name) } }
@@ -35,7 +35,7 @@ pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<Str
     };
     html! {
         @if !all.is_empty() { section.card {
-            div.heading { h2 { "Queues" } span.muted { @if depths.is_empty() { "Ready messages, from the status" } @else { "Messages, live" } } }
+            div.heading { h2 { "Queues" } span.muted { @if depths.is_empty() { "Messages, from the status" } @else { "Messages, live" } } }
             ol.diagram {
                 (stage("Work queue", &[QueueRole::Source]))
                 (stage("Retry queues, which return messages", &[QueueRole::Retry]))
@@ -70,7 +70,7 @@ pub(super) fn problems(pipeline: &RetryPipeline) -> Markup {
     html! {
         @for (kind, status, tone) in PROBLEMS {
             @if let Some(found) = super::parts::condition(pipeline, kind).filter(|found| found.status == status) {
-                p class={ "notice " (tone) } { b { (words(&found.reason)) ": " } (found.message) }
+                p class={ "notice " (tone) } { b { (words(&found.reason)) ": " } (plain_text(&found.message)) }
             }
         }
         @if let Some(drift) = drift {

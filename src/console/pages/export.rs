@@ -8,10 +8,10 @@ use axum::extract::{Path, Query, State};
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::IntoResponse;
 use futures::{StreamExt, stream};
+use jiff::Timestamp;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
-use super::parts::now;
 use super::{ConsoleState, PageResult};
 use crate::actions::error::ActionError;
 use crate::actions::export::MessageExport;
@@ -30,12 +30,12 @@ pub(in crate::console) async fn download(
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
     let source = console.queue(scope, name, &filter).await?.source;
-    let scan = console.scans.last(&source);
-    let select = filter.selection(
-        scan.as_ref().map(|scan| scan.progress()).as_ref().and_then(|progress| progress.index.as_ref()),
-        now(),
-    );
-    let select = select.map_err(PageError::invalid)?;
+    // An address that names no scan exports the messages that match now.
+    let select = if filter.scan.is_none() && filter.text.is_empty() {
+        filter.selection(None, Timestamp::now()).map_err(PageError::invalid)?.select
+    } else {
+        console.selection(&source, &filter)?.select
+    };
     let (queue, broker) = source.open().await.map_err(ActionError::Conflict)?;
     let (sender, mut receiver) = mpsc::channel::<Result<Vec<u8>, String>>(BUFFERED_LINES);
     let (lines, runtime, stop) = (sender.clone(), Handle::current(), console.scans.stop.clone());

@@ -12,16 +12,16 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::layout::{PageLayout, PageRefresh, with_visible_controls};
-use super::parts::{ago, badge, number, phase_badge, seconds};
+use super::parts::{ago, badge, number, operation_badge, phase_badge, seconds};
 use super::{ConsoleState, PageResult};
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayRecord, ReplayTo, RetryPipeline, Selection, Time};
+use crate::api::{DlqReplay, ReplayOperation, ReplayRecord, ReplayTo, RetryPipeline, Selection, Time};
 use crate::console::error::PageError;
 use crate::console::state::Console;
 
 /// The replays on the page. The downloads have all.
 const MAX_SHOWN: usize = 200;
-const COLUMNS: [&str; 14] = [
+const COLUMNS: [&str; 16] = [
     "namespace",
     "name",
     "pipeline",
@@ -36,6 +36,8 @@ const COLUMNS: [&str; 14] = [
     "result",
     "moved",
     "deleted",
+    "operation",
+    "failedAgain",
 ];
 
 #[derive(Default, Serialize)]
@@ -57,6 +59,9 @@ struct HistoryRow {
     moved: i64,
     /// Only its pipeline's record remains.
     deleted: bool,
+    /// The records of earlier operators have none.
+    operation: Option<ReplayOperation>,
+    failed_again: Option<i64>,
 }
 
 impl HistoryRow {
@@ -69,6 +74,8 @@ impl HistoryRow {
             finished: replay.summary().map(|summary| summary.finished.clone()),
             result: replay.phase(),
             moved: progress.map_or(0, |progress| progress.moved()),
+            operation: Some(replay.spec.operation()),
+            failed_again: progress.and_then(|progress| progress.returned),
             to: Some(replay.spec.to()),
             pipeline: replay.spec.pipeline_ref.name,
             requested_by: replay.spec.requested_by,
@@ -88,6 +95,7 @@ impl HistoryRow {
             finished: Some(record.finished.clone()),
             result: Some(record.result),
             moved: record.moved,
+            operation: record.operation,
             deleted: true,
             ..Self::default()
         }
@@ -123,17 +131,20 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
         div.heading { h1 { "History" } div.actions { a.button href="/history.csv" { "CSV" } a.button href="/history.json" { "JSON" } } }
         section.card #history data-live {
             @if rows.is_empty() { p.empty { "There are no replays yet. Open a pipeline, and replay one of its causes." } } @else { table {
-                thead { tr { th { "Replay" } th.wide { "When" } th.wide { "Who" } th.wide { "Why" } th.number { "Moved" } th { "Result" } } }
+                thead { tr { th { "Replay" } th.wide { "When" } th.wide { "Who" } th.wide { "Why" } th.number { "Messages" } th { "Result" } } }
                 tbody { @for row in rows.iter().take(MAX_SHOWN) { tr {
                     td {
                         @if row.deleted { (row.name) } @else { a.row href={ "/replays/" (row.namespace) "/" (row.name) } { (row.name) } }
-                        small { (row.namespace) "/" (row.pipeline) @if row.dry_run { ", dry run" } @if row.deleted { ", deleted" } }
+                        small { (row.namespace) "/" (row.pipeline) @if row.dry_run { ", dry run" } @if row.deleted { ", only its record remains" } }
                     }
                     td.wide { (ago(row.time())) }
                     td.wide { (row.requested_by.as_deref().unwrap_or("–")) @if let Some(user) = &row.approved_by { small { "approved by " (user) } } }
                     td.wide { (row.justification.as_deref().unwrap_or("–")) }
-                    td.number { (number(row.moved)) }
-                    td { (row.result.map_or_else(|| badge("plain", "New"), phase_badge)) }
+                    td.number {
+                        (number(row.moved)) @if let Some(operation) = row.operation { small { (operation.participle()) } }
+                        @if let Some(count @ 1..) = row.failed_again { small { (number(count)) " failed again" } }
+                    }
+                    td { @if let Some(operation) = row.operation { (operation_badge(operation)) " " } (row.result.map_or_else(|| badge("plain", "New"), phase_badge)) }
                 } } }
             } }
             @if rows.len() > MAX_SHOWN { p.muted { "The downloads have all " (number(rows.len())) " replays." } }
@@ -154,7 +165,11 @@ pub(in crate::console) async fn json(State(console): ConsoleState) -> PageResult
 
 pub(in crate::console) async fn csv(State(console): ConsoleState) -> PageResult {
     let line = |row: &HistoryRow| {
-        let row = json!(row);
+        let mut row = json!(row);
+        // The list can exceed the size of a spreadsheet's cell.
+        if let Some(fingerprints) = row.pointer_mut("/select/fingerprints") {
+            *fingerprints = json!(fingerprints.as_array().map(Vec::len));
+        }
         COLUMNS.map(|column| cell(&row[column])).join(",") + "\r\n"
     };
     // Excel reads UTF-8 only after a byte order mark.

@@ -7,6 +7,7 @@ use super::search::QueueSearch;
 use crate::api::CauseCount;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageIndex, MessageRow, largest_causes};
+use crate::console::scans::ScanProgress;
 use crate::replay::cause::{Cause, CauseSummary};
 use crate::replay::message::truncate;
 
@@ -36,7 +37,12 @@ pub(super) fn pattern(text: &str) -> Markup {
     html! { @for (index, part) in text.split("<*>").enumerate() { @if index > 0 { var { "…" } } (part) } }
 }
 
-pub(super) fn causes(search: &QueueSearch, index: &MessageIndex, rows: &[(usize, &MessageRow)]) -> Markup {
+pub(super) fn causes(
+    search: &QueueSearch,
+    progress: &ScanProgress,
+    index: &MessageIndex,
+    rows: &[(usize, &MessageRow)],
+) -> Markup {
     let ((causes, count), summaries) = (largest_causes(rows, MAX_CAUSES), index.summaries());
     let start = rows.iter().filter_map(|(_, row)| row.time).min();
     html! {
@@ -58,7 +64,7 @@ pub(super) fn causes(search: &QueueSearch, index: &MessageIndex, rows: &[(usize,
                     }
                     td.wide { @if let Some(start) = start { (chart(times(), start)) } }
                     td.wide { (ago(times().max())) }
-                    td.wide { (link_button("small", "Replay…", search.may_replay.map(|()| search.address("/replay", &filter)))) }
+                    td.wide { (link_button("small", "Replay…", search.may_replay.and(search.action("/replay", &filter, progress)))) }
                 }
             } }
         }
@@ -84,8 +90,9 @@ pub(super) fn surveyed_causes(search: &QueueSearch, causes: &[CauseCount]) -> Ma
     }
 }
 
-pub(super) fn message_path(search: &QueueSearch, position: usize) -> String {
-    search.address(&format!("/messages/{}/{position}", search.scan.id()), &search.filter.cleared())
+pub(super) fn message_path(search: &QueueSearch, position: usize, row: &MessageRow) -> String {
+    let filter = MessageFilter { fingerprint: row.fingerprint.to_string(), ..search.filter.cleared() };
+    search.address(&format!("/messages/{}/{position}", search.scan.id()), &filter)
 }
 
 /// One page of messages. `path` is that of the page which shows them.
@@ -101,7 +108,7 @@ pub(super) fn messages(search: &QueueSearch, path: &str, rows: &[(usize, &Messag
             table {
                 thead { tr { th { "Id" } th { "Error" } th.wide { "Routing key" } th.number.wide { "Attempts" } th.wide { "Failed" } } }
                 tbody { @for (position, row) in &rows[start..end] { tr {
-                    td.id { a.row href=(message_path(search, *position)) { @if let Some(id) = row.id.as_deref().filter(|id| !id.trim().is_empty()) { (id) } @else { "No. " (position + 1) } } }
+                    td.id { a.row href=(message_path(search, *position, row)) { @if let Some(id) = row.id.as_deref().filter(|id| !id.trim().is_empty()) { (id) } @else { "No. " (position + 1) } } }
                     td.main { span.error { (truncate(&row.error, MAX_ERROR)) } @if row.has_unknown_queue { " " span.muted { "work queue unknown" } } }
                     td.wide.id { (row.routing_key) }
                     td.number.wide { (row.attempts.map_or_else(|| "–".to_owned(), number)) }

@@ -7,7 +7,7 @@ use base64::Engine as _;
 use maud::{Markup, html};
 use serde_json::Value;
 
-use super::layout::PageLayout;
+use super::layout::{PageLayout, PageRefresh};
 use super::parts::{counted, date, facts};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult};
@@ -27,18 +27,26 @@ pub(in crate::console) async fn show(
     let mut search = QueueSearch::open(&console, scope, name, filter).await?;
     let current = search.scan.clone();
     let progress = current.progress();
-    let index = progress.index.as_ref().filter(|_| current.id() == scan);
-    let Some((index, row)) = index.and_then(|index| Some((index, index.rows.get(position)?))) else {
-        let why = "the queue was read again since this link was made: search for the message's id";
+    let found = progress.index.as_ref().and_then(|index| {
+        let by_fingerprint = || {
+            let wanted = search.filter.fingerprint.parse().ok()?;
+            index.rows.iter().position(|row| row.fingerprint == wanted)
+        };
+        let position = if current.id() == scan { position } else { by_fingerprint()? };
+        Some((index, position, index.rows.get(position)?))
+    });
+    let Some((index, position, row)) = found else {
+        let why = "the queue was read again since this link was made, and the message was not found so far";
         return Err(ActionError::NotFound(why.to_owned()).into());
     };
     let id = row.id.as_deref().filter(|id| !id.trim().is_empty());
-    search.filter.id = id.unwrap_or_default().to_owned();
+    search.filter = MessageFilter { fingerprint: row.fingerprint.to_string(), ..search.filter.cleared() };
     let title = id.map_or_else(|| format!("Message no. {}", position + 1), str::to_owned);
     let details = index.details(position);
     let content = html! {
-        div { h1 { (title) } p.error.lead { (row.error) } }
-        @if id.is_some() { div { (search.actions(&progress, "Replay this id…")) } }
+        div { h1 { (title) } p.error.lead { (row.error) } p.meta { span { "Fingerprint " code { (row.fingerprint) } } } }
+        (search.change(&progress))
+        div #actions data-live { (search.actions(&progress)) }
         @if let Some(details) = &details {
             div.columns {
                 section.card { h2 { "Timeline" } (timeline(details, row, &index.queue.name)) }
@@ -54,8 +62,8 @@ pub(in crate::console) async fn show(
     let (queue, cause) = (search.address("", &all), search.address(&format!("/causes/{}", row.cause), &all));
     let parents =
         &[(&*search.queue.name, &*queue), (row.error.split(": ").next().unwrap_or_default(), &*cause)];
-    Ok(PageLayout { title: &title, parents, has_history: console.has_cluster(), ..PageLayout::default() }
-        .render(&content))
+    let refresh = if progress.result.is_none() { PageRefresh::Fast } else { PageRefresh::Never };
+    Ok(PageLayout { title: &title, parents, has_history: console.has_cluster(), refresh }.render(&content))
 }
 
 fn timeline(details: &MessageDetails, row: &MessageRow, queue: &str) -> Markup {
@@ -63,9 +71,11 @@ fn timeline(details: &MessageDetails, row: &MessageRow, queue: &str) -> Markup {
         ol.timeline {
             @for event in &details.events { li { (event.text) @if event.time.is_some() { small { (date(event.time)) } } } }
             li.end {
-                "Arrived in " (queue) @if let Some(attempts) = row.attempts { " after " (counted(attempts, "attempt")) }
+                @if details.set_aside.is_some() { "Became a dead letter" } @else { "Arrived in " (queue) }
+                @if let Some(attempts) = row.attempts { " after " (counted(attempts, "attempt")) }
                 @if row.time.is_some() { small { (date(row.time)) } }
             }
+            @if details.set_aside.is_some() { li { "Set aside in " (queue) small { (date(details.set_aside)) } } }
         }
     }
 }

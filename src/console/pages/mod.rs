@@ -14,6 +14,7 @@ pub(super) mod queue;
 mod recovery;
 pub(super) mod replay;
 mod replay_sections;
+mod rest;
 mod search;
 
 use std::sync::Arc;

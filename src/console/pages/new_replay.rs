@@ -3,28 +3,30 @@
 use axum::Form;
 use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
-use k8s_openapi::jiff::Timestamp;
+use jiff::Timestamp;
 use kube::ResourceExt;
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::layout::PageLayout;
-use super::parts::{command, counted, facts, now};
+use super::parts::{command, counted, facts};
 use super::replay_sections::selection;
 use super::search::{NO_REQUESTER, from_flag};
-use super::{ConsoleState, PageResult, replay};
+use super::{ConsoleState, PageResult, replay, rest};
 use crate::actions::create::{self, generated_name};
 use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
 use crate::api::{DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayTo, Selection};
 use crate::console::error::PageError;
-use crate::console::filter::{MessageFilter, selection_flags};
+use crate::console::filter::{MessageFilter, ShownSelection};
 use crate::console::state::{Console, ShownQueue};
 
 /// The messages of a test replay.
 const TEST_MESSAGES: i64 = 5;
 const DEFAULT_RATE: i32 = 10;
+/// A forgotten plan would block recovery.
+const PLAN_LIFETIME: &str = "1h";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -33,6 +35,9 @@ pub(in crate::console) struct ReplayForm {
     name: String,
     /// The selection that the form has shown, as JSON.
     select: String,
+    /// The number of messages that the form has shown.
+    shown: Option<usize>,
+    #[serde(default)]
     is_test: bool,
     rate: i32,
     justification: String,
@@ -45,15 +50,16 @@ pub(in crate::console) async fn show(
 ) -> PageResult {
     let cluster = console.cluster_for(&namespace, &name)?;
     let queue = console.queue(namespace, name, &filter).await?;
-    let SelectedMessages { select, count, example } = selected(&console, &queue, &filter).await?;
+    let ShownSelection { select, count, example } = selected(&console, &queue, &filter).await?;
     let status = queue.source.pipeline().and_then(|pipeline| pipeline.status.as_ref());
     let policy = status.and_then(|status| Some(&status.effective.as_ref()?.replay_policy));
     let rate = policy.map_or(DEFAULT_RATE, |policy| policy.max_rate.min(DEFAULT_RATE));
     let is_aside = target(&filter)?.is_some();
     let (title, to) =
         if is_aside { ("Set messages aside", " --to parking-lot") } else { ("Replay messages", "") };
-    let flags =
-        format!("{}{}{to}{}", console.flags(&queue.scope), from_flag(&filter.from), selection_flags(&select));
+    let flags = filter
+        .flags(&select)
+        .map(|select| format!("{}{}{to}{select}", console.flags(&queue.scope), from_flag(&filter.from)));
     let may_create = is_permitted(&cluster, "create", None).await?;
     let form_address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
         .address(&format!("{}/replay", queue.path));
@@ -62,59 +68,46 @@ pub(in crate::console) async fn show(
         form.card.form method="post" action=(form_address) {
             input type="hidden" name="name" value=(generated_name(&queue.name, Timestamp::now()));
             input type="hidden" name="select" value=(json!(select));
+            @if let Some(count) = count { input type="hidden" name="shown" value=(count); }
             (facts([
+                ("Messages", Some(html! {
+                    @if let Some(count) = count { b { (counted(count, "message")) } @if filter.after.is_empty() { " at the last read" } @else { " left by the test" } }
+                    small { @if select.fingerprints.is_empty() { "The plan applies the selection to the queue, and counts the messages." } @else { "The plan takes no other message." } }
+                })),
                 ("Selection", Some(selection(Some(&select)))),
                 ("First message", example.map(|error| html! { span.error { (error) } })),
                 ("From", Some(html! { @if filter.from.is_empty() { "the dead-letter queue" } @else { (filter.from) } " of " (queue.name) })),
                 ("To", Some(html! { @if is_aside { "its parking lot" } @else { "its work queue" } })),
                 ("Approval", policy.and_then(approval)),
             ]))
-            (fields(count, rate, policy))
+            (fields(!is_aside && count.is_none_or(|count| count as u64 > TEST_MESSAGES.unsigned_abs()), rate, policy))
             div.actions {
                 button.button.primary disabled[!may_create] { "Make the plan" }
                 span.muted { @if may_create { "No message moves until you have seen the plan and start it." } @else { (NO_REQUESTER) } }
             }
-            div { h2.label { "Equivalent command" } (command(&format!("redrive replay {}{flags} --rate {rate} --watch -j JUSTIFICATION", queue.name))) }
+            @if let Some(flags) = flags {
+                div { h2.label { "Command with the same filter" } (command(&format!("redrive replay {}{flags} --rate {rate} --watch -j JUSTIFICATION", queue.name))) }
+            }
         }
     };
     let parents = &[(&*queue.name, &*filter.cleared().address(&queue.path))];
     Ok(PageLayout { title, parents, has_history: true, ..PageLayout::default() }.render(&content))
 }
 
-/// A selection, and what the last scan has found of it.
-#[derive(Default)]
-struct SelectedMessages {
-    select: Selection,
-    count: Option<usize>,
-    /// The error of the first message.
-    example: Option<String>,
-}
-
 async fn selected(
     console: &Console,
     queue: &ShownQueue,
     filter: &MessageFilter,
-) -> Result<SelectedMessages, PageError> {
-    if !filter.after.is_empty() {
-        let test =
-            console.cluster_for(&queue.scope, &filter.after)?.api::<DlqReplay>().get(&filter.after).await?;
-        let unsupported =
-            || PageError::invalid("this replay has settings that the form lacks: use redrive replay");
-        let select =
-            Selection { limit: None, ..replay::test_selection(&test.spec).ok_or_else(unsupported)?.clone() };
-        return Ok(SelectedMessages { select, ..SelectedMessages::default() });
+) -> Result<ShownSelection, PageError> {
+    if filter.after.is_empty() {
+        return console.selection(&queue.source, filter);
     }
-    let scan = console.scans.last(&queue.source);
-    let progress = scan.as_ref().map(|scan| scan.progress());
-    let index = progress
-        .as_ref()
-        .filter(|progress| progress.result.is_some())
-        .and_then(|progress| progress.index.as_ref());
-    let rows = index.map(|index| filter.rows(index, now())).transpose().map_err(PageError::invalid)?;
-    Ok(SelectedMessages {
-        select: filter.selection(index, now()).map_err(PageError::invalid)?,
-        count: rows.as_ref().map(Vec::len),
-        example: rows.and_then(|rows| Some(rows.first()?.1.error.to_string())),
+    let test =
+        console.cluster_for(&queue.scope, &filter.after)?.api::<DlqReplay>().get(&filter.after).await?;
+    rest::after_test(&test).ok_or_else(|| {
+        PageError::invalid(
+            "this replay is no completed test, or has settings that the form lacks: use redrive replay",
+        )
     })
 }
 
@@ -136,19 +129,19 @@ fn approval(policy: &EffectiveReplayPolicy) -> Option<Markup> {
     }
 }
 
-fn fields(count: Option<usize>, rate: i32, policy: Option<&EffectiveReplayPolicy>) -> Markup {
+fn fields(offers_test: bool, rate: i32, policy: Option<&EffectiveReplayPolicy>) -> Markup {
     let max_rate = policy.map(|policy| policy.max_rate);
     html! {
-        fieldset {
+        @if offers_test { fieldset {
             legend { "How many" }
             label.choice { input type="radio" name="is_test" value="false" checked; span {
-                "All selected messages" @if let Some(count) = count { " (" (counted(count, "message")) " at the last read)" }
+                "All selected messages"
                 small { "The replay pauses if they fail again." }
             } }
             label.choice { input type="radio" name="is_test" value="true"; span {
                 (TEST_MESSAGES) " test messages first" small { "The result offers to replay the rest." }
             } }
-        }
+        } }
         label { "Messages per second" input.short type="number" name="rate" value=(rate) min="1" max=[max_rate] required;
             @if let Some(max_rate) = max_rate { small { "The pipeline permits up to " (max_rate) "." } }
         }
@@ -177,6 +170,7 @@ pub(in crate::console) async fn create(
         "pace": {"messagesPerSecond": form.rate},
         "justification": form.justification,
         "suspend": true,
+        "planExpiresAfter": PLAN_LIFETIME,
     }))
     .map_err(invalid)?;
     let wanted = DlqReplay::new(&form.name, spec);
@@ -190,5 +184,6 @@ pub(in crate::console) async fn create(
         }
         created => created?,
     };
-    Ok(Redirect::to(&replay::path(&created)).into_response())
+    let query = form.shown.map(|count| format!("?shown={count}")).unwrap_or_default();
+    Ok(Redirect::to(&(replay::path(&created) + &query)).into_response())
 }

@@ -1,19 +1,20 @@
 //! All pipelines, the worst first, and the replays that have not ended. Without a cluster: the queues of the broker.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use axum::extract::State;
 use kube::ResourceExt;
 use maud::{Markup, html};
 
 use super::layout::{PageLayout, PageRefresh};
-use super::parts::{ago, command, figure, number, readiness, replay_phase, seconds};
+use super::parts::{ago, command, figure, number, operation_badge, readiness, replay_phase, seconds};
 use super::replay_sections::expected;
 use super::{ConsoleState, PageResult, recovery, replay};
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, QueueRole, RetryPipeline};
+use crate::api::{DlqReplay, QueueDepth, QueueRole, RetryPipeline};
 use crate::broker::Management;
 use crate::console::state::{Console, ConsoleSource};
 use crate::topology::names::is_replay_lock;
@@ -34,7 +35,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
         div #overview .stack data-live {
             h1 { "Dead letters" }
             div.figures {
-                (figure("Dead letters", number(pipelines.iter().filter_map(dead_letters).sum::<i64>())))
+                (figure("Dead letters", number(total(&pipelines))))
                 (figure("Pipelines", number(pipelines.len())))
                 (figure("Not ready", number(pipelines.iter().filter(|pipeline| !pipeline.is_ready()).count())))
                 (figure("Awaiting approval", number(replays.iter().filter(|replay| is_waiting(replay)).count())))
@@ -54,12 +55,37 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
         .render(&content))
 }
 
-/// In a shared queue only a survey knows which dead letters are the pipeline's.
+fn dead_letter_queue(pipeline: &RetryPipeline) -> Option<&QueueDepth> {
+    pipeline.status.as_ref()?.queues.iter().find(|queue| queue.role == QueueRole::DeadLetter)
+}
+
+/// A shared queue counts once.
+fn total(pipelines: &[RetryPipeline]) -> i64 {
+    let depths = pipelines.iter().filter_map(|pipeline| {
+        let (status, queue) = (pipeline.status.as_ref()?, dead_letter_queue(pipeline)?);
+        let reference =
+            || (pipeline.namespace(), status.effective.as_ref().map(|effective| &effective.broker));
+        Some((
+            (status.broker_id.as_ref().ok_or_else(reference), pipeline.spec.vhost(), &queue.name),
+            queue.total(),
+        ))
+    });
+    depths.collect::<BTreeMap<_, _>>().values().sum()
+}
+
+fn shared_queue(pipeline: &RetryPipeline) -> Option<&QueueDepth> {
+    let is_shared = pipeline.status.as_ref()?.effective.as_ref()?.dead_letter.shared;
+    dead_letter_queue(pipeline).filter(|_| is_shared)
+}
+
+/// In a shared queue only a current survey knows which dead letters are the pipeline's.
+fn own_share(pipeline: &RetryPipeline) -> Option<i64> {
+    let (survey, queue) = (pipeline.status.as_ref()?.dead_letters.as_ref()?, shared_queue(pipeline)?);
+    survey.messages.filter(|_| survey.depth == queue.total())
+}
+
 fn dead_letters(pipeline: &RetryPipeline) -> Option<i64> {
-    let status = pipeline.status.as_ref()?;
-    let is_shared = status.effective.as_ref().is_some_and(|effective| effective.dead_letter.shared);
-    let own = status.dead_letters.as_ref().filter(|_| is_shared).and_then(|survey| survey.messages);
-    own.or_else(|| Some(status.queues.iter().find(|queue| queue.role == QueueRole::DeadLetter)?.ready))
+    own_share(pipeline).or_else(|| dead_letter_queue(pipeline).map(QueueDepth::total))
 }
 
 fn pipeline_table(console: &Console, pipelines: &[RetryPipeline]) -> Markup {
@@ -74,7 +100,12 @@ fn pipeline_table(console: &Console, pipelines: &[RetryPipeline]) -> Markup {
                 @let count = dead_letters(pipeline);
                 tr {
                     td { a.row href=(console.queue_path(&namespace, &pipeline.name_any())) { (pipeline.name_any()) } small { (namespace) } }
-                    td.number.alarm[count > Some(0)] { (count.map_or_else(|| "–".to_owned(), number)) }
+                    td.number.alarm[count > Some(0)] {
+                        (count.map_or_else(|| "–".to_owned(), number))
+                        @if let Some(queue) = shared_queue(pipeline) {
+                            small title=(queue.name) { @if own_share(pipeline).is_some() { "of " (number(queue.total())) " " } "shared" }
+                        }
+                    }
                     td.wide { (ago(survey.and_then(|survey| survey.oldest.as_ref()).map(seconds))) }
                     td.wide { (survey.and_then(|survey| survey.top_cause.as_deref()).unwrap_or("–")) }
                     td.wide { (pipeline.spec.owner.as_ref().and_then(|owner| owner.team.as_deref()).unwrap_or("–")) }
@@ -88,7 +119,7 @@ fn pipeline_table(console: &Console, pipelines: &[RetryPipeline]) -> Markup {
 fn open_replays(replays: &[DlqReplay]) -> Markup {
     html! {
         section.card { h2 { "Open replays" } table {
-            thead { tr { th { "Replay" } th.wide { "Justification" } th.wide { "Requested by" } th.number { "Moved" } th { "State" } } }
+            thead { tr { th { "Replay" } th.wide { "Justification" } th.wide { "Requested by" } th.number { "Messages" } th { "State" } } }
             tbody { @for one in replays {
                 @let status = one.status.as_ref();
                 tr {
@@ -97,9 +128,9 @@ fn open_replays(replays: &[DlqReplay]) -> Markup {
                     td.wide { (one.spec.requested_by.as_deref().unwrap_or("–")) }
                     td.number {
                         (number(status.and_then(|status| status.progress.as_ref()).map_or(0, |progress| progress.replayed)))
-                        @if let Some(plan) = status.and_then(|status| status.plan.as_ref()) { small { "of " (number(expected(one, plan))) } }
+                        @if let Some(plan) = status.and_then(|status| status.plan.as_ref()) { small { "of " (number(expected(one, plan))) " " (one.spec.operation().participle()) } }
                     }
-                    td { (replay_phase(one)) }
+                    td { (operation_badge(one.spec.operation())) " " (replay_phase(one)) }
                 }
             } }
         } }
@@ -126,4 +157,24 @@ async fn queues(console: &Console, broker: &ReachedBroker) -> PageResult {
         }
     };
     Ok(PageLayout { title: "Queues", refresh: PageRefresh::Slow, ..PageLayout::default() }.render(&content))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn total_includes_held_messages_and_counts_a_shared_queue_once() -> serde_json::Result<()> {
+        let pipeline = |broker: &str, messages: Option<i64>| {
+            serde_json::from_value(json!({
+                "metadata": {},
+                "spec": {"broker": {"secretRef": {"name": "rabbit"}}, "source": {"queue": {"name": "orders"}}},
+                "status": {"brokerId": broker, "queues": [{"role": "DeadLetter", "name": "dlq", "ready": 1, "messages": messages}]},
+            }))
+        };
+        assert_eq!(total(&[pipeline("a", Some(49))?, pipeline("a", Some(49))?, pipeline("b", None)?]), 50);
+        Ok(())
+    }
 }

@@ -1,10 +1,10 @@
 //! Small elements that several pages use.
 
-use k8s_openapi::jiff::Timestamp;
+use jiff::Timestamp;
 use maud::{Markup, html};
 
 use crate::api::conditions::{PipelineCondition, ReplayReason};
-use crate::api::{Condition, DlqReplay, RetryPipeline, Time};
+use crate::api::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
 
 /// The bars of a chart.
 const BARS: usize = 40;
@@ -75,6 +75,26 @@ pub(super) fn words(reason: &str) -> String {
         _ => letter.to_string(),
     });
     spaced.collect()
+}
+
+pub(super) fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
+}
+
+/// The message of a condition, without the fields that it names for users of kubectl.
+pub(super) fn plain_text(message: &str) -> String {
+    let phrases = [
+        ("spec.suspend is true", "paused on request"),
+        ("spec.cancel is true", "cancelled on request"),
+        (": status.progress counts them", ""),
+        ("status.plan shows", "the plan shows"),
+    ];
+    phrases.into_iter().fold(message.to_owned(), |text, (field, plain)| text.replace(field, plain))
+}
+
+pub(super) fn operation_badge(operation: ReplayOperation) -> Markup {
+    badge(if operation == ReplayOperation::Discard { "bad" } else { "plain" }, &words(operation.as_str()))
 }
 
 pub(super) fn phase_badge(phase: ReplayReason) -> Markup {

@@ -1,11 +1,13 @@
 //! A pipeline, or a queue of a broker: its state, the causes of its dead letters, and a search.
 
 use axum::extract::{Path, Query, State};
+use axum::http::Uri;
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
+use serde::Deserialize;
 
 use super::layout::PageLayout;
-use super::parts::{ago, counted, external_link, now, readiness, seconds};
+use super::parts::{ago, external_link, readiness, seconds};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult, diagram, lists, recovery};
 use crate::console::filter::MessageFilter;
@@ -47,7 +49,7 @@ pub(in crate::console) async fn show(
 }
 
 fn results(search: &QueueSearch, progress: &ScanProgress) -> Markup {
-    let rows = progress.index.as_ref().map(|index| (index, search.filter.rows(index, now())));
+    let rows = progress.index.as_ref().map(|index| (index, search.filter.rows(index, search.now)));
     let is_filtered = MessageFilter { start: None, ..search.filter.clone() } != search.filter.cleared();
     let status = search.queue.source.pipeline().and_then(|pipeline| pipeline.status.as_ref());
     let survey =
@@ -58,13 +60,14 @@ fn results(search: &QueueSearch, progress: &ScanProgress) -> Markup {
             @match &rows {
                 Some((_, Err(why))) => { p.notice.bad { b { "The search is invalid: " } (why) } }
                 Some((index, Ok(rows))) if !rows.is_empty() => {
-                    (lists::causes(search, index, rows))
-                    (search.actions(progress, &format!("Replay {}…", counted(rows.len(), "message"))))
+                    (lists::causes(search, progress, index, rows))
+                    (search.actions(progress))
                 }
                 _ if progress.result.is_none() => { p.empty { "The causes appear while the queue is read." } }
                 Some(_) if is_filtered => {
                     p.empty { "No message matches. " a href=(search.address("", &search.filter.cleared())) { "Show all" } }
                 }
+                Some(_) if progress.change.is_some() => { p.empty { "The last read found no dead letters." } }
                 Some(_) => { p.empty { "There are no dead letters." } }
                 None => {
                     @if let Some(survey) = survey.filter(|_| search.filter.from.is_empty()) {
@@ -73,7 +76,7 @@ fn results(search: &QueueSearch, progress: &ScanProgress) -> Markup {
                     } @else if search.may_replay.is_ok() {
                         p.muted { "The plan of a replay lists the causes too, before any message moves." }
                     }
-                    @if status.is_some() { (search.actions(progress, "Replay…")) }
+                    @if status.is_some() { (search.actions(progress)) }
                 }
             }
         }
@@ -81,12 +84,21 @@ fn results(search: &QueueSearch, progress: &ScanProgress) -> Markup {
     }
 }
 
+/// The start of the path of a queue's page, or of a page below it.
+#[derive(Deserialize)]
+pub(in crate::console) struct QueuePagePath {
+    scope: String,
+    name: String,
+}
+
+/// Returns to the same page.
 pub(in crate::console) async fn scan_again(
     State(console): ConsoleState,
-    Path((scope, name)): Path<(String, String)>,
+    Path(QueuePagePath { scope, name }): Path<QueuePagePath>,
+    page: Uri,
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
     let queue = console.queue(scope, name, &filter).await?;
     console.scans.current(&queue.source, true);
-    Ok(Redirect::to(&filter.address(&queue.path)).into_response())
+    Ok(Redirect::to(&filter.address(page.path())).into_response())
 }

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::parts::{ago, badge, date, figure, number, seconds, words};
+use super::parts::{ago, badge, date, figure, number, plain_text, seconds, words};
 use crate::api::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 
 /// Badges for the overview. Nothing without a rule.
@@ -31,7 +31,7 @@ pub(super) fn section(pipeline: &RetryPipeline) -> Markup {
     html! {
         section.card #recovery {
             div.heading { h2 { "Recovery" } span { (badges(pipeline)) } }
-            p { b { (words(&status.reason)) ": " } (status.message) }
+            p { b { (words(&status.reason)) ": " } (plain_text(&status.message)) }
             @if let Some(breaker) = status.circuit_breaker.as_ref().filter(|one| one.state != BreakerState::Closed) {
                 p.notice.warn {
                     b { "Circuit breaker: " (words(&format!("{:?}", breaker.state)).to_lowercase()) ", " (ago(Some(seconds(&breaker.since)))) ": " }

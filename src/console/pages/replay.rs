@@ -1,23 +1,23 @@
 //! One page for the whole life of a replay, and the forms that change it.
 
 use axum::Form;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
 use kube::ResourceExt;
 use maud::{Markup, html};
 use serde::Deserialize;
-use serde_json::json;
 
 use super::layout::{PageLayout, PageRefresh};
-use super::parts::{command, replay_phase};
+use super::parts::{capitalized, command, counted, operation_badge, replay_phase};
 use super::search::NO_REQUESTER;
-use super::{ConsoleState, PageResult, replay_sections as sections};
+use super::{ConsoleState, PageResult, replay_sections as sections, rest};
 use crate::actions::approve::{approvable, approve, review};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
+use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, DlqReplaySpec, ReplayFrom, ReplayPlan, ReplayTo, Selection};
+use crate::api::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 
@@ -31,9 +31,16 @@ pub(super) fn path_of(namespace: &str, name: &str) -> String {
     format!("/replays/{namespace}/{name}")
 }
 
+#[derive(Deserialize)]
+pub(in crate::console) struct ReplayPageQuery {
+    /// The number of messages that the form for this replay has shown.
+    shown: Option<usize>,
+}
+
 pub(in crate::console) async fn show(
     State(console): ConsoleState,
     Path((namespace, name)): Path<(String, String)>,
+    Query(query): Query<ReplayPageQuery>,
 ) -> PageResult {
     let cluster = console.cluster_for(&namespace, &name)?;
     let replay = cluster.api::<DlqReplay>().get(&name).await?;
@@ -53,8 +60,10 @@ pub(in crate::console) async fn show(
     };
     let content = html! {
         div #state .stack data-live {
-            div { div.title { h1 { (name) } (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
+            div { div.title { h1 { (name) } (operation_badge(replay.spec.operation())) (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
             (sections::progress(&replay))
+            (sections::difference(&replay, query.shown))
+            (deletion_warning(&replay))
         }
         div #controls data-live { (buttons) }
         div #plan .columns data-live { (sections::request(&replay)) (sections::plan(&replay)) }
@@ -76,26 +85,49 @@ fn is_held(replay: &DlqReplay) -> bool {
     replay.spec.suspend && replay.phase() == Some(ReplayReason::Paused)
 }
 
-fn plan(replay: &DlqReplay) -> Option<&ReplayPlan> {
-    replay.status.as_ref()?.plan.as_ref()
+/// "delete N messages", for a discard that can still delete them.
+fn deletion(replay: &DlqReplay) -> Option<String> {
+    let left = sections::expected(replay, replay.plan()?)
+        - replay.progress().map_or(0, |progress| progress.replayed);
+    let is_open = replay.summary().is_none() && !replay.spec.dry_run && !replay.spec.cancel;
+    (is_open && replay.spec.operation() == ReplayOperation::Discard)
+        .then(|| format!("delete {}", counted(left.max(0), "message")))
+}
+
+fn deletion_warning(replay: &DlqReplay) -> Markup {
+    html! { @if let Some(deletion) = deletion(replay) {
+        p.notice.bad { b { "This discard will " (deletion) " permanently." } " No consumer gets them, and they can't be restored." }
+    } }
+}
+
+/// The class and the label of a button that lets a replay proceed.
+fn proceed_button(replay: &DlqReplay, label: &str) -> (&'static str, String) {
+    deletion(replay).map_or_else(
+        || ("primary", label.to_owned()),
+        |deletion| ("destructive", format!("{label}: {deletion}")),
+    )
 }
 
 async fn controls(cluster: &Connected, replay: &DlqReplay, flags: &str) -> Result<Markup, PageError> {
     let name = replay.name_any();
     let may_change = is_permitted(cluster, "patch", Some(&name)).await?;
-    let (action, label, class) = match (replay.spec.suspend, replay.admission()) {
-        (false, _) => ("suspend", "Pause", ""),
-        (true, Some(_)) => ("resume", "Resume", "primary"),
+    let awaits_test = sections::next_test(replay).is_some();
+    let (action, (class, label)) = match (replay.spec.suspend, replay.admission()) {
+        _ if awaits_test => ("resume", proceed_button(replay, "Test now")),
+        (false, _) => ("suspend", ("", "Pause".to_owned())),
+        (true, Some(_)) => ("resume", proceed_button(replay, "Resume")),
         (true, None) if replay.phase() == Some(ReplayReason::AwaitingApproval) => {
-            ("resume", "Start when approved", "primary")
+            ("resume", proceed_button(replay, "Start when approved"))
         }
-        (true, None) => ("resume", "Start", "primary"),
+        (true, None) => ("resume", proceed_button(replay, "Start")),
     };
     let is_enabled = may_change && !replay.spec.cancel;
     Ok(html! {
         form.actions method="post" {
-            button class={ "button " (class) } formaction={ (path(replay)) "/" (action) } disabled[!is_enabled || plan(replay).is_none()] { (label) }
-            button.button.danger formaction={ (path(replay)) "/cancel" } disabled[!is_enabled] { "Cancel the replay" }
+            @if let Some(plan) = replay.plan() { input type="hidden" name="plan" value=(plan.hash); }
+            button class={ "button " (class) } formaction={ (path(replay)) "/" (action) } disabled[!is_enabled || replay.plan().is_none()] { (label) }
+            @if awaits_test { button.button formaction={ (path(replay)) "/suspend" } disabled[!is_enabled] { "Pause the tests" } }
+            button.button.danger formaction={ (path(replay)) "/cancel" } disabled[!is_enabled] { "Cancel the " (replay.spec.operation().noun()) }
             @if !may_change { span.muted { (NO_REQUESTER) } }
         }
         details { summary { "Commands" } @for verb in [action, "cancel"] { (command(&format!("redrive {verb} {name}{flags}"))) } }
@@ -106,17 +138,19 @@ async fn approval(cluster: &Connected, replay: &DlqReplay, flags: &str) -> Resul
     let name = replay.name_any();
     let (may_approve, user) =
         tokio::try_join!(is_permitted(cluster, "approve", Some(&name)), cluster.own_name())?;
-    let Some(plan) = plan(replay) else { return Ok(html! {}) };
+    let Some(plan) = replay.plan() else { return Ok(html! {}) };
     let obstacle = approvable(replay, &user).err().map(|error| error.to_string());
     let obstacle = obstacle.or_else(|| (!may_approve).then(|| NO_APPROVER.to_owned()));
+    let (class, label) = proceed_button(replay, "Approve this plan");
     Ok(html! {
         form.card method="post" action={ (path(replay)) "/approve" } {
             h2 { "Approval" }
+            (deletion_warning(replay))
             input type="hidden" name="plan" value=(plan.hash);
             fieldset.search disabled[obstacle.is_some()] aria-label="Approval" {
-                label { "At most this many messages" input type="number" name="messages" value=(sections::expected(replay, plan)) min="1" required; }
+                label { (capitalized(replay.spec.operation().verb())) " at most" input type="number" name="messages" value=(sections::expected(replay, plan)) min="1" required; }
                 label.grow { "Comment, optional" input name="comment" autocomplete="off"; }
-                button.button.primary { "Approve this plan" }
+                button class={ "button " (class) } { (label) }
             }
             @if let Some(why) = obstacle { p.muted { (why) } }
             (command(&format!("redrive approve {name}{flags}")))
@@ -124,23 +158,8 @@ async fn approval(cluster: &Connected, replay: &DlqReplay, flags: &str) -> Resul
     })
 }
 
-/// The selection of a replay with a limit, if the form for a new replay can express all its other fields.
-pub(super) fn test_selection(spec: &DlqReplaySpec) -> Option<&Selection> {
-    let select = spec.select.as_ref().filter(|select| select.limit.is_some())?;
-    let Selection { causes, headers, message_ids, older_than, newer_than, limit, .. } = select.clone();
-    let filtered =
-        Selection { causes, headers, message_ids, older_than, newer_than, limit, ..Selection::default() };
-    let options =
-        json!([spec.guard, spec.on_failure, spec.expiration, spec.max_replays_per_message, spec.idempotency]);
-    (filtered == *select && options == json!([null, null, null, null, null])).then_some(select)
-}
-
-/// After a test, the same selection without its limit.
 fn next_steps(replay: &DlqReplay, pipeline_path: &str) -> Markup {
     let spec = &replay.spec;
-    let has_rest = plan(replay)
-        .zip(test_selection(spec))
-        .is_some_and(|(plan, select)| select.limit <= Some(plan.matching));
     let from = match spec.from() {
         ReplayFrom::DeadLetter {} => Some(String::new()),
         ReplayFrom::ParkingLot {} => Some("parking-lot".to_owned()),
@@ -152,8 +171,7 @@ fn next_steps(replay: &DlqReplay, pipeline_path: &str) -> Markup {
         ReplayTo::ParkingLot {} => Some("parking-lot".to_owned()),
         _ => None,
     };
-    let rest =
-        from.zip(to).filter(|_| has_rest && replay.phase() == Some(ReplayReason::Completed) && !spec.dry_run);
+    let rest = from.zip(to).filter(|_| rest::after_test(replay).is_some());
     let rest = rest.map(|(from, to)| MessageFilter {
         from,
         to,
@@ -162,13 +180,13 @@ fn next_steps(replay: &DlqReplay, pipeline_path: &str) -> Markup {
     });
     html! {
         div.actions {
-            @if let Some(rest) = rest { a.button.primary href=(rest.address(&format!("{pipeline_path}/replay"))) { "Replay the rest…" } }
+            @if let Some(rest) = rest { a.button.primary href=(rest.address(&format!("{pipeline_path}/replay"))) { (capitalized(spec.operation().verb())) " the rest…" } }
             a.button href=(pipeline_path) { "Back to " (spec.pipeline_ref.name) }
         }
     }
 }
 
-/// Only an approval has fields.
+/// Only an approval has all fields.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(in crate::console) struct ApprovalForm {
@@ -186,7 +204,14 @@ pub(in crate::console) async fn change(
     let cluster = console.cluster_for(&namespace, &name)?;
     let changed = match action.as_str() {
         "suspend" => control(&cluster, &name, ReplayAction::Suspend).await?,
-        "resume" => control(&cluster, &name, ReplayAction::Resume).await?,
+        "resume" => {
+            let replay = cluster.api::<DlqReplay>().get(&name).await?;
+            if !form.plan.is_empty() && replay.plan().is_none_or(|plan| plan.hash != form.plan) {
+                let why = "the plan has changed since the page showed it: review the new plan";
+                return Err(ActionError::Conflict(why.to_owned()).into());
+            }
+            control(&cluster, &name, ReplayAction::Resume).await?
+        }
         "cancel" => control(&cluster, &name, ReplayAction::Cancel).await?,
         "approve" => {
             let pending = review(&cluster, &name, Some(&form.plan)).await?;

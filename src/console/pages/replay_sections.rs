@@ -4,23 +4,46 @@ use kube::ResourceExt;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use super::parts::{ago, command, counted, date, facts, figure, number, seconds, words};
+use super::parts::{
+    ago, capitalized, command, counted, date, facts, figure, number, plain_text, seconds, words,
+};
 use crate::actions::audit::{needs_stream, read_records};
 use crate::api::conditions::ReplayReason;
-use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, Selection, Severity};
+use crate::api::{
+    AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, Selection, Severity, Time,
+};
 use crate::console::error::PageError;
 use crate::replay::message::truncate;
 
 /// The audit records on the page.
 const MAX_RECORDS: usize = 20;
+/// Longer lists of fingerprints are only counted.
+const MAX_FINGERPRINTS: usize = 3;
+/// The operator keeps a plan that involves an approver for at least this long.
+const APPROVAL_LIFETIME: std::time::Duration = std::time::Duration::from_secs(24 * 3_600);
 
 /// The messages that a replay will move, by its plan and its limits.
 pub(super) fn expected(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
-    let limits = [
-        replay.spec.select.as_ref().and_then(|select| select.limit),
-        replay.admission().and_then(|admission| admission.max_messages),
-    ];
-    limits.into_iter().flatten().fold(plan.matching, i64::min)
+    replay.message_limit().map_or(plan.matching, |limit| limit.min(plan.matching))
+}
+
+/// When the circuit breaker sends its test messages, unless a user has paused or ended the replay.
+pub(super) fn next_test(replay: &DlqReplay) -> Option<&Time> {
+    let is_active = !replay.spec.suspend && !replay.spec.cancel && replay.summary().is_none();
+    replay.progress()?.next_test.as_ref().filter(|_| is_active)
+}
+
+/// A warning if the plan has another number of messages than the form has `shown`, or than the selection lists.
+pub(super) fn difference(replay: &DlqReplay, shown: Option<usize>) -> Markup {
+    let listed =
+        replay.spec.select.as_ref().map(|select| select.fingerprints.len()).filter(|count| *count > 0);
+    let counts = shown.or(listed).zip(replay.plan().and_then(|plan| usize::try_from(plan.matching).ok()));
+    html! { @if let Some((chosen, planned)) = counts.filter(|(chosen, planned)| chosen != planned) {
+        p.notice.warn {
+            b { "The plan has " (counted(planned, "message")) " instead of the chosen " (number(chosen)) ". " }
+            @if planned > chosen { "It includes messages that the console has not shown." } @else { "The others have left the queue, or can't be selected." }
+        }
+    } }
 }
 
 /// Each field of a part of a spec, so that the page hides nothing from an approver.
@@ -28,6 +51,7 @@ fn fields(value: &Value) -> Markup {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     html! { @for (name, value) in value.as_object().into_iter().flatten() {
         span.tag { (words(name)) @match value {
+            Value::Array(values) if name == "fingerprints" && values.len() > MAX_FINGERPRINTS => { " of " (counted(values.len(), "message")) }
             Value::Array(values) => { ": " (values.iter().map(text).collect::<Vec<_>>().join(", ")) }
             Value::Object(fields) if fields.is_empty() => {}
             value => { ": " (text(value)) }
@@ -42,49 +66,57 @@ pub(super) fn selection(select: Option<&Selection>) -> Markup {
 }
 
 pub(super) fn progress(replay: &DlqReplay) -> Markup {
-    let status = replay.status.as_ref();
-    let (plan, progress) =
-        (status.and_then(|status| status.plan.as_ref()), status.and_then(|status| status.progress.as_ref()));
-    let (summary, total) = (replay.summary(), plan.map(|plan| expected(replay, plan)));
-    let moved = summary
-        .map(|summary| summary.replayed)
-        .or(progress.map(|progress| progress.replayed))
-        .unwrap_or_default();
+    let (plan, progress, summary) = (replay.plan(), replay.progress(), replay.summary());
+    let (operation, total) = (replay.spec.operation(), plan.map_or(0, |plan| expected(replay, plan)));
     let is_unstarted =
         replay.spec.suspend && replay.phase() == Some(ReplayReason::Paused) && replay.admission().is_none();
     let steps = [
         ("Plan", plan.is_some()),
         ("Approval", replay.admission().is_some() || is_unstarted),
-        ("Move", progress.is_some() && summary.is_some()),
+        (&capitalized(operation.verb()), progress.is_some() && summary.is_some()),
         ("Result", summary.is_some()),
     ];
     let current = steps.iter().position(|(_, is_done)| !is_done).filter(|_| summary.is_none());
-    let unknown = || "–".to_owned();
     html! {
         section.card {
             ol.steps { @for (index, (name, is_done)) in steps.into_iter().enumerate() {
                 li.done[is_done] aria-current=[(current == Some(index)).then_some("step")] { (name) }
             } }
-            p #message { @if is_unstarted { "The plan is ready, and no message has moved. Read the plan, then start the replay." }
-            @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No message has moved. Another user has to read the plan and approve it." }
+            p #message { @if is_unstarted { "The plan is ready, and no message was " (operation.participle()) ". Read the plan, then start the " (operation.noun()) "." }
+            @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No message was " (operation.participle()) ". Another user has to read the plan and approve it." }
             @else {
-                (replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message))
+                (plain_text(replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message)))
             } }
-            @if progress.is_some() { progress value=(moved) max=(total.unwrap_or_default().max(1)) aria-label="Messages moved" {} }
-        }
-        @if let Some(progress) = progress { div.figures {
-            (figure(&format!("Moved, of {}", total.map_or_else(unknown, number)), number(moved)))
-            @if let Some(summary) = summary {
-                @if let Some(returned) = summary.returned { (figure("Failed again", number(returned))) }
-                (figure("Stayed", summary.stayed.map_or_else(unknown, number)))
-                (figure("Possible duplicates", number(summary.duplicates_possible)))
-            } @else {
-                (figure("Could not move", number(progress.failed)))
-                (figure("Per second", progress.rate.clone().unwrap_or_else(unknown)))
-                (figure("Time left", progress.eta.map_or_else(unknown, |eta| eta.to_string())))
+            @if let Some(time) = next_test(replay) {
+                p.notice.warn { b { "Next test at " (date(Some(seconds(time)))) ". " } "If the consumer is fixed, choose Test now." }
             }
-        } }
+            @if let Some(progress) = progress { progress value=(progress.replayed) max=(total.max(1)) aria-label={ "Messages " (operation.participle()) } {} }
+        }
+        @if let Some(progress) = progress { (figures(replay, progress, total)) }
     }
+}
+
+fn figures(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
+    let (operation, unknown) = (replay.spec.operation(), || "–".to_owned());
+    let if_any = |label: &str, count: Option<i64>| html! { @if let Some(count @ 1..) = count { (figure(label, number(count))) } };
+    html! { div.figures {
+        (figure(&format!("{}, of {}", capitalized(operation.participle()), number(total)), number(progress.replayed)))
+        @if let Some(returned) = progress.returned.filter(|_| operation == ReplayOperation::Replay) { (figure("Failed again", number(returned))) }
+        (if_any("Quarantined", Some(progress.quarantined)))
+        @if let Some(summary) = replay.summary() {
+            (figure("Stayed", html! {
+                (summary.stayed.map_or_else(unknown, number))
+                @for stayed in &summary.stayed_because { small { (number(stayed.count)) " " (stayed.reason.explanation()) } }
+            }))
+            (if_any("No longer in the queue", summary.disappeared))
+            (if_any(&format!("Possibly {}", operation.participle()), summary.uncounted))
+            @if operation != ReplayOperation::Discard { (figure("Possible duplicates", number(summary.duplicates_possible))) }
+        } @else {
+            (figure(&format!("Could not {}", operation.verb()), number(progress.failed + progress.skipped)))
+            (figure("Per second", progress.rate.clone().unwrap_or_else(unknown)))
+            (figure("Time left", progress.eta.map_or_else(unknown, |eta| eta.to_string())))
+        }
+    } }
 }
 
 pub(super) fn request(replay: &DlqReplay) -> Markup {
@@ -113,6 +145,7 @@ pub(super) fn request(replay: &DlqReplay) -> Markup {
         "recovery",
         "suspend",
         "cancel",
+        "planExpiresAfter",
     ];
     others
         .as_object_mut()
@@ -134,13 +167,38 @@ pub(super) fn request(replay: &DlqReplay) -> Markup {
     }
 }
 
+/// Which messages a plan can take.
+fn scope(replay: &DlqReplay, plan: &ReplayPlan) -> Markup {
+    let is_waiting = replay.admission().is_none() && replay.summary().is_none();
+    let is_reviewed = plan.for_review
+        || replay.spec.approval.is_some()
+        || replay.phase() == Some(ReplayReason::AwaitingApproval);
+    html! {
+        @if is_waiting && !is_reviewed { "Preliminary: the plan is made again at the start." }
+        @else if plan.exact.is_some() { "Exact: no other message is " (replay.spec.operation().participle()) "." }
+        @else if let Some(time) = &plan.cut_off { "Cut-off: matching messages that have failed until " (date(Some(seconds(time)))) "." }
+        @else { "Not exact: the selection is applied again at the start." }
+    }
+}
+
+fn expiry(replay: &DlqReplay, plan: &ReplayPlan) -> Option<Markup> {
+    let is_held = replay.spec.suspend && replay.admission().is_none() && replay.summary().is_none();
+    let lifetime = replay.spec.plan_expires_after.filter(|_| is_held)?.to_std();
+    let has_approval =
+        replay.spec.approval.is_some() || replay.phase() == Some(ReplayReason::AwaitingApproval);
+    let lifetime = if has_approval { lifetime.max(APPROVAL_LIFETIME) } else { lifetime };
+    Some(html! { (date(Some(seconds(&plan.made) + lifetime.as_secs()))) ", unless it is started" })
+}
+
 pub(super) fn plan(replay: &DlqReplay) -> Markup {
-    let plan = replay.status.as_ref().and_then(|status| status.plan.as_ref());
+    let plan = replay.plan();
     html! {
         section.card { h2 { "Plan" } @if let Some(plan) = plan {
             (facts([
-                ("Selected", Some(html! { b { (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) " in the queue, " (ago(Some(seconds(&plan.made))))
-                    @if replay.admission().is_none() && replay.summary().is_none() { small { "Matching messages that arrive before the start move too, up to any limit or approval." } } })),
+                ("Operation", Some(html! { b { (capitalized(replay.spec.operation().verb())) " " (counted(expected(replay, plan), "message")) } })),
+                ("Selected", Some(html! { b { (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) " in the queue" small { (scope(replay, plan)) } })),
+                ("Made", Some(ago(Some(seconds(&plan.made))))),
+                ("Expires", expiry(replay, plan)),
                 ("Causes", (!plan.causes.is_empty()).then(|| html! { @for cause in &plan.causes { div { (number(cause.count)) " " (cause.summary) " " code { (cause.id) } } } })),
                 ("Target", (!plan.routes.is_empty()).then(|| html! { (plan.routes.join(", ")) })),
                 ("Duration", plan.expected_duration.map(|duration| html! { "about " (duration) })),
@@ -150,7 +208,7 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
                 @let tone = match finding.severity { Severity::Error => "bad", Severity::Warning => "warn", Severity::Info => "plain" };
                 p class={ "notice " (tone) } { b { (words(&finding.check)) ": " } (finding.message) }
             }
-        } @else if replay.summary().is_some() { p.muted { "The replay has ended without a plan." } }
+        } @else if replay.summary().is_some() { p.muted { "The " (replay.spec.operation().noun()) " has ended without a plan." } }
         @else { p.muted { "The operator reads the queue and checks the target." } } }
     }
 }
@@ -167,9 +225,9 @@ pub(super) async fn records(replay: &DlqReplay, flags: &str) -> Result<Markup, P
         @if coverage.records + coverage.missing > 0 { section.card {
             div.heading { h2 { "Audit records" } span.muted { (number(records.len())) " of " (number(coverage.records)) " in the status" } }
             @if !records.is_empty() { table {
-                thead { tr { th { "Message id" } th { "Outcome" } th.wide { "Routing key" } th.wide { "Time" } } }
+                thead { tr { th { "Id or fingerprint" } th { "Outcome" } th.wide { "Routing key" } th.wide { "Time" } } }
                 tbody { @for record in &records { tr {
-                    td.id { (record.message_id.as_deref().unwrap_or("–")) } td { (format!("{:?}", record.outcome)) }
+                    td.id { (record.message_id.as_deref().or(record.fingerprint.as_deref()).unwrap_or("–")) } td { (words(&format!("{:?}", record.outcome))) }
                     td.wide.id { (record.origin.routing_key) } td.wide { (record.time) }
                 } } }
             } }

@@ -17,12 +17,12 @@ use crate::topology::desired::{Desired, QueuePurpose};
 use crate::topology::diff::{self, ComparisonInput, Diff, diff};
 use crate::topology::drift;
 use crate::topology::external::has_other_senders;
-use crate::topology::observed::Observed;
+use crate::topology::observed::{Observed, Totals};
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::{BlockedBy, Plan, PlannedStep, Step};
 use crate::topology::queue_troubles::{QueueTrouble, troubles};
 use crate::topology::read_safety::ReadVhost;
-use crate::topology::retired_queues;
+use crate::topology::retired_queues::{self, RetiredQueue};
 use crate::topology::validate::{Unsupported, check_broker, check_manageable};
 use crate::topology::warnings::{SpecWarning, warnings};
 
@@ -182,6 +182,7 @@ fn pipeline_state(
     let troubles = troubles.into_iter().map(|QueueTrouble { blocked, .. }| blocked);
     let blocked = diff.plan.blocked.iter().cloned();
     let is_external = pipeline.pipeline.spec.dead_letter.is_external;
+    let retired_queues = retired_queues::list(diff, &vhost.observed);
     PipelineState {
         is_external,
         shares_dlq: is_external && has_other_senders(&pipeline.pipeline, &vhost.observed, &vhost.policies),
@@ -201,8 +202,8 @@ fn pipeline_state(
         keeps_applied: diff.keeps_applied,
         pending: diff.plan.pending.clone(),
         drift,
-        depths: depths(&diff.desired, &vhost.observed),
-        retired_queues: retired_queues::list(diff, &vhost.observed),
+        depths: depths(&diff.desired, &retired_queues, &vhost.observed),
+        retired_queues,
         contract: diff::client_contract(&pipeline.pipeline, &diff.desired, &vhost.observed),
         detection: None,
         stretched_interval: None,
@@ -248,8 +249,14 @@ fn unreadable_queues(pipeline: &PreparedPipeline, desired: &Desired, vhost: &Vho
     texts.map(|text| SpecWarning { topic: "unreadable", text }).collect()
 }
 
-fn depths(desired: &Desired, observed: &Observed) -> Vec<(QueuePurpose, String, Option<i64>)> {
-    let depth = |name: &str| observed.queues.get(name).and_then(|queue| queue.totals.ready);
-    let queues = desired.queues.iter();
-    queues.map(|queue| (queue.role.clone(), queue.queue.name.clone(), depth(&queue.queue.name))).collect()
+fn depths(
+    desired: &Desired,
+    retired: &[RetiredQueue],
+    observed: &Observed,
+) -> Vec<(QueuePurpose, String, Totals)> {
+    let wanted = desired.queues.iter().map(|wanted| (&wanted.role, &wanted.queue.name));
+    let queues = wanted.chain(retired.iter().map(|queue| (&queue.role, &queue.name)));
+    queues
+        .filter_map(|(role, name)| Some((role.clone(), name.clone(), observed.queues.get(name)?.totals)))
+        .collect()
 }

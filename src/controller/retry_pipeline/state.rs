@@ -7,6 +7,7 @@ use crate::controller::broker_events::Detection;
 use crate::topology::consumers::ConsumerVerdict;
 use crate::topology::desired::QueuePurpose;
 use crate::topology::model::Queue;
+use crate::topology::observed::Totals;
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::{Blocked, Move, PendingEdit};
 use crate::topology::retired_queues::RetiredQueue;
@@ -42,8 +43,8 @@ pub(crate) struct PipelineState {
     pub(crate) pending: Option<PendingEdit>,
     /// What differed from an applied specification, what is blocked included.
     pub(crate) drift: Vec<DetectedDrift>,
-    /// Messages ready, by queue, in the order of the topology.
-    pub(crate) depths: Vec<(QueuePurpose, String, Option<i64>)>,
+    /// The counts of each queue in the order of the topology, then those of the retired queues.
+    pub(crate) depths: Vec<(QueuePurpose, String, Totals)>,
     /// Queues that the specification does not ask for any more.
     pub(crate) retired_queues: Vec<RetiredQueue>,
     /// Queues whose names and arguments applications may rely on.

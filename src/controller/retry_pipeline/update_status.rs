@@ -20,6 +20,7 @@ use crate::controller::broker_events::Detection;
 use crate::controller::patch_status::{self, patch_status, set};
 use crate::topology::desired::{DEFAULT_DELIVERY_LIMIT, QueuePurpose as TopologyRole};
 use crate::topology::model::Queue;
+use crate::topology::observed::Totals;
 use crate::topology::ownership::Inventory;
 use crate::topology::plan::PendingEdit;
 use crate::topology::spec::SettingsSpec as TopologySettings;
@@ -69,10 +70,8 @@ pub(super) fn status_after(
         status.client_contract = found.contract.iter().map(contract).collect();
     }
     status.inventory = inventory::write(&found.inventory);
-    let wanted = found.depths.iter().filter_map(|(role, name, ready)| depth(role, name, *ready));
-    let retired =
-        found.retired_queues.iter().filter_map(|queue| depth(&queue.role, &queue.name, queue.ready));
-    status.queues = wanted.chain(retired).take(MAX_QUEUES).collect();
+    let depths = found.depths.iter().filter_map(|(role, name, totals)| depth(role, name, *totals));
+    status.queues = depths.take(MAX_QUEUES).collect();
     status.pending_plan = found.pending.as_ref().map(pending_plan);
     // While the detection method is not yet known, the reported one is kept.
     status.drift_detection = found.detection.as_ref().map(detection).or(status.drift_detection);
@@ -208,7 +207,7 @@ fn contract(queue: &Queue) -> ContractQueue {
     }
 }
 
-fn depth(role: &TopologyRole, name: &str, ready: Option<i64>) -> Option<QueueDepth> {
+fn depth(role: &TopologyRole, name: &str, totals: Totals) -> Option<QueueDepth> {
     let role = match role {
         TopologyRole::Source => QueueRole::Source,
         TopologyRole::Retry { .. } => QueueRole::Retry,
@@ -217,7 +216,7 @@ fn depth(role: &TopologyRole, name: &str, ready: Option<i64>) -> Option<QueueDep
         TopologyRole::ParkingLot => QueueRole::ParkingLot,
     };
     // A count that the broker leaves out is unknown, and not zero.
-    ready.map(|ready| QueueDepth { role, name: name.to_owned(), ready })
+    Some(QueueDepth { role, name: name.to_owned(), ready: totals.ready?, messages: totals.messages })
 }
 
 fn detection(detection: &Detection) -> DriftDetection {

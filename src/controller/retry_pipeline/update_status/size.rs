@@ -20,12 +20,11 @@ use crate::topology::desired::Generations;
 use crate::topology::desired::{self, Desired};
 use crate::topology::diff::client_contract;
 use crate::topology::model::ObjectKey;
-use crate::topology::observed::{BrokerFacts, Observed};
+use crate::topology::observed::{BrokerFacts, Observed, Totals};
 use crate::topology::ownership::{Inventory, ObjectRecord, RecordState};
-use crate::topology::retired_queues::RetiredQueue;
 
 /// What a status may take in JSON, without replays.
-const MOST: usize = 68 << 10;
+const MOST: usize = 72 << 10;
 
 /// What it may take with all the replays that it remembers.
 const MOST_WITH_REPLAYS: usize = 100_000;
@@ -160,13 +159,8 @@ fn inventory(parts: [&Desired; 2]) -> Inventory {
 /// The status that the controller makes, with every part that comes from elsewhere at its longest.
 fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
     let (before, desired) = (wanted(task, 1), wanted(task, 99));
-    let depth = |role: &desired::QueuePurpose, name: &str| (role.clone(), name.to_owned(), Some(i64::MAX));
-    let retired = |wanted: &desired::DesiredQueue| RetiredQueue {
-        role: wanted.role.clone(),
-        name: wanted.queue.name.clone(),
-        ready: Some(i64::MAX),
-        strands_messages: false,
-    };
+    let totals = Totals { messages: Some(i64::MAX), ready: Some(i64::MAX), unacknowledged: None };
+    let depth = |wanted: &desired::DesiredQueue| (wanted.role.clone(), wanted.queue.name.clone(), totals);
     let found = PipelineState {
         is_external: false,
         shares_dlq: false,
@@ -187,8 +181,8 @@ fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
         pending: None,
         cluster_uid: Some(long("u", 36)),
         drift: Vec::new(),
-        depths: desired.queues.iter().map(|wanted| depth(&wanted.role, &wanted.queue.name)).collect(),
-        retired_queues: before.queues.iter().map(retired).collect(),
+        depths: desired.queues.iter().chain(&before.queues).map(depth).collect(),
+        retired_queues: Vec::new(),
         contract: client_contract(&task.pipeline, &desired, &Observed::default()),
         at_most_once: Vec::new(),
         consumers: None,
@@ -226,6 +220,7 @@ fn with_replays(mut status: RetryPipelineStatus) -> RetryPipelineStatus {
         spec_hash: long("h", 64),
         result: ReplayReason::CompletedWithFailures,
         finished: now(),
+        operation: Some(crate::api::ReplayOperation::SetAside),
         moved: i64::MAX,
         approved: true,
     };
@@ -246,7 +241,7 @@ fn parts(status: &RetryPipelineStatus) -> String {
 }
 
 #[test]
-fn the_largest_status_stays_below_68_kib_and_below_100_kb_with_all_replays() {
+fn the_largest_status_stays_below_72_kib_and_below_100_kb_with_all_replays() {
     let mut largest_of_all = 0;
     for mode in ["Broker", "Application", "Native", "None"] {
         for ownership in ["Managed", "Shared", "External"] {

@@ -1,0 +1,78 @@
+//! The messages that a test replay has planned and left in the queue.
+
+use jiff::SignedDuration;
+use serde_json::json;
+
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, Duration, ReplayPlan, Selection, Time};
+use crate::console::filter::ShownSelection;
+
+/// `None` unless the replay has completed at its limit, and the form for a new replay can express its settings.
+pub(super) fn after_test(test: &DlqReplay) -> Option<ShownSelection> {
+    let (spec, plan, summary) = (&test.spec, test.plan()?, test.summary()?);
+    let select = spec.select.as_ref().filter(|select| select.limit.is_some())?;
+    let options = json!([
+        spec.guard,
+        spec.on_failure,
+        spec.expiration,
+        spec.max_replays_per_message,
+        spec.idempotency,
+        select.expression,
+        select.scan_limit,
+    ]);
+    let is_supported = options.as_array()?.iter().all(serde_json::Value::is_null)
+        && select.reasons.is_empty() && select.first_death_queues.is_empty() && select.routing_keys.is_empty()
+        // Only the console is known to list fingerprints in the order of the queue.
+        && (select.fingerprints.is_empty() || spec.plan_expires_after.is_some());
+    let moved = test.progress()?.moved();
+    if !is_supported || summary.result != ReplayReason::Completed || moved >= plan.matching {
+        return None;
+    }
+    remaining(select, plan, moved)
+}
+
+fn remaining(select: &Selection, plan: &ReplayPlan, moved: i64) -> Option<ShownSelection> {
+    let mut select = Selection { limit: None, ..select.clone() };
+    if select.fingerprints.is_empty() {
+        let before_plan = |age: Duration| plan.made.0.checked_sub(age.to_std()).ok().map(Time);
+        // A period would leave out messages without a time.
+        let has_times =
+            plan.histogram.iter().flat_map(|histogram| &histogram.ages).all(|age| age.value != "unknown");
+        let planned = has_times.then(|| Time(plan.made.0 + SignedDuration::from_secs(1)));
+        let ends = [select.failed_before.take(), select.older_than.take().and_then(before_plan), planned];
+        select.failed_before = ends.into_iter().flatten().min();
+        select.failed_after = select.failed_after.max(select.newer_than.take().and_then(before_plan));
+    } else {
+        // The test has taken the first messages that could move. An empty list would select all messages.
+        let rest = select.fingerprints.get(usize::try_from(moved).ok()?..).filter(|rest| !rest.is_empty())?;
+        select.fingerprints = rest.to_vec();
+    }
+    Some(ShownSelection { select, count: (plan.matching - moved).try_into().ok(), example: None })
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+    use serde_json::{Value, from_value};
+
+    use super::*;
+
+    #[rstest]
+    #[case(json!({"fingerprints": ["b", "c", "c"], "limit": 2}), "unknown", json!({"fingerprints": ["c"]}))]
+    #[case(json!({"fingerprints": ["b", "c"]}), "unknown", Value::Null)]
+    #[case(json!({"newerThan": "1h"}), "1h", json!({"failedAfter": "2026-11-29T21:00:00Z", "failedBefore": "2026-11-29T22:00:01Z"}))]
+    #[case(json!({"olderThan": "1h"}), "1d", json!({"failedBefore": "2026-11-29T21:00:00Z"}))]
+    #[case(json!({"limit": 2}), "unknown", json!({}))]
+    fn rest_of_a_test_is_bounded_by_its_plan(
+        #[case] select: Value,
+        #[case] age: &str,
+        #[case] expected: Value,
+    ) -> serde_json::Result<()> {
+        let plan = from_value(json!({
+            "hash": "", "made": "2026-11-29T22:00:00Z", "inSource": 3, "matching": 3, "routeCount": 1, "collidingIds": 0,
+            "histogram": {"ages": [{"value": age, "count": 3}]},
+        }))?;
+        assert_eq!(json!(remaining(&from_value(select)?, &plan, 2).map(|rest| rest.select)), expected);
+        Ok(())
+    }
+}

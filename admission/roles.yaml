@@ -170,10 +170,10 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, create, patch]
-  # A record of finished replays, which is kept when their pipeline is deleted.
+  # A record of finished replays, which is kept when their pipeline is deleted, and the fingerprints of each plan.
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, create, update]
+    verbs: [get, create, update, delete]
   # The reason why a replay worker doesn't start.
   - apiGroups: [""]
     resources: [pods, events]

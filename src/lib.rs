@@ -14,6 +14,7 @@ pub mod controller;
 mod deprecated;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
+mod kubernetes;
 pub mod ops;
 pub mod replay;
 mod replay_worker;

@@ -27,6 +27,8 @@ pub const REPLAY_FLOOR: &str = "redrive.dev/replay-floor";
 pub const HAS_RUN: &str = "redrive.dev/has-run";
 /// On a DlqReplay: its UID and the generation of its spec that a user has made, and that user: `UID/3 alice`.
 pub const CHANGED_BY: &str = "redrive.dev/changed-by";
+/// On a DlqReplay that its circuit breaker has paused: a new value sends the test messages immediately.
+pub const TEST_NOW: &str = "redrive.dev/test-now";
 /// A label of an automatic DlqReplay: the name of its pipeline.
 pub const RECOVERY_OF: &str = "redrive.dev/recovery-of";
 /// A label of the DlqReplays that one `redrive replay --selector` or `--all` has created.

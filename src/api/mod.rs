@@ -17,6 +17,7 @@ mod death_reason;
 mod dlq_replay;
 pub mod duration;
 mod json_object;
+mod operation;
 mod pace;
 mod retry_pipeline;
 pub(crate) mod rules;
@@ -28,8 +29,11 @@ pub use death_reason::DeathReason;
 pub use dlq_replay::*;
 pub use duration::Duration;
 pub use json_object::JsonObject;
+pub(crate) use k8s_openapi::ByteString;
+pub use operation::ReplayOperation;
 pub use pace::*;
 pub use retry_pipeline::*;
+pub(crate) use selection::MAX_SELECTED_FINGERPRINTS;
 pub use selection::Selection;
 
 /// The API group of both resources.

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::schema;
 use crate::replay::cause::ID_PATTERN;
+use crate::replay::fingerprint::{FINGERPRINT_PATTERN, InvalidFingerprint};
 
 /// Both kinds: names end up in names on the broker and of worker Jobs.
 pub(super) const OBJECT_NAME: (&str, &str) =
@@ -311,6 +312,9 @@ pub(super) fn bindings() -> Value {
 /// The message for a string in the place of a cause's id.
 pub(crate) const NO_CAUSE_ID: &str = "the id of a cause has ten letters: copy it from `redrive inspect`";
 
+pub(super) const EMPTY_PERIOD: &str =
+    "no message fails after failedAfter and before failedBefore: make failedBefore the later time";
+
 /// Rules over a selection.
 pub(super) fn select() -> Value {
     schema::rules(&[
@@ -319,11 +323,21 @@ pub(super) fn select() -> Value {
             "nothing is both older than olderThan and newer than newerThan: make newerThan the longer one",
         ),
         (&format!("!has(self.causes) || self.causes.all(id, id.matches('{ID_PATTERN}'))"), NO_CAUSE_ID),
+        (
+            &format!(
+                "!has(self.fingerprints) || self.fingerprints.all(one, one.matches('{FINGERPRINT_PATTERN}'))"
+            ),
+            &InvalidFingerprint.to_string(),
+        ),
+        (
+            "!has(self.failedAfter) || !has(self.failedBefore) || self.failedAfter < self.failedBefore",
+            EMPTY_PERIOD,
+        ),
     ])
 }
 
 /// The fields of a DlqReplay that never change and may be left out.
-const REPLAY_IMMUTABLE: [&str; 16] = [
+const REPLAY_IMMUTABLE: [&str; 17] = [
     "from",
     "to",
     "select",
@@ -336,6 +350,7 @@ const REPLAY_IMMUTABLE: [&str; 16] = [
     "dryRun",
     "requestedBy",
     "notBefore",
+    "planExpiresAfter",
     "deadline",
     "ttlAfterFinished",
     "recovery",

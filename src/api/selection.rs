@@ -8,7 +8,10 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 use super::death_reason::DeathReason;
-use super::{Duration, rules, schema};
+use super::{Duration, Time, rules, schema};
+
+/// The maximum number of fingerprints in a selection.
+pub(crate) const MAX_SELECTED_FINGERPRINTS: usize = 10_000;
 
 /// Selects the messages to move: all given conditions must match. A condition without a value ends the replay as
 /// InvalidSpec.
@@ -61,11 +64,31 @@ pub struct Selection {
     )]
     pub message_ids: Vec<String>,
 
-    /// Dead-lettered longer ago than this when the replay starts.
+    /// Fingerprints from `redrive inspect` or `redrive export`, at most 10000. Each entry selects one message,
+    /// so list a fingerprint twice for two equal messages.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = MAX_SELECTED_FINGERPRINTS),
+        inner(length(max = 32)),
+        extend("x-kubernetes-list-type" = "atomic")
+    )]
+    pub fingerprints: Vec<String>,
+
+    /// Dead-lettered at this time or later, such as 2026-11-29T22:00:00Z.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub failed_after: Option<Time>,
+
+    /// Dead-lettered before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub failed_before: Option<Time>,
+
+    /// Dead-lettered longer ago than this when the plan is made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub older_than: Option<Duration>,
 
-    /// Dead-lettered more recently than this when the replay starts.
+    /// Dead-lettered more recently than this when the plan is made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub newer_than: Option<Duration>,
 

@@ -21,8 +21,8 @@ use crate::controller::{
     AuditStream, BROKER_TIME_PERCENT, EventSettings, OperatorSettings, PROOF_INTERVAL, ReplaySettings,
     WorkerMode,
 };
+use crate::kubernetes::replay::job::WorkerPodTemplate;
 use crate::ops::traces::Traces;
-use crate::replay_worker::job::WorkerPodTemplate;
 
 /// Polling a vhost more often only costs the broker.
 const SHORTEST_POLL: Duration = Duration::from_secs(1);
@@ -132,7 +132,7 @@ struct ControllerReplayArguments {
 
     /// The memory limit of a replay worker. The worker uses an eighth of it to buffer selected messages.
     /// Default: 256Mi.
-    #[arg(long, value_name = "SIZE", env = crate::replay_worker::MEMORY, value_parser = super::units::worker_memory)]
+    #[arg(long, value_name = "SIZE", env = crate::kubernetes::replay::MEMORY, value_parser = super::units::worker_memory)]
     replay_memory: Option<u32>,
 
     /// The service account of replay workers, in the namespace of the Jobs.

@@ -14,9 +14,11 @@ use super::{CommandOutcome, fail};
 use crate::actions::error::chain;
 use crate::broker::AddressGuard;
 use crate::controller::api_server_addresses;
+use crate::kubernetes::replay::{INTERRUPTED, MEMORY, WorkerInput, files, job, work};
 use crate::ops::kubernetes;
+use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::run::ReadResources;
-use crate::replay_worker::{INTERRUPTED, MEMORY, WorkerEnd, WorkerInput, files, job, work};
+use crate::replay_worker::WorkerEnd;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ReplayWorkerArguments {
@@ -36,6 +38,10 @@ pub(super) struct ReplayWorkerArguments {
     /// ca.crt, tls.crt and tls.key.
     #[arg(long, value_name = "DIRECTORY")]
     connection: PathBuf,
+
+    /// The file with the fingerprints of an exact plan.
+    #[arg(long, value_name = "FILE")]
+    plan: Option<PathBuf>,
 
     /// Without effect: earlier versions passed it.
     #[arg(long = "lease-namespace", hide = true)]
@@ -111,6 +117,11 @@ async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, String> {
         }
         None => None,
     };
+    let plan = arguments
+        .plan
+        .map(std::fs::read)
+        .transpose()
+        .map_err(|error| format!("--plan can't be read: {error}"))?;
     stop.run_until_cancelled(await_network(&client)).await;
     // The API server is asked only if its addresses are refused.
     let refused = match arguments.allow_local_brokers {
@@ -123,6 +134,7 @@ async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, String> {
         namespace: arguments.namespace,
         name: arguments.name,
         uid: arguments.uid,
+        messages: plan.map(|bytes| Arc::new(PlannedMessages::from_bytes(&bytes))),
         endpoint: Arc::new(endpoint),
         guard: AddressGuard::new(arguments.allow_local_brokers, refused),
         stream,

@@ -29,6 +29,13 @@ pub(crate) enum WriteError {
     Refused(#[source] Box<kube::Error>),
 }
 
+impl WriteError {
+    /// Whether a permission is missing, or a quota is used up.
+    pub(crate) fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Refused(error) if matches!(&**error, kube::Error::Api(status) if status.code == 403))
+    }
+}
+
 /// Waits for its turn, and for a write.
 pub(crate) async fn written<T>(write: impl Future<Output = Result<T, kube::Error>>) -> Result<T, WriteError> {
     // The semaphore is never closed. Without a permit the call is still correct.

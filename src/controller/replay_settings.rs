@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::replay::run::ReadResources;
-use crate::replay_worker::job::{JobTemplate, WorkerPodTemplate};
+use crate::kubernetes::replay::job::{JobTemplate, WorkerPodTemplate};
 
 /// Where workers run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

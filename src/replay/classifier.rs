@@ -2,7 +2,10 @@
 
 use std::cell::Cell;
 
+use jiff::{SignedDuration, Timestamp};
+
 use super::compatibility::{CompatibilityRules, ConsumerPreparation, IncompatibleFormat, check_amqp10};
+use super::fingerprint::Fingerprint;
 use super::message::{HeaderValue, Message};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
@@ -32,6 +35,22 @@ pub fn was_moved_by(message: &Message, request: &str, fence: RunFence) -> bool {
         && moved_at.is_some_and(|moved_at| moved_at >= fence.time)
 }
 
+/// Why a message is known to have arrived after the fence of the run `request`.
+pub(crate) fn arrived_later(message: &Message, request: &str, fence: RunFence) -> Option<KeptReason> {
+    if was_moved_by(message, request, fence) {
+        return Some(KeptReason::Returned);
+    }
+    death::is_after(message, fence.time).then_some(KeptReason::BehindFence)
+}
+
+/// Whether a message has failed or was set aside between a plan and its start. A still later time is from a clock that is
+/// ahead, and the plan has counted the message.
+fn arrived_between(message: &Message, made: Timestamp, start: Timestamp) -> bool {
+    let set_aside = message.properties.header(header::SET_ASIDE_AT).and_then(HeaderValue::as_time);
+    let mut times = [death::last_time(message), failure::time(message), set_aside].into_iter().flatten();
+    times.any(|second| (made.as_second() + 1..=start.as_second()).contains(&second.cast_signed()))
+}
+
 /// A clock in milliseconds since 1970, as the pure core has none.
 pub type TimeSource = Box<dyn Fn() -> u64 + Send>;
 
@@ -50,6 +69,15 @@ pub struct UnjudgedMessages {
     pub first_error: Option<String>,
 }
 
+/// How a plan, made at this time, limits the messages of its run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PlanScope {
+    /// The plan names its messages. The classifier gets no others, and does not select again.
+    Exact(Timestamp),
+    /// The selection applies as it did for the plan, to messages that had failed by then.
+    CutOff(Timestamp),
+}
+
 /// Classifies the messages of one run.
 ///
 /// In this order: messages that this run moved before or that were dead-lettered after the fence are left in the
@@ -64,6 +92,7 @@ pub struct ReplayClassifier {
     unjudged: UnjudgedMessages,
     replay_exchange: Option<String>,
     compatibility: CompatibilityRules,
+    scope: Option<PlanScope>,
     /// That of the last incompatible message.
     incompatibility: Cell<Option<IncompatibleFormat>>,
 }
@@ -88,6 +117,7 @@ impl ReplayClassifier {
             unjudged,
             replay_exchange: None,
             compatibility,
+            scope: None,
             incompatibility,
         }
     }
@@ -102,6 +132,10 @@ impl ReplayClassifier {
     #[must_use]
     pub fn with_compatibility(self, compatibility: CompatibilityRules) -> Self {
         Self { compatibility, ..self }
+    }
+
+    pub(crate) fn within(self, scope: Option<PlanScope>) -> Self {
+        Self { scope, ..self }
     }
 
     /// Why the message that was just classified may not work in its consumer.
@@ -127,17 +161,55 @@ impl ReplayClassifier {
         self.selection.queues()
     }
 
-    /// Why a message is left in the queue before the selection is evaluated.
-    fn arrived_later(&self, message: &Message, fence: RunFence) -> Option<KeptReason> {
-        if was_moved_by(message, &self.rewriting.request, fence) {
-            return Some(KeptReason::Returned);
+    /// Classifies the next message of a plan's read. `fingerprint` is that of the unedited message.
+    pub(super) fn classify_next(
+        &mut self,
+        message: Message,
+        fingerprint: Fingerprint,
+        fence: RunFence,
+    ) -> MessageDecision {
+        if let Some(left) = arrived_later(&message, &self.rewriting.request, fence) {
+            return MessageDecision::Leave(left);
         }
-        death::is_after(message, fence.time).then_some(KeptReason::BehindFence)
+        let answer = self.selection.select_next(&message, fingerprint, fence);
+        self.apply_answer(answer, message, fence)
+    }
+
+    fn apply_answer(
+        &mut self,
+        answer: SelectionAnswer,
+        message: Message,
+        fence: RunFence,
+    ) -> MessageDecision {
+        match answer {
+            SelectionAnswer::Yes => self.route(message, fence),
+            SelectionAnswer::No => MessageDecision::Leave(KeptReason::NotSelected),
+            SelectionAnswer::OtherQueue => MessageDecision::Leave(KeptReason::OtherQueue),
+            SelectionAnswer::Unjudged(by) => {
+                match by {
+                    UnjudgedBy::Age => self.unjudged.without_time += 1,
+                    UnjudgedBy::Death => self.unjudged.without_death += 1,
+                    UnjudgedBy::Queue => self.unjudged.without_queue += 1,
+                    UnjudgedBy::Expression(error) => {
+                        self.unjudged.failed += 1;
+                        self.unjudged.first_error.get_or_insert(error);
+                    }
+                }
+                MessageDecision::Leave(KeptReason::NotSelected)
+            }
+        }
     }
 
     fn route(&self, mut message: Message, fence: RunFence) -> MessageDecision {
         if self.target == ReplayTarget::Discard {
             return MessageDecision::Discard;
+        }
+        if let (ReplayTarget::Queue(queue), true) = (&self.target, self.compatibility.only_stores) {
+            return self.publish_to(
+                message,
+                PublishAddress { exchange: "", routing_key: queue },
+                Purpose::Quarantine,
+            );
         }
         let criteria = self.selection.criteria();
         let is_over_limit = match &criteria.recovery {
@@ -192,7 +264,7 @@ impl ReplayClassifier {
     fn publish_to(&self, mut message: Message, to: PublishAddress<'_>, purpose: Purpose) -> MessageDecision {
         let (identity, now) = (DeadLetterIdentity::of(&message, &self.rewriting), (self.clock)());
         let mut incompatibility = check_amqp10(&message.properties);
-        if purpose == Purpose::Replay && !self.compatibility.only_stores {
+        if purpose == Purpose::Replay {
             let (queues, keep_expiration) = (self.queues(), self.rewriting.keep_expiration);
             incompatibility = ConsumerPreparation { queues, keep_expiration, now }
                 .prepare(&mut message)
@@ -205,7 +277,7 @@ impl ReplayClassifier {
         match rewrite_edited(message, identity, to, purpose, &self.rewriting, self.wire, now) {
             Ok(message) => MessageDecision::Publish {
                 message: Box::new(message),
-                over_limit: purpose == Purpose::Quarantine,
+                over_limit: purpose == Purpose::Quarantine && !self.compatibility.only_stores,
             },
             Err(_) => MessageDecision::Leave(KeptReason::Unmovable),
         }
@@ -216,7 +288,8 @@ impl ReplayClassifier {
 /// directly to the dead-letter queue has that queue's name as its key, which is of no use to consumers.
 fn first_routing_key(message: &Message, queues: &PipelineQueues) -> Option<String> {
     let first = failure::delivery_key(message, queues);
-    let read_with = (!message.exchange.is_empty()).then(|| message.routing_key.clone());
+    let (exchange, routing_key) = origin::arrival(message);
+    let read_with = (!exchange.is_empty()).then(|| routing_key.to_owned());
     first.filter(|key| key.len() <= MAX_NAME_BYTES).or(read_with)
 }
 
@@ -227,26 +300,20 @@ impl MessageClassifier for ReplayClassifier {
     }
 
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision {
-        if let Some(left) = self.arrived_later(&message, fence) {
-            return MessageDecision::Leave(left);
-        }
-        match self.selection.answer(&message, fence) {
-            SelectionAnswer::Yes => self.route(message, fence),
-            SelectionAnswer::No => MessageDecision::Leave(KeptReason::NotSelected),
-            SelectionAnswer::OtherQueue => MessageDecision::Leave(KeptReason::OtherQueue),
-            SelectionAnswer::Unjudged(by) => {
-                match by {
-                    UnjudgedBy::Age => self.unjudged.without_time += 1,
-                    UnjudgedBy::Death => self.unjudged.without_death += 1,
-                    UnjudgedBy::Queue => self.unjudged.without_queue += 1,
-                    UnjudgedBy::Expression(error) => {
-                        self.unjudged.failed += 1;
-                        self.unjudged.first_error.get_or_insert(error);
-                    }
-                }
-                MessageDecision::Leave(KeptReason::NotSelected)
+        let later = arrived_later(&message, &self.rewriting.request, fence);
+        let (answer, made) = match (self.scope, later) {
+            (Some(PlanScope::Exact(made)), _) => (SelectionAnswer::Yes, made),
+            (_, Some(left)) => return MessageDecision::Leave(left),
+            (None, _) => return self.apply_answer(self.selection.answer(&message, fence), message, fence),
+            (Some(PlanScope::CutOff(made)), _) if arrived_between(&message, made, fence.timestamp()) => {
+                return MessageDecision::Leave(KeptReason::BehindFence);
             }
-        }
+            (Some(PlanScope::CutOff(made)), _) => {
+                (self.selection.answer(&message, RunFence::at(fence.count, made)), made)
+            }
+        };
+        // The stored time lacks its fraction of a second, in which a message may have become due.
+        self.apply_answer(answer, message, RunFence::at(fence.count, made + SignedDuration::from_secs(1)))
     }
 }
 

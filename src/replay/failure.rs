@@ -113,6 +113,11 @@ pub fn time(message: &Message) -> Option<u64> {
     failure_times(message).chain(death::last_time(message)).max().or_else(|| publish_time(message))
 }
 
+/// As [`time`].
+pub(super) fn timestamp(message: &Message) -> Option<jiff::Timestamp> {
+    jiff::Timestamp::from_second(time(message)?.cast_signed()).ok()
+}
+
 fn failure_times(message: &Message) -> impl Iterator<Item = u64> {
     framework::values(message, |row| row.failure_time).filter_map(|time| time.as_time())
 }

@@ -24,6 +24,7 @@ pub mod error_text;
 pub mod error_type;
 pub mod export;
 pub mod failure;
+pub mod fingerprint;
 pub mod framework;
 pub mod id;
 pub mod message;

@@ -8,6 +8,7 @@ use super::death::{self, Death};
 pub use super::framework::OriginWitness;
 use super::framework::{FAILURE_STAMP, FRAMEWORKS};
 use super::message::{HeaderValue, Message};
+use crate::topology::names::MAX_NAME_BYTES;
 
 #[doc(hidden)]
 pub use self::OriginWitness as OriginSource;
@@ -26,6 +27,10 @@ pub mod header {
     pub const TIME: &str = "x-redrive-origin-time";
     /// The user who first published it. The property `user_id` can only name the replay's user.
     pub const USER_ID: &str = "x-redrive-origin-user-id";
+    /// On a message that is set aside: the exchange through which it had reached its dead-letter queue.
+    pub const ARRIVAL_EXCHANGE: &str = "x-redrive-arrival-exchange";
+    /// On a message that is set aside: the routing key with which it had reached its dead-letter queue.
+    pub const ARRIVAL_KEY: &str = "x-redrive-arrival-key";
 }
 
 /// Where a message was first published.
@@ -51,6 +56,13 @@ impl Origin {
 #[must_use]
 pub fn origin(message: &Message) -> Option<Origin> {
     by_redrive(message).or_else(|| by_broker(message)).or_else(|| by_framework(message))
+}
+
+/// The exchange and the routing key with which a message has reached its dead-letter queue, even if it was set aside.
+pub(crate) fn arrival(message: &Message) -> (&str, &str) {
+    let text = |name| message.properties.header(name)?.as_text().filter(|text| text.len() <= MAX_NAME_BYTES);
+    let recorded = text(header::ARRIVAL_EXCHANGE).zip(text(header::ARRIVAL_KEY));
+    recorded.filter(|_| message.exchange.is_empty()).unwrap_or((&message.exchange, &message.routing_key))
 }
 
 fn text(message: &Message, name: &str) -> Option<String> {

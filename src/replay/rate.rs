@@ -119,7 +119,9 @@ impl RateLimit {
 
     fn most(&self, now: Duration) -> f64 {
         let rate = self.per_second(now);
-        f64::from(self.pace.batch).min(rate * MOST).max(rate * LEAST).max(1.0)
+        // With room for just one token, a slow run would never make up for a late timer.
+        let at_least = 1.0 + (rate * MOST).min(0.9);
+        f64::from(self.pace.batch).min(rate * MOST).max(rate * LEAST).max(at_least)
     }
 
     fn fill(&mut self, now: Duration) {

@@ -5,17 +5,14 @@
 
 use super::message::{HeaderValue, Properties};
 use super::origin::header::USER_ID;
-use super::rewrite::DIRECT_REPLY;
-
-/// Headers that would lead the message elsewhere as well, and counts of the queue it was in.
-const LEFT_OUT: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
+use super::rewrite::{DELIVERY_HEADERS, DIRECT_REPLY};
 
 /// The properties with which the message is published again.
 #[must_use]
 pub fn relocate(properties: Properties) -> Properties {
     let mut headers = properties.headers;
     if let Some(headers) = &mut headers {
-        headers.retain(|name, _| !LEFT_OUT.contains(&name.as_str()));
+        headers.retain(|name, _| !DELIVERY_HEADERS.contains(&name.as_str()));
     }
     // The broker accepts only the user name of the connection.
     if let Some(user) = properties.user_id {

@@ -17,9 +17,9 @@ const MAX_REMEMBERED: usize = 250_000;
 
 /// A hash of the parts of a dead letter that are the same after each failure. It is valid only within one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct MessageFingerprint(u64);
+pub(crate) struct ReturnKey(u64);
 
-impl MessageFingerprint {
+impl ReturnKey {
     pub(crate) fn of(message: &Message) -> Self {
         let hasher = BuildHasherDefault::<DefaultHasher>::new();
         let content = envelope::open(message);
@@ -39,14 +39,14 @@ impl MessageFingerprint {
 
 /// The latest messages that a worker has published, each with the time in milliseconds since 1970.
 #[derive(Debug, Default)]
-pub(crate) struct MovedFingerprints(VecDeque<(MessageFingerprint, u64)>);
+pub(crate) struct MovedKeys(VecDeque<(ReturnKey, u64)>);
 
-impl MovedFingerprints {
-    pub(crate) fn record(&mut self, fingerprint: MessageFingerprint, time: u64) {
+impl MovedKeys {
+    pub(crate) fn record(&mut self, return_key: ReturnKey, time: u64) {
         if self.0.len() == MAX_REMEMBERED {
             self.0.pop_front();
         }
-        self.0.push_back((fingerprint, time));
+        self.0.push_back((return_key, time));
     }
 }
 
@@ -76,7 +76,7 @@ pub(crate) struct ReturnCounter {
     fence: RunFence,
     earlier: EarlierMessages,
     /// The moved messages that were not found yet.
-    missing: HashMap<MessageFingerprint, u32>,
+    missing: HashMap<ReturnKey, u32>,
     pub(crate) returned: u64,
     /// Dead letters that are neither recognised as returns, nor known to be other messages.
     pub(crate) unidentified: u64,
@@ -86,13 +86,13 @@ impl ReturnCounter {
     /// Counts the messages that have moved since the time of the fence.
     pub(crate) fn new(
         criteria: ReturnCriteria,
-        moved: &MovedFingerprints,
+        moved: &MovedKeys,
         fence: RunFence,
         earlier: EarlierMessages,
     ) -> Self {
         let mut missing = HashMap::new();
-        for (fingerprint, _) in moved.0.iter().filter(|(_, time)| *time >= fence.time) {
-            *missing.entry(*fingerprint).or_default() += 1;
+        for (return_key, _) in moved.0.iter().filter(|(_, time)| *time >= fence.time) {
+            *missing.entry(*return_key).or_default() += 1;
         }
         Self { criteria, fence, earlier, missing, returned: 0, unidentified: 0 }
     }
@@ -106,7 +106,7 @@ impl ReturnCounter {
         let is_new = self.earlier.count == 0 || (self.earlier.were_read && !message.redelivered);
         self.earlier.count = self.earlier.count.saturating_sub(1);
         let has_own_headers = was_moved_by(message, request, self.fence);
-        let missing = self.missing.get_mut(&MessageFingerprint::of(message)).filter(|count| **count > 0);
+        let missing = self.missing.get_mut(&ReturnKey::of(message)).filter(|count| **count > 0);
         let is_other = || {
             has_replay_headers
                 || (!is_new && death::last_time(message).is_some_and(|time| time < self.fence.time / 1_000))
@@ -139,9 +139,9 @@ mod tests {
     fn counter(moved: &[(&str, u64)], earlier: u64) -> ReturnCounter {
         let queues = PipelineQueues { work_queue: Some("jobs".to_owned()), ..PipelineQueues::default() };
         let criteria = ReturnCriteria { request: "shop/run".to_owned(), queues, may_drop_headers: true };
-        let mut fingerprints = MovedFingerprints::default();
+        let mut fingerprints = MovedKeys::default();
         for (body, time) in moved {
-            fingerprints.record(MessageFingerprint::of(&message(body)), *time);
+            fingerprints.record(ReturnKey::of(&message(body)), *time);
         }
         let earlier = EarlierMessages { count: earlier, were_read: true };
         ReturnCounter::new(criteria, &fingerprints, RunFence { count: 0, time: 5 }, earlier)
@@ -172,7 +172,7 @@ mod tests {
         let of = |id: &str, body| {
             let mut message = message(body);
             message.properties.message_id = Some(id.to_owned());
-            MessageFingerprint::of(&message)
+            ReturnKey::of(&message)
         };
         assert_eq!(of("1", "a"), of("1", "b"));
         assert_ne!(of("1", "a"), of("2", "a"));

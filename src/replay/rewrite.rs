@@ -1,4 +1,5 @@
-//! Rewrites a moved message: everything is kept except what [`STRIPPED`] and the framework table name.
+//! Rewrites a moved message. A replay removes what [`STRIPPED`] and the framework table name. A message that is set
+//! aside keeps the record of its failure.
 //!
 //! Guarantees: the body and every property and header that no list names are kept bit for bit;
 //! the result can be published, or [`Unmovable`] reports why not. Left out: what only the
@@ -8,7 +9,7 @@ use super::death::Death;
 use super::framework::{self, FieldLocation};
 use super::id::replay_id;
 use super::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties};
-use super::origin::{first_failure, header as origin};
+use super::origin::{arrival, first_failure, header as origin};
 use super::run::{FailureHandling, Rewriting};
 use super::size;
 
@@ -32,7 +33,17 @@ pub mod header {
     pub const WORK_QUEUE: &str = "x-redrive-work-queue";
     /// `dead-letter` if the message is dead-lettered without a retry when it fails again.
     pub const ON_FAILURE: &str = "x-redrive-on-failure";
+    /// When it was set aside, in milliseconds since 1970. A replay removes this header.
+    pub const SET_ASIDE_AT: &str = "x-redrive-set-aside-at";
+    /// The `DlqReplay` that has set it aside, as `namespace/name`. A replay removes this header.
+    pub const SET_ASIDE_BY: &str = "x-redrive-set-aside-by";
 }
+
+/// Headers that would route a copy to further queues, and the counters of the queue that the message was in.
+pub(super) const DELIVERY_HEADERS: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
+
+const SET_ASIDE_HEADERS: [&str; 4] =
+    [header::SET_ASIDE_AT, header::SET_ASIDE_BY, origin::ARRIVAL_EXCHANGE, origin::ARRIVAL_KEY];
 
 /// Headers that record how the message got here, or that would misroute it.
 pub const STRIPPED: [&str; 16] = [
@@ -96,7 +107,7 @@ pub struct PublishAddress<'a> {
 pub enum Purpose {
     /// To be worked on again.
     Replay,
-    /// To be moved to the queue for messages replayed too often: this is not a replay, so its count is unchanged.
+    /// To be set aside, in a quarantine queue or the parking lot. It keeps its failure and its count of replays.
     Quarantine,
 }
 
@@ -170,7 +181,7 @@ pub(super) fn rewrite_edited(
     let origin_headers = origin_headers(&message, first);
     let counters = framework::formats(&message).flat_map(|format| format.retry_state);
     let counters: Vec<_> = counters.copied().filter(|counter| !counter.is_content()).collect();
-    let mut properties = strip(message.properties, &counters, rewriting);
+    let mut properties = strip(message.properties, purpose, &counters, rewriting);
     properties.headers.get_or_insert_default().extend(replay_headers);
     let fits = |bytes: usize| wire.frame_max == 0 || bytes <= wire.frame_max as usize;
     let bytes = size::header_frame(&properties);
@@ -207,11 +218,21 @@ fn is_expiration(text: &str) -> bool {
     digits && text.parse::<u64>().is_ok_and(|millis| millis <= MAX_EXPIRATION)
 }
 
-fn strip(properties: Properties, counters: &[FieldLocation], rewriting: &Rewriting) -> Properties {
+fn strip(
+    properties: Properties,
+    purpose: Purpose,
+    counters: &[FieldLocation],
+    rewriting: &Rewriting,
+) -> Properties {
     let kept = rewriting.idempotency.as_ref().map(|idempotency| idempotency.header.as_str());
     let headers = properties.headers.map(|mut headers| {
-        headers.retain(|name, _| !STRIPPED.contains(&name.as_str()) || kept == Some(name));
-        counters.iter().for_each(|counter| counter.remove_from_headers(&mut headers));
+        if purpose == Purpose::Replay {
+            let is_stripped = |name: &str| STRIPPED.contains(&name) || SET_ASIDE_HEADERS.contains(&name);
+            headers.retain(|name, _| !is_stripped(name) || kept == Some(name));
+            counters.iter().for_each(|counter| counter.remove_from_headers(&mut headers));
+        } else {
+            headers.retain(|name, _| !DELIVERY_HEADERS.contains(&name.as_str()));
+        }
         headers
     });
     let expiration = properties.expiration.filter(|_| rewriting.keep_expiration);
@@ -228,12 +249,22 @@ fn replay_headers(
 ) -> HeaderTable {
     let replayed = purpose == Purpose::Replay;
     let count = replays(message).saturating_add(u64::from(replayed));
+    let (at, by) =
+        if replayed { (header::AT, header::REQUEST) } else { (header::SET_ASIDE_AT, header::SET_ASIDE_BY) };
     let mut headers = HeaderTable::from([
         (header::COUNT.to_owned(), HeaderValue::I64(i64::try_from(count).unwrap_or(i64::MAX))),
-        (header::AT.to_owned(), HeaderValue::I64(i64::try_from(now).unwrap_or(i64::MAX))),
-        (header::REQUEST.to_owned(), HeaderValue::from(rewriting.request.as_str())),
+        (at.to_owned(), HeaderValue::I64(i64::try_from(now).unwrap_or(i64::MAX))),
+        (by.to_owned(), HeaderValue::from(rewriting.request.as_str())),
         (header::WORK_QUEUE.to_owned(), HeaderValue::from(rewriting.work_queue.as_str())),
     ]);
+    if !replayed {
+        let (exchange, routing_key) = arrival(message);
+        headers.insert(origin::ARRIVAL_EXCHANGE.to_owned(), exchange.into());
+        headers.insert(origin::ARRIVAL_KEY.to_owned(), routing_key.into());
+        if message.properties.header(header::REQUEST).is_none() {
+            headers.insert(header::REQUEST.to_owned(), rewriting.request.as_str().into());
+        }
+    }
     if replayed && rewriting.on_failure == FailureHandling::DeadLetter {
         headers.insert(header::ON_FAILURE.to_owned(), HeaderValue::from("dead-letter"));
     }

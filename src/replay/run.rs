@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::message::Outgoing;
 
 /// Where messages move to.
@@ -177,6 +179,25 @@ pub struct RunFence {
     pub count: u64,
     /// That moment, in milliseconds since 1970.
     pub time: u64,
+}
+
+impl RunFence {
+    pub(crate) fn at(count: u64, time: Timestamp) -> Self {
+        Self { count, time: to_epoch_millis(time) }
+    }
+
+    pub(crate) fn timestamp(self) -> Timestamp {
+        from_epoch_millis(self.time)
+    }
+}
+
+/// Converts a time for the released types, which count milliseconds since 1970.
+pub(crate) fn to_epoch_millis(time: Timestamp) -> u64 {
+    time.as_millisecond().max(0).unsigned_abs()
+}
+
+pub(crate) fn from_epoch_millis(millis: u64) -> Timestamp {
+    Timestamp::UNIX_EPOCH.checked_add(Duration::from_millis(millis)).unwrap_or(Timestamp::MAX)
 }
 
 /// What is to become of a message that was read.

@@ -1,67 +1,19 @@
-//! Runs replays: one code path, in the pod of a Job or inside the operator.
+//! Plans and runs one replay, without knowing Kubernetes.
 //!
-//! What it is: a worker reads its DlqReplay and its RetryPipeline, locks the queue,
-//! drives the engine, applies live edits, writes `status.progress` and the audit trail, and reports the outcome.
+//! [`plan::make_plan`] reads the queue and names the selected messages. [`work`] takes that plan and a
+//! [`store::ReplayStore`]: it locks the queue, drives the engine, follows the store's controls, saves its progress, writes
+//! the audit trail, and accounts for every planned message.
 //!
-//! What it guarantees: a run that has ended never starts again; a worker that is stopped leaves
-//! nothing unacknowledged, and the next one continues from the last checkpoint.
-//!
-//! What it leaves out: whether a replay may run at all, and its conditions; the controller
-//! decides that.
+//! A run that has ended never starts again. A worker that is stopped leaves nothing unacknowledged, and the next one
+//! continues from the last checkpoint. The caller decides whether a replay may run.
 
 pub(crate) mod audit;
-mod controls;
-pub(crate) mod files;
-mod follow;
-pub(crate) mod in_process;
-mod input;
-pub(crate) mod job;
 pub(crate) mod plan;
 mod progress;
+pub(crate) mod store;
 mod supervise;
 mod task;
 mod worker;
 
-pub(crate) use input::WorkerInput;
-pub(crate) use worker::{WorkerEnd, work};
-
-/// The exit code of a worker that was stopped. Another one continues the run.
-pub(crate) const INTERRUPTED: u8 = 75;
-
-/// The variable with the memory limit of a worker.
-pub(crate) const MEMORY: &str = "REDRIVE_REPLAY_MEMORY";
-
-/// The state of a worker as the operator sees it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum WorkerState {
-    /// There is none.
-    Absent,
-    /// There is none, because it ran inside an operator that was killed while messages were in flight.
-    Orphaned,
-    /// It was told to stop, and still settles its messages.
-    Stopping,
-    /// It works, or is about to.
-    Working,
-    /// It works, or is about to, after the one before it was killed for this reason.
-    Restarted(&'static str),
-    /// Two workers were killed for this reason. Each further one could duplicate more messages.
-    KilledTwice(&'static str),
-    /// It can't start at present, with the reason in words.
-    NotStarted(String),
-    /// It took much longer than it may.
-    Overdue,
-    /// It is given up, with the reason in words.
-    Failed(String),
-}
-
-impl WorkerState {
-    /// Whether a task or a Job is left.
-    pub(crate) fn exists(&self) -> bool {
-        !matches!(self, Self::Absent | Self::Orphaned)
-    }
-
-    /// Whether the worker may still report an outcome.
-    pub(crate) fn is_running(&self) -> bool {
-        matches!(self, Self::Working | Self::Restarted(_) | Self::Stopping)
-    }
-}
+pub(crate) use task::WorkerPlan;
+pub(crate) use worker::{WorkerEnd, WorkerError, end_without_run, work};

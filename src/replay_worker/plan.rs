@@ -3,72 +3,41 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use k8s_openapi::jiff::Timestamp;
-use kube::ResourceExt;
+use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
-use super::audit::Stream;
-use crate::api::conditions::{ReplayReason, cut};
+use crate::api::conditions::cut;
 use crate::api::{
-    DlqReplay, Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayPlan, ReplayRun, RetryPipeline,
-    RunName, Severity,
+    Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayPlan, ReplayRun, Severity, Time,
 };
 use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
-use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, ReadingConnection};
+use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::classifier::ReplayClassifier;
-use crate::replay::error_text::is_error_text;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::plan::counts::{SelectionCounter, SelectionCounts};
+use crate::replay::plan::counts::SelectionCounter;
 use crate::replay::plan::facts::PreflightFacts;
 use crate::replay::plan::failure_route::{FailureDestination, FailureRoute};
+use crate::replay::plan::messages::PlannedMessages;
 use crate::replay::plan::preflight::{self, findings_with};
 use crate::replay::plan::{self, PlannedReplay};
 use crate::replay::rewrite::Wire;
-use crate::replay::run::{ReplayTarget, RunFence};
-use crate::replay::selection::CompiledSelection;
+use crate::replay::run::{ReplayTarget, RunFence, to_epoch_millis};
+use crate::replay::selection::{CompiledSelection, ExpressionError};
 use crate::topology::observed::BrokerFacts;
 use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
-use crate::topology::validate::Problem;
 
-/// What a plan is made from.
-pub(crate) struct PlanRequest {
-    pub(crate) replay: Arc<DlqReplay>,
-    pub(crate) pipeline: Arc<RetryPipeline>,
-    pub(crate) endpoint: Arc<Endpoint>,
-    pub(crate) guard: AddressGuard,
-    /// The audit stream, or why it can't be used. Nothing if the operator has none.
-    pub(crate) audit: Option<Result<Stream, String>>,
-}
+/// The room for findings that are added to those of the preflight checks.
+const LATER_FINDINGS: usize = 5;
 
-/// Why there is no plan.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PlanFailure {
-    /// The reason that the condition gets.
-    pub(crate) reason: ReplayReason,
-    /// What is wrong, in sentences.
-    pub(crate) message: String,
-    /// Whether another attempt may succeed.
-    pub(crate) can_pass: bool,
-}
-
-impl PlanFailure {
-    pub(crate) fn permanent(reason: ReplayReason, message: impl Into<String>) -> Self {
-        Self { reason, message: message.into(), can_pass: false }
-    }
-
-    fn from_scan(error: &ScanError, pipeline: &RetryPipeline) -> Self {
-        let message = match error {
-            ScanError::Broker(error) if error.concerns_connection() => {
-                format!("{error} ({})", pipeline.spec.broker_for_replays().connection_source())
-            }
-            error => error.to_string(),
-        };
-        Self { reason: ReplayReason::PreflightFailed, message, can_pass: error.can_pass() }
-    }
+/// A plan, with its fingerprints if it is exact.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct NewPlan {
+    pub(crate) shown: ReplayPlan,
+    pub(crate) messages: Option<Arc<PlannedMessages>>,
 }
 
 impl MessageVisitor for SelectionCounter {
@@ -79,40 +48,16 @@ impl MessageVisitor for SelectionCounter {
 
 /// Makes a plan while it has the lock on the queue. `stop` cancels it without reordering the queue.
 pub(crate) async fn make_plan(
-    request: PlanRequest,
-    stop: CancellationToken,
-) -> Result<ReplayPlan, PlanFailure> {
-    let PlanRequest { replay, pipeline, endpoint, guard, audit } = request;
-    let run = run(&replay, &pipeline)
-        .map_err(|problems| PlanFailure::permanent(ReplayReason::InvalidSpec, problems.join("; ")))?;
-    let from =
-        ReplayedQueue { endpoint, guard, vhost: pipeline.spec.vhost().to_owned(), queue: run.from.clone() };
-    let scan = async {
-        let scanner = Scanner::open(&from, "redrive plan of a replay", LockPolicy::Required).await?;
-        let scanner = scanner.for_reader(pipeline.spec.reader_options());
-        let plan = plan_with(&scanner, &run, &stop).await;
-        scanner.close().await;
-        plan
-    };
-    let mut plan = scan.await.map_err(|error| PlanFailure::from_scan(&error, &pipeline))?;
-    plan.findings.truncate(MAX_PLAN_ITEMS - 2);
-    plan.findings.extend(check_headers(&pipeline));
-    plan.findings.extend(check_audit(audit.as_ref(), &from.guard).await);
-    Ok(plan)
-}
-
-/// A finding if the audit stream takes no records. The plan's hash leaves it out, because it can pass.
-async fn check_audit(audit: Option<&Result<Stream, String>>, guard: &AddressGuard) -> Option<Finding> {
-    let why = match audit? {
-        Ok(stream) => stream.check(guard).await.err()?,
-        Err(why) => why.clone(),
-    };
-    let message = format!(
-        "the audit stream accepts no records ({why}): repair it first, or messages wait (replayPolicy.audit: \
-         Required) or move without a durable record"
-    );
-    let check = ReplayReason::AuditStreamUnavailable.to_string();
-    Some(Finding { severity: Severity::Warning, check, message: cut(&message, MAX_FINDING) })
+    run: &ReplayRun,
+    from: &ReplayedQueue,
+    reader: ReaderOptions,
+    stop: &CancellationToken,
+) -> Result<NewPlan, ScanError> {
+    let scanner =
+        Scanner::open(from, "redrive plan of a replay", LockPolicy::Required).await?.for_reader(reader);
+    let plan = plan_with(&scanner, run, stop).await;
+    scanner.close().await;
+    plan
 }
 
 /// Checks all objects that the run touches, and scans the queue unless a finding forbids that.
@@ -120,12 +65,16 @@ async fn plan_with(
     scanner: &Scanner,
     run: &ReplayRun,
     stop: &CancellationToken,
-) -> Result<ReplayPlan, ScanError> {
+) -> Result<NewPlan, ScanError> {
     let refusals = scanner.refusals();
     let facts = facts(run, &scanner.broker, scanner.read_facts(), scanner.preflight()).await?;
     let routing_keys = check_routing_keys(run, scanner.preflight()).await?;
     let failure_route = failure_route(run, &facts, scanner.preflight()).await?;
-    let counts = match dangers(run, &facts, &refusals) {
+    let now = Timestamp::now();
+    // The status keeps whole seconds. Recovery has just found messages that are due by the exact time.
+    let made = Timestamp::from_second(now.as_second()).unwrap_or(now);
+    let as_of = if run.criteria.recovery.is_some() { now } else { made };
+    let counter = match dangers(run, &facts, &refusals) {
         Some(_) => None,
         None => {
             let mut run = ReplayRun {
@@ -133,15 +82,24 @@ async fn plan_with(
                 ..run.clone()
             };
             run.criteria.queues = scanner.preflight().with_routes(&run.criteria.queues, &run.from).await?;
-            Some(count_selection(scanner, &run, &facts, failure_route, stop).await?)
+            Some(count_selection(scanner, &run, &facts, failure_route, as_of, stop).await?)
         }
     };
     let ReplayRun { immutable, pace, guard, asked, limits, .. } = run;
     let input = plan::PlanInput { spec: immutable, pace, guard, asked: *asked, limit: limits.messages };
-    let mut plan = ReplayPlan::from(PlannedReplay::with_refusals(&input, &facts, &refusals, counts));
-    plan.settings_hash = Some(settings_hash(run));
-    plan.findings.extend(routing_keys);
-    Ok(plan)
+    let counts = counter.as_ref().map(SelectionCounter::counts);
+    let mut shown = ReplayPlan {
+        settings_hash: Some(settings_hash(run)),
+        operation: Some(run.operation()),
+        made: Time(made),
+        ..PlannedReplay::with_refusals(&input, &facts, &refusals, counts).into()
+    };
+    shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
+    shown.findings.extend(routing_keys);
+    let Some(counter) = counter else { return Ok(NewPlan { shown, messages: None }) };
+    let messages = counter.planned_messages(limits.messages);
+    shown.bind_to(messages.as_ref());
+    Ok(NewPlan { shown, messages: messages.map(Arc::new) })
 }
 
 async fn count_selection(
@@ -149,13 +107,34 @@ async fn count_selection(
     run: &ReplayRun,
     facts: &PreflightFacts,
     failure_route: Option<FailureRoute>,
+    made: Timestamp,
     stop: &CancellationToken,
-) -> Result<SelectionCounts, ScanError> {
+) -> Result<SelectionCounter, ScanError> {
     let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
-    let classifier = build_classifier(run, facts.frame_max).map_err(ScanError::Failed)?;
-    let fence = RunFence { count: ready, time: clock() };
+    let classifier = build_classifier(run, facts.frame_max)?;
+    let fence = RunFence::at(ready, made);
     let counter = SelectionCounter::new(classifier, &run.rewriting.run, fence, &run.audit_headers);
-    Ok(scanner.scan(run.limits.scan, stop, counter.checking(failure_route)).await?.counts())
+    scanner.scan(run.limits.scan, stop, counter.checking(failure_route)).await
+}
+
+pub(super) fn reaches_work_queue(run: &ReplayRun, routes: &[String]) -> bool {
+    matches!(run.target, ReplayTarget::Origin { .. }) || routes.contains(&run.rewriting.work_queue)
+}
+
+/// The capacity of the only target queue, or else of the work queue. Other queues of a fan-out may be full on purpose.
+async fn target_capacity(
+    run: &ReplayRun,
+    facts: &PreflightFacts,
+    reader: PreflightReader<'_>,
+) -> Result<Option<u64>, BrokerError> {
+    let queue = match facts.target.reached()[..] {
+        [only] => Some(only.clone()),
+        _ if reaches_work_queue(run, &facts.target.routes()) => {
+            reader.target_queue(&run.rewriting.work_queue).await?
+        }
+        _ => None,
+    };
+    Ok(queue.and_then(|queue| queue.capacity(run.limits.resources.mean_size)))
 }
 
 /// The route of messages that fail again in the work queue, if an application is responsible for it.
@@ -164,23 +143,10 @@ async fn failure_route(
     facts: &PreflightFacts,
     reader: PreflightReader<'_>,
 ) -> Result<Option<FailureRoute>, BrokerError> {
-    let work_queue = &run.rewriting.work_queue;
-    let reaches_work_queue =
-        matches!(run.target, ReplayTarget::Origin { .. }) || facts.target.routes().contains(work_queue);
-    match run.external_dlq.as_ref().filter(|_| reaches_work_queue) {
-        Some(dlq) => reader.failure_route(work_queue, dlq).await.map(Some),
+    match run.external_dlq.as_ref().filter(|_| reaches_work_queue(run, &facts.target.routes())) {
+        Some(dlq) => reader.failure_route(&run.rewriting.work_queue, dlq).await.map(Some),
         None => Ok(None),
     }
-}
-
-/// A finding if the pipeline lists headers that plans and audit records leave out. The plan's hash leaves it out.
-fn check_headers(pipeline: &RetryPipeline) -> Option<Finding> {
-    let listed = &pipeline.spec.replay_policy.as_ref()?.audit_headers;
-    let header = listed.iter().find(|name| is_error_text(name))?;
-    let message = format!(
-        "replayPolicy.auditHeaders lists {header}, but plans and audit records contain no error texts: read them with redrive inspect"
-    );
-    Some(Finding { severity: Severity::Info, check: "ErrorTextOmitted".to_owned(), message })
 }
 
 /// A finding if messages can't keep their routing key. The plan's hash leaves it out, because it can pass.
@@ -273,7 +239,7 @@ pub(super) async fn check_again(
         danger.or_else(|| routing_keys.filter(|_| needs_routing_keys).map(|finding| finding.message));
     Ok(PreflightResult {
         danger,
-        target_capacity: facts.target.capacity(run.limits.resources.mean_size),
+        target_capacity: target_capacity(run, &facts, reader).await?,
         queues: reader.with_routes(&run.criteria.queues, &run.from).await?,
         frame_max: facts.frame_max,
         consumer_timeout: facts.consumer_timeout(),
@@ -305,9 +271,8 @@ pub(super) struct PreflightResult {
 }
 
 /// The classifier of a run.
-pub(crate) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<ReplayClassifier, String> {
-    let selection =
-        CompiledSelection::new(run.criteria.clone(), run.allow_body).map_err(|error| error.to_string())?;
+pub(crate) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<ReplayClassifier, ExpressionError> {
+    let selection = CompiledSelection::new(run.criteria.clone(), run.allow_body)?;
     let wire = Wire { frame_max, max_body: None };
     let (target, rewriting) = (run.target.clone(), run.rewriting.clone());
     let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(clock));
@@ -316,21 +281,5 @@ pub(crate) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<Replay
 
 /// Milliseconds since 1970.
 pub(crate) fn clock() -> u64 {
-    Timestamp::now().as_millisecond().max(0).unsigned_abs()
-}
-
-/// The run that a replay and its pipeline describe, or all that is wrong with them.
-pub(crate) fn run(replay: &DlqReplay, pipeline: &RetryPipeline) -> Result<ReplayRun, Vec<String>> {
-    let texts = |whose: &str, problems: Vec<Problem>| -> Vec<String> {
-        problems.iter().map(|problem| format!("{whose}{problem}")).collect()
-    };
-    let checked = pipeline.to_pipeline().map_err(|problems| texts("in the pipeline, ", problems))?;
-    let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
-    let (namespace, name, uid) =
-        (replay.namespace().unwrap_or_default(), replay.name_any(), replay.uid().unwrap_or_default());
-    let name = RunName { namespace: &namespace, name: &name, uid: &uid };
-    replay
-        .spec
-        .to_run(name, &checked, &pipeline.dead_letter_queues(), &policy)
-        .map_err(|problems| texts("", problems))
+    to_epoch_millis(Timestamp::now())
 }

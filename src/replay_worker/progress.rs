@@ -1,41 +1,26 @@
-//! `status.progress`: the worker's part of the status, under its own field manager.
-//!
-//! Written at most once a second, and only where it differs. A checkpoint is written before it
-//! returns: its content must be durable before the next message moves.
+//! The progress of a run, and when it is written to the store: with each checkpoint, and otherwise only if it differs.
 
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use k8s_openapi::ByteString;
-use k8s_openapi::jiff::Timestamp;
-use kube::api::{Patch, PatchParams};
-use kube::{Api, Client, ResourceExt};
-use serde_json::json;
+use jiff::Timestamp;
 use tokio::time::Instant;
 
 use super::audit::{AuditRecord, StatusLog};
+use super::store::{ReplayStore, StoreError};
 use crate::api::conditions::{cut, now, shortened};
-use crate::api::{self, DlqReplay, ProgressOutcome, ProgressState, ReplayProgress, Time};
-use crate::broker::replay::RunReport;
+use crate::api::{self, ByteString, ProgressOutcome, ProgressState, ReplayProgress, Time};
+use crate::broker::replay::{RunReport, SharedChecklist};
 use crate::replay::outcome::{Activity, Checkpoint, Counts};
-use crate::replay::run::RunFence;
+use crate::replay::run::{RunFence, from_epoch_millis, to_epoch_millis};
 
-/// The field manager of a worker.
-const MANAGER: &str = "redrive-worker";
-
-/// The shortest time between two writes.
-const MIN_WRITE_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The age of the last write after which changes are written without a checkpoint. Checkpoints come every second
-/// and include these changes, so a separate write would only delay them.
+/// The age of the last write after which changes are written without a checkpoint.
 const WRITE_INTERVAL: Duration = Duration::from_millis(1_500);
 
 /// The progress that a worker has to report, and what it has already reported.
 pub(super) struct Progress {
-    api: Api<DlqReplay>,
-    name: String,
-    uid: Option<String>,
+    store: Arc<dyn ReplayStore>,
+    checklist: Option<SharedChecklist>,
     /// How many messages there are to move, for the time that is left.
     total: i64,
     current: Mutex<ReplayProgress>,
@@ -44,24 +29,24 @@ pub(super) struct Progress {
 }
 
 struct WrittenProgress {
-    progress: ReplayProgress,
+    /// `None` after a failed write, which the store may have carried out.
+    progress: Option<ReplayProgress>,
     at: Option<Instant>,
 }
 
 impl Progress {
-    /// Resumes from the replay's status.
-    pub(super) fn new(client: &Client, replay: &DlqReplay, total: i64) -> Self {
-        let progress = replay.status.as_ref().and_then(|status| status.progress.clone()).unwrap_or_default();
+    /// Resumes from the saved progress.
+    pub(super) fn new(store: Arc<dyn ReplayStore>, total: i64, checklist: Option<SharedChecklist>) -> Self {
+        let progress = store.saved_progress();
         Self {
-            api: Api::namespaced(client.clone(), &replay.namespace().unwrap_or_default()),
-            name: replay.name_any(),
-            uid: replay.uid(),
+            store,
+            checklist,
             total,
             records: Mutex::new(StatusLog::new(
                 progress.audit_records.as_ref().map_or(&[], |stored| &stored.0),
             )),
             current: Mutex::new(progress.clone()),
-            written: tokio::sync::Mutex::new(WrittenProgress { progress, at: None }),
+            written: tokio::sync::Mutex::new(WrittenProgress { progress: Some(progress), at: None }),
         }
     }
 
@@ -78,6 +63,10 @@ impl Progress {
 
     /// Takes over a report of the run.
     pub(super) fn show(&self, report: &RunReport) {
+        // The reason for which an earlier attempt has failed applies until this one has connected.
+        if report.is_connecting && !matches!(report.activity, Activity::Paused(_)) {
+            return;
+        }
         let total = self.total;
         self.update(|progress| {
             let (state, message) = match &report.activity {
@@ -87,13 +76,16 @@ impl Progress {
             };
             progress.state = Some(state);
             progress.message = message;
+            progress.next_test = report.next_test.map(second);
+            progress.returned =
+                progress.returned.max((report.returned > 0).then_some(report.returned.cast_signed()));
             progress.queue_released = report.has_released_queue && state == ProgressState::Paused;
             if let Some(fence) = report.fence {
                 progress.fence = Some(fence_status(fence));
             }
             // What is counted by now is no longer uncounted.
             let before = progress.moved();
-            set_counts(progress, &report.counts);
+            self.set_engine_counts(progress, &report.counts);
             progress.under_way = (progress.under_way - (progress.moved() - before)).max(0);
             progress.in_flight = progress.in_flight.min(progress.under_way);
             let moves = report.rate > 0.05 && state != ProgressState::Paused;
@@ -102,8 +94,16 @@ impl Progress {
         });
     }
 
+    /// The engine infers missing messages from the depth of the queue, which includes messages outside an exact plan.
+    fn set_engine_counts(&self, progress: &mut ReplayProgress, counts: &Counts) {
+        set_counts(progress, counts);
+        if self.checklist.is_some() {
+            (progress.disappeared, progress.uncounted, progress.stayed_because) = Default::default();
+        }
+    }
+
     /// Writes what is new, if the last write is some time ago.
-    pub(super) async fn write_if_changed(&self) -> Result<(), String> {
+    pub(super) async fn write_if_changed(&self) -> Result<(), StoreError> {
         let mut written = self.written.lock().await;
         if written.at.is_some_and(|at| at.elapsed() < WRITE_INTERVAL) {
             return Ok(());
@@ -112,20 +112,16 @@ impl Progress {
     }
 
     /// Writes what is new, and returns once it is durable.
-    pub(super) async fn write_now(&self) -> Result<(), String> {
-        let mut written = self.written.lock().await;
-        if let Some(at) = written.at {
-            tokio::time::sleep_until(at + MIN_WRITE_INTERVAL).await;
-        }
-        self.write(&mut written).await
+    pub(super) async fn write_now(&self) -> Result<(), StoreError> {
+        self.write(&mut *self.written.lock().await).await
     }
 
     /// Keeps a checkpoint.
-    pub(super) async fn checkpoint(&self, checkpoint: &Checkpoint) -> Result<(), String> {
+    pub(super) async fn checkpoint(&self, checkpoint: &Checkpoint) -> Result<(), StoreError> {
         self.update(|progress| {
             progress.fence = Some(fence_status(checkpoint.fence));
-            set_counts(progress, &checkpoint.counts);
-            progress.started = checkpoint.started.map(second);
+            self.set_engine_counts(progress, &checkpoint.counts);
+            progress.started = checkpoint.started.map(from_epoch_millis).map(second);
             progress.under_way = i64::try_from(checkpoint.under_way).unwrap_or(i64::MAX);
             progress.in_flight = i64::try_from(checkpoint.in_flight).unwrap_or(i64::MAX);
             progress.last_checkpoint = Some(now());
@@ -144,10 +140,11 @@ impl Progress {
     }
 
     /// Notes how it ended, and writes that.
-    pub(super) async fn end(&self, outcome: &ProgressOutcome) -> Result<(), String> {
+    pub(super) async fn end(&self, outcome: &ProgressOutcome) -> Result<(), StoreError> {
         self.update(|progress| {
             progress.outcome = Some(outcome.clone());
             progress.message = None;
+            progress.next_test = None;
             progress.queue_released = false;
             progress.rate = None;
             progress.eta = None;
@@ -155,27 +152,20 @@ impl Progress {
         self.write_now().await
     }
 
-    async fn write(&self, written: &mut WrittenProgress) -> Result<(), String> {
+    async fn write(&self, written: &mut WrittenProgress) -> Result<(), StoreError> {
         let mut progress = self.update(|progress| progress.clone());
         // After the numbers, so that each message that they count has its record.
         progress.audit_records =
             self.records.lock().unwrap_or_else(PoisonError::into_inner).bytes().map(ByteString);
-        if written.at.is_some() && progress == written.progress {
+        let checklist =
+            self.checklist.as_ref().filter(|_| progress.fence.is_some() && progress.outcome.is_none());
+        progress.moved_positions = checklist.map(|checklist| ByteString(checklist.lock().save()));
+        if Some(&progress) == written.progress.as_ref() {
             return Ok(());
         }
-        let patch = json!({
-            "apiVersion": "redrive.dev/v1alpha1",
-            "kind": "DlqReplay",
-            // A recreated twin has another UID, and must not get this one's numbers.
-            "metadata": {"name": self.name, "uid": self.uid},
-            "status": {"progress": progress},
-        });
-        let params = PatchParams::apply(MANAGER).force();
-        let patch = Patch::Apply(&patch);
-        let write = self.api.patch_status(&self.name, &params, &patch);
-        written.at = Some(Instant::now());
-        write.await.map_err(|error| format!("the progress can't be written: {error}"))?;
-        written.progress = progress;
+        (written.at, written.progress) = (Some(Instant::now()), None);
+        self.store.save_progress(&progress).await?;
+        written.progress = Some(progress);
         Ok(())
     }
 }
@@ -183,8 +173,7 @@ impl Progress {
 /// The checkpoint of an earlier worker of the same run.
 fn checkpoint_of(progress: &ReplayProgress) -> Option<Checkpoint> {
     let fence = progress.fence.as_ref()?;
-    let time = fence.time.0.as_millisecond().max(0).unsigned_abs();
-    let fence = RunFence { count: fence.count.max(0).unsigned_abs(), time };
+    let fence = RunFence::at(fence.count.max(0).unsigned_abs(), fence.time.0);
     let number = |value: i64| value.max(0).unsigned_abs();
     let counts = Counts {
         examined: number(progress.examined),
@@ -201,7 +190,7 @@ fn checkpoint_of(progress: &ReplayProgress) -> Option<Checkpoint> {
         uncounted: number(progress.uncounted.unwrap_or_default()),
         disappeared: number(progress.disappeared.unwrap_or_default()),
     };
-    let started = progress.started.as_ref().map(|time| time.0.as_millisecond().max(0).unsigned_abs());
+    let started = progress.started.as_ref().map(|time| to_epoch_millis(time.0));
     let (under_way, in_flight) = (number(progress.under_way), number(progress.in_flight));
     Some(Checkpoint { fence, counts, started, under_way, in_flight })
 }
@@ -227,13 +216,12 @@ fn set_counts(progress: &mut ReplayProgress, counts: &Counts) {
 
 /// In whole seconds, as deaths are timed too: a death is after the fence in both or in neither.
 fn fence_status(fence: RunFence) -> api::Fence {
-    api::Fence { count: i64::try_from(fence.count).unwrap_or(i64::MAX), time: second(fence.time) }
+    api::Fence { count: i64::try_from(fence.count).unwrap_or(i64::MAX), time: second(fence.timestamp()) }
 }
 
-/// A moment in whole seconds, from milliseconds since 1970.
-fn second(millis: u64) -> Time {
-    let second = i64::try_from(millis / 1_000).unwrap_or(i64::MAX);
-    Time(Timestamp::from_second(second).unwrap_or(Timestamp::MAX))
+/// A time in the precision of the status.
+fn second(time: Timestamp) -> Time {
+    Time(Timestamp::from_second(time.as_second()).unwrap_or(time))
 }
 
 /// How long the rest takes at this rate, in whole seconds.
@@ -242,11 +230,6 @@ fn time_left(messages: i64, rate: f64) -> Option<api::Duration> {
     let seconds = (f64::from(messages) / rate).ceil().max(1.0);
     // Nothing that takes longer is worth a forecast.
     (seconds < 86_400.0 * 3_650.0).then(|| api::Duration::from_secs(seconds as i64))
-}
-
-/// How many messages there are to move, according to the plan.
-pub(super) fn total(replay: &DlqReplay) -> i64 {
-    replay.planned_matches().into_iter().chain(replay.message_limit()).min().unwrap_or(i64::MAX)
 }
 
 #[cfg(test)]
@@ -276,7 +259,7 @@ mod tests {
         let fence = RunFence { count: 11, time: 1_800_000_000_000 };
         let mut progress = ReplayProgress {
             fence: Some(fence_status(fence)),
-            started: Some(second(1_800_000_001_000)),
+            started: Some(second(from_epoch_millis(1_800_000_001_000))),
             under_way: 12,
             in_flight: 13,
             ..ReplayProgress::default()

@@ -1,96 +1,69 @@
-//! Watches the replay and its pipeline for a worker, and turns what changes into controls.
+//! Turns the directives of a store into the controls of the engine.
 
 use std::sync::{Arc, OnceLock};
 
-use kube::{Api, Client, ResourceExt};
-use tokio::sync::watch;
-use tokio::task::JoinSet;
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::controls::{Directive, RequestedEnd, directive};
-use super::follow::{WatchedObject, follow};
-use crate::api::{DlqReplay, RetryPipeline};
+use super::store::{Directive, RequestedEnd};
+use crate::api::{ReplayOperation, ReplayRun};
 use crate::broker::replay::ReplayControls;
 
-/// The controls for a worker, kept up to date until this is dropped.
+/// The current controls of a worker.
 pub(super) struct ReplaySupervision {
-    pub(super) controls: watch::Receiver<ReplayControls>,
+    pub(super) controls: watch::Sender<ReplayControls>,
+    pub(super) test_requests: Arc<Notify>,
     /// Cancelled once the run is to end permanently.
     pub(super) ended: CancellationToken,
-    requested_end: Arc<OnceLock<RequestedEnd>>,
-    /// Aborted when dropped.
-    _tasks: JoinSet<()>,
+    requested_end: OnceLock<RequestedEnd>,
+    operation: ReplayOperation,
 }
 
 impl ReplaySupervision {
-    /// Starts with the objects that were read. Fails if they already require the run to end.
-    pub(super) fn start(
-        client: &Client,
-        replay: &Arc<DlqReplay>,
-        pipeline: Option<&Arc<RetryPipeline>>,
-        has_stream: bool,
-    ) -> Result<Self, RequestedEnd> {
-        let first = match directive(Some(replay), pipeline.map(Arc::as_ref), has_stream) {
-            Directive::Go(controls) => controls,
-            Directive::End(requested_end) => return Err(requested_end),
-        };
-        let namespace = replay.namespace().unwrap_or_default();
-        let (seen_replay, replays) = watch::channel(Some(replay.clone()));
-        let (seen_pipeline, pipelines) = watch::channel(pipeline.cloned());
-        let (sender, controls) = watch::channel(first);
-        let requested_end = Arc::new(OnceLock::new());
-        let ended = CancellationToken::new();
-        let mut tasks = JoinSet::new();
-        let api: Api<DlqReplay> = Api::namespaced(client.clone(), &namespace);
-        tasks.spawn(follow(api, replay.name_any(), replay.uid(), seen_replay));
-        let api: Api<RetryPipeline> = Api::namespaced(client.clone(), &namespace);
-        let uid = pipeline.and_then(|pipeline| pipeline.uid());
-        tasks.spawn(follow(api, replay.spec.pipeline_ref.name.clone(), uid, seen_pipeline));
-        let (slot, token) = (requested_end.clone(), ended.clone());
-        tasks.spawn(async move {
-            if let Some(end) = update_controls(replays, pipelines, has_stream, &sender).await {
-                let _ = slot.set(end);
-                sender.send_modify(|controls| controls.cancel = true);
-                token.cancel();
-                // Keeps the channel open: the engine still reads its last controls.
-                sender.closed().await;
+    pub(super) fn new(run: &ReplayRun, first: Option<Directive>) -> Self {
+        let planned =
+            ReplayControls { pace: run.pace.clone(), guard: run.guard.clone(), pause: None, cancel: false };
+        let (test_requests, ended, requested_end) = Default::default();
+        let controls = watch::Sender::new(planned.clone());
+        let supervision = Self { controls, test_requests, ended, requested_end, operation: run.operation() };
+        supervision.apply(first.unwrap_or(Directive::Go(planned)));
+        supervision
+    }
+
+    /// Applies directives until it is dropped.
+    pub(super) async fn follow<T>(&self, mut directives: BoxStream<'_, Directive>) -> T {
+        while let Some(Some(directive)) = self.ended.run_until_cancelled(directives.next()).await {
+            self.apply(directive);
+        }
+        std::future::pending().await
+    }
+
+    fn apply(&self, directive: Directive) {
+        match directive {
+            Directive::Go(mut next) => {
+                if self.operation != ReplayOperation::Replay {
+                    // No consumer gets these messages, so new dead letters must not trip the circuit breaker.
+                    next.guard.min_returns = u32::MAX;
+                }
+                if *self.controls.borrow() != next {
+                    tracing::info!(?next, "the controls have changed");
+                    self.controls.send_replace(next);
+                }
             }
-        });
-        Ok(Self { controls, ended, requested_end, _tasks: tasks })
+            Directive::TestNow => self.test_requests.notify_one(),
+            Directive::End(end) => {
+                tracing::info!(why = end.why, "the run has to end");
+                self.requested_end.get_or_init(|| end);
+                self.controls.send_modify(|controls| controls.cancel = true);
+                self.ended.cancel();
+            }
+        }
     }
 
     /// Why the run has to end, if it has.
     pub(super) fn requested_end(&self) -> Option<RequestedEnd> {
         self.requested_end.get().cloned()
-    }
-}
-
-/// Sends controls whenever they change, until the run is to end.
-async fn update_controls(
-    mut replays: watch::Receiver<WatchedObject<DlqReplay>>,
-    mut pipelines: watch::Receiver<WatchedObject<RetryPipeline>>,
-    has_stream: bool,
-    controls: &watch::Sender<ReplayControls>,
-) -> Option<RequestedEnd> {
-    loop {
-        let (replay, pipeline) = (replays.borrow_and_update().clone(), pipelines.borrow_and_update().clone());
-        match directive(replay.as_deref(), pipeline.as_deref(), has_stream) {
-            Directive::Go(next) => drop(controls.send_if_modified(|controls| {
-                let changed = *controls != next;
-                if changed {
-                    tracing::info!(?next, "the controls have changed");
-                    *controls = next;
-                }
-                changed
-            })),
-            Directive::End(requested_end) => return Some(requested_end),
-        }
-        let changed = tokio::select! {
-            changed = replays.changed() => changed,
-            changed = pipelines.changed() => changed,
-        };
-        if changed.is_err() {
-            return None;
-        }
     }
 }

@@ -1,55 +1,121 @@
-//! Converts a replay and its pipeline to one run of the engine.
+//! The input of a worker, and the run of the engine that follows from it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::controls::in_force;
-use super::input::WorkerInput;
-use super::plan::{build_classifier, check_again, run};
-use crate::api::{DlqReplay, QueueRole, ReplayRun, RetryMode, RetryPipeline};
+use super::plan::{PreflightResult, build_classifier, check_again, reaches_work_queue};
+use super::progress::Progress;
+use super::supervise::ReplaySupervision;
+use crate::api::{ReplayPlan, ReplayProgress, ReplayRun};
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::returns::ReturnTracker;
-use crate::broker::replay::{self, Assignment, Journal, ReplayControls, ReplayedQueue, RunReport};
+use crate::broker::replay::{
+    self, Assignment, Journal, ReplayedQueue, RunOptions, RunReport, SharedChecklist,
+};
 use crate::broker::{BrokerError, Management, ObjectNames};
-use crate::replay::outcome::{Checkpoint, ReplayOutcome, RunEnd};
+use crate::replay::classifier::{PlanScope, ReplayClassifier};
+use crate::replay::engine::{EngineOptions, PendingTest, ReadExtent};
+use crate::replay::outcome::{ReplayOutcome, RunEnd};
+use crate::replay::plan::messages::{PlanChecklist, PlannedMessages};
 use crate::replay::returns::ReturnCriteria;
-use crate::replay::run::{ReadResources, ReplayTarget, RunFence};
+use crate::replay::run::{Limits, ReplayTarget, RunFence};
+use crate::replay::selection::ExpressionError;
 use crate::topology::read_safety::ReaderOptions;
 
-/// One run, ready to be driven.
-#[derive(Clone)]
+/// Everything about a replay that does not change while a worker runs.
+pub(crate) struct WorkerPlan {
+    pub(crate) from: ReplayedQueue,
+    pub(crate) reader: ReaderOptions,
+    /// The settings, with the limit of messages that is in force.
+    pub(crate) run: ReplayRun,
+    /// The plan as users have seen it.
+    pub(crate) shown: ReplayPlan,
+    /// The fingerprints of an exact plan. The worker compares them with the digest in `shown`.
+    pub(crate) messages: Option<Arc<PlannedMessages>>,
+    /// The broker that has the queues, if it is known.
+    pub(crate) broker_id: Option<String>,
+    pub(crate) retry_queues: Vec<String>,
+    /// Whether the application handles failures itself, and may drop Redrive's headers.
+    pub(crate) may_drop_headers: bool,
+    /// The deadline counts from this time until the first message moves.
+    pub(crate) admitted: Timestamp,
+}
+
+impl WorkerPlan {
+    /// Whether `messages` are those that the plan has named.
+    pub(super) fn is_intact(&self) -> bool {
+        self.shown.exact.as_ref().map(|exact| exact.digest.clone())
+            == self.messages.as_ref().map(|all| all.digest())
+    }
+
+    pub(super) fn limit(&self) -> Option<i64> {
+        self.run.limits.messages.map(u64::cast_signed)
+    }
+
+    /// How many messages there are to move.
+    pub(super) fn total(&self) -> i64 {
+        self.shown.matching.min(self.limit().unwrap_or(i64::MAX))
+    }
+}
+
+/// A plan, with what its worker learns about the broker and the messages.
 pub(super) struct ReplayTask {
-    pub(super) from: ReplayedQueue,
+    pub(super) plan: WorkerPlan,
+    pub(super) checklist: Option<SharedChecklist>,
     pub(super) returns: ReturnTracker,
     /// The depths of the other failure queues before the run. Only the run's first worker knows them.
     pub(super) depths_before: BTreeMap<String, u64>,
-    pub(super) reader: ReaderOptions,
-    run: ReplayRun,
-    checkpoint: Option<Checkpoint>,
-    planned: Option<RunFence>,
-    /// The queues that the target reached when the plan was made.
-    routes: Vec<String>,
     /// The queues in which moved messages wait for their consumers, including retry queues.
     draining: BTreeSet<String>,
-    frame_max: u32,
-    target_capacity: Option<u64>,
-    sets_consumer_timeout: bool,
-    needs_routing_keys: bool,
 }
 
 impl ReplayTask {
+    pub(super) fn new(plan: WorkerPlan, saved: &ReplayProgress) -> Self {
+        let WorkerPlan { run, shown, messages, .. } = &plan;
+        let moved = saved.moved_positions.as_ref().map_or(&[][..], |moved| &moved.0);
+        let checklist = messages.as_ref().map(|all| {
+            PlanChecklist::new(all, run.limits.messages, moved).after_crash(saved.under_way.unsigned_abs())
+        });
+        let (work_queue, mut draining) =
+            (&run.rewriting.work_queue, BTreeSet::from_iter(shown.routes.clone()));
+        if reaches_work_queue(run, &shown.routes) {
+            draining.extend(plan.retry_queues.iter().chain([work_queue]).cloned());
+        }
+        let criteria = ReturnCriteria {
+            request: run.rewriting.request.clone(),
+            queues: run.criteria.queues.clone(),
+            may_drop_headers: plan.may_drop_headers,
+        };
+        let returns = ReturnTracker::new(criteria, run.limits.scan);
+        Self {
+            plan,
+            checklist: checklist.map(SharedChecklist::new),
+            returns,
+            depths_before: BTreeMap::new(),
+            draining,
+        }
+    }
+
     /// The queues in which moved messages can be dead letters again.
     pub(super) fn failure_queues(&self) -> impl Iterator<Item = ReplayedQueue> {
-        let queues = self.run.failure_queues.iter().filter(|queue| !self.draining.contains(*queue));
-        queues.map(|queue| ReplayedQueue { queue: queue.clone(), ..self.from.clone() })
+        let queues = self.plan.run.failure_queues.iter().filter(|queue| !self.draining.contains(*queue));
+        queues.map(|queue| ReplayedQueue { queue: queue.clone(), ..self.plan.from.clone() })
     }
 
     pub(super) async fn read_depths_before(&mut self, management: &Management) {
-        let others = self.failure_queues().map(|other| other.queue).filter(|queue| *queue != self.from.queue);
+        let from = &self.plan.from;
+        let others = self.failure_queues().map(|other| other.queue).filter(|queue| *queue != from.queue);
         for queue in others.collect::<Vec<_>>() {
-            let found = management.queue_totals(&self.from.vhost, &queue).await.ok().flatten();
+            let found = management
+                .queue_totals(&from.vhost, &queue)
+                .await
+                .inspect_err(log_unknown_depth)
+                .ok()
+                .flatten();
             self.depths_before
                 .extend(found.and_then(|found| Some((queue, found.totals.messages?.unsigned_abs()))));
         }
@@ -59,135 +125,100 @@ impl ReplayTask {
     /// them.
     pub(super) async fn target_depth(&self, management: &Management) -> Option<u64> {
         let names = ObjectNames { queues: self.draining.clone(), ..ObjectNames::default() };
-        let observed = management.read_objects(&self.from.vhost, &names).await.ok()?;
+        let observed = management
+            .read_objects(&self.plan.from.vhost, &names)
+            .await
+            .inspect_err(log_unknown_depth)
+            .ok()?;
         observed.queues.values().map(|queue| u64::try_from(queue.totals.messages?).ok()).sum()
     }
 
     /// The one queue that messages reach, where it is known.
     pub(super) fn target_queue(&self) -> Option<String> {
-        match (&self.run.target, self.routes.as_slice()) {
+        match (&self.plan.run.target, self.plan.shown.routes.as_slice()) {
             (ReplayTarget::Queue(name), _) | (_, [name]) => Some(name.clone()),
             _ => None,
         }
     }
 
-    /// Where messages go that were replayed too often.
-    pub(super) fn replay_limit_queue(&self) -> Option<String> {
-        self.run.rewriting.replay_limit_queue.clone()
-    }
-}
-
-/// The run that a replay and its pipeline describe, or all that is wrong with them.
-pub(super) fn new_task(
-    replay: &DlqReplay,
-    pipeline: &RetryPipeline,
-    work: &WorkerInput,
-    checkpoint: Option<Checkpoint>,
-) -> Result<ReplayTask, String> {
-    let mut replay = replay.clone();
-    let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
-    replay.spec = in_force(&replay.spec, &policy);
-    let mut run = run(&replay, pipeline).map_err(|problems| problems.join("; "))?;
-    let status = replay.status.clone().unwrap_or_default();
-    run.limits.messages = replay.message_limit().map(|most| most.max(0).unsigned_abs());
-    run.limits.unselected = replay.unselected().unsigned_abs();
-    let plan = status.plan.as_ref();
-    let mean_size = plan.and_then(|plan| plan.matching_bytes?.checked_div(plan.matching)).unwrap_or_default();
-    run.limits.resources =
-        ReadResources { mean_size: mean_size.unsigned_abs(), ..ReadResources::with_memory(work.memory) };
-    let planned = plan.map(|plan| RunFence {
-        count: plan.in_queue.max(0).unsigned_abs(),
-        time: plan.made.0.as_millisecond().max(0).unsigned_abs(),
-    });
-    let routes = plan.map(|plan| plan.routes.clone()).unwrap_or_default();
-    let (endpoint, guard) = (work.endpoint.clone(), work.guard.clone());
-    let from =
-        ReplayedQueue { endpoint, guard, vhost: pipeline.spec.vhost().to_owned(), queue: run.from.clone() };
-    let draining = draining_queues(&run, &routes, pipeline);
-    let criteria = ReturnCriteria {
-        request: run.rewriting.request.clone(),
-        queues: run.criteria.queues.clone(),
-        may_drop_headers: matches!(pipeline.spec.mode(), RetryMode::Application | RetryMode::None),
-    };
-    Ok(ReplayTask {
-        returns: ReturnTracker::new(criteria, run.limits.scan),
-        depths_before: BTreeMap::new(),
-        from,
-        reader: pipeline.spec.reader_options(),
-        run,
-        checkpoint,
-        planned,
-        routes,
-        draining,
-        frame_max: 0,
-        target_capacity: None,
-        sets_consumer_timeout: false,
-        needs_routing_keys: false,
-    })
-}
-
-fn draining_queues(run: &ReplayRun, routes: &[String], pipeline: &RetryPipeline) -> BTreeSet<String> {
-    let work_queue = &pipeline.spec.source.queue.name;
-    let mut queues: BTreeSet<String> = routes.iter().cloned().collect();
-    if queues.contains(work_queue) || matches!(run.target, ReplayTarget::Origin { .. }) {
-        let listed = pipeline.status.iter().flat_map(|status| &status.queues);
-        let retry_queues = listed.filter(|queue| queue.role == QueueRole::Retry).map(|queue| &queue.name);
-        queues.extend(retry_queues.chain([work_queue]).cloned());
-    }
-    queues
-}
-
-impl ReplayTask {
-    /// Repeats the preflight checks, and returns what forbids the start. A run that has started continues.
+    /// Repeats the preflight checks, and takes over the current routes and limits of the broker.
     ///
     /// # Errors
     /// Every error of a connection.
-    pub(super) async fn check(&mut self, management: &Management) -> Result<Option<String>, ScanError> {
-        let checked = check_again(&self.run, &self.routes, management, &self.from, self.reader).await?;
+    pub(super) async fn check(&mut self, management: &Management) -> Result<PreflightResult, ScanError> {
+        let WorkerPlan { run, shown, from, reader, .. } = &mut self.plan;
+        let mean_size = shown.matching_bytes.and_then(|bytes| bytes.checked_div(shown.matching));
+        run.limits.resources.mean_size = mean_size.unwrap_or_default().unsigned_abs();
+        let checked = check_again(run, &shown.routes, management, from, *reader).await?;
         self.returns.criteria.queues = checked.queues.clone();
-        self.run.criteria.queues = checked.queues;
-        self.target_capacity = checked.target_capacity;
-        self.frame_max = checked.frame_max;
-        self.needs_routing_keys = checked.needs_routing_keys;
-        self.sets_consumer_timeout = checked.sets_consumer_timeout;
-        self.run.limits.resources.channels = checked.channels;
-        self.run.limits.consumer_timeout = checked.consumer_timeout;
-        self.run.replay_exchange = checked.replay_exchange;
-        Ok(checked.danger.filter(|_| self.checkpoint.is_none()))
+        run.criteria.queues = checked.queues.clone();
+        run.limits.resources.channels = checked.channels;
+        run.limits.consumer_timeout = checked.consumer_timeout;
+        run.replay_exchange.clone_from(&checked.replay_exchange);
+        Ok(checked)
+    }
+
+    pub(super) fn classifier(&self, frame_max: u32) -> Result<ReplayClassifier, ExpressionError> {
+        let ReplayPlan { exact, cut_off, made, .. } = &self.plan.shown;
+        let cut_off = cut_off.as_ref().map(|time| PlanScope::CutOff(time.0));
+        let scope = exact.as_ref().map(|_| PlanScope::Exact(made.0)).or(cut_off);
+        Ok(build_classifier(&self.plan.run, frame_max)?.within(scope))
+    }
+
+    /// Drives the engine.
+    ///
+    /// # Errors
+    /// As [`replay::run`].
+    pub(super) async fn drive(
+        &self,
+        checked: &PreflightResult,
+        progress: &Progress,
+        supervision: &ReplaySupervision,
+        reports: watch::Sender<RunReport>,
+        journal: impl Journal,
+        stop: CancellationToken,
+    ) -> Result<RunEnd, BrokerError> {
+        let classifier = match self.classifier(checked.frame_max) {
+            Ok(classifier) => classifier,
+            Err(error) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(error.to_string()))),
+        };
+        let (WorkerPlan { from, run, shown, .. }, checkpoint) = (&self.plan, progress.checkpoint_so_far());
+        let extent = match (&shown.exact, &shown.cut_off) {
+            (Some(_), _) => ReadExtent::WholeQueue,
+            (None, Some(_)) => ReadExtent::AtPlan,
+            (None, None) => ReadExtent::AtStart,
+        };
+        let assignment = Assignment {
+            from: from.clone(),
+            target: run.target.clone(),
+            // The driver bypasses this exchange if it disappears.
+            replay_exchange: run.replay_exchange.clone().filter(|_| !checked.needs_routing_keys),
+            classifier,
+            limits: Limits { unselected: shown.unselected().unsigned_abs(), ..run.limits.clone() },
+            checkpoint,
+            planned: Some(RunFence::at(shown.in_queue.unsigned_abs(), shown.made.0)),
+            watched: self
+                .target_queue()
+                .or_else(|| checked.target_capacity.map(|_| run.rewriting.work_queue.clone())),
+            sets_consumer_timeout: checked.sets_consumer_timeout,
+            request: run.rewriting.request.clone(),
+        };
+        let pending_test = progress.update(|saved| {
+            Some(PendingTest {
+                at: saved.next_test.as_ref()?.0,
+                returned: saved.returned.unwrap_or_default().unsigned_abs(),
+            })
+        });
+        let options = RunOptions {
+            engine: EngineOptions { target_capacity: checked.target_capacity, extent, pending_test },
+            returns: self.returns.clone(),
+            checklist: self.checklist.clone(),
+            test_requests: supervision.test_requests.clone(),
+        };
+        replay::run_with(assignment, options, supervision.controls.subscribe(), reports, journal, stop).await
     }
 }
 
-/// Drives a run.
-///
-/// # Errors
-/// As [`replay::run`].
-pub(super) async fn drive(
-    task: ReplayTask,
-    controls: watch::Receiver<ReplayControls>,
-    reports: watch::Sender<RunReport>,
-    journal: impl Journal,
-    stop: CancellationToken,
-) -> Result<RunEnd, BrokerError> {
-    let classifier = match build_classifier(&task.run, task.frame_max) {
-        Ok(classifier) => classifier,
-        Err(why) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
-    };
-    let watched = task.target_queue();
-    let ReplayTask { from, run, checkpoint, planned, sets_consumer_timeout, needs_routing_keys, .. } = task;
-    let request = run.rewriting.request;
-    let assignment = Assignment {
-        from,
-        target: run.target,
-        // The driver bypasses this exchange if it disappears.
-        replay_exchange: run.replay_exchange.filter(|_| !needs_routing_keys),
-        classifier,
-        limits: run.limits,
-        checkpoint,
-        planned,
-        watched,
-        sets_consumer_timeout,
-        request,
-    };
-    replay::run_with_tracker(assignment, task.returns, task.target_capacity, controls, reports, journal, stop)
-        .await
+fn log_unknown_depth(error: &BrokerError) {
+    tracing::warn!(%error, "the depth of a queue can't be read");
 }

@@ -71,6 +71,8 @@ mod replay_control;
 mod replay_examples;
 mod replay_input;
 mod replay_kill;
+mod replay_ledger;
+mod replay_plans;
 mod replay_refused;
 mod replay_returns;
 mod replay_routing_keys;

@@ -150,3 +150,25 @@ async fn replay_waits_before_its_target_drops_messages() {
     world.until_messages(&[(DLQ, 0), ("small", 7)]).await;
     world.leave().await;
 }
+
+#[tokio::test]
+async fn replay_to_the_origin_waits_before_the_work_queue_drops_messages() {
+    let world = World::with_dead_letters("drop-origin", json!({"allowedTargets": ["Origin"]}), 0).await;
+    let wire = Wire::open(&world).await;
+    let origin = [("x-original-exchange", "orders.exchange"), ("x-original-routingKey", "created")];
+    let headers = std::collections::BTreeMap::from(
+        origin.map(|(name, value)| (name.into(), lapin::types::AMQPValue::LongString(value.into()))),
+    );
+    wire.publish("", DLQ, vec![lapin::BasicProperties::default().with_headers(headers.into()); 12]).await;
+    let limit = json!({"max-length": 10, "overflow": "drop-head"});
+    let policy = json!({"pattern": format!("^{SOURCE}$"), "apply-to": "queues", "definition": limit});
+    world.replay("r", json!({"to": {"origin": {}}, "suspend": true})).await;
+    world.until_phase("r", "Paused").await;
+    world.broker.put(&["operator-policies", &world.vhost, "small"], policy).await;
+    world.edit_replay("r", json!({"suspend": false})).await;
+    world.until_replay("r", "waits", |replay| replay.describe_phase().contains("nearly full")).await;
+    assert_eq!(wire.ready(SOURCE).await, 8);
+    world.edit_replay("r", json!({"cancel": true})).await;
+    world.until_phase("r", "Cancelled").await;
+    world.leave().await;
+}

@@ -3,7 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use kube::api::{Patch, PatchParams};
 use redrive::api::DlqReplay;
+use redrive::api::annotations::TEST_NOW;
 use serde_json::json;
 
 use crate::support::amqp::{Failing, Wire, id, numbered};
@@ -85,4 +87,33 @@ async fn a_consumer_that_fails_everything_stops_it_within_a_sample_and_a_batch_o
 #[tokio::test(flavor = "multi_thread")]
 async fn it_stops_a_replay_of_the_default_pace_as_well() {
     stops("43", "rb-default", 10, 50, 50).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn paused_replay_keeps_its_next_test_over_a_restart_tests_on_request_and_counts_its_returns() {
+    let mut world = World::with_dead_letters("rb-test-now", json!({}), 0).await;
+    let wire = Wire::open(&world).await;
+    wire.publish("", DLQ, numbered(0..MESSAGES)).await;
+    let consumer = wire.fail(SOURCE).await;
+    let progress =
+        |replay: &DlqReplay| replay.status.clone().and_then(|status| status.progress).unwrap_or_default();
+    world.replay("r", json!({"guard": {"canary": {"after": "30m"}}})).await;
+    let shows = |text| move |replay: &DlqReplay| text_of(replay, "Succeeded").contains(text);
+    let paused = progress(&world.until_replay("r", "pauses", shows("the next test is at")).await);
+    assert!(paused.returned >= Some(10), "{paused:?}");
+
+    world.stop().await;
+    world.start();
+    let restarted =
+        progress(&world.until_replay("r", "stays paused", shows("too many of the moved messages")).await);
+    assert_eq!((restarted.next_test, restarted.replayed), (paused.next_test, paused.replayed));
+
+    let patch = Patch::Merge(json!({"metadata": {"annotations": {TEST_NOW: "1"}}}));
+    world.replays().patch("r", &PatchParams::default(), &patch).await.unwrap();
+    world.until_replay("r", "has tested", shows("test messages came back")).await;
+    all_dead(&wire, &consumer).await;
+    world.edit_replay("r", json!({"cancel": true})).await;
+    let summary = world.until_phase("r", "Cancelled").await.summary().unwrap().clone();
+    assert_eq!((summary.replayed, summary.returned), (paused.replayed + 5, Some(paused.replayed + 5)));
+    world.leave().await;
 }

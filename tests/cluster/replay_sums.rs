@@ -69,13 +69,13 @@ async fn a_queue_that_is_purged_between_plan_and_start_makes_the_replay_no_succe
 }
 
 #[tokio::test]
-async fn messages_that_another_replay_has_moved_since_the_plan_have_not_disappeared() {
+async fn messages_that_another_replay_has_moved_since_the_plan_are_no_longer_in_the_queue() {
     let world = planned_and_suspended("rs-others").await;
     world.replay("ten", json!({"select": {"limit": 10}})).await;
     world.until_phase("ten", "Completed").await;
     world.edit_replay("r", json!({"suspend": false})).await;
-    let summary = world.until_phase("r", "Completed").await.status.unwrap().summary.unwrap();
-    assert_eq!(summary.message, "40 messages were moved; other replays have moved the rest of the plan");
+    let summary = summary(&world, "CompletedWithFailures").await;
+    assert_eq!(summary.message, "40 of 50 planned messages were moved; 10 no longer in the queue");
     world.leave().await;
 }
 

@@ -168,7 +168,7 @@ impl Field<'_> {
 fn every_annotation_and_header_is_documented() {
     let sources = [
         ("ANNOTATIONS", include_str!("../../src/api/annotations.rs")),
-        ("LABELS", include_str!("../../src/replay_worker/job/manifest.rs")),
+        ("LABELS", include_str!("../../src/kubernetes/replay/job/manifest.rs")),
         ("HEADERS", include_str!("../../src/replay/rewrite.rs")),
         ("ORIGINS", include_str!("../../src/replay/origin.rs")),
     ];

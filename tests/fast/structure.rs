@@ -26,7 +26,10 @@ const FORBIDDEN: [(&str, &str); 13] = [
 /// The pure modules, each with the crates that it may use.
 const ALLOWED: [(&str, &[&str]); 2] = [
     ("topology", &["std", "serde", "serde_json", "sha2", "fancy_regex", "litemap"]),
-    ("replay", &["std", "serde", "serde_json", "sha2", "cel", "regex", "flate2", "jiff", "base64"]),
+    (
+        "replay",
+        &["std", "serde", "serde_json", "sha2", "cel", "regex", "flate2", "jiff", "base64", "thiserror"],
+    ),
 ];
 
 fn sources(folder: &Path) -> Vec<PathBuf> {
@@ -51,6 +54,20 @@ fn pure_modules_use_no_client_no_clock_and_no_randomness() {
             for (name, what) in FORBIDDEN {
                 assert!(!line.contains(name), "{}:{number} uses {what}: {line}", path.display());
             }
+        }
+    }
+}
+
+#[test]
+fn replay_worker_uses_no_kubernetes_client_or_resource() {
+    let files = sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/replay_worker"));
+    assert!(!files.is_empty());
+    for path in files {
+        for (number, line) in code_lines(&path) {
+            let found = ["kube::", "k8s_openapi", "DlqReplay", "RetryPipeline"]
+                .into_iter()
+                .find(|name| line.contains(name));
+            assert_eq!(found, None, "{}:{number}", path.display());
         }
     }
 }

@@ -2,7 +2,7 @@
 The rules of a role in admission/roles.yaml, which is the only file that contains them.
 
 Parameters: root, role; about: "" selects all rules, "*" those without resourceNames, and the name of a resource
-those with resourceNames for this resource; resource (optional): only rules for this resource.
+those with resourceNames for this resource; resources (optional): only rules that begin with one of these.
 */}}
 {{- define "redrive.rules" -}}
 {{- $found := list -}}
@@ -12,7 +12,7 @@ those with resourceNames for this resource; resource (optional): only rules for 
 {{- range $role.rules -}}
 {{- $named := hasKey . "resourceNames" -}}
 {{- $wanted := or (eq $.about "") (and (eq $.about "*") (not $named)) (and $named (has $.about .resources)) -}}
-{{- if and $wanted (or (not $.resource) (has $.resource .resources)) -}}
+{{- if and $wanted (or (not $.resources) (has (first .resources) $.resources)) -}}
 {{- $found = append $found . -}}
 {{- end -}}
 {{- end -}}

@@ -51,7 +51,7 @@
 {{- include "redrive.grant" (merge (dict "name" (printf "%s-clusters" $name) "namespace" . "rules" $theirs) $grant) }}
 {{- end }}
 {{- end }}
-{{- $leases := eq .Values.replays.runner "in-process" | ternary "leases" "" }}
-{{- $rules := include "redrive.rules" (dict "root" . "role" "redrive-operator-workers" "about" "" "resource" $leases) }}
+{{- $resources := eq .Values.replays.runner "in-process" | ternary (list "leases" "configmaps") list }}
+{{- $rules := include "redrive.rules" (dict "root" . "role" "redrive-operator-workers" "about" "" "resources" $resources) }}
 {{- include "redrive.grant" (merge (dict "name" (printf "%s-workers" $name) "namespace" .Release.Namespace "rules" $rules) $grant) }}
 {{- end }}

@@ -1,6 +1,6 @@
 //! Numbers of messages that follow from a replay's specification and status.
 
-use super::{DlqReplay, ReplayProgress};
+use super::{DlqReplay, ReplayPlan, ReplayProgress};
 use crate::api::conditions::ReplayReason;
 
 impl ReplayProgress {
@@ -14,6 +14,18 @@ impl ReplayProgress {
     #[must_use]
     pub fn gone(&self) -> i64 {
         self.moved() + self.disappeared.unwrap_or_default() + self.uncounted.unwrap_or_default()
+    }
+}
+
+impl ReplayPlan {
+    /// The message of the finding with this name.
+    pub(crate) fn finding(&self, check: &str) -> Option<&str> {
+        self.findings.iter().find(|finding| finding.check == check).map(|finding| finding.message.as_str())
+    }
+
+    /// Messages of the queue that are not selected.
+    pub(crate) fn unselected(&self) -> i64 {
+        (self.in_queue - self.matching).max(0)
     }
 }
 
@@ -36,15 +48,13 @@ impl DlqReplay {
     /// The message of the plan's finding with this name.
     #[must_use]
     pub fn finding(&self, check: &str) -> Option<&str> {
-        let findings = &self.status.as_ref()?.plan.as_ref()?.findings;
-        findings.iter().find(|finding| finding.check == check).map(|finding| finding.message.as_str())
+        self.plan()?.finding(check)
     }
 
     /// How many messages of the queue its plan did not select.
     #[must_use]
     pub fn unselected(&self) -> i64 {
-        let plan = self.status.as_ref().and_then(|status| status.plan.as_ref());
-        plan.map_or(0, |plan| (plan.in_queue - plan.matching).max(0))
+        self.plan().map_or(0, ReplayPlan::unselected)
     }
 
     /// Selected messages that are still in the queue if it ends with this result; `None` if it never began to read.
@@ -52,6 +62,9 @@ impl DlqReplay {
     pub fn stayed(&self, result: ReplayReason) -> Option<i64> {
         let progress = self.status.as_ref()?.progress.as_ref()?;
         let in_queue = progress.fence.as_ref()?.count;
+        if let Some(exact) = self.plan().and_then(|plan| plan.exact.as_ref()) {
+            return Some((exact.messages - progress.gone()).max(0));
+        }
         let is_reached =
             |limit| limit < in_queue - self.unselected() && progress.moved() + progress.under_way >= limit;
         let is_limited = self.message_limit().is_some_and(is_reached);

@@ -5,10 +5,13 @@ mod counts;
 mod plan;
 mod run;
 mod status;
+mod stayed;
 
 pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, buckets, timestamp};
+pub(crate) use run::InvalidRun;
 pub use run::{ReplayRun, RunName};
 pub use status::*;
+pub use stayed::{StayReason, StayedMessages};
 
 use kube::CustomResource;
 use schemars::JsonSchema;
@@ -16,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::conditions::{Condition, ReplayCondition, ReplayReason};
 use super::selection::{Selection, deserialize_selection};
-use super::{Duration, Guard, Pace, TargetKind, Time, is_false, rules, schema};
+use super::{Duration, Guard, Pace, ReplayOperation, TargetKind, Time, is_false, rules, schema};
 
 /// One run that moves dead letters. Everything but suspend, cancel, pace, guard and approval is
 /// immutable.
@@ -35,15 +38,18 @@ use super::{Duration, Guard, Pace, TargetKind, Time, is_false, rules, schema};
     validation = rules::OBJECT_NAME,
     printcolumn(name = "Phase", type_ = "string", json_path = r#".status.conditions[?(@.type=="Succeeded")].reason"#, description = "The phase of the replay"),
     printcolumn(name = "Pipeline", type_ = "string", json_path = ".spec.pipelineRef.name"),
-    printcolumn(name = "Replayed", type_ = "integer", json_path = ".status.progress.replayed", description = "Messages moved"),
+    printcolumn(name = "Replayed", type_ = "integer", json_path = ".status.progress.replayed", description = "Messages replayed, set aside or deleted"),
     printcolumn(name = "Matched", type_ = "integer", json_path = ".status.progress.matched", description = "Messages selected so far"),
     printcolumn(name = "Failed", type_ = "integer", json_path = ".status.progress.failed", description = "Selected messages that stayed"),
     printcolumn(name = "ETA", type_ = "string", json_path = ".status.progress.eta", description = "Time left at the present rate"),
     printcolumn(name = "Requested-By", type_ = "string", json_path = ".spec.requestedBy"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
+    printcolumn(name = "Operation", type_ = "string", json_path = ".status.plan.operation", description = "Replay, SetAside or Discard"),
+    printcolumn(name = "Failed-Again", type_ = "integer", json_path = ".status.progress.returned", description = "Replayed messages that are dead letters again"),
     printcolumn(name = "Approved-By", type_ = "string", json_path = ".spec.approval.approvedBy", priority = 1),
     printcolumn(name = "Rate", type_ = "string", json_path = ".status.progress.rate", priority = 1, description = "Messages per second"),
-    printcolumn(name = "Justification", type_ = "string", json_path = ".spec.justification", priority = 1)
+    printcolumn(name = "Justification", type_ = "string", json_path = ".spec.justification", priority = 1),
+    printcolumn(name = "Plan-Age", type_ = "date", json_path = ".status.plan.made", priority = 1)
 )]
 #[serde(rename_all = "camelCase")]
 #[schemars(
@@ -84,7 +90,8 @@ pub struct DlqReplaySpec {
     pub expiration: Option<Expiration>,
 
     /// How many times a message may be replayed, 1 to 100. After that it goes to the quarantine queue
-    /// replay-limit if the pipeline has quarantine queues, otherwise it stays. Default 3.
+    /// replay-limit if the pipeline has quarantine queues, otherwise it stays. Setting aside and
+    /// discarding have no such limit. Default 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100))]
     pub max_replays_per_message: Option<i32>,
@@ -123,6 +130,11 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub not_before: Option<Time>,
+
+    /// Cancels the replay if it is still suspended this long after its plan, and has not started. A plan that
+    /// needs an approval lasts at least as long as an approval. Default: never.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan_expires_after: Option<Duration>,
 
     /// The maximum duration, counted from the first message. Default 1h.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -179,6 +191,14 @@ impl DlqReplay {
         self.spec.recovery.is_some()
     }
 
+    pub(crate) fn plan(&self) -> Option<&ReplayPlan> {
+        self.status.as_ref()?.plan.as_ref()
+    }
+
+    pub(crate) fn progress(&self) -> Option<&ReplayProgress> {
+        self.status.as_ref()?.progress.as_ref()
+    }
+
     /// Why the replay may move messages, once it has started.
     pub fn admission(&self) -> Option<&Admission> {
         self.status.as_ref()?.admission.as_ref()
@@ -212,6 +232,17 @@ impl DlqReplaySpec {
     /// Where messages move to.
     pub fn to(&self) -> ReplayTo {
         self.to.clone().unwrap_or(ReplayTo::WorkQueue {})
+    }
+
+    /// The operation that follows from the target.
+    pub(crate) fn operation(&self) -> ReplayOperation {
+        match self.to().kind() {
+            TargetKind::WorkQueue | TargetKind::Origin | TargetKind::Queue | TargetKind::Exchange => {
+                ReplayOperation::Replay
+            }
+            TargetKind::Quarantine | TargetKind::ParkingLot => ReplayOperation::SetAside,
+            TargetKind::Discard => ReplayOperation::Discard,
+        }
     }
 }
 

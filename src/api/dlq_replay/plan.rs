@@ -2,12 +2,14 @@
 
 use k8s_openapi::jiff::Timestamp;
 
-use super::{Bucket, CauseCount, Finding, HeaderBuckets, Histogram, ReplayPlan, Severity};
+use super::{Bucket, CauseCount, ExactPlan, Finding, HeaderBuckets, Histogram, ReplayPlan, Severity};
 use crate::api::conditions::{cut, now};
-use crate::api::{Duration, Time};
+use crate::api::{Duration, ReplayOperation, Time};
 use crate::replay::cause::CauseSummary;
 use crate::replay::plan::PlannedReplay;
 use crate::replay::plan::counts::SelectionCounts;
+use crate::replay::plan::hash;
+use crate::replay::plan::messages::{MAX_EXACT_PLAN, PlannedMessages};
 use crate::replay::plan::preflight::{PreflightFinding, PreflightSeverity};
 use crate::replay::sketch::TopValues;
 
@@ -29,6 +31,10 @@ impl From<PlannedReplay> for ReplayPlan {
         Self {
             hash: plan.hash,
             settings_hash: None,
+            operation: None,
+            exact: None,
+            cut_off: None,
+            for_review: false,
             made: now(),
             in_queue: count(plan.in_queue),
             matching: count(summary.matching),
@@ -44,6 +50,42 @@ impl From<PlannedReplay> for ReplayPlan {
                 Duration::from_secs(i64::try_from(time.as_secs().max(1)).unwrap_or(i64::MAX))
             }),
         }
+    }
+}
+
+impl ReplayPlan {
+    /// Binds the plan and its hash to its messages, or to its time if they are too many.
+    pub(crate) fn bind_to(&mut self, messages: Option<&PlannedMessages>) {
+        self.exact =
+            messages.map(|all| ExactPlan { messages: all.count().cast_signed(), digest: all.digest() });
+        let covered =
+            self.exact.as_ref().map_or_else(|| self.made.0.to_string(), |exact| exact.digest.clone());
+        self.hash = hash::with_messages(&self.hash, &covered);
+        let why = format!(
+            "it selects more than {MAX_EXACT_PLAN} messages: set select.limit (--limit) to at most that number"
+        );
+        match (messages, self.operation) {
+            (Some(_), _) => {}
+            (None, Some(ReplayOperation::Discard)) => {
+                let message = format!("a discard needs a plan that names each message, but {why}");
+                self.findings.push(Finding {
+                    severity: Severity::Error,
+                    check: "DiscardTooLarge".to_owned(),
+                    message,
+                });
+            }
+            (None, _) => self.use_cut_off(&why),
+        }
+    }
+
+    /// Limits the plan by its time instead of its messages, with a finding that ends with `why`.
+    pub(crate) fn use_cut_off(&mut self, why: &str) {
+        (self.exact, self.cut_off) = (None, Some(self.made.clone()));
+        let message = format!(
+            "the plan covers the matching messages up to its cut-off, {}. It does not name each of them, because {why}",
+            self.made.0
+        );
+        self.findings.push(Finding { severity: Severity::Warning, check: "CutOff".to_owned(), message });
     }
 }
 
@@ -99,4 +141,33 @@ pub(crate) fn buckets(top: &TopValues) -> Vec<Bucket> {
         buckets.push(bucket(Bucket::OTHER, top.other));
     }
     buckets
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn bound(operation: &str, messages: Option<&[u8]>) -> ReplayPlan {
+        let plan = serde_json::json!({
+            "hash": "h", "operation": operation, "made": "2026-11-29T22:00:00Z", "inSource": 1, "matching": 1,
+            "routeCount": 0, "collidingIds": 0,
+        });
+        let mut plan: ReplayPlan = serde_json::from_value(plan).unwrap();
+        plan.bind_to(messages.map(PlannedMessages::from_bytes).as_ref());
+        plan
+    }
+
+    #[test]
+    fn hash_covers_the_planned_messages() {
+        let hash = |byte| bound("Discard", Some(&[byte; 8])).hash;
+        assert_eq!(hash(1), hash(1));
+        assert_ne!(hash(1), hash(2));
+    }
+
+    #[test]
+    fn plan_without_fingerprints_gets_a_cut_off_unless_it_discards() {
+        let (replay, discard) = (bound("Replay", None), bound("Discard", None));
+        assert_eq!((replay.cut_off, replay.findings[0].severity), (Some(replay.made), Severity::Warning));
+        assert_eq!((discard.cut_off, discard.findings[0].severity), (None, Severity::Error));
+    }
 }

@@ -4,7 +4,10 @@
 pub(super) mod numbers;
 mod places;
 
+use kube::ResourceExt;
+
 use crate::replay::compatibility::CompatibilityRules;
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework::FRAMEWORKS;
 use crate::replay::pipeline_queues::{OWN_HEADERS, PipelineQueues};
 use crate::replay::plan::preflight::RequestedRun;
@@ -15,8 +18,8 @@ use crate::replay::selection::{CompiledSelection, Criteria};
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 use crate::topology::validate::Problem;
 
-use super::{DlqReplaySpec, Expiration, OnFailure, ReplayTo, Selection};
-use crate::api::{Duration, ReplayPolicy, rules};
+use super::{DlqReplay, DlqReplaySpec, Expiration, OnFailure, Selection};
+use crate::api::{Duration, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
 use crate::replay::cause;
 
 /// Messages that a replay reads at most where the user names no number.
@@ -75,6 +78,39 @@ pub struct ReplayRun {
     pub immutable: String,
 }
 
+/// Why a replay and its pipeline describe no run.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum InvalidRun {
+    #[error("in the pipeline, {}", joined(.0))]
+    Pipeline(Vec<Problem>),
+    #[error("{}", joined(.0))]
+    Replay(Vec<Problem>),
+}
+
+fn joined(problems: &[Problem]) -> String {
+    problems.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
+}
+
+impl DlqReplay {
+    pub(crate) fn to_run(&self, pipeline: &RetryPipeline) -> Result<ReplayRun, InvalidRun> {
+        let checked = pipeline.to_pipeline().map_err(InvalidRun::Pipeline)?;
+        let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
+        let (namespace, uid) = (self.namespace().unwrap_or_default(), self.uid().unwrap_or_default());
+        let name = RunName { namespace: &namespace, name: &self.name_any(), uid: &uid };
+        self.spec.to_run(name, &checked, &pipeline.dead_letter_queues(), &policy).map_err(InvalidRun::Replay)
+    }
+}
+
+impl ReplayRun {
+    pub(crate) fn operation(&self) -> ReplayOperation {
+        match self.target {
+            replay::ReplayTarget::Discard => ReplayOperation::Discard,
+            _ if self.compatibility.only_stores => ReplayOperation::SetAside,
+            _ => ReplayOperation::Replay,
+        }
+    }
+}
+
 impl DlqReplaySpec {
     /// The specification in the replay's terms, for a pipeline and what it asks of replays. `listed` are the queues
     /// of dead letters in its status.
@@ -127,7 +163,7 @@ impl DlqReplaySpec {
             external_dlq: pipeline.spec.dead_letter.is_external.then(|| pipeline.dlq.clone()),
             rewriting,
             compatibility: CompatibilityRules {
-                only_stores: matches!(self.to(), ReplayTo::Quarantine(_) | ReplayTo::ParkingLot {}),
+                only_stores: self.operation() == ReplayOperation::SetAside,
                 allows_incompatible: self.allow_incompatible,
             },
             pace,
@@ -237,7 +273,14 @@ impl Selection {
         allow_body: bool,
         problems: &mut Vec<Problem>,
     ) -> Criteria {
+        let fingerprints: Result<Vec<Fingerprint>, _> =
+            self.fingerprints.iter().map(|text| text.parse()).collect();
+        let fingerprints =
+            fingerprints.inspect_err(|error| add(problems, "select.fingerprints", error.to_string()));
         let criteria = Criteria {
+            fingerprints: fingerprints.unwrap_or_default(),
+            failed_after: self.failed_after.as_ref().map(|time| time.0),
+            failed_before: self.failed_before.as_ref().map(|time| time.0),
             headers: self.headers.clone(),
             reasons: self.reasons.iter().map(|reason| reason.as_str().to_owned()).collect(),
             first_death_queues: self.first_death_queues.iter().cloned().collect(),
@@ -252,6 +295,9 @@ impl Selection {
         };
         if !self.causes.iter().all(|id| cause::is_id(id)) {
             add(problems, "select.causes", rules::NO_CAUSE_ID);
+        }
+        if criteria.failed_before.is_some() && criteria.failed_after >= criteria.failed_before {
+            add(problems, "select.failedBefore", rules::EMPTY_PERIOD);
         }
         for field in &self.empty_fields {
             let message = "has no value, and would select all messages: give it a value, or leave it out";

@@ -5,7 +5,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::super::conditions::ReplayReason;
-use super::super::{Condition, Duration, Time, is_false, schema};
+use super::super::{Condition, Duration, ReplayOperation, Time, is_false, schema};
+use super::stayed::StayedMessages;
 
 /// The status of a replay, written by the operator and the replay worker.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -107,8 +108,8 @@ pub enum AdmittedBy {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReplayPlan {
-    /// The hash that an approval names. It covers the immutable spec, pace, guard, routes and findings, but
-    /// not counts, times or the histogram.
+    /// The hash that an approval names. It covers the planned messages, the immutable spec, pace, guard, routes
+    /// and findings.
     #[schemars(length(max = 64))]
     pub hash: String,
     /// A hash over the pace and guard of the plan. If they change before the approval, the operator makes
@@ -116,7 +117,20 @@ pub struct ReplayPlan {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub settings_hash: Option<String>,
-    /// When the queue was read.
+    /// Replay, SetAside or Discard.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operation: Option<ReplayOperation>,
+    /// Present if the plan names each of its messages. The replay touches no other message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exact: Option<ExactPlan>,
+    /// Present if the plan is not exact. The replay selects among the messages that have failed up to this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub cut_off: Option<Time>,
+    /// Whether the replay was suspended when it was planned. Such a plan is not made again when the replay starts.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub for_review: bool,
+    /// When the read of the queue began. Ages count from this time.
     #[schemars(schema_with = "schema::moment")]
     pub made: Time,
     /// Messages in the queue it reads from.
@@ -153,6 +167,16 @@ pub struct ReplayPlan {
     /// The expected duration at the configured pace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_duration: Option<Duration>,
+}
+
+/// The list of a plan's fingerprints, which is stored outside the status.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ExactPlan {
+    /// The number of fingerprints.
+    pub messages: i64,
+    /// The SHA-256 of the list.
+    #[schemars(length(max = 64))]
+    pub digest: String,
 }
 
 /// Statistics of the matching messages: the 20 most frequent values each, and the rest as "other".
@@ -282,6 +306,11 @@ pub struct ReplayProgress {
     /// Whether the paused replay has released its queue, so that other replays and inspections can read it.
     #[serde(default, skip_serializing_if = "is_false")]
     pub queue_released: bool,
+    /// When the next test messages move, if the circuit breaker has paused the replay. `redrive resume` sends
+    /// them immediately.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub next_test: Option<Time>,
     /// When the worker began to read; the deadline counts from then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
@@ -322,15 +351,18 @@ pub struct ReplayProgress {
     pub duplicates_possible: i64,
     /// Messages that arrived after the end marker and may have moved with an unfinished batch at a crash.
     pub beyond_fence: i64,
-    /// Messages that were in the queue at the start and left it unread: purged, expired, or consumed by
-    /// another client.
+    /// Why planned messages have stayed. Only an exact plan has this list, once the replay has ended.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), extend("x-kubernetes-list-type" = "atomic"))]
+    pub stayed_because: Vec<StayedMessages>,
+    /// Planned messages that are no longer in the queue: taken by another replay or client, purged, or expired.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disappeared: Option<i64>,
     /// Messages that left the queue while a worker was killed or had lost its connection. The worker moved
     /// them, unless the queue was purged or consumed at that time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uncounted: Option<i64>,
-    /// Moved messages that were dead-lettered again, counted shortly after the last message moved.
+    /// Moved messages that were dead-lettered again, counted at each pause of the circuit breaker and at the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<i64>,
     /// Audit records that the audit stream has confirmed; absent without a stream.
@@ -352,6 +384,11 @@ pub struct ReplayProgress {
     /// consumers have reduced them to this number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_depth_before: Option<i64>,
+    /// A compressed bit for each message of an exact plan, set if it has moved. A worker that continues the
+    /// replay needs it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "moved_positions")]
+    pub moved_positions: Option<ByteString>,
     /// The maximum number of messages that may have moved since the last checkpoint without being counted. A
     /// worker that continues the replay needs this number.
     pub under_way: i64,
@@ -375,6 +412,10 @@ pub const MAX_AUDIT_BYTES: usize = 256 << 10;
 
 fn audit_records(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({"type": "string", "format": "byte", "maxLength": MAX_AUDIT_BYTES.div_ceil(3) * 4})
+}
+
+fn moved_positions(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({"type": "string", "format": "byte", "maxLength": 20_000})
 }
 
 /// What the replay worker currently does.
@@ -426,30 +467,32 @@ pub struct ReplaySummary {
     pub selected: Option<i64>,
     /// Messages that the replay has read and found to match.
     pub matched: i64,
-    /// Messages moved.
+    /// Messages replayed, set aside or deleted.
     pub replayed: i64,
     /// Messages that went to the quarantine replay-limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quarantined: Option<i64>,
-    /// Selected messages that are still in the queue: failed, skipped, above a limit, or not reached. The plan counts
-    /// those that were not read.
+    /// Selected messages that are still in the queue: failed, skipped, above a limit, or not reached.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stayed: Option<i64>,
+    /// Why planned messages have stayed. Only an exact plan has this list, once the replay has ended.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), extend("x-kubernetes-list-type" = "atomic"))]
+    pub stayed_because: Vec<StayedMessages>,
     /// Selected messages that stayed because they can't be moved.
     pub failed: i64,
     /// Messages that were skipped on purpose.
     pub skipped: i64,
     /// Messages that may have been published twice.
     pub duplicates_possible: i64,
-    /// Messages that left the queue unread during the replay: purged, expired, or consumed by another
-    /// client.
+    /// Planned messages that are no longer in the queue: taken by another replay or client, purged, or expired.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disappeared: Option<i64>,
     /// Messages that left the queue while a worker was killed or had lost its connection. The worker moved
     /// them, unless the queue was purged or consumed at that time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uncounted: Option<i64>,
-    /// Moved messages that were dead-lettered again, counted shortly after the last message moved.
+    /// Moved messages that were dead-lettered again before the replay ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<i64>,
     /// Audit records that the audit stream has confirmed; absent without a stream.

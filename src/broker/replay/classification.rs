@@ -6,19 +6,25 @@ use std::sync::Arc;
 use lapin::message::Delivery;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
+use super::checklist::SharedChecklist;
 use super::read_check::HighestDeliveryCount;
 use super::signals::{ClassifierInput, OutgoingPublish, ReaderOutput};
 use super::size_limit::MessageSizeLimit;
-use crate::replay::classifier::MessageClassifier;
+use crate::replay::classifier::{MessageClassifier, arrived_later};
 use crate::replay::engine::{MessageAction, Tag};
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
-use crate::replay::returns::MessageFingerprint;
+use crate::replay::plan::messages::PlanPosition;
+use crate::replay::returns::ReturnKey;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay::size;
 
 /// What is kept of a selected message until it is settled.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct MessageContent {
+    pub(super) fingerprint: Option<Fingerprint>,
+    /// Its place in an exact plan.
+    pub(super) position: Option<PlanPosition>,
     /// What is to be published; nothing for a discard, and while it is under way.
     pub(super) outgoing: Option<Arc<OutgoingPublish>>,
     /// What was read, without its body, where records are kept.
@@ -27,7 +33,7 @@ pub(super) struct MessageContent {
     pub(super) target: Option<(String, String)>,
     pub(super) replay_id: Option<String>,
     /// `None` unless the message goes to the target.
-    pub(super) fingerprint: Option<MessageFingerprint>,
+    pub(super) return_key: Option<ReturnKey>,
 }
 
 /// A classified message. The content of one that is left in the queue has been dropped.
@@ -50,6 +56,9 @@ pub(super) enum ClassifierOutput {
 /// The classifier with what it needs.
 pub(super) struct ClassifierThread<J> {
     pub(super) classifier: J,
+    pub(super) checklist: Option<SharedChecklist>,
+    /// The run as `namespace/name`.
+    pub(super) request: String,
     pub(super) keeps_records: bool,
     pub(super) size_limit: MessageSizeLimit,
     pub(super) delivery_count: HighestDeliveryCount,
@@ -80,39 +89,48 @@ impl<J: MessageClassifier> ClassifierThread<J> {
     fn classify(&mut self, tag: Tag, delivery: Delivery, fence: RunFence) -> ClassifiedMessage {
         let mut message = convert::message(delivery);
         self.delivery_count.record(&message);
+        let fingerprint = Fingerprint::of(&message);
         self.classifier.prepare(&mut message);
         let size = size::header_frame(&message.properties).saturating_add(message.body.len());
         let classified = |decision, content| ClassifiedMessage { tag, bytes: size as u64, decision, content };
         let name = message.properties.message_id.clone();
+        let leave = |why| {
+            classified(
+                MessageAction::Leave { why, name: name.filter(|_| why == KeptReason::Unmovable) },
+                None,
+            )
+        };
+        let (mut position, mut is_above_limit) = (None, false);
+        if let Some(mut checklist) = self.checklist.as_ref().map(SharedChecklist::lock) {
+            let Some(found) = checklist.find(fingerprint, tag.pass) else {
+                return leave(
+                    arrived_later(&message, &self.request, fence).unwrap_or(KeptReason::NotSelected),
+                );
+            };
+            (position, is_above_limit) = (Some(found), !checklist.is_within_limit(found));
+        }
         let original = self.keeps_records.then(|| Arc::new(without_body(&message)));
-        let fingerprint = MessageFingerprint::of(&message);
+        let content = MessageContent {
+            fingerprint: Some(fingerprint),
+            position,
+            original,
+            ..MessageContent::default()
+        };
+        let return_key = ReturnKey::of(&message);
         match self.classifier.classify(message, fence) {
+            MessageDecision::Leave(why) => leave(why),
+            _ if is_above_limit => leave(KeptReason::NotSelected),
+            MessageDecision::Discard => classified(MessageAction::Discard, Some(content)),
             MessageDecision::Publish { message, over_limit } => {
                 let target = Some((message.exchange.clone(), message.routing_key.clone()));
                 let fits = self.size_limit.takes(message.body.len());
                 let Some(outgoing) = fits.then(|| OutgoingPublish::pack(*message).ok()).flatten() else {
-                    let decision = MessageAction::Leave { why: KeptReason::Unmovable, name };
-                    return classified(decision, None);
+                    return leave(KeptReason::Unmovable);
                 };
-                let replay_id = Some(outgoing.id.clone());
-                let outgoing = Some(Arc::new(outgoing));
-                let fingerprint = (!over_limit).then_some(fingerprint);
-                let content = Some(MessageContent { outgoing, original, target, replay_id, fingerprint });
-                classified(MessageAction::Publish { over_limit }, content)
-            }
-            MessageDecision::Discard => {
-                let content = Some(MessageContent {
-                    outgoing: None,
-                    original,
-                    target: None,
-                    replay_id: None,
-                    fingerprint: None,
-                });
-                classified(MessageAction::Discard, content)
-            }
-            MessageDecision::Leave(why) => {
-                let name = if why == KeptReason::Unmovable { name } else { None };
-                classified(MessageAction::Leave { why, name }, None)
+                let (replay_id, outgoing) = (Some(outgoing.id.clone()), Some(Arc::new(outgoing)));
+                let return_key = (!over_limit).then_some(return_key);
+                let content = MessageContent { outgoing, target, replay_id, return_key, ..content };
+                classified(MessageAction::Publish { over_limit }, Some(content))
             }
         }
     }

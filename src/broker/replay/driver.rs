@@ -10,10 +10,11 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
+use super::checklist::{SharedChecklist, UnsettledPositions};
 use super::classification::{ClassifiedMessage, ClassifierOutput, MessageContent};
 use super::clock::WallClock;
 use super::journal::{Journal, MovedMessage, RunReport};
@@ -24,9 +25,9 @@ use super::returns::{ReturnTracker, left_in_queue};
 use super::scanner::Scanner;
 use super::session::Session;
 use super::signals::{Published, SessionSignal};
-use crate::broker::BrokerError;
+use crate::broker::{BrokerError, amqp};
 use crate::replay::engine::{CommandNumber, Engine, EngineCommand, EngineEvent, ReturnCount, Tag};
-use crate::replay::outcome::{Checkpoint, RunEnd};
+use crate::replay::outcome::{Activity, Checkpoint, RunEnd};
 use crate::replay::run::ReplayControls;
 
 const REPORT_INTERVAL: Duration = Duration::from_millis(200);
@@ -52,6 +53,7 @@ pub(super) struct DriverParts<R> {
     pub(super) engine: Engine,
     pub(super) from: ReplayedQueue,
     pub(super) returns: ReturnTracker,
+    pub(super) checklist: Option<SharedChecklist>,
     pub(super) opening: SessionOpening,
     pub(super) journal: Arc<R>,
     pub(super) clock: WallClock,
@@ -62,6 +64,7 @@ pub(super) struct Driver<R> {
     parts: DriverParts<R>,
     session: Option<Session>,
     contents: HashMap<Tag, MessageContent>,
+    positions: UnsettledPositions,
     tasks: FuturesUnordered<BoxFuture<'static, FinishedTask>>,
     /// Checkpoints to save, one after the other. The first one is being saved.
     checkpoints: VecDeque<(CommandNumber, Checkpoint)>,
@@ -81,6 +84,7 @@ pub(super) struct Inputs {
     pub(super) controls: watch::Receiver<ReplayControls>,
     pub(super) classified: mpsc::Receiver<(u32, ClassifierOutput)>,
     pub(super) signals: mpsc::Receiver<(u32, SessionSignal)>,
+    pub(super) test_requests: Arc<Notify>,
     pub(super) stop: CancellationToken,
 }
 
@@ -90,6 +94,7 @@ impl<R: Journal> Driver<R> {
             parts,
             session: None,
             contents: HashMap::new(),
+            positions: UnsettledPositions::default(),
             tasks: FuturesUnordered::new(),
             checkpoints: VecDeque::new(),
             requeues: Vec::new(),
@@ -130,6 +135,10 @@ impl<R: Journal> Driver<R> {
                 self.send_events([EngineEvent::ControlsChanged(controls)]);
             }
             () = inputs.stop.cancelled(), if !self.parts.engine.is_stopping() => self.send_events([EngineEvent::Stop]),
+            () = inputs.test_requests.notified() => {
+                self.parts.engine.test_now(self.parts.clock.now());
+                self.send_events([EngineEvent::Tick]);
+            }
             Some(finished) = self.tasks.next(), if !self.tasks.is_empty() => self.on_task_finished(finished),
             Some((session, signal)) = inputs.signals.recv() => {
                 self.on_signal(session, signal);
@@ -150,6 +159,12 @@ impl<R: Journal> Driver<R> {
     fn on_opening(&mut self, result: OpeningResult) {
         match result {
             OpeningResult::Opened(session, ready) => {
+                tracing::info!(
+                    queue = self.parts.from.queue,
+                    session = session.number,
+                    ready,
+                    "the queue is open"
+                );
                 self.session = Some(*session);
                 // The broker reports again if a new connection is blocked.
                 self.send_events([EngineEvent::Unblocked, EngineEvent::Opened { ready }]);
@@ -160,6 +175,7 @@ impl<R: Journal> Driver<R> {
     }
 
     fn give_up(&mut self, error: BrokerError) {
+        tracing::warn!(%error, "the broker refuses the run");
         self.close_session();
         self.send_events([EngineEvent::Lost, EngineEvent::OpenFailed(error.to_string()), EngineEvent::Stop]);
         self.failure = Some(error);
@@ -168,7 +184,12 @@ impl<R: Journal> Driver<R> {
     fn on_task_finished(&mut self, finished: FinishedTask) {
         let event = match finished {
             FinishedTask::OfSession(session, _) if !self.is_current(session) => return,
-            FinishedTask::OfSession(_, event) => event,
+            FinishedTask::OfSession(_, event) => {
+                if let (EngineEvent::Flushed(_), Some(checklist)) = (&event, &self.parts.checklist) {
+                    self.positions.on_flushed(&mut checklist.lock());
+                }
+                event
+            }
             FinishedTask::Checkpoint(event) => {
                 self.checkpoints.pop_front();
                 self.save_first_checkpoint();
@@ -181,7 +202,11 @@ impl<R: Journal> Driver<R> {
                 EngineEvent::ReturnsCounted(number, returned.map_or(unknown, ReturnCount::Returned))
             }
             FinishedTask::Recorded(number, tags, Ok(())) => {
-                tags.iter().for_each(|tag| drop(self.contents.remove(tag)));
+                for tag in tags {
+                    if let Some(position) = self.contents.remove(&tag).and_then(|content| content.position) {
+                        self.positions.on_recorded(tag, position);
+                    }
+                }
                 EngineEvent::Recorded(number)
             }
             FinishedTask::Recorded(number, _, Err(why)) => EngineEvent::RecordFailed(number, why),
@@ -209,9 +234,9 @@ impl<R: Journal> Driver<R> {
     fn on_published(&mut self, answer: Published) -> EngineEvent {
         match answer {
             Published::Confirmed(tag) => {
-                if let Some(fingerprint) = self.contents.get(&tag).and_then(|content| content.fingerprint) {
+                if let Some(return_key) = self.contents.get(&tag).and_then(|content| content.return_key) {
                     let time = u64::try_from(self.parts.clock.now().as_millis()).unwrap_or(u64::MAX);
-                    self.parts.returns.moved().record(fingerprint, time);
+                    self.parts.returns.moved().record(return_key, time);
                 }
                 EngineEvent::Confirmed(tag)
             }
@@ -241,6 +266,9 @@ impl<R: Journal> Driver<R> {
     /// Closes both connections, whichever of them was lost.
     fn close_session(&mut self) {
         self.contents.clear();
+        if let Some(checklist) = &self.parts.checklist {
+            self.positions.on_connection_closed(&mut checklist.lock());
+        }
         self.requeues.clear();
         if let Some(session) = self.session.take() {
             self.parts.opening.close(session);
@@ -277,6 +305,7 @@ impl<R: Journal> Driver<R> {
             EngineCommand::Record(number, tags) => self.record(number, tags),
             EngineCommand::Forget(tag) => drop(self.contents.remove(&tag)),
             EngineCommand::Ack { channel, number, multiple } => {
+                self.positions.on_ack(channel, number, multiple);
                 self.session.iter().for_each(|session| session.channels.ack(channel, number, multiple));
             }
             EngineCommand::Requeue { channel, messages } => self.requeues.push((channel, messages)),
@@ -292,7 +321,10 @@ impl<R: Journal> Driver<R> {
             EngineCommand::Unlock => {
                 self.session.iter().for_each(|session| self.parts.opening.unlock(session))
             }
-            EngineCommand::Close => self.close_session(),
+            EngineCommand::Close => {
+                tracing::warn!("the broker has not settled the messages in time: closing the connections");
+                self.close_session();
+            }
             EngineCommand::End(end) => self.end = Some(end),
         }
     }
@@ -300,18 +332,22 @@ impl<R: Journal> Driver<R> {
     /// Runs a task of the current session. An error means that the session is lost.
     fn spawn_in_session<F>(&mut self, task: impl FnOnce(&Session) -> F)
     where
-        F: Future<Output = Option<EngineEvent>> + Send + 'static,
+        F: Future<Output = Result<EngineEvent, BrokerError>> + Send + 'static,
     {
         let Some(session) = &self.session else { return };
         let number = session.number;
-        let finished = task(session)
-            .map(move |event| FinishedTask::OfSession(number, event.unwrap_or(EngineEvent::Lost)));
+        let finished = task(session).map(move |event| {
+            let event = event.inspect_err(
+                |error| tracing::warn!(%error, session = number, "a call to the broker has failed"),
+            );
+            FinishedTask::OfSession(number, event.unwrap_or(EngineEvent::Lost))
+        });
         self.tasks.push(finished.boxed());
     }
 
-    /// A task that takes no more input has ended with its connection.
+    /// A task that takes no more input has ended with its connection, and has logged why.
     fn report_lost_session(&mut self) {
-        self.spawn_in_session(|_| std::future::ready(None));
+        self.spawn_in_session(|_| std::future::ready(Ok(EngineEvent::Lost)));
     }
 
     fn read(&mut self, command: ReaderCommand) {
@@ -335,6 +371,7 @@ impl<R: Journal> Driver<R> {
         let entry = |content: &MessageContent| MovedMessage {
             message: content.original.clone().unwrap_or_default(),
             target: content.target.clone(),
+            fingerprint: content.fingerprint,
             replay_id: content.replay_id.clone(),
             time,
         };
@@ -351,13 +388,15 @@ impl<R: Journal> Driver<R> {
     }
 
     fn flush(&mut self, number: CommandNumber) {
-        let requeues = std::mem::take(&mut self.requeues);
+        let (requeues, from) = (std::mem::take(&mut self.requeues), self.parts.from.clone());
         self.spawn_in_session(|session| {
             let (channels, counter) = (session.channels.clone(), Arc::clone(&session.queue_counter));
             async move {
-                channels.flush().await.ok()?;
-                counter.requeue(&channels, requeues).await.ok()?;
-                Some(EngineEvent::Flushed(number))
+                channels.flush().await.map_err(|error| {
+                    amqp::classify_error(&from.endpoint, &from.vhost, "acknowledge messages", error)
+                })?;
+                counter.requeue(&channels, requeues).await?;
+                Ok(EngineEvent::Flushed(number))
             }
         });
     }
@@ -366,8 +405,8 @@ impl<R: Journal> Driver<R> {
         self.spawn_in_session(|session| {
             let counter = Arc::clone(&session.queue_counter);
             async move {
-                let (ready, target) = counter.count_queues().await.ok()?;
-                Some(EngineEvent::QueuesChecked { number, ready, target })
+                let (ready, target) = counter.count_queues().await?;
+                Ok(EngineEvent::QueuesChecked { number, ready, target })
             }
         });
     }
@@ -394,10 +433,15 @@ impl<R: Journal> Driver<R> {
         let released = self.parts.opening.released();
         let count = async move {
             released.await;
-            let scanner = Scanner::over(&from, connection?).await.ok()?;
-            let mut fence = fence?;
+            let (connection, mut fence, earlier) = (connection?, fence?, earlier?);
             fence.time = fence.time.max(u64::try_from(since.as_millis()).ok()?);
-            Some(returns.count(&scanner, fence, earlier?, &stop).await.ok()??.returned)
+            let count = async {
+                returns.count(&Scanner::over(&from, connection).await?, fence, earlier, &stop).await
+            };
+            let counted = count
+                .await
+                .inspect_err(|error| tracing::warn!(%error, "the messages that came back can't be counted"));
+            Some(counted.ok()??.returned)
         };
         // No session has the number 0.
         self.tasks
@@ -409,7 +453,11 @@ impl<R: Journal> Driver<R> {
         let Some(scan) = self.scan.take() else { return };
         scan.cancel();
         let finish = self.tasks.by_ref().any(async |finished| matches!(finished, FinishedTask::Scan(..)));
-        let _ = timeout(SCAN_END_TIMEOUT, finish).await;
+        if timeout(SCAN_END_TIMEOUT, finish).await.is_err() {
+            tracing::warn!(
+                "the count of returned messages has not ended in time: the queue may be reordered"
+            );
+        }
     }
 
     fn report_if_due(&mut self) {
@@ -423,8 +471,17 @@ impl<R: Journal> Driver<R> {
     fn report(&mut self) {
         self.last_report = Some(Instant::now());
         let (engine, now) = (&self.parts.engine, self.parts.clock.now());
+        let activity = engine.activity(now);
+        match &activity {
+            _ if activity == self.parts.reports.borrow().activity => {}
+            Activity::Paused(why) => tracing::info!(why, "the replay waits"),
+            Activity::Running | Activity::Canary => tracing::info!(?activity, "the replay continues"),
+        }
         self.parts.reports.send_replace(RunReport {
-            activity: engine.activity(now),
+            activity,
+            is_connecting: !engine.has_connected(),
+            next_test: engine.next_test(),
+            returned: engine.total_returned(),
             has_released_queue: engine.has_released_queue(),
             fence: engine.fence(),
             counts: engine.counts().clone(),

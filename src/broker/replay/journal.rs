@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::outcome::{Activity, Checkpoint, Counts};
 use crate::replay::run::RunFence;
@@ -13,6 +14,8 @@ pub struct MovedMessage {
     pub message: Arc<Message>,
     /// The exchange and routing key that it was published to; `None` for a discard.
     pub target: Option<(String, String)>,
+    /// Its fingerprint in the queue that it has left.
+    pub fingerprint: Option<Fingerprint>,
     /// Its replay id.
     pub replay_id: Option<String>,
     /// Milliseconds since 1970.
@@ -28,7 +31,7 @@ pub trait Journal: Send + Sync + 'static {
     /// Records moved messages, before they are acknowledged on the replayed queue. An error
     /// leaves them unacknowledged.
     fn record(&self, entries: Vec<MovedMessage>) -> impl Future<Output = Result<(), String>> + Send;
-    /// Saves a checkpoint. The next batch waits for it.
+    /// Saves a checkpoint. The run waits for it once the previous checkpoint permits no more messages.
     fn checkpoint(&self, checkpoint: Checkpoint) -> impl Future<Output = Result<(), String>> + Send;
 }
 
@@ -45,4 +48,10 @@ pub struct RunReport {
     pub counts: Counts,
     /// The current rate, in messages per second.
     pub rate: f64,
+    /// Whether the worker has not opened the queue yet.
+    pub is_connecting: bool,
+    /// When the next test begins, if the circuit breaker has paused the run.
+    pub next_test: Option<jiff::Timestamp>,
+    /// The moved messages that the circuit breaker has found among the dead letters.
+    pub returned: u64,
 }

@@ -30,7 +30,7 @@ async fn take(connection: &Connection, queue: &str) -> lapin::Result<bool> {
 ///
 /// # Errors
 /// Whatever the broker answers.
-pub(super) async fn release(connection: &Connection, queue: &str) -> lapin::Result<()> {
+async fn release(connection: &Connection, queue: &str) -> lapin::Result<()> {
     let channel = connection.create_channel().await?;
     channel.queue_delete(name(queue).into(), QueueDeleteOptions::default()).await?;
     Ok(())
@@ -58,9 +58,12 @@ pub async fn acquire(
 }
 
 /// Releases the lock at once; closing the connection would release it a moment later. A failure is
-/// ignored, since the connection is about to close anyway.
+/// only logged, since the connection is about to close anyway.
 pub async fn unlock(connection: &Connection, queue: &str) {
-    let _ = timeout(REQUEST_TIMEOUT, release(connection, queue)).await;
+    let released = timeout(REQUEST_TIMEOUT, release(connection, queue)).await;
+    if !matches!(released, Ok(Ok(()))) {
+        tracing::debug!(?released, queue, "the lock is released only with its connection");
+    }
 }
 
 fn is_locked(error: &lapin::Error) -> bool {

@@ -8,6 +8,7 @@
 //!
 //! `scanner` reads a queue without changing it.
 
+mod checklist;
 mod classification;
 mod clock;
 mod confirms;
@@ -32,9 +33,10 @@ mod vhost_routes;
 
 use std::sync::Arc;
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::checklist::SharedChecklist;
 use self::classification::ClassifierThread;
 use self::clock::WallClock;
 use self::driver::{Driver, DriverParts, Inputs};
@@ -48,7 +50,7 @@ use self::session::{SessionSenders, SessionSettings};
 use self::size_limit::MessageSizeLimit;
 use super::BrokerError;
 pub use crate::replay::classifier::MessageClassifier;
-use crate::replay::engine::{Engine, Setup};
+use crate::replay::engine::{Engine, EngineOptions, Setup};
 use crate::replay::outcome::{Checkpoint, ReplayOutcome, RunEnd};
 pub use crate::replay::run::ReplayControls;
 use crate::replay::run::{Limits, ReplayTarget, RunFence};
@@ -88,6 +90,17 @@ pub struct Assignment<J> {
     pub request: String,
 }
 
+/// What a replay worker adds to an [`Assignment`].
+pub(crate) struct RunOptions {
+    pub(crate) engine: EngineOptions,
+    /// Remembers the moved messages, for the circuit breaker and for a count after the run.
+    pub(crate) returns: ReturnTracker,
+    /// The messages of an exact plan. The classifier gets no others.
+    pub(crate) checklist: Option<SharedChecklist>,
+    /// Each notification ends a pause of the circuit breaker.
+    pub(crate) test_requests: Arc<Notify>,
+}
+
 /// The capacity of a channel between two tasks, in batches or signals.
 const CHANNEL_CAPACITY: usize = 16;
 
@@ -108,14 +121,15 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     stop: CancellationToken,
 ) -> Result<RunEnd, BrokerError> {
     let search = ReturnSearch { request: assignment.request.clone(), scan_limit: assignment.limits.scan };
-    run_with_tracker(assignment, search.to_tracker(), None, controls, reports, journal, stop).await
+    let (engine, checklist, test_requests) = Default::default();
+    let options = RunOptions { engine, returns: search.to_tracker(), checklist, test_requests };
+    run_with(assignment, options, controls, reports, journal, stop).await
 }
 
-/// As [`run`]. `returns` remembers the moved messages, for the circuit breaker and for a count after the run.
-pub(crate) async fn run_with_tracker<J: MessageClassifier, R: Journal>(
+/// As [`run`].
+pub(crate) async fn run_with<J: MessageClassifier, R: Journal>(
     assignment: Assignment<J>,
-    returns: ReturnTracker,
-    target_capacity: Option<u64>,
+    RunOptions { engine: options, returns, checklist, test_requests }: RunOptions,
     controls: watch::Receiver<ReplayControls>,
     reports: watch::Sender<RunReport>,
     journal: R,
@@ -138,16 +152,23 @@ pub(crate) async fn run_with_tracker<J: MessageClassifier, R: Journal>(
         delivery_count: Default::default(),
     };
     let delivery_count = settings.delivery_count.clone();
-    let thread =
-        ClassifierThread { classifier, keeps_records: journal.keeps_records(), size_limit, delivery_count };
+    let thread = ClassifierThread {
+        classifier,
+        checklist: checklist.clone(),
+        request: assignment.request,
+        keeps_records: journal.keeps_records(),
+        size_limit,
+        delivery_count,
+    };
     let thread = tokio::task::spawn_blocking(move || thread.run(classifier_input, &classifier_output));
     let (queue, clock) = (from.queue.clone(), WallClock::start());
     let opening = SessionOpening::new(settings, checkpoint.is_some());
     let setup = Setup { limits, controls: controls.borrow().clone(), checkpoint, planned };
     let (engine, journal) =
-        (Engine::new(setup, clock.now()).with_target_capacity(target_capacity), Arc::new(journal));
-    let driver = Driver::new(DriverParts { engine, from, returns, opening, journal, clock, reports });
-    let end = driver.run(Inputs { controls, classified, signals, stop }).await;
+        (Engine::new(setup, clock.now()).with_options(options, clock.now()), Arc::new(journal));
+    let driver =
+        Driver::new(DriverParts { engine, from, returns, checklist, opening, journal, clock, reports });
+    let end = driver.run(Inputs { controls, classified, signals, test_requests, stop }).await;
     // The thread ends with the driver's ends of its channels.
     let _ = thread.await;
     match end {

@@ -87,6 +87,7 @@ impl SessionOpening {
             Err(error) => error,
         };
         self.delay = (self.delay * 2).clamp(FIRST_DELAY, MAX_DELAY);
+        tracing::warn!(%error, delay = ?self.delay, "the queue can't be opened: connecting again");
         self.start_attempt(None);
         OpeningResult::Retrying(error)
     }

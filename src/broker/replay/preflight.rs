@@ -92,9 +92,18 @@ impl PreflightReader<'_> {
     /// # Errors
     /// As [`Self::facts`].
     pub async fn queue(&self, name: &str) -> Result<Option<QueueFacts>, BrokerError> {
+        self.one_queue(name, name).await
+    }
+
+    /// Observes a queue that the user may have no permission on.
+    pub(crate) async fn target_queue(&self, name: &str) -> Result<Option<QueueFacts>, BrokerError> {
+        self.one_queue(name, "").await
+    }
+
+    async fn one_queue(&self, name: &str, from: &str) -> Result<Option<QueueFacts>, BrokerError> {
         let names = ObjectNames { queues: [name.to_owned()].into(), ..ObjectNames::default() };
         let observed = self.management.read_objects(self.vhost, &names).await?;
-        Ok(self.queues(&observed, names.queues, name).await?.remove(name))
+        Ok(self.queues(&observed, names.queues, from).await?.remove(name))
     }
 
     /// The queues of these names that exist, with counts. To publish to a queue takes no permission on it, so that only

@@ -73,7 +73,11 @@ impl QueueCounter {
         let until = Instant::now() + REQUEUE_TIMEOUT;
         loop {
             let ready = self.ready().await?;
-            if ready >= expected || Instant::now() >= until {
+            if ready >= expected {
+                return Ok(ready);
+            }
+            if Instant::now() >= until {
+                tracing::info!(ready, expected, waited = ?REQUEUE_TIMEOUT, "the queue has fewer messages than expected");
                 return Ok(ready);
             }
             sleep(COUNT_INTERVAL).await;
@@ -134,8 +138,12 @@ impl QueueCounter {
             Some(management) => management,
             None => match self.count(target).await {
                 // Its node is down.
-                Err(BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }) => return Ok((0, 0)),
-                Err(BrokerError::Forbidden { .. }) => {
+                Err(error @ BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }) => {
+                    tracing::warn!(%error, "the target counts as empty and without consumers");
+                    return Ok((0, 0));
+                }
+                Err(error @ BrokerError::Forbidden { .. }) => {
+                    tracing::info!(%error, "counting the target through the management API");
                     let management = Management::new(&self.from.endpoint, self.from.guard.clone())?;
                     self.management.get_or_init(|| management)
                 }

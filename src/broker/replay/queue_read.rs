@@ -24,6 +24,7 @@ use super::super::http::REQUEST_TIMEOUT;
 use super::super::reading::Deliveries;
 use super::super::{BrokerError, Endpoint, MessageSink, ReadingConnection, amqp};
 use crate::broker::convert;
+use crate::replay::selection::ExpressionError;
 
 /// The first portion; the next ones follow from the size of the bodies.
 const FIRST_PORTION: u64 = 10;
@@ -115,6 +116,12 @@ pub enum ScanError {
     /// Any other broker error.
     #[error(transparent)]
     Broker(#[from] BrokerError),
+}
+
+impl From<ExpressionError> for ScanError {
+    fn from(error: ExpressionError) -> Self {
+        Self::Failed(error.to_string())
+    }
 }
 
 impl ScanError {

@@ -63,6 +63,7 @@ impl Management {
             if is_final || overview.statistics_disabled || Instant::now() >= until {
                 return Ok(found);
             }
+            tracing::info!(delay = ?STATISTICS_INTERVAL, "waiting for current statistics of the queue");
             sleep(STATISTICS_INTERVAL).await;
         }
     }

@@ -153,18 +153,14 @@ impl ActiveConsumer {
 }
 
 /// Why reading ended.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub(super) enum ReadingEnd {
-    /// The driver does not want more.
+    #[error("the driver needs no more messages")]
     Unwanted,
-    /// The consumer, its channel or the connection is gone.
+    #[error("the broker has cancelled the consumer")]
     Lost,
-}
-
-impl From<lapin::Error> for ReadingEnd {
-    fn from(_: lapin::Error) -> Self {
-        Self::Lost
-    }
+    #[error("the consumer's channel has failed: {0}")]
+    Failed(#[from] lapin::Error),
 }
 
 impl ReaderTask {
@@ -180,7 +176,7 @@ impl ReaderTask {
                 },
                 next = next(&mut active) => match (next, &mut active) {
                     (Ok(Some(delivery)), Some(active)) => self.forward(delivery, active).await,
-                    // The broker has cancelled the consumer, or its channel has failed.
+                    (Err(end), _) => Err(end),
                     _ => Err(ReadingEnd::Lost),
                 },
             };

@@ -9,7 +9,7 @@ use super::scanner::{MessageVisitor, Scanner};
 use crate::replay::message::Message;
 use crate::replay::outcome::Counts;
 use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::returns::{EarlierMessages, MovedFingerprints, ReturnCounter, ReturnCriteria};
+use crate::replay::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria};
 use crate::replay::run::RunFence;
 
 /// Identifies the messages of a run by their headers.
@@ -48,7 +48,7 @@ pub(crate) struct ReturnTracker {
     pub(crate) criteria: ReturnCriteria,
     /// The maximum number of messages to read.
     pub(crate) scan_limit: u64,
-    moved: Arc<Mutex<MovedFingerprints>>,
+    moved: Arc<Mutex<MovedKeys>>,
 }
 
 impl ReturnTracker {
@@ -56,7 +56,7 @@ impl ReturnTracker {
         Self { criteria, scan_limit, moved: Arc::default() }
     }
 
-    pub(super) fn moved(&self) -> MutexGuard<'_, MovedFingerprints> {
+    pub(super) fn moved(&self) -> MutexGuard<'_, MovedKeys> {
         self.moved.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -9,6 +9,7 @@ use lapin::{Connection, Event as ConnectionEvent};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
+use tracing::Instrument;
 
 use super::lock;
 use super::publisher::Publisher;
@@ -113,21 +114,29 @@ impl Session {
         };
         let mut tasks = JoinSet::new();
         let (signals, connection) = (settings.senders.signals.clone(), Arc::clone(&reading));
-        tasks.spawn(async move {
-            let is_lost = matches!(reader.run(commands).await, ReadingEnd::Lost);
-            // `listen` reports the end of a connection, with its reason.
-            if is_lost && connection.status().connected() {
-                let _ = signals.send((number, SessionSignal::Lost)).await;
+        tasks.spawn(
+            async move {
+                let error = reader.run(commands).await;
+                // `listen` reports the end of a connection, with its reason.
+                if !matches!(error, ReadingEnd::Unwanted) && connection.status().connected() {
+                    tracing::warn!(%error, session = number, "reading has ended");
+                    let _ = signals.send((number, SessionSignal::Lost)).await;
+                }
             }
-        });
+            .in_current_span(),
+        );
         let (signals, shared) = (settings.senders.signals.clone(), settings.clone());
-        tasks.spawn(async move {
-            if let Err(error) = publisher.run(to_publish, number, signals.clone()).await {
-                let _ = signals.send((number, publisher_lost(&error, &shared))).await;
+        tasks.spawn(
+            async move {
+                if let Err(error) = publisher.run(to_publish, number, signals.clone()).await {
+                    tracing::warn!(%error, session = number, "publishing has ended");
+                    let _ = signals.send((number, publisher_lost(&error, &shared))).await;
+                }
             }
-        });
-        tasks.spawn(listen(reading.events_listener(), number, settings.clone(), false));
-        tasks.spawn(listen(publishing.events_listener(), number, settings.clone(), true));
+            .in_current_span(),
+        );
+        tasks.spawn(listen(reading.events_listener(), number, settings.clone(), false).in_current_span());
+        tasks.spawn(listen(publishing.events_listener(), number, settings.clone(), true).in_current_span());
         let queue_counter =
             Arc::new(QueueCounter::new(Arc::clone(&reading), settings.from.clone(), settings.target.clone()));
         let queue = settings.from.queue.clone();
@@ -144,11 +153,12 @@ impl Session {
     pub(super) async fn close(mut self) {
         self.tasks.shutdown().await;
         // Nothing is held by now, or the connection is lost and has no lock any more.
-        let _ = timeout(CLOSE_TIMEOUT, lock::release(&self.reading, &self.queue)).await;
+        let _ = timeout(CLOSE_TIMEOUT, lock::unlock(&self.reading, &self.queue)).await;
         // A blocked connection can't send its close frame, hence the time limit.
         let closing =
             [&**self.reading, &self.publishing].map(|connection| connection.close(200, "OK".into()));
-        let _ = timeout(CLOSE_TIMEOUT, futures::future::join_all(closing)).await;
+        let closed = timeout(CLOSE_TIMEOUT, futures::future::join_all(closing)).await;
+        tracing::debug!(?closed, session = self.number, "the connections are closed");
     }
 }
 
@@ -194,7 +204,10 @@ async fn listen(
     let mut events = Box::pin(events);
     while let Some(event) = events.next().await {
         let signal = match event {
-            ConnectionEvent::ConnectionBlocked(_) if publishes => SessionSignal::Blocked,
+            ConnectionEvent::ConnectionBlocked(why) if publishes => {
+                tracing::warn!(%why, session, "the broker blocks publishers");
+                SessionSignal::Blocked
+            }
             ConnectionEvent::ConnectionUnblocked if publishes => SessionSignal::Unblocked,
             // Closes one channel, whose user handles it: the counter turns to the management API.
             ConnectionEvent::Error(error)
@@ -203,6 +216,7 @@ async fn listen(
                 continue;
             }
             ConnectionEvent::Error(error) => {
+                tracing::warn!(%error, session, publishes, "a connection or one of its channels has ended");
                 settings.size_limit.learn(&error);
                 if publishes { publisher_lost(&error, &settings) } else { reader_lost(&error, &settings) }
             }

@@ -23,7 +23,10 @@ impl PreflightReader<'_> {
             Ok(observed) => Some(Arc::new(VhostRoutes::new(observed, dlq))),
             // Without the routes, a pipeline could take another queue's messages for its own.
             Err(error) if has_pipeline => return Err(error),
-            Err(_) => None,
+            Err(error) => {
+                tracing::warn!(%error, "the routes of the vhost can't be read");
+                None
+            }
         };
         Ok(PipelineQueues { routes, ..queues.clone() })
     }

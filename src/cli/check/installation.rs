@@ -172,7 +172,10 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
             }
             Err(_) => {}
         }
-        Stream { endpoint: Arc::new(endpoint), vhost: vhost.clone() }.check(&guard).await?;
+        Stream { endpoint: Arc::new(endpoint), vhost: vhost.clone() }
+            .check(&guard)
+            .await
+            .map_err(|error| error.to_string())?;
         Ok(CheckedPart::of(part, Ok(format!("redrive.audit in the vhost {vhost} accepts records"))))
     };
     check

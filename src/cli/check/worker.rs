@@ -8,8 +8,8 @@ use crate::actions::cluster::Connected;
 use crate::cli::units::worker_memory;
 use crate::cli::version::variable;
 use crate::controller::ReplaySettings;
-use crate::replay_worker::MEMORY;
-use crate::replay_worker::job::{JobError, Jobs};
+use crate::kubernetes::replay::MEMORY;
+use crate::kubernetes::replay::job::{JobError, Jobs};
 
 const PART: &str = "replay worker";
 const POD_TEMPLATE: &str = "REDRIVE_REPLAY_POD_TEMPLATE";

@@ -75,9 +75,13 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
             true => given(AdmittedBy::Approval, Some(approval.max_messages)),
         };
     }
+    let needed = replay.message_limit().map_or(plan.matching, |limit| limit.min(plan.matching));
     let missing = |why: &str| ApprovalState::Missing(format!("{why}: {}", how_to_approve(replay, plan)));
     if matches!(replay.spec.to(), ReplayTo::Discard {}) {
-        return missing("deleting messages always requires an approval");
+        return missing(&format!(
+            "this discard would delete {}, which always requires an approval",
+            counted(needed)
+        ));
     }
     if let Some(finding) = replay.finding(MAY_HAVE_RUN) {
         return missing(finding);
@@ -89,12 +93,9 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     let moved =
         pipeline.status.as_ref().map_or(0, |status| history::moved_without_approval(status, facts.now));
     let left = budget.saturating_sub(moved).saturating_sub(facts.reserved_budget).max(0);
-    // The budget must cover the whole replay. Messages that arrive after the plan do not count.
-    let limit = replay.spec.select.as_ref().and_then(|select| select.limit);
-    let needed = limit.map_or(plan.matching, |limit| limit.min(plan.matching));
     match left > 0 && needed <= left {
         true => given(AdmittedBy::Budget, Some(needed)),
-        false => missing(&over_budget(needed, left, budget)),
+        false => missing(&over_budget(replay, needed, left, budget)),
     }
 }
 
@@ -109,9 +110,13 @@ pub(super) fn approved_since(replay: &DlqReplay) -> Option<&Time> {
     approved.map(|approved| &approved.last_transition_time)
 }
 
-fn over_budget(needed: i64, left: i64, budget: i64) -> String {
-    let messages = if needed == 1 { "message" } else { "messages" };
-    let why = format!("the replay would move {needed} {messages}, and the limit without approval is {left}");
+fn counted(messages: i64) -> String {
+    format!("{messages} {}", if messages == 1 { "message" } else { "messages" })
+}
+
+fn over_budget(replay: &DlqReplay, needed: i64, left: i64, budget: i64) -> String {
+    let noun = replay.spec.operation().noun();
+    let why = format!("the {noun} would move {}, and the limit without approval is {left}", counted(needed));
     match left < budget {
         true => format!("{why} ({budget} in 24 hours, less those of earlier replays)"),
         false => why,

@@ -7,15 +7,16 @@ use kube::ResourceExt;
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
+use super::make_plan::make_plan;
 use super::step::ReplayStep;
 use super::update_status::{conclude, save};
 use super::{ReplayError, decoded, finalizer, finished_replays, history, resolve, uid};
 use crate::api::conditions::{ReplayReason, now};
-use crate::api::{Admission, ReplayRecord};
+use crate::api::{Admission, DlqReplay, ReplayRecord};
 use crate::controller::Context;
 use crate::controller::api_server::WriteError;
-use crate::replay_worker::WorkerInput;
-use crate::replay_worker::plan::{self, PlanFailure, PlanRequest};
+use crate::kubernetes::replay::WorkerInput;
+use crate::replay_worker::plan::NewPlan;
 
 /// When to decide again; `None` waits for a change.
 pub(super) type Recheck = Option<Duration>;
@@ -41,12 +42,14 @@ pub(super) async fn execute(
             start_plan(facts, context);
             return Ok(WHILE_PLANNING);
         }
-        ReplayStep::SavePlan(plan) => {
-            let update = ReplayConditionUpdate::waiting(ReplayReason::Planning, "the plan is complete");
-            save(replay, &update, context, |status| status.plan = Some(*plan)).await?;
-            replays.plans.forget(&uid(replay));
+        ReplayStep::SavePlan(plan) => save_plan(replay, *plan, context).await?,
+        ReplayStep::DropPlan => {
+            let text = "no user has reviewed the plan, so it is made again for the start";
+            let update = ReplayConditionUpdate::waiting(ReplayReason::Planning, text);
+            save(replay, &update, context, |status| status.plan = None).await?;
         }
         ReplayStep::Wait(update, recheck) => {
+            replays.plans.on_wait(&uid(replay));
             replays.claims.release(replay);
             save(replay, &update, context, |_| ()).await?;
             return Ok(recheck);
@@ -76,21 +79,28 @@ pub(super) async fn execute(
 }
 
 fn start_plan(facts: &ReplayFacts<'_>, shared: &Arc<Context>) {
-    let Some(pipeline) = facts.pipeline.clone().map(Arc::new) else { return };
-    let (replay, context) = (Arc::new(facts.replay.clone()), shared.clone());
+    let Some(pipeline) = facts.pipeline.clone() else { return };
+    let (replay, context) = (facts.replay.clone(), shared.clone());
     let failed_before = facts.planning.failed.is_some();
-    let make = async move |stop| {
-        let endpoint = resolve::endpoint(&pipeline, &context, failed_before).await.map_err(|error| {
-            PlanFailure { reason: ReplayReason::PreflightFailed, message: error.to_string(), can_pass: true }
-        })?;
-        let audit = resolve::stream(&context).await.map_err(|error| error.to_string()).transpose();
-        let guard = context.replays.guard.clone();
-        plan::make_plan(PlanRequest { replay, pipeline, endpoint, guard, audit }, stop).await
-    };
+    let make = async move |stop| make_plan(&replay, &pipeline, &context, failed_before, &stop).await;
     // An attempt that was running when the facts were read may have ended since. The next decision gets its result.
     if !facts.planning.is_running {
         shared.replays.plans.start(uid(&facts.replay), make, shared.replays.wake(&facts.replay));
     }
+}
+
+async fn save_plan(
+    replay: &DlqReplay,
+    NewPlan { mut shown, messages }: NewPlan,
+    context: &Context,
+) -> Result<(), WriteError> {
+    if let Some(messages) = messages.filter(|messages| messages.count() > 0 && !replay.spec.dry_run) {
+        context.replays.stored_plans.save(replay, &mut shown, &messages).await?;
+    }
+    let update = ReplayConditionUpdate::waiting(ReplayReason::Planning, "the plan is complete");
+    save(replay, &update, context, |status| status.plan = Some(shown)).await?;
+    context.replays.plans.on_saved(&uid(replay));
+    Ok(())
 }
 
 /// Without a running worker, a failure to start one is shown in the conditions.
@@ -115,6 +125,7 @@ async fn ensure_worker(facts: &ReplayFacts<'_>, context: &Context) -> Result<(),
         namespace: replay.namespace().unwrap_or_default(),
         name: replay.name_any(),
         uid: uid(replay),
+        messages: replays.stored_plans.load(replay).await?,
         endpoint: resolve::endpoint(pipeline, context, false).await?,
         guard: replays.guard.clone(),
         stream: resolve::stream(context).await?,
@@ -152,6 +163,9 @@ async fn clean_up(
     }
     if replay.admission().is_some() && !replays.workers.stop(replay).await? {
         return Ok(WHILE_STOPPING);
+    }
+    if !replay.spec.dry_run && replay.status.as_ref().is_some_and(|status| status.accepted.is_some()) {
+        replays.stored_plans.delete(replay).await?;
     }
     replays.claims.release(replay);
     finalizer::remove(&context.client, replay).await?;

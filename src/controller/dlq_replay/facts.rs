@@ -9,7 +9,7 @@ use super::line::Turn;
 use super::planning::Planning;
 use crate::api::{DlqReplay, RetryPipeline, Time};
 use crate::controller::ReplaySettings;
-use crate::replay_worker::WorkerState;
+use crate::kubernetes::replay::WorkerState;
 
 /// The facts of one reconciliation. Those that cost a request are read only in the stage that uses them.
 #[derive(Clone, Debug)]

@@ -136,8 +136,7 @@ fn api(context: &Context) -> Api<ConfigMap> {
 /// `None` if the operator has no permission, as with the roles of earlier versions. Pipelines keep records as well.
 fn allowed<T>(result: Result<T, WriteError>) -> Result<Option<T>, WriteError> {
     match result {
-        Err(WriteError::Refused(error)) if matches!(&*error, kube::Error::Api(status) if status.code == 403) =>
-        {
+        Err(error) if error.is_forbidden() => {
             tracing::warn!(%error, "the operator can't record finished replays in the ConfigMap redrive-finished-replays: apply the roles of this version");
             Ok(None)
         }

@@ -56,8 +56,10 @@ pub(super) fn has_run(status: &RetryPipelineStatus, name: &str, spec_hash: &str)
     let same = |record: &&ReplayRecord| record.name == name && record.spec_hash == spec_hash;
     if let Some(record) = status.replays.iter().rev().find(same) {
         return Some(format!(
-            "a replay of this name and spec ended as {} and moved {} messages: use another name for a new replay",
-            record.result, record.moved
+            "a replay of this name and spec ended as {} and {} {} messages: use another name for a new replay",
+            record.result,
+            record.operation.unwrap_or_default().participle(),
+            record.moved
         ));
     }
     let short = short_hash(name, spec_hash);
@@ -104,6 +106,7 @@ pub(super) fn record(object: &DlqReplay) -> Option<ReplayRecord> {
             .replayed
             .saturating_add(quarantined)
             .saturating_add(summary.uncounted.unwrap_or_default()),
+        operation: Some(object.spec.operation()),
         from: object.spec.queue_hash(),
         approved: is_approved.unwrap_or(false),
     })
@@ -197,6 +200,7 @@ mod tests {
 
     fn record(number: usize) -> ReplayRecord {
         ReplayRecord {
+            operation: None,
             name: format!("replay-{number}"),
             spec_hash: "ab".repeat(32),
             result: ReplayReason::Completed,

@@ -16,10 +16,12 @@ mod finished_replays;
 mod gather;
 mod history;
 mod line;
+mod make_plan;
 mod planning;
 pub(super) mod refusal;
 pub(super) mod resolve;
 mod step;
+mod stored_plans;
 mod update_status;
 pub mod verifiability;
 mod wiring;
@@ -41,8 +43,8 @@ use super::api_server::WriteError;
 use super::retry_pipeline::ResolveError;
 use crate::api::DlqReplay;
 use crate::broker::AddressGuard;
+use crate::kubernetes::replay::job;
 use crate::ops::metrics::ReconcileResult;
-use crate::replay_worker::job;
 
 pub(crate) use wiring::{parts, work};
 
@@ -63,6 +65,7 @@ pub(crate) struct Replays {
     guard: AddressGuard,
     workers: workers::ReplayWorkers,
     plans: planning::Plans,
+    stored_plans: stored_plans::StoredPlans,
     claims: line::TurnClaims,
     store: Store<GuardedReplay>,
     due: mpsc::Sender<ObjectRef<GuardedReplay>>,
@@ -192,6 +195,7 @@ async fn pass(seen: &DlqReplay, context: &Arc<Context>) -> Result<Action, Replay
 /// Drops the memory of a deleted replay.
 fn forget(object: &DlqReplay, context: &Context) -> Action {
     context.replays.plans.forget(&uid(object));
+    context.replays.stored_plans.forget(object);
     context.replays.claims.release(object);
     context.backoff.reset(&uid(object));
     if let Some(tasks) = context.replays.workers.in_process() {

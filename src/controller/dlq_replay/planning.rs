@@ -9,9 +9,9 @@ use k8s_openapi::jiff::SignedDuration;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
+use crate::api::Time;
 use crate::api::conditions::{ReplayReason, now};
-use crate::api::{ReplayPlan, Time};
-use crate::replay_worker::plan::PlanFailure;
+use crate::replay_worker::plan::NewPlan;
 
 /// Plans that may be made at the same time.
 const CONCURRENCY: u32 = 2;
@@ -19,11 +19,29 @@ const CONCURRENCY: u32 = 2;
 /// Failures with a longer interval do not count as one series.
 const FAILURE_MEMORY: SignedDuration = SignedDuration::from_mins(1);
 
-/// The state of a plan that is not in the status yet.
+/// Why there is no plan, as the conditions show it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct PlanFailure {
+    pub(super) reason: ReplayReason,
+    pub(super) message: String,
+    /// Whether another attempt may succeed.
+    pub(super) can_pass: bool,
+}
+
+impl PlanFailure {
+    pub(super) fn permanent(reason: ReplayReason, message: impl Into<String>) -> Self {
+        Self { reason, message: message.into(), can_pass: false }
+    }
+}
+
+/// What the status does not show of a replay's plan.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Planning {
     pub(super) is_running: bool,
-    pub(super) plan: Option<ReplayPlan>,
+    /// Whether this process has saved the plan, and the replay has not waited since.
+    pub(super) is_fresh: bool,
+    /// The result that is not saved yet.
+    pub(super) plan: Option<NewPlan>,
     /// The last attempt that has ended, if it has failed.
     pub(super) failed: Option<FailedPlan>,
 }
@@ -37,7 +55,7 @@ pub(super) struct FailedPlan {
 }
 
 impl Planning {
-    fn after(&self, result: Result<ReplayPlan, PlanFailure>) -> Self {
+    fn after(&self, result: Result<NewPlan, PlanFailure>) -> Self {
         let first = self.failed.as_ref().map_or_else(now, |failed| failed.first.clone());
         match result {
             Ok(plan) => Self { plan: Some(plan), ..Self::default() },
@@ -71,7 +89,7 @@ impl Plans {
     /// Starts an attempt. `ended` is called once the state shows its result.
     ///
     /// An attempt is never dropped: `make` gets a token, so that it can end without reordering the queue.
-    pub(super) fn start<F: Future<Output = Result<ReplayPlan, PlanFailure>> + Send + 'static>(
+    pub(super) fn start<F: Future<Output = Result<NewPlan, PlanFailure>> + Send + 'static>(
         &self,
         uid: String,
         make: impl FnOnce(CancellationToken) -> F,
@@ -96,6 +114,19 @@ impl Plans {
             }
             ended();
         });
+    }
+
+    pub(super) fn on_saved(&self, uid: &str) {
+        if let Some((planning, _)) = self.lock().get_mut(uid) {
+            *planning = Planning { is_fresh: true, ..Planning::default() };
+        }
+    }
+
+    /// The queue can change while a replay waits, so a plan that is not saved yet is made again.
+    pub(super) fn on_wait(&self, uid: &str) {
+        if let Some((planning, _)) = self.lock().get_mut(uid) {
+            (planning.is_fresh, planning.plan) = (false, None);
+        }
     }
 
     /// Drops the state of a plan, and cancels it if it is running.

@@ -4,7 +4,6 @@ use kube::ResourceExt;
 
 use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
 use crate::api::{AuditLevel, DlqReplay, Finding, RecoveryState, ReplayPlan, RetryPipeline, Severity};
-use crate::replay_worker::plan::run;
 
 /// How many findings one message names.
 const MAX_NAMED_FINDINGS: usize = 4;
@@ -88,8 +87,7 @@ pub(super) fn policy(
                     with --audit-vhost and --audit-secret, or set replayPolicy.audit to BestEffort";
         return Some((ReplayReason::PreflightFailed, text.to_owned()));
     }
-    let problems = run(replay, pipeline).err()?;
-    Some((ReplayReason::InvalidSpec, problems.join("; ")))
+    Some((ReplayReason::InvalidSpec, replay.to_run(pipeline).err()?.to_string()))
 }
 
 /// The dangers that a plan found.

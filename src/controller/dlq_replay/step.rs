@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use super::approval::Allowance;
 use super::conditions::ReplayConditionUpdate;
+use crate::api::ReplayRecord;
 use crate::api::conditions::ReplayReason;
-use crate::api::{ReplayPlan, ReplayRecord};
+use crate::replay_worker::plan::NewPlan;
 
 /// The next step of a replay.
 #[derive(Clone, Debug, PartialEq)]
@@ -16,7 +17,10 @@ pub(super) enum ReplayStep {
     TakeTurn,
     /// Plans in the background, and sets the conditions.
     Plan(ReplayConditionUpdate),
-    SavePlan(Box<ReplayPlan>),
+    /// Stores the fingerprints, and then writes the plan to the status.
+    SavePlan(Box<NewPlan>),
+    /// Removes the plan from the status, so that the replay is planned again.
+    DropPlan,
     /// Sets the conditions and gives up a claim to the turn. Decides again after this time, or on the next change.
     Wait(ReplayConditionUpdate, Option<Duration>),
     /// Lets the replay move messages.

@@ -10,7 +10,7 @@ use super::super::patch_status::{patch_status, steps};
 use super::changes;
 use super::conditions::{self, ReplayConditionUpdate, ReplayPhase};
 use crate::api::conditions::{ReplayReason, now};
-use crate::api::{DlqReplay, DlqReplayStatus, ReplayProgress, ReplaySummary};
+use crate::api::{DlqReplay, DlqReplayStatus, ReplayProgress, ReplaySummary, StayReason, StayedMessages};
 
 /// The fields of the status that the worker writes.
 const WORKER_FIELDS: [&str; 1] = ["progress"];
@@ -33,16 +33,17 @@ pub(super) async fn save(
     }
     let seen = object.status.is_some();
     patch_status(&context.client, object, seen, steps, seen).await?;
+    let action = object.spec.operation().as_str();
     if let Some(why) = conditions::new_audit_trouble(object, &next) {
         let reason = ReplayReason::AuditStreamUnavailable.as_str();
-        context.events.publish(object, EventKind::Warning, reason, "Replay", why).await;
+        context.events.publish(object, EventKind::Warning, reason, action, why).await;
     }
     if object.phase() != Some(update.reason) {
         let has_failed = update.phase == ReplayPhase::Ended && update.reason != ReplayReason::Completed;
         let warns = has_failed || matches!(update.reason, ReplayReason::Paused) && !object.spec.suspend;
         // Recovery expects some of its replays to fail, and reports its own problems.
         let kind = if warns && !object.is_automatic() { EventKind::Warning } else { EventKind::Normal };
-        context.events.publish(object, kind, update.reason.as_str(), "Replay", &update.message).await;
+        context.events.publish(object, kind, update.reason.as_str(), action, &update.message).await;
     }
     Ok(())
 }
@@ -53,11 +54,20 @@ pub(super) async fn conclude(
     update: &ReplayConditionUpdate,
     context: &Context,
 ) -> Result<(), WriteError> {
-    let progress = object.status.as_ref().and_then(|status| status.progress.clone()).unwrap_or_default();
-    let summary = summary(update, &progress, object.stayed(update.reason));
+    let mut progress = object.progress().cloned().unwrap_or_default();
+    let stayed = object.stayed(update.reason);
+    // No worker has read the queue at the end.
+    if progress.stayed_because.is_empty() && object.plan().is_some_and(|plan| plan.exact.is_some()) {
+        let unchecked = stayed
+            .filter(|count| *count > 0)
+            .map(|count| StayedMessages { reason: StayReason::Unchecked, count });
+        progress.stayed_because.extend(unchecked);
+    }
+    let summary = summary(update, &progress, stayed);
     tracing::info!(
         namespace = object.namespace(),
         name = object.name_any(),
+        operation = object.spec.operation().as_str(),
         result = update.reason.as_str(),
         replayed = progress.replayed,
         "a replay has ended"
@@ -76,6 +86,7 @@ fn summary(update: &ReplayConditionUpdate, progress: &ReplayProgress, stayed: Op
         replayed: progress.replayed,
         quarantined: Some(progress.quarantined).filter(|count| *count > 0),
         stayed,
+        stayed_because: progress.stayed_because.clone(),
         failed: progress.failed,
         skipped: progress.skipped,
         duplicates_possible: progress.duplicates_possible,

@@ -14,11 +14,12 @@ use kube::{Api, Client, Resource, ResourceExt};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
+use super::stored_plans::StoredPlans;
 use super::workers::ReplayWorkers;
 use super::{GuardedReplay, Replays, WorkerMode, line, on_error, planning, reconcile};
 use crate::broker::AddressGuard;
 use crate::controller::{Context, OperatorSettings, watching};
-use crate::replay_worker::{in_process, job};
+use crate::kubernetes::replay::{in_process, job};
 
 /// How many replays may be under way at the same time.
 const CONCURRENCY: u16 = 64;
@@ -51,6 +52,7 @@ pub(crate) fn parts(
     };
     let replays = Replays {
         settings: settings.replays.clone(),
+        stored_plans: StoredPlans::new(client.clone(), &namespace),
         namespace,
         guard,
         workers,
@@ -118,7 +120,9 @@ fn hash_trigger_fields(object: &GuardedReplay) -> Option<u64> {
     meta.finalizers.hash(&mut hasher);
     let status = object.0.as_ref().ok().and_then(|replay| replay.status.as_ref());
     let progress = status.and_then(|status| status.progress.as_ref());
-    progress.map(|progress| (progress.state, &progress.message)).hash(&mut hasher);
+    progress
+        .map(|progress| (progress.state, &progress.message, progress.next_test.as_ref().map(|time| time.0)))
+        .hash(&mut hasher);
     progress.is_some_and(|progress| progress.outcome.is_some()).hash(&mut hasher);
     Some(hasher.finish())
 }

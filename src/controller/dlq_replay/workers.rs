@@ -3,9 +3,9 @@
 use kube::ResourceExt;
 
 use crate::api::DlqReplay;
-use crate::replay_worker::in_process::InProcessWorkers;
-use crate::replay_worker::job::{JobError, Jobs};
-use crate::replay_worker::{WorkerInput, WorkerState};
+use crate::kubernetes::replay::in_process::InProcessWorkers;
+use crate::kubernetes::replay::job::{JobError, Jobs};
+use crate::kubernetes::replay::{WorkerInput, WorkerState};
 
 /// The workers of all replays.
 pub(super) enum ReplayWorkers {
@@ -29,7 +29,7 @@ impl ReplayWorkers {
         ended: impl FnOnce() + Send + 'static,
     ) -> Result<(), JobError> {
         match self {
-            Self::Jobs(jobs) => jobs.ensure(replay, &input.endpoint, input.stream.as_ref()).await?,
+            Self::Jobs(jobs) => jobs.ensure(replay, &input).await?,
             Self::InProcess(tasks) => tasks.ensure(input, ended),
         }
         Ok(())

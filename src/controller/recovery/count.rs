@@ -44,7 +44,7 @@ async fn scan(scanner: &Scanner, run: &ReplayRun, stop: &CancellationToken) -> C
     }
     let mut run = run.clone();
     run.criteria.queues = scanner.preflight().with_routes(&run.criteria.queues, &run.from).await?;
-    let classifier = build_classifier(&run, scanner.frame_max()).map_err(ScanError::Failed)?;
+    let classifier = build_classifier(&run, scanner.frame_max())?;
     let began = Instant::now();
     let counter = RecoveryCounter { classifier, now: clock(), count: RecoveryCount::default() };
     Ok((scanner.scan(limit, stop, counter).await?.count, began.elapsed()))

@@ -58,8 +58,8 @@ impl Cause {
         let message_type = message_type.or_else(|| message.properties.kind.clone());
         // Otherwise the id would be the earlier id of all errors in such envelopes, and select those too.
         let message_type = message_type.or_else(|| Some(envelope::format_of(message)?.name.to_owned()));
-        let key =
-            origin::origin(message).map_or_else(|| message.routing_key.clone(), |origin| origin.routing_key);
+        let key = origin::origin(message)
+            .map_or_else(|| origin::arrival(message).1.to_owned(), |origin| origin.routing_key);
         Self::Unreported {
             reason: Failure::of(message, queues).reason.and_then(shorten),
             routing_key: pattern::routing_key_pattern(truncate(&key, MAX_TYPE)),

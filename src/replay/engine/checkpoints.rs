@@ -1,5 +1,7 @@
 //! Checkpoints. Each one announces a number of messages as possibly moved, and no more may be published before the
 //! next one is saved. That bounds what a crash leaves uncounted.
+//!
+//! The next checkpoint is requested when half of that number is used, so that saving it does not slow the run down.
 
 use std::time::Duration;
 
@@ -10,6 +12,8 @@ use super::retry::RetryBackoff;
 use crate::replay::run::RunPace;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
+/// A run that is slower than its pace still notices a store that fails, and applies a wider window.
+const MAX_INTERVAL: Duration = Duration::from_secs(3);
 
 /// What a checkpoint permits.
 #[derive(Clone, Copy, Debug, Default)]
@@ -31,12 +35,14 @@ pub(super) struct Checkpoints {
 }
 
 impl Checkpoints {
-    pub(super) fn is_used_up(&self) -> bool {
-        self.saved.used >= self.saved.messages
+    /// The store may already have the checkpoint that is being saved, so both must stay true.
+    fn in_force(&self) -> impl Iterator<Item = &SavedAllowance> {
+        [&self.saved].into_iter().chain(self.saving.as_ref().map(|(_, allowance)| allowance))
     }
 
     pub(super) fn on_publish(&mut self) {
         self.saved.used += 1;
+        self.saving.iter_mut().for_each(|(_, allowance)| allowance.used += 1);
     }
 
     /// Requires a new checkpoint before the next publish, because the saved one no longer covers it.
@@ -47,11 +53,11 @@ impl Checkpoints {
     /// The maximum number of unsettled messages. A wider window applies only after the next checkpoint.
     pub(super) fn window(&self, pace: &RunPace) -> u64 {
         let wanted = u64::from(pace.window).max(1);
-        if self.saved.window == 0 { wanted } else { wanted.min(self.saved.window) }
+        self.in_force().map(|allowance| allowance.window).filter(|window| *window > 0).fold(wanted, u64::min)
     }
 
-    /// Whether a recent checkpoint permits the next batch. Requests a checkpoint if one is due.
-    pub(super) fn permit_batch(
+    /// Whether the checkpoints permit the next publish. Requests a checkpoint if one is due.
+    pub(super) fn permit_publish(
         &mut self,
         progress: &RunProgress,
         pace: &RunPace,
@@ -59,25 +65,22 @@ impl Checkpoints {
         outbox: &mut Outbox,
         now: Duration,
     ) -> bool {
-        if self.saving.is_some() {
-            return false;
-        }
-        let next = self.last_request.map_or(now, |last| last + MIN_INTERVAL);
-        if next > now {
-            if self.is_used_up() {
-                outbox.wake_at(next);
-            }
-            return !self.is_used_up();
-        }
         let messages = u64::from(pace.batch.max(pace.per_second.saturating_mul(2)));
-        let Some(mut checkpoint) = progress.checkpoint(messages, pace.window) else { return false };
-        // A worker that crashes in its first batch must not restart the deadline.
-        checkpoint.started.get_or_insert(millis(now));
-        let allowance = SavedAllowance { messages, used: unsettled, window: checkpoint.in_flight };
-        self.saving =
-            Some((outbox.request(|number| EngineCommand::Checkpoint(number, checkpoint)), allowance));
-        self.last_request = Some(now);
-        false
+        let is_needed = self.saved.used * 2 >= self.saved.messages
+            || self.last_request.is_some_and(|last| last + MAX_INTERVAL <= now);
+        if is_needed
+            && self.saving.is_none()
+            && outbox.is_due(self.last_request.map_or(now, |last| last + MIN_INTERVAL), now)
+            && let Some(mut checkpoint) = progress.checkpoint(messages, pace.window)
+        {
+            // A worker that crashes in its first batch must not restart the deadline.
+            checkpoint.started.get_or_insert(millis(now));
+            let allowance = SavedAllowance { messages, used: unsettled, window: checkpoint.in_flight };
+            self.saving =
+                Some((outbox.request(|number| EngineCommand::Checkpoint(number, checkpoint)), allowance));
+            self.last_request = Some(now);
+        }
+        self.in_force().all(|allowance| allowance.used < allowance.messages)
     }
 
     /// Requests a checkpoint without messages in flight. `None` before the fence is set.
@@ -98,7 +101,11 @@ impl Checkpoints {
                 self.saved = allowance;
                 self.backoff.reset();
             }
-            Err(why) => self.backoff.fail(format!("the progress can't be saved: {why}"), now),
+            Err(why) => {
+                // The store may have either checkpoint.
+                self.revoke();
+                self.backoff.fail(format!("the progress can't be saved: {why}"), now);
+            }
         }
     }
 }

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::event::{CommandNumber, EngineCommand, ReturnCount};
+use super::options::PendingTest;
 use super::outbox::Outbox;
 use super::pass::Pass;
 use crate::replay::breaker::{CircuitBreaker, DepthCheck, are_too_many, exceeds, returned};
@@ -82,6 +83,8 @@ pub(super) struct ReturnGuard {
     failed_tests: u32,
     /// Returned messages at the last count.
     returned: u64,
+    /// Returned messages of all counts.
+    pub(super) total_returned: u64,
     /// Only messages that moved from this time on are counted. Earlier ones may have been taken by other replays while
     /// the run waited for a test.
     count_since: Duration,
@@ -99,6 +102,7 @@ impl ReturnGuard {
             breaker: CircuitBreaker::new(0.0),
             failed_tests: 0,
             returned: 0,
+            total_returned: 0,
             count_since: Duration::ZERO,
             recent_counts: VecDeque::new(),
             next_count: (0, Duration::ZERO),
@@ -120,6 +124,22 @@ impl ReturnGuard {
             GuardState::Counting { .. } => Some("the replay counts the messages that came back"),
             GuardState::Waiting { why, .. } => Some(why),
             _ => None,
+        }
+    }
+
+    pub(super) fn restore_pause(&mut self, PendingTest { at, returned }: PendingTest, now: Duration) {
+        let why = "too many of the moved messages came back".to_owned();
+        self.state = GuardState::Waiting { until: at.as_duration().unsigned_abs(), why };
+        (self.count_since, self.total_returned) = (now, returned);
+    }
+
+    pub(super) fn next_test(&self) -> Option<Duration> {
+        if let GuardState::Waiting { until, .. } = self.state { Some(until) } else { None }
+    }
+
+    pub(super) fn test_now(&mut self, now: Duration) {
+        if let GuardState::Waiting { until, .. } = &mut self.state {
+            *until = now.min(*until);
         }
     }
 
@@ -245,7 +265,9 @@ impl ReturnGuard {
         }
         let new = match count {
             ReturnCount::Returned(total) => {
-                total.saturating_sub(std::mem::replace(&mut self.returned, total))
+                let new = total.saturating_sub(std::mem::replace(&mut self.returned, total));
+                self.total_returned = self.total_returned.saturating_add(new);
+                new
             }
             ReturnCount::TooMany | ReturnCount::Lost => u64::MAX,
         };

@@ -20,6 +20,7 @@ mod fence_estimate;
 mod flow;
 mod guard;
 mod ledger;
+mod options;
 mod outbox;
 mod pass;
 mod phase;
@@ -32,6 +33,7 @@ pub use event::{
     CommandNumber, EngineCommand, EngineEvent, MessageAction, ReturnCount, Setup, Tag, TargetQueueState,
 };
 pub use flow::CONFIRM_TIMEOUT;
+pub(crate) use options::{EngineOptions, PendingTest, ReadExtent};
 
 use std::time::Duration;
 
@@ -111,9 +113,32 @@ impl Engine {
         }
     }
 
-    /// Never raises the depth of the target above `target_capacity`, including the messages in flight.
-    pub(crate) fn with_target_capacity(self, target_capacity: Option<u64>) -> Self {
-        Self { target_capacity, ..self }
+    pub(crate) fn with_options(mut self, options: EngineOptions, now: Duration) -> Self {
+        self.progress.extent = options.extent;
+        if let Some(test) = options.pending_test {
+            self.guard.restore_pause(test, now);
+        }
+        Self { target_capacity: options.target_capacity, ..self }
+    }
+
+    /// Ends the wait of the circuit breaker, so that the next step begins the test.
+    pub(crate) fn test_now(&mut self, now: Duration) {
+        self.guard.test_now(now);
+    }
+
+    /// When the next test begins, if the circuit breaker has paused the run.
+    pub(crate) fn next_test(&self) -> Option<jiff::Timestamp> {
+        jiff::Timestamp::UNIX_EPOCH.checked_add(self.guard.next_test()?).ok()
+    }
+
+    /// The moved messages that the circuit breaker has found among the dead letters.
+    pub(crate) fn total_returned(&self) -> u64 {
+        self.guard.total_returned
+    }
+
+    /// Whether this worker has ever opened the queue.
+    pub(crate) fn has_connected(&self) -> bool {
+        self.pass.number > 0
     }
 
     /// Handles a batch of events, and returns the commands that follow from them. `now` never decreases.
@@ -250,8 +275,12 @@ impl Engine {
             return;
         }
         if self.progress.fence.is_none() {
-            let fence = *self.progress.fence.insert(RunFence { count: ready, time: millis(now) });
-            self.guard.set_usual_arrivals(self.planned.unwrap_or(fence), fence);
+            let start = RunFence { count: ready, time: millis(now) };
+            let planned = self.planned.unwrap_or(start);
+            self.guard.set_usual_arrivals(planned, start);
+            let count =
+                if self.progress.extent == ReadExtent::AtPlan { ready.min(planned.count) } else { ready };
+            self.progress.fence = Some(RunFence { count, ..start });
         }
         self.pass = self.pass.next(ready, &mut self.progress, now);
         self.flow.reset();
@@ -494,7 +523,7 @@ impl Engine {
             if self.rate.open_batch(now) {
                 self.checks.on_batch_start();
             }
-        } else if self.checkpoints.is_used_up() && !self.has_checkpoint(now) {
+        } else if !self.has_checkpoint(now) {
             return false;
         }
         let has_turn = self.rate.take(now);
@@ -505,7 +534,7 @@ impl Engine {
     }
 
     fn has_checkpoint(&mut self, now: Duration) -> bool {
-        self.checkpoints.permit_batch(
+        self.checkpoints.permit_publish(
             &self.progress,
             &self.controls.pace,
             self.flow.unsettled,

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::event::{EngineCommand, MessageAction, Tag};
 use super::ledger::{Ledger, LedgerSlot, MessageState};
+use super::options::ReadExtent;
 use super::outbox::Outbox;
 use super::prefetch::{self, MessageMemory};
 use super::progress::RunProgress;
@@ -76,8 +77,11 @@ impl Pass {
     /// The pass after this one, over a queue with `ready` messages.
     pub(super) fn next(&self, ready: u64, progress: &mut RunProgress, now: Duration) -> Self {
         let (moved, remaining) = (progress.moved(), progress.remaining());
-        let (scan, to_fence) = (progress.limits.scan.saturating_sub(moved), remaining.min(ready));
-        progress.estimate.begin_pass(ready, remaining);
+        let (scan, mut to_fence) = (progress.limits.scan.saturating_sub(moved), ready);
+        if progress.extent != ReadExtent::WholeQueue {
+            to_fence = remaining.min(ready);
+            progress.estimate.begin_pass(ready, remaining);
+        }
         progress.counts.uncounted = remaining.saturating_sub(ready).min(progress.estimate.uncounted());
         // Another replay may have moved requeued messages during a pause.
         progress.requeued = progress.requeued.min(ready);

@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use super::fence_estimate::FenceEstimate;
+use super::options::ReadExtent;
 use crate::replay::outcome::{Checkpoint, Counts};
 use crate::replay::run::{Limits, RunFence};
 
 #[derive(Debug)]
 pub(super) struct RunProgress {
     pub(super) limits: Limits,
+    pub(super) extent: ReadExtent,
     pub(super) fence: Option<RunFence>,
     pub(super) counts: Counts,
     pub(super) estimate: FenceEstimate,
@@ -25,6 +27,7 @@ impl RunProgress {
     pub(super) fn new(limits: Limits, checkpoint: Option<Checkpoint>, now: Duration) -> Self {
         let mut progress = Self {
             limits,
+            extent: ReadExtent::default(),
             fence: None,
             counts: Counts::default(),
             estimate: FenceEstimate::default(),
@@ -69,7 +72,8 @@ impl RunProgress {
     pub(super) fn is_limit_reached(&self, unsettled: u64) -> bool {
         let Some(limit) = self.limits.messages else { return false };
         let selected = self.at_start().saturating_sub(self.limits.unselected);
-        let uncounted = if selected > limit { self.estimate.uncounted() } else { 0 };
+        let could_exceed = selected > limit && self.extent != ReadExtent::WholeQueue;
+        let uncounted = if could_exceed { self.estimate.uncounted() } else { 0 };
         self.moved() + unsettled + uncounted >= limit
     }
 

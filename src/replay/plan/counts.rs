@@ -4,16 +4,17 @@ use std::collections::{BTreeMap, HashSet};
 
 use super::failure_route::FailureRoute;
 use super::finding::PreflightFinding;
+use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::replay::compatibility::{IncompatibleFormat, is_amqp10};
-use crate::replay::id::short_id;
+use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 use crate::replay::size;
 use crate::replay::statistics::{MessageHistogram, MessageStatistics};
 use crate::replay::{failure, framework};
 
-/// The replay ids that are remembered to count equal ones; 8 bytes each.
+/// The fingerprints that are remembered to count equal ones; 8 bytes each.
 const MAX_IDS: usize = 1_000_000;
 
 /// The result of a plan's scan.
@@ -43,6 +44,8 @@ pub struct SelectionCounts {
     pub incompatible: BTreeMap<IncompatibleFormat, u64>,
     /// Selected messages that are known to come from AMQP 1.0 clients.
     pub amqp10: u64,
+    /// Fingerprints of the selection for which no message was read.
+    pub missing_fingerprints: u64,
     /// Whether the selection names causes.
     pub selects_causes: bool,
     /// The largest frame of headers, in bytes.
@@ -64,10 +67,12 @@ impl SelectionCounts {
 /// Classifies messages one by one, and keeps none.
 pub struct SelectionCounter {
     classifier: ReplayClassifier,
-    run: String,
     fence: RunFence,
     counts: SelectionCounts,
-    ids: HashSet<u64>,
+    ids: HashSet<Fingerprint>,
+    /// The first selected messages that can move, and that can't.
+    movable: Vec<Fingerprint>,
+    staying: Vec<Fingerprint>,
     statistics: MessageStatistics,
     failure_route: Option<FailureRoute>,
 }
@@ -75,10 +80,10 @@ pub struct SelectionCounter {
 impl SelectionCounter {
     /// `headers` are those whose values may be shown.
     #[must_use]
-    pub fn new(classifier: ReplayClassifier, run: &str, fence: RunFence, headers: &[String]) -> Self {
+    pub fn new(classifier: ReplayClassifier, _run: &str, fence: RunFence, headers: &[String]) -> Self {
         let statistics = MessageStatistics::new(classifier.queues().clone(), headers, fence.time);
-        let (counts, ids) = Default::default();
-        Self { classifier, run: run.to_owned(), fence, counts, ids, statistics, failure_route: None }
+        let (counts, ids, movable, staying) = Default::default();
+        Self { classifier, fence, counts, ids, movable, staying, statistics, failure_route: None }
     }
 
     /// Checks each message's route for the case that it fails again.
@@ -89,8 +94,9 @@ impl SelectionCounter {
 
     /// Counts a message.
     pub fn add(&mut self, mut message: Message) {
+        let id = Fingerprint::of(&message);
         self.classifier.prepare(&mut message);
-        let (values, id) = (self.statistics.values(&message), short_id(&self.run, &message));
+        let values = self.statistics.values(&message);
         let properties = &message.properties;
         let (headers, body) = (size::header_frame(properties), message.body.len());
         let expires = properties.expiration.is_some()
@@ -101,7 +107,8 @@ impl SelectionCounter {
         let is_assumed_own = failure::is_assumed_own(&message, self.classifier.queues());
         let counts = &mut self.counts;
         counts.examined += 1;
-        match self.classifier.classify(message, self.fence) {
+        let mut list = &mut self.movable;
+        match self.classifier.classify_next(message, id, self.fence) {
             MessageDecision::Publish { over_limit, message } => {
                 counts.amqp10 += u64::from(is_amqp10);
                 counts.over_limit += u64::from(over_limit);
@@ -113,7 +120,11 @@ impl SelectionCounter {
                 if !why.is_selected() {
                     return;
                 }
+                list = &mut self.staying;
             }
+        }
+        if list.len() < MAX_EXACT_PLAN {
+            list.push(id);
         }
         if let Some(format) = self.classifier.take_incompatibility() {
             *counts.incompatible.entry(format).or_default() += 1;
@@ -132,6 +143,13 @@ impl SelectionCounter {
         self.statistics.add(values);
     }
 
+    /// The selected messages, or the first `limit` if all are too many. `None` if these are too many as well.
+    pub(crate) fn planned_messages(&self, limit: Option<u64>) -> Option<PlannedMessages> {
+        let sizes = [self.counts.matching].into_iter().chain(limit);
+        let size = sizes.flat_map(usize::try_from).find(|size| *size <= MAX_EXACT_PLAN)?;
+        Some(PlannedMessages(self.movable.iter().chain(&self.staying).take(size).copied().collect()))
+    }
+
     /// The counts so far.
     #[must_use]
     pub fn counts(&self) -> SelectionCounts {
@@ -140,6 +158,7 @@ impl SelectionCounter {
         SelectionCounts {
             unjudged,
             selects_causes: !self.classifier.selection().criteria().causes.is_empty(),
+            missing_fingerprints: self.classifier.selection().missing_fingerprints(),
             failure_route,
             histogram: self.statistics.histogram(),
             ..self.counts.clone()

@@ -55,6 +55,14 @@ pub struct QueueFacts {
 }
 
 impl QueueFacts {
+    /// The depth up to which a run fills this queue, if it drops its oldest messages. A fifth of the limit is left to
+    /// other publishers. `mean_size` converts a limit in bytes.
+    pub(crate) fn capacity(&self, mean_size: u64) -> Option<u64> {
+        let by_bytes = self.max_length_bytes.and_then(|bytes| bytes.unsigned_abs().checked_div(mean_size));
+        let limit = self.max_length.map(i64::unsigned_abs).into_iter().chain(by_bytes).min()?;
+        (!self.rejects).then_some(limit - limit / 5)
+    }
+
     /// Lists of queues show an unknown type as a stream, so that Redrive declares nothing on it. A reader treats it as
     /// a classic queue.
     pub(crate) fn correct_unknown_type(&mut self, read: &ReadFacts) {
@@ -121,15 +129,6 @@ pub enum TargetFacts {
 }
 
 impl TargetFacts {
-    /// The depth up to which a run fills its one target queue, if that queue drops its oldest messages. A fifth of the
-    /// limit is left to other publishers. `mean_size` converts a limit in bytes.
-    pub(crate) fn capacity(&self, mean_size: u64) -> Option<u64> {
-        let [queue] = self.reached()[..] else { return None };
-        let by_bytes = queue.max_length_bytes.and_then(|bytes| bytes.unsigned_abs().checked_div(mean_size));
-        let limit = queue.max_length.map(i64::unsigned_abs).into_iter().chain(by_bytes).min()?;
-        (!queue.rejects).then_some(limit - limit / 5)
-    }
-
     /// The queues that are reached, as far as they are known.
     #[must_use]
     pub fn reached(&self) -> Vec<&QueueFacts> {

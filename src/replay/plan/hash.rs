@@ -2,8 +2,7 @@
 //!
 //! It covers what the approver consents to: the immutable specification, pace and guard with every
 //! default filled in, the queues that the target reaches, and which checks found something.
-//! It ignores what changes without an edit: how many messages there are, their ages and histogram,
-//! the expected duration, and the numbers inside the sentences of findings.
+//! [`with_messages`] adds the planned messages.
 
 use std::fmt::Write as _;
 
@@ -36,6 +35,11 @@ pub fn hash(
         let _ = write!(text, "{byte:02x}");
     }
     text
+}
+
+/// Extends a hash by the digest of an exact plan, or by the cut-off of another plan.
+pub(crate) fn with_messages(hash: &str, messages: &str) -> String {
+    format!("{:x}", Sha256::digest(format!("{hash} {messages}")))
 }
 
 fn severity(severity: PreflightSeverity) -> &'static str {

@@ -10,7 +10,10 @@ pub mod facts;
 pub mod failure_route;
 mod finding;
 pub mod hash;
+pub(crate) mod messages;
 pub mod preflight;
+#[cfg(test)]
+mod tests;
 
 use std::time::Duration;
 

@@ -37,6 +37,12 @@ fn a_rate_is_kept_within_three_percent_over_a_minute() {
 }
 
 #[test]
+fn slow_rate_makes_up_for_late_timers() {
+    let mut rate = RateLimit::new(pace(10, 50), Duration::ZERO);
+    assert_eq!(run(&mut rate, Duration::from_secs(60), &[20]).len(), 600);
+}
+
+#[test]
 fn a_pause_follows_each_batch_and_nothing_makes_up_for_it() {
     let mut paced = pace(100, 10);
     paced.pause = Duration::from_secs(5);

@@ -10,12 +10,15 @@ pub mod schedule;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 pub use expression::{Expression, ExpressionError};
 
 use self::schedule::RecoverySchedule;
 use super::cause::{Cause, earlier_id};
 use super::error_type;
 use super::failure::{self, Failure};
+use super::fingerprint::Fingerprint;
 use super::message::{HeaderValue, Message};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
@@ -43,6 +46,12 @@ pub struct Criteria {
     pub routing_keys: Vec<String>,
     /// Its id: any of these.
     pub message_ids: BTreeSet<String>,
+    /// Its fingerprint. Each entry selects one message.
+    pub fingerprints: Vec<Fingerprint>,
+    /// It failed at this time or later.
+    pub failed_after: Option<Timestamp>,
+    /// It failed before this time.
+    pub failed_before: Option<Timestamp>,
     /// It entered the queue longer ago than this before the fence.
     pub older_than: Option<Duration>,
     /// It entered the queue less long ago than this before the fence.
@@ -53,12 +62,20 @@ pub struct Criteria {
     pub recovery: Option<RecoverySchedule>,
 }
 
+impl Criteria {
+    fn selects_by_time(&self) -> bool {
+        self.older_than.or(self.newer_than).is_some() || self.failed_after.or(self.failed_before).is_some()
+    }
+}
+
 /// Criteria, ready to be asked.
 #[derive(Debug)]
 pub struct CompiledSelection {
     criteria: Criteria,
     patterns: Vec<Pattern>,
     expression: Option<Expression>,
+    /// How many more messages each listed fingerprint selects.
+    fingerprints: BTreeMap<Fingerprint, u32>,
     is_for_discard: bool,
 }
 
@@ -97,7 +114,11 @@ impl CompiledSelection {
         let compile = |source: &String| Expression::new(source, allow_body);
         let expression = criteria.expression.as_ref().map(compile).transpose()?;
         let patterns = criteria.routing_keys.iter().map(|pattern| Pattern::new(pattern)).collect();
-        Ok(Self { criteria, patterns, expression, is_for_discard: false })
+        let mut fingerprints = BTreeMap::new();
+        for fingerprint in &criteria.fingerprints {
+            *fingerprints.entry(*fingerprint).or_default() += 1;
+        }
+        Ok(Self { criteria, patterns, expression, fingerprints, is_for_discard: false })
     }
 
     /// What it was compiled from.
@@ -122,9 +143,39 @@ impl CompiledSelection {
         self.criteria.queues = queues;
     }
 
-    /// Whether a message is selected. The cheap parts come first, the expression last.
+    /// Whether a message is selected, regardless of equal messages in front of it.
     #[must_use]
     pub fn answer(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
+        if self.fingerprints.is_empty() || self.fingerprints.contains_key(&Fingerprint::of(message)) {
+            self.apply_filters(message, fence)
+        } else {
+            SelectionAnswer::No
+        }
+    }
+
+    /// Whether the next message of one read of the queue is selected. `fingerprint` is that of the unedited message.
+    pub(crate) fn select_next(
+        &mut self,
+        message: &Message,
+        fingerprint: Fingerprint,
+        fence: RunFence,
+    ) -> SelectionAnswer {
+        if !self.fingerprints.is_empty() {
+            let Some(left @ 1..) = self.fingerprints.get_mut(&fingerprint) else {
+                return SelectionAnswer::No;
+            };
+            *left -= 1;
+        }
+        self.apply_filters(message, fence)
+    }
+
+    /// The listed fingerprints for which [`Self::select_next`] has seen no message.
+    pub(crate) fn missing_fingerprints(&self) -> u64 {
+        self.fingerprints.values().copied().map(u64::from).sum()
+    }
+
+    /// The cheap filters come first, the expression last.
+    fn apply_filters(&self, message: &Message, fence: RunFence) -> SelectionAnswer {
         let Criteria { queues, message_ids, reasons, first_death_queues, .. } = &self.criteria;
         let has_id = any_of(message_ids, message.properties.message_id.as_ref()) == Some(true);
         if !(has_id
@@ -151,10 +202,11 @@ impl CompiledSelection {
             Ok(true) if first_death_queues.is_empty() && failure.is_foreign(queues) => {
                 SelectionAnswer::OtherQueue
             }
-            // A routing key or an id shows that the user knows whose message it is.
+            // A routing key, an id or a fingerprint shows that the user knows whose message it is.
             Ok(true)
                 if self.patterns.is_empty()
                     && message_ids.is_empty()
+                    && self.fingerprints.is_empty()
                     && self.is_ambiguous(&failure, message) =>
             {
                 SelectionAnswer::Unjudged(UnjudgedBy::Queue)
@@ -190,20 +242,25 @@ impl CompiledSelection {
             return true;
         }
         let origin = origin::origin(message).map(|origin| origin.routing_key);
-        let key = origin.as_deref().unwrap_or(&message.routing_key);
+        let key = origin.as_deref().unwrap_or(origin::arrival(message).1);
         self.patterns.iter().any(|pattern| pattern.matches(key))
     }
 
     /// `None` for a message without a time.
     fn fits_age(&self, message: &Message, fence: RunFence) -> Option<bool> {
-        let Criteria { older_than, newer_than, .. } = &self.criteria;
-        if older_than.is_none() && newer_than.is_none() {
+        let Criteria { older_than, newer_than, failed_after, failed_before, .. } = &self.criteria;
+        if !self.criteria.selects_by_time() {
             return Some(true);
         }
+        let failed = failure::timestamp(message)?;
         // A time after the fence, by another clock, gives an age of zero.
-        let age =
-            Duration::from_millis(fence.time.saturating_sub(failure::time(message)?.saturating_mul(1_000)));
-        Some(older_than.is_none_or(|least| age > least) && newer_than.is_none_or(|most| age < most))
+        let age = Duration::try_from(fence.timestamp().duration_since(failed)).unwrap_or_default();
+        Some(
+            older_than.is_none_or(|least| age > least)
+                && newer_than.is_none_or(|most| age < most)
+                && failed_after.is_none_or(|first| failed >= first)
+                && failed_before.is_none_or(|end| failed < end),
+        )
     }
 }
 

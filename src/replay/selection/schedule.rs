@@ -59,8 +59,7 @@ impl RecoverySchedule {
             return if self.has_quarantine { MessageSchedule::Quarantine } else { MessageSchedule::GivenUp };
         }
         let is_too_old = |failed: u64| (now / 1_000).saturating_sub(failed) > MAX_AGE.as_secs();
-        let has_own_age = criteria.newer_than.or(criteria.older_than).is_some();
-        if replays == 0 && !has_own_age && failure::time(message).is_some_and(is_too_old) {
+        if replays == 0 && !criteria.selects_by_time() && failure::time(message).is_some_and(is_too_old) {
             return MessageSchedule::GivenUp;
         }
         // After a user's replay a message waits for the first delay.

@@ -10,6 +10,6 @@ mod status_log;
 mod trail;
 
 pub(crate) use read::read;
-pub(crate) use record::{AuditRecord, AuditSubject};
+pub(crate) use record::{AuditRecord, AuditSubject, AuditedResource};
 pub(crate) use status_log::{StatusLog, stored_records};
 pub(crate) use trail::{AuditTrail, Recorded, Stream};

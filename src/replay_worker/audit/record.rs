@@ -2,16 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::jiff::Timestamp;
-use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use crate::api::ReplayOperation;
 use crate::api::conditions::cut;
-use crate::api::{AdmittedBy, DlqReplay, RetryPipeline};
 use crate::broker::replay::MovedMessage;
 use crate::replay::message::{HeaderTable, HeaderValue};
 use crate::replay::origin;
+use crate::replay::run::from_epoch_millis;
 
 /// The version of the schema of records.
 const VERSION: u32 = 1;
@@ -19,7 +18,7 @@ const VERSION: u32 = 1;
 /// The longest text of one header, in bytes.
 const MAX_HEADER: usize = 1_024;
 
-/// A resource in Kubernetes.
+/// A replay or a pipeline.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AuditedResource {
     pub(crate) namespace: String,
@@ -42,6 +41,8 @@ pub(crate) enum AuditedResult {
     Replayed,
     /// The queue for messages that were replayed too often has it.
     Quarantined,
+    /// The parking lot or a quarantine queue has it, as a user has requested.
+    SetAside,
     /// It was deleted.
     Discarded,
 }
@@ -59,6 +60,8 @@ pub(crate) struct AuditSubject {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) approved_by: Option<String>,
     pub(crate) justification: String,
+    #[serde(skip)]
+    pub(crate) operation: ReplayOperation,
     /// Headers that may be kept.
     #[serde(skip)]
     pub(crate) headers: Vec<String>,
@@ -77,6 +80,8 @@ pub(crate) struct AuditRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) message_id: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) fingerprint: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) replay_id: Option<String>,
     /// Where the message was first published, or else its exchange and routing key when it was read.
     pub(crate) origin: AuditedRoute,
@@ -90,37 +95,6 @@ pub(crate) struct AuditRecord {
     pub(crate) headers: BTreeMap<String, Json>,
 }
 
-impl AuditSubject {
-    /// What is the same in all records of a replay.
-    pub(crate) fn new(
-        replay: &DlqReplay,
-        pipeline: &RetryPipeline,
-        queue: &str,
-        replay_limit_queue: Option<String>,
-    ) -> Self {
-        let named = |namespace: Option<String>, name: String, uid: Option<String>| AuditedResource {
-            namespace: namespace.unwrap_or_default(),
-            name,
-            uid: uid.unwrap_or_default(),
-        };
-        let admission = replay.status.as_ref().and_then(|status| status.admission.as_ref());
-        let is_approved = admission.is_some_and(|admission| admission.by == AdmittedBy::Approval);
-        let approval = replay.spec.approval.as_ref().filter(|_| is_approved);
-        let policy = pipeline.spec.replay_policy.as_ref();
-        Self {
-            run: named(replay.namespace(), replay.name_any(), replay.uid()),
-            pipeline: named(pipeline.namespace(), pipeline.name_any(), pipeline.uid()),
-            vhost: pipeline.spec.vhost().to_owned(),
-            queue: queue.to_owned(),
-            requested_by: replay.spec.requested_by.clone(),
-            approved_by: approval.map(|approval| approval.approved_by.clone()),
-            justification: replay.spec.justification.clone(),
-            headers: policy.map(|policy| policy.recorded_headers()).unwrap_or_default(),
-            replay_limit_queue,
-        }
-    }
-}
-
 impl AuditRecord {
     /// The record of one message.
     pub(crate) fn new(about: &AuditSubject, entry: &MovedMessage) -> Self {
@@ -130,23 +104,26 @@ impl AuditRecord {
         };
         let outcome = match &entry.target {
             None => AuditedResult::Discarded,
+            Some(_) if about.operation == ReplayOperation::SetAside => AuditedResult::SetAside,
             Some(target) if to_limit(target) => AuditedResult::Quarantined,
             Some(_) => AuditedResult::Replayed,
         };
         let message = &entry.message;
+        let (exchange, routing_key) = origin::arrival(message);
         let kept = |name: &String| Some((name.clone(), json(message.properties.header(name)?)));
         Self {
             version: VERSION,
             about: about.clone(),
             message_id: message.properties.message_id.clone(),
+            fingerprint: entry.fingerprint.map(|fingerprint| fingerprint.to_string()),
             replay_id: entry.replay_id.clone(),
             origin: origin::origin(message).map_or_else(
-                || place((message.exchange.clone(), message.routing_key.clone())),
+                || place((exchange.to_owned(), routing_key.to_owned())),
                 |origin| place((origin.exchange, origin.routing_key)),
             ),
             target: entry.target.clone().map(place),
             outcome,
-            time: time(entry.time),
+            time: from_epoch_millis(entry.time).to_string(),
             headers: about.headers.iter().filter_map(kept).collect(),
         }
     }
@@ -155,11 +132,6 @@ impl AuditRecord {
     pub(crate) fn is_about(&self, namespace: &str, name: &str) -> bool {
         self.about.run.namespace == namespace && self.about.run.name == name
     }
-}
-
-fn time(millis: u64) -> String {
-    let time = i64::try_from(millis).ok().and_then(|millis| Timestamp::from_millisecond(millis).ok());
-    time.unwrap_or(Timestamp::UNIX_EPOCH).to_string()
 }
 
 /// A header as JSON: a text is shortened; a value that is not text is reported by its type.
@@ -218,7 +190,13 @@ mod tests {
         let message = Message { routing_key: "orders.created".to_owned(), properties, ..Message::default() };
         let message = Arc::new(message);
         let target = target.map(|(exchange, key)| (exchange.to_owned(), key.to_owned()));
-        MovedMessage { message, target, replay_id: Some("id".to_owned()), time: 1_800_000_000_123 }
+        MovedMessage {
+            message,
+            target,
+            fingerprint: None,
+            replay_id: Some("id".to_owned()),
+            time: 1_800_000_000_123,
+        }
     }
 
     #[test]

@@ -91,6 +91,7 @@ mod tests {
         let mut message = Message::default();
         message.properties.message_id = Some(random[..32].to_owned());
         let moved = MovedMessage {
+            fingerprint: None,
             message: message.into(),
             target: None,
             replay_id: Some(random[32..].to_owned()),

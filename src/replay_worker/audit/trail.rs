@@ -12,7 +12,7 @@ use tokio::sync::Mutex;
 
 use super::record::{AuditRecord, AuditSubject};
 use crate::broker::replay::MovedMessage;
-use crate::broker::{AddressGuard, Endpoint, amqp};
+use crate::broker::{AddressGuard, BrokerError, Endpoint, amqp};
 
 /// The stream's name in its vhost.
 pub(super) const STREAM: &str = "redrive.audit";
@@ -22,6 +22,30 @@ pub(super) const FILTER: &str = "x-stream-filter-value";
 
 /// How long a batch of records may take to be confirmed.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Why the audit stream takes no records.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum AuditStreamError {
+    #[error(transparent)]
+    Connection(#[from] BrokerError),
+    #[error(transparent)]
+    Channel(#[from] lapin::Error),
+    #[error("the broker refused a record")]
+    Refused,
+    #[error("the broker did not confirm them in time")]
+    Unconfirmed,
+}
+
+/// Why messages must not leave their queue.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum AuditError {
+    #[error("the pipeline requires an audit stream, and the operator has none")]
+    NoStream,
+    #[error("the audit stream accepts no records: {0}")]
+    Stream(#[from] AuditStreamError),
+    #[error("a record can't be encoded: {0}")]
+    Encoding(#[from] serde_json::Error),
+}
 
 /// Where the stream of all records is.
 #[derive(Clone)]
@@ -51,15 +75,14 @@ struct StreamConnection {
 
 impl Stream {
     /// Connects, and declares the stream.
-    async fn open(&self, guard: &AddressGuard) -> Result<StreamConnection, String> {
-        let connection = amqp::connect(&self.endpoint, guard, &self.vhost, "redrive audit").await;
-        let connection = connection.map_err(|error| error.to_string())?;
-        let channel = writable(&connection).await.map_err(|error| error.to_string())?;
+    async fn open(&self, guard: &AddressGuard) -> Result<StreamConnection, AuditStreamError> {
+        let connection = amqp::connect(&self.endpoint, guard, &self.vhost, "redrive audit").await?;
+        let channel = writable(&connection).await?;
         Ok(StreamConnection { channel, _connection: connection })
     }
 
     /// Whether it takes records.
-    pub(crate) async fn check(&self, guard: &AddressGuard) -> Result<(), String> {
+    pub(crate) async fn check(&self, guard: &AddressGuard) -> Result<(), AuditStreamError> {
         self.open(guard).await.map(drop)
     }
 }
@@ -71,7 +94,7 @@ pub(crate) enum Recorded {
     /// There is no audit stream.
     WithoutStream,
     /// The audit stream accepted none, for this reason.
-    Refused(String),
+    Refused(AuditStreamError),
 }
 
 impl AuditTrail {
@@ -86,7 +109,7 @@ impl AuditTrail {
     }
 
     /// Whether records can be kept as they must be.
-    pub(crate) async fn check(&self) -> Result<(), String> {
+    pub(crate) async fn check(&self) -> Result<(), AuditError> {
         self.write_to_stream(&[]).await.map(drop)
     }
 
@@ -94,7 +117,7 @@ impl AuditTrail {
     pub(crate) async fn record(
         &self,
         entries: &[MovedMessage],
-    ) -> Result<(Vec<AuditRecord>, Recorded), String> {
+    ) -> Result<(Vec<AuditRecord>, Recorded), AuditError> {
         let records: Vec<AuditRecord> =
             entries.iter().map(|entry| AuditRecord::new(&self.about, entry)).collect();
         // The durable copy first: if that fails, a printed line would report a move that never happened.
@@ -105,38 +128,37 @@ impl AuditTrail {
         Ok((records, recorded))
     }
 
-    async fn write_to_stream(&self, records: &[AuditRecord]) -> Result<Recorded, String> {
+    async fn write_to_stream(&self, records: &[AuditRecord]) -> Result<Recorded, AuditError> {
         let Some(stream) = &self.stream else {
-            let missing = "the pipeline requires an audit stream, and the operator has none";
-            return if self.required { Err(missing.to_owned()) } else { Ok(Recorded::WithoutStream) };
+            return if self.required { Err(AuditError::NoStream) } else { Ok(Recorded::WithoutStream) };
         };
         match tokio::time::timeout(CONFIRM_TIMEOUT, self.publish(stream, records)).await {
             Ok(Ok(())) => Ok(Recorded::InStream),
-            Ok(Err(why)) => self.failed(why).await,
-            Err(_) => self.failed("the broker did not confirm them in time".to_owned()).await,
+            Ok(Err(error)) => self.failed(error).await,
+            Err(_) => self.failed(AuditStreamError::Unconfirmed).await,
         }
     }
 
-    async fn failed(&self, why: String) -> Result<Recorded, String> {
+    async fn failed(&self, error: AuditStreamError) -> Result<Recorded, AuditError> {
         *self.open.lock().await = None;
         if self.required {
-            return Err(format!("the audit stream accepts no records: {why}"));
+            return Err(error.into());
         }
-        tracing::warn!(why, "the audit stream accepts no records; they are kept in the status of the replay");
-        Ok(Recorded::Refused(why))
+        tracing::warn!(%error, "the audit stream accepts no records; they are kept in the status of the replay");
+        Ok(Recorded::Refused(error))
     }
 
-    async fn publish(&self, stream: &Stream, records: &[AuditRecord]) -> Result<(), String> {
+    async fn publish(&self, stream: &Stream, records: &[AuditRecord]) -> Result<(), AuditStreamError> {
         let channel = self.channel(stream).await?;
         let sent = records.iter().map(|record| send(&channel, record));
-        let confirmed = try_join_all(sent).await.map_err(|error| error.to_string())?;
+        let confirmed = try_join_all(sent).await?;
         if confirmed.iter().all(|confirmed| *confirmed) {
             return Ok(());
         }
-        Err("the broker refused a record".to_owned())
+        Err(AuditStreamError::Refused)
     }
 
-    async fn channel(&self, stream: &Stream) -> Result<Channel, String> {
+    async fn channel(&self, stream: &Stream) -> Result<Channel, AuditStreamError> {
         let mut open = self.open.lock().await;
         if let Some(open) = open.as_ref().filter(|open| open.channel.status().connected()) {
             return Ok(open.channel.clone());
@@ -174,10 +196,10 @@ async fn send(channel: &Channel, record: &AuditRecord) -> lapin::Result<bool> {
 }
 
 /// One JSON object a line.
-fn print(records: &[AuditRecord]) -> Result<(), String> {
+fn print(records: &[AuditRecord]) -> Result<(), AuditError> {
     let mut lines = Vec::new();
     for record in records {
-        serde_json::to_writer(&mut lines, record).map_err(|error| error.to_string())?;
+        serde_json::to_writer(&mut lines, record)?;
         lines.push(b'\n');
     }
     let mut out = std::io::stdout().lock();

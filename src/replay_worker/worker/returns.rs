@@ -5,19 +5,17 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::outcome::outcome;
+use super::outcome::{outcome, with};
 use super::{RETRY_DELAY, WorkResult, Worker};
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{self, ProgressOutcome, ProgressState};
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::returns::left_in_queue;
-use crate::broker::replay::scanner::{LockPolicy, Scanner};
-use crate::broker::replay::{RunReport, may_have_consumers};
+use crate::broker::replay::{ReplayedQueue, RunReport, may_have_consumers};
 use crate::broker::{BrokerError, Management};
 use crate::replay::drain::{DrainState, TargetDrain};
-use crate::replay::returns::EarlierMessages;
+use crate::replay::returns::{EarlierMessages, ReturnCounter};
 use crate::replay::run::RunFence;
-use crate::replay_worker::task::ReplayTask;
 
 /// The interval between reads of the target's depth. The broker updates it every five seconds.
 const DEPTH_INTERVAL: Duration = Duration::from_secs(6);
@@ -39,33 +37,40 @@ impl Worker<'_> {
     pub(super) async fn with_returns(
         &self,
         reached: ProgressOutcome,
-        task: &ReplayTask,
         management: &Management,
         report: &RunReport,
-        stop: &CancellationToken,
     ) -> WorkResult {
+        let task = &self.task;
         let guard = self.supervision.controls.borrow().guard.clone();
         // A killed worker may have moved messages without counting them.
         let may_have_moved = report.counts.replayed + report.counts.duplicates_possible > 0;
         let can_return =
             may_have_moved && !guard.wait_for_returns.is_zero() && task.failure_queues().next().is_some();
-        let Some(fence) = report.fence.filter(|_| can_return) else { return WorkResult::Ended(reached) };
+        // Another replay may have moved the messages that the circuit breaker has counted.
+        let counted = self.progress.update(|progress| progress.returned).unwrap_or_default().unsigned_abs();
+        let unchecked = |reached| WorkResult::Ended(self.returned(reached, counted, report.counts.replayed));
+        let Some(fence) = report.fence.filter(|_| can_return) else { return unchecked(reached) };
         if let Some(target) = task.target_queue().filter(|_| !guard.require_consumers)
-            && !may_have_consumers(&task.from, &target).await.unwrap_or(true)
+            && !may_have_consumers(&task.plan.from, &target)
+                .await
+                .inspect_err(|error| tracing::warn!(%error, "the consumers can't be counted"))
+                .unwrap_or(true)
         {
-            return WorkResult::Ended(reached);
+            return unchecked(reached);
         }
         let find = async {
-            let (waited, unfinished) =
-                self.wait_for_consumers(guard.wait_for_returns, task, management, stop).await?;
-            let found = self.count_returns(task, fence, left_in_queue(fence, &report.counts), stop).await?;
-            Some((waited, ReturnedMessages { unknown: found.unknown.or(unfinished), ..found }))
+            let (waited, unfinished) = self.wait_for_consumers(guard.wait_for_returns, management).await?;
+            let found = self.count_returns(fence, left_in_queue(fence, &report.counts)).await?;
+            Some((
+                waited,
+                ReturnedMessages {
+                    returned: found.returned.max(counted),
+                    unknown: found.unknown.or(unfinished),
+                    ..found
+                },
+            ))
         };
-        let found = tokio::select! {
-            found = find => found,
-            never = self.write_progress() => never,
-        };
-        let Some((waited, found)) = found else { return self.stopped(reached) };
+        let Some((waited, found)) = find.await else { return self.stopped(reached) };
         WorkResult::Ended(match found {
             ReturnedMessages { returned: returned @ 1.., .. } => {
                 self.returned(reached, returned, report.counts.replayed)
@@ -89,9 +94,7 @@ impl Worker<'_> {
     async fn wait_for_consumers(
         &self,
         at_least: Duration,
-        task: &ReplayTask,
         management: &Management,
-        stop: &CancellationToken,
     ) -> Option<(Duration, Option<String>)> {
         let before = self.progress.update(|progress| progress.target_depth_before);
         // An earlier depth may lack the moved messages.
@@ -100,11 +103,11 @@ impl Worker<'_> {
         let mut drain = TargetDrain::new(before.unwrap_or_default().unsigned_abs());
         let (began, mut delay, mut waited) = (Instant::now(), at_least, Duration::ZERO);
         loop {
-            if self.is_over_within(delay, stop).await {
+            if self.is_over_within(delay).await {
                 return None;
             }
             waited += delay;
-            let depth = task.target_depth(management).await;
+            let depth = self.task.target_depth(management).await;
             // The target has no depth, or its broker never reports one.
             if depth.is_none() && before.is_none() {
                 return Some((waited, None));
@@ -130,46 +133,28 @@ impl Worker<'_> {
         if let Some(why) = pause {
             return self.pause(&why);
         }
+        tracing::info!(why = text, "the replay waits");
         self.progress.update(|progress| {
             progress.queue_released = false;
             progress.state = Some(ProgressState::Running);
-            progress.message = Some(shortened(format!("all messages have moved; {text}")));
+            progress.message = Some(shortened(format!("no more messages move; {text}")));
             (progress.rate, progress.eta) = (None, None);
         });
     }
 
     /// Scans all queues for dead letters. Waits for another reader or an outage until the deadline. `None` if the worker
     /// is stopped.
-    async fn count_returns(
-        &self,
-        task: &ReplayTask,
-        fence: RunFence,
-        left: EarlierMessages,
-        stop: &CancellationToken,
-    ) -> Option<ReturnedMessages> {
-        let (search, mut found) = (&task.returns, ReturnedMessages::default());
-        for from in task.failure_queues() {
-            let count = task.depths_before.get(&from.queue).copied().unwrap_or_default();
-            let earlier = if from.queue == task.from.queue {
-                left
-            } else {
-                EarlierMessages { count, were_read: false }
-            };
-            let count = async || {
-                let scanner = Scanner::open(&from, "redrive end of a replay", LockPolicy::Required).await?;
-                let scanner = scanner.for_reader(task.reader);
-                let returned = search.count(&scanner, fence, earlier, stop).await;
-                scanner.close().await;
-                returned
-            };
+    async fn count_returns(&self, fence: RunFence, left: EarlierMessages) -> Option<ReturnedMessages> {
+        let mut found = ReturnedMessages::default();
+        for from in self.task.failure_queues() {
             loop {
-                match count().await {
+                match self.count_returns_in(&from, fence, left, self.stop).await {
                     Ok(Some(counted)) => {
                         found.returned += counted.returned;
                         found.unidentified += counted.unidentified;
                     }
                     Ok(None) => {
-                        let (queue, limit) = (&from.queue, search.scan_limit);
+                        let (queue, limit) = (&from.queue, self.task.returns.scan_limit);
                         found.skipped =
                             Some(format!("{queue} has more than {limit} messages (select.scanLimit)"));
                     }
@@ -179,7 +164,7 @@ impl Worker<'_> {
                     }
                     Err(error) if error.can_pass() && !self.is_past_deadline() => {
                         self.report_waiting(format!("waiting to count those that came back: {error}"));
-                        if self.is_over_within(RETRY_DELAY, stop).await {
+                        if self.is_over_within(RETRY_DELAY).await {
                             return None;
                         }
                         continue;
@@ -192,6 +177,46 @@ impl Worker<'_> {
         Some(found)
     }
 
+    async fn count_returns_in(
+        &self,
+        from: &ReplayedQueue,
+        fence: RunFence,
+        left: EarlierMessages,
+        stop: &CancellationToken,
+    ) -> Result<Option<ReturnCounter>, ScanError> {
+        let count = self.task.depths_before.get(&from.queue).copied().unwrap_or_default();
+        let earlier = if from.queue == self.task.plan.from.queue {
+            left
+        } else {
+            EarlierMessages { count, were_read: false }
+        };
+        let scanner = self.open_scanner(from, stop).await?;
+        let returned = self.task.returns.count(&scanner, fence, earlier, stop).await;
+        scanner.close().await;
+        returned
+    }
+
+    /// Counts the returns of a run that ends early, without waiting for its consumers.
+    pub(super) async fn count_returns_so_far(&self, stop: &CancellationToken) {
+        let is_wanted = !self.supervision.controls.borrow().guard.wait_for_returns.is_zero();
+        let Some(last) = self.progress.checkpoint_so_far().filter(|last| is_wanted && last.started.is_some())
+        else {
+            return;
+        };
+        let mut returned = 0;
+        for from in self.task.failure_queues() {
+            match self
+                .count_returns_in(&from, last.fence, left_in_queue(last.fence, &last.counts), stop)
+                .await
+            {
+                Ok(counted) => returned += counted.map_or(0, |counted| counted.returned.cast_signed()),
+                Err(error) => tracing::warn!(%error, "the messages that came back can't be counted"),
+            }
+        }
+        self.progress
+            .update(|progress| progress.returned = progress.returned.max((returned > 0).then_some(returned)));
+    }
+
     /// Another worker repeats the wait, unless the replay was cancelled.
     fn stopped(&self, reached: ProgressOutcome) -> WorkResult {
         match self.supervision.requested_end() {
@@ -201,6 +226,9 @@ impl Worker<'_> {
     }
 
     fn returned(&self, reached: ProgressOutcome, returned: u64, moved: u64) -> ProgressOutcome {
+        if returned == 0 {
+            return reached;
+        }
         self.progress.update(|progress| progress.returned = i64::try_from(returned).ok());
         let text = format!("{returned} of {} moved messages came back", moved.max(returned));
         if reached.result == ReplayReason::Completed {
@@ -217,11 +245,6 @@ impl Worker<'_> {
 fn unknown(reached: ProgressOutcome, why: &str) -> ProgressOutcome {
     let result = ReplayReason::CompletedWithFailures;
     with(ProgressOutcome { result, ..reached }, &format!("whether some came back is unknown: {why}"))
-}
-
-fn with(reached: ProgressOutcome, text: &str) -> ProgressOutcome {
-    let message = shortened(format!("{}; {text}", reached.message));
-    ProgressOutcome { message, ..reached }
 }
 
 fn span(time: Duration) -> api::Duration {

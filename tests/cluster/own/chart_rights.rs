@@ -34,7 +34,7 @@ const UNSEEN: &[(&str, &str)] = &[
     ),
     ("/pods/* patch", "asked for where a worker has failed beside a sidecar"),
     ("/events/* list", "asked for where a worker has no pod"),
-    ("/secrets/* create", "a patch that applies what isn't there yet needs it, and is logged as a patch"),
+    ("/secrets/* patch", "asked for after a pause or a failure of a worker"),
     (
         "batch/jobs/finalizers/* update",
         "asked for where OwnerReferencesPermissionEnforcement is on, as on OpenShift",

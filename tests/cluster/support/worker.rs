@@ -20,6 +20,11 @@ use super::{PATIENCE, eventually};
 /// Where the Job mounts the run's Secret.
 const MOUNT: &str = "/etc/redrive";
 
+/// The binary under test: that of this build, unless `REDRIVE_TEST_BINARY` names another.
+pub(crate) fn binary() -> PathBuf {
+    std::env::var_os("REDRIVE_TEST_BINARY").map_or(env!("CARGO_BIN_EXE_redrive").into(), PathBuf::from)
+}
+
 /// A run whose Job no node takes up.
 pub(crate) struct Run {
     arguments: Vec<String>,
@@ -46,7 +51,8 @@ impl Run {
             job.zip(secret).ok_or_else(|| "not both are there".to_owned())
         })
         .await;
-        let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(&world.namespace);
+        let directory =
+            Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}-{}", world.namespace, replay.name_any()));
         for (key, value) in secret.data.unwrap() {
             let (folder, file) = key.split_once('.').unwrap();
             fs::create_dir_all(directory.join(folder)).unwrap();
@@ -63,7 +69,7 @@ impl Run {
     pub(crate) fn start(&mut self) -> Worker {
         self.lives += 1;
         let path = |kind: &str| self.directory.join(format!("{kind}-{}", self.lives));
-        let child = Command::new(env!("CARGO_BIN_EXE_redrive"))
+        let child = Command::new(binary())
             .args(&self.arguments)
             .stdin(Stdio::null())
             .stdout(fs::File::create(path("records")).unwrap())
@@ -75,14 +81,18 @@ impl Run {
 
     /// The ids of all messages that any life has recorded.
     pub(crate) fn recorded(&self) -> BTreeSet<String> {
-        let mut recorded = BTreeSet::new();
+        self.records().iter().map(|record| record["messageId"].as_str().unwrap().to_owned()).collect()
+    }
+
+    /// The audit records of all workers so far.
+    pub(crate) fn records(&self) -> Vec<Value> {
+        let mut records = Vec::new();
         for life in 1..=self.lives {
             let text = fs::read_to_string(self.directory.join(format!("records-{life}"))).unwrap();
             // Whoever is killed while it writes leaves half a line.
-            let records = text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-            recorded.extend(records.map(|record| record["messageId"].as_str().unwrap().to_owned()));
+            records.extend(text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()));
         }
-        recorded
+        records
     }
 }
 

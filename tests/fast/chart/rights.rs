@@ -42,8 +42,10 @@ fn by_default_both_accounts_have_the_rights_of_their_roles_and_no_others() {
 #[test]
 fn with_replays_inside_the_operator_there_are_no_rights_for_workers() {
     let granted = granted(&with("development"));
-    let leases = of_roles(&["redrive-operator-workers"], |right| right.contains("/leases/"));
-    assert_eq!(granted[&(OPERATOR.to_owned(), "redrive".to_owned())], leases);
+    let own = of_roles(&["redrive-operator-workers"], |right| {
+        right.contains("/leases/") || right.contains("/configmaps/")
+    });
+    assert_eq!(granted[&(OPERATOR.to_owned(), "redrive".to_owned())], own);
     assert!(!granted.keys().any(|(account, _)| account == WORKER));
 }
 

@@ -49,3 +49,18 @@ fn a_batch_that_is_shorter_than_a_check_waits_for_none() {
     assert_eq!(sent, [0, 100, 150], "the second begins while its check is under way");
     assert_eq!(run.finish(), ReplayOutcome::Completed);
 }
+
+/// In the model's time, with a store that answers only twice a second.
+#[rstest::rstest]
+fn slow_checkpoints_do_not_lower_the_rate(#[values(10, 30, 50)] rate: u32) {
+    let mut run = Run::new(rate * 12, ALL, controls(rate, BATCH, 10), unlimited(None));
+    // The first message waits for the first checkpoint.
+    for tick in 1..=2_100 {
+        run.wait(Duration::from_millis(5));
+        let save = (tick % 100 == 0).then_some(Step::Keep);
+        for step in [Step::Answer, Step::Deliver(5), Step::Confirm(0), Step::Record].into_iter().chain(save) {
+            run.take(step);
+        }
+    }
+    assert!((rate * 10 - 1..=rate * 10 + 5).contains(&run.broker.published()), "{}", run.broker.published());
+}

@@ -23,7 +23,7 @@ spec:
     - jsonPath: .spec.pipelineRef.name
       name: Pipeline
       type: string
-    - description: Messages moved
+    - description: Messages replayed, set aside or deleted
       jsonPath: .status.progress.replayed
       name: Replayed
       type: integer
@@ -45,6 +45,14 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - description: Replay, SetAside or Discard
+      jsonPath: .status.plan.operation
+      name: Operation
+      type: string
+    - description: Replayed messages that are dead letters again
+      jsonPath: .status.progress.returned
+      name: Failed-Again
+      type: integer
     - jsonPath: .spec.approval.approvedBy
       name: Approved-By
       priority: 1
@@ -58,6 +66,10 @@ spec:
       name: Justification
       priority: 1
       type: string
+    - jsonPath: .status.plan.made
+      name: Plan-Age
+      priority: 1
+      type: date
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -264,7 +276,7 @@ spec:
                 - message: give the reason for the replay in 10 characters or more, such as which fix is deployed
                   rule: self.trim().size() >= 10
               maxReplaysPerMessage:
-                description: How many times a message may be replayed, 1 to 100. After that it goes to the quarantine queue replay-limit if the pipeline has quarantine queues, otherwise it stays. Default 3.
+                description: How many times a message may be replayed, 1 to 100. After that it goes to the quarantine queue replay-limit if the pipeline has quarantine queues, otherwise it stays. Setting aside and discarding have no such limit. Default 3.
                 format: int32
                 maximum: 100.0
                 minimum: 1.0
@@ -353,6 +365,16 @@ spec:
                 required:
                 - name
                 type: object
+              planExpiresAfter:
+                description: 'Cancels the replay if it is still suspended this long after its plan, and has not started. A plan that needs an approval lasts at least as long as an approval. Default: never.'
+                format: duration
+                maxLength: 32
+                minLength: 2
+                pattern: ^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$
+                type: string
+                x-kubernetes-validations:
+                - message: 'a duration of zero has no meaning here: write 1ms or more'
+                  rule: self >= duration('1ms')
               recovery:
                 description: Marks an automatic replay, which moves only the messages that are due. Only the operator sets it.
                 properties:
@@ -401,6 +423,27 @@ spec:
                     minLength: 1
                     nullable: true
                     type: string
+                  failedAfter:
+                    description: Dead-lettered at this time or later, such as 2026-11-29T22:00:00Z.
+                    format: date-time
+                    maxLength: 64
+                    nullable: true
+                    type: string
+                  failedBefore:
+                    description: Dead-lettered before this time.
+                    format: date-time
+                    maxLength: 64
+                    nullable: true
+                    type: string
+                  fingerprints:
+                    description: Fingerprints from `redrive inspect` or `redrive export`, at most 10000. Each entry selects one message, so list a fingerprint twice for two equal messages.
+                    items:
+                      maxLength: 32
+                      type: string
+                    maxItems: 10000
+                    nullable: true
+                    type: array
+                    x-kubernetes-list-type: atomic
                   firstDeathQueues:
                     description: 'The queue that first dead-lettered the message: any of these, at most 64.'
                     items:
@@ -442,7 +485,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   newerThan:
-                    description: Dead-lettered more recently than this when the replay starts.
+                    description: Dead-lettered more recently than this when the plan is made.
                     format: duration
                     maxLength: 32
                     minLength: 2
@@ -453,7 +496,7 @@ spec:
                     - message: 'a duration of zero has no meaning here: write 1ms or more'
                       rule: self >= duration('1ms')
                   olderThan:
-                    description: Dead-lettered longer ago than this when the replay starts.
+                    description: Dead-lettered longer ago than this when the plan is made.
                     format: duration
                     maxLength: 32
                     minLength: 2
@@ -498,6 +541,10 @@ spec:
                   rule: '!has(self.olderThan) || !has(self.newerThan) || self.olderThan < self.newerThan'
                 - message: 'the id of a cause has ten letters: copy it from `redrive inspect`'
                   rule: '!has(self.causes) || self.causes.all(id, id.matches(''^[bcdfghjklmnpqrstvwxz]{10}$''))'
+                - message: 'a fingerprint has 16 letters: copy it from `redrive inspect` or `redrive export`'
+                  rule: '!has(self.fingerprints) || self.fingerprints.all(one, one.matches(''^[bcdfghj-np-t]{16}$''))'
+                - message: 'no message fails after failedAfter and before failedBefore: make failedBefore the later time'
+                  rule: '!has(self.failedAfter) || !has(self.failedBefore) || self.failedAfter < self.failedBefore'
               suspend:
                 description: Pause the replay. No message stays unacknowledged. Default false.
                 type: boolean
@@ -601,7 +648,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
-              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
+              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.planExpiresAfter) ? has(oldSelf.planExpiresAfter) && self.planExpiresAfter == oldSelf.planExpiresAfter : !has(oldSelf.planExpiresAfter)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
             - message: 'a DlqReplay can''t be created with its approval: leave it out, and let another user add it to the plan'
               optionalOldSelf: true
               rule: oldSelf.hasValue() || !has(self.approval)
@@ -765,6 +812,26 @@ spec:
                     description: Messages that can't be told apart by their replay id.
                     format: int64
                     type: integer
+                  cutOff:
+                    description: Present if the plan is not exact. The replay selects among the messages that have failed up to this time.
+                    format: date-time
+                    maxLength: 64
+                    type: string
+                  exact:
+                    description: Present if the plan names each of its messages. The replay touches no other message.
+                    properties:
+                      digest:
+                        description: The SHA-256 of the list.
+                        maxLength: 64
+                        type: string
+                      messages:
+                        description: The number of fingerprints.
+                        format: int64
+                        type: integer
+                    required:
+                    - digest
+                    - messages
+                    type: object
                   expectedDuration:
                     description: The expected duration at the configured pace.
                     format: duration
@@ -800,8 +867,11 @@ spec:
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
+                  forReview:
+                    description: Whether the replay was suspended when it was planned. Such a plan is not made again when the replay starts.
+                    type: boolean
                   hash:
-                    description: The hash that an approval names. It covers the immutable spec, pace, guard, routes and findings, but not counts, times or the histogram.
+                    description: The hash that an approval names. It covers the planned messages, the immutable spec, pace, guard, routes and findings.
                     maxLength: 64
                     type: string
                   histogram:
@@ -929,7 +999,7 @@ spec:
                     format: int64
                     type: integer
                   made:
-                    description: When the queue was read.
+                    description: When the read of the queue began. Ages count from this time.
                     format: date-time
                     maxLength: 64
                     type: string
@@ -941,6 +1011,13 @@ spec:
                     description: Their size in bytes, with headers.
                     format: int64
                     type: integer
+                  operation:
+                    description: Replay, SetAside or Discard.
+                    enum:
+                    - Replay
+                    - SetAside
+                    - Discard
+                    type: string
                   routeCount:
                     description: How many queues the target reaches.
                     format: int64
@@ -986,7 +1063,7 @@ spec:
                     format: int64
                     type: integer
                   disappeared:
-                    description: 'Messages that were in the queue at the start and left it unread: purged, expired, or consumed by another client.'
+                    description: 'Planned messages that are no longer in the queue: taken by another replay or client, purged, or expired.'
                     format: int64
                     type: integer
                   duplicatesPossible:
@@ -1041,10 +1118,20 @@ spec:
                     description: Why it is paused.
                     maxLength: 1024
                     type: string
+                  movedPositions:
+                    description: A compressed bit for each message of an exact plan, set if it has moved. A worker that continues the replay needs it.
+                    format: byte
+                    maxLength: 20000
+                    type: string
                   nacked:
                     description: Publishes that the broker refused; the messages stayed.
                     format: int64
                     type: integer
+                  nextTest:
+                    description: When the next test messages move, if the circuit breaker has paused the replay. `redrive resume` sends them immediately.
+                    format: date-time
+                    maxLength: 64
+                    type: string
                   outcome:
                     description: The result that the replay worker reports. The replay never starts again after that.
                     properties:
@@ -1082,7 +1169,7 @@ spec:
                     format: int64
                     type: integer
                   returned:
-                    description: Moved messages that were dead-lettered again, counted shortly after the last message moved.
+                    description: Moved messages that were dead-lettered again, counted at each pause of the circuit breaker and at the end.
                     format: int64
                     type: integer
                   skipped:
@@ -1101,6 +1188,34 @@ spec:
                     - Paused
                     - Canary
                     type: string
+                  stayedBecause:
+                    description: Why planned messages have stayed. Only an exact plan has this list, once the replay has ended.
+                    items:
+                      description: Planned messages that have stayed for the same reason.
+                      properties:
+                        count:
+                          description: The number of messages.
+                          format: int64
+                          type: integer
+                        reason:
+                          description: Why they have stayed.
+                          enum:
+                          - AboveLimit
+                          - TooManyReplays
+                          - UnknownOrigin
+                          - Incompatible
+                          - Unmovable
+                          - Unroutable
+                          - NotReached
+                          - Unchecked
+                          type: string
+                      required:
+                      - count
+                      - reason
+                      type: object
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
                   targetDepthBefore:
                     description: Messages in the target and its retry queues before the first message moved. At its end the replay waits until consumers have reduced them to this number.
                     format: int64
@@ -1156,7 +1271,7 @@ spec:
                     format: int64
                     type: integer
                   disappeared:
-                    description: 'Messages that left the queue unread during the replay: purged, expired, or consumed by another client.'
+                    description: 'Planned messages that are no longer in the queue: taken by another replay or client, purged, or expired.'
                     format: int64
                     type: integer
                   duplicatesPossible:
@@ -1185,7 +1300,7 @@ spec:
                     format: int64
                     type: integer
                   replayed:
-                    description: Messages moved.
+                    description: Messages replayed, set aside or deleted.
                     format: int64
                     type: integer
                   result:
@@ -1193,7 +1308,7 @@ spec:
                     maxLength: 64
                     type: string
                   returned:
-                    description: Moved messages that were dead-lettered again, counted shortly after the last message moved.
+                    description: Moved messages that were dead-lettered again before the replay ended.
                     format: int64
                     type: integer
                   selected:
@@ -1210,9 +1325,37 @@ spec:
                     maxLength: 64
                     type: string
                   stayed:
-                    description: 'Selected messages that are still in the queue: failed, skipped, above a limit, or not reached. The plan counts those that were not read.'
+                    description: 'Selected messages that are still in the queue: failed, skipped, above a limit, or not reached.'
                     format: int64
                     type: integer
+                  stayedBecause:
+                    description: Why planned messages have stayed. Only an exact plan has this list, once the replay has ended.
+                    items:
+                      description: Planned messages that have stayed for the same reason.
+                      properties:
+                        count:
+                          description: The number of messages.
+                          format: int64
+                          type: integer
+                        reason:
+                          description: Why they have stayed.
+                          enum:
+                          - AboveLimit
+                          - TooManyReplays
+                          - UnknownOrigin
+                          - Incompatible
+                          - Unmovable
+                          - Unroutable
+                          - NotReached
+                          - Unchecked
+                          type: string
+                      required:
+                      - count
+                      - reason
+                      type: object
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
                   unaudited:
                     description: Messages that moved although the audit stream accepted no record of them.
                     format: int64

@@ -32,8 +32,8 @@ spec:
       jsonPath: .status.effective.steps
       name: Steps
       type: integer
-    - description: Messages ready in the dead-letter queue
-      jsonPath: .status.queues[?(@.role=="DeadLetter")].ready
+    - description: Messages in the dead-letter queue, including unacknowledged ones
+      jsonPath: .status.queues[?(@.role=="DeadLetter")].messages
       name: DLQ
       type: integer
     - description: Whether the broker differs from the pipeline
@@ -413,6 +413,27 @@ spec:
                         minLength: 1
                         nullable: true
                         type: string
+                      failedAfter:
+                        description: Dead-lettered at this time or later, such as 2026-11-29T22:00:00Z.
+                        format: date-time
+                        maxLength: 64
+                        nullable: true
+                        type: string
+                      failedBefore:
+                        description: Dead-lettered before this time.
+                        format: date-time
+                        maxLength: 64
+                        nullable: true
+                        type: string
+                      fingerprints:
+                        description: Fingerprints from `redrive inspect` or `redrive export`, at most 10000. Each entry selects one message, so list a fingerprint twice for two equal messages.
+                        items:
+                          maxLength: 32
+                          type: string
+                        maxItems: 10000
+                        nullable: true
+                        type: array
+                        x-kubernetes-list-type: atomic
                       firstDeathQueues:
                         description: 'The queue that first dead-lettered the message: any of these, at most 64.'
                         items:
@@ -454,7 +475,7 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       newerThan:
-                        description: Dead-lettered more recently than this when the replay starts.
+                        description: Dead-lettered more recently than this when the plan is made.
                         format: duration
                         maxLength: 32
                         minLength: 2
@@ -465,7 +486,7 @@ spec:
                         - message: 'a duration of zero has no meaning here: write 1ms or more'
                           rule: self >= duration('1ms')
                       olderThan:
-                        description: Dead-lettered longer ago than this when the replay starts.
+                        description: Dead-lettered longer ago than this when the plan is made.
                         format: duration
                         maxLength: 32
                         minLength: 2
@@ -510,6 +531,10 @@ spec:
                       rule: '!has(self.olderThan) || !has(self.newerThan) || self.olderThan < self.newerThan'
                     - message: 'the id of a cause has ten letters: copy it from `redrive inspect`'
                       rule: '!has(self.causes) || self.causes.all(id, id.matches(''^[bcdfghjklmnpqrstvwxz]{10}$''))'
+                    - message: 'a fingerprint has 16 letters: copy it from `redrive inspect` or `redrive export`'
+                      rule: '!has(self.fingerprints) || self.fingerprints.all(one, one.matches(''^[bcdfghj-np-t]{16}$''))'
+                    - message: 'no message fails after failedAfter and before failedBefore: make failedBefore the later time'
+                      rule: '!has(self.failedAfter) || !has(self.failedBefore) || self.failedAfter < self.failedBefore'
                 type: object
               replayPolicy:
                 description: Limits for every DlqReplay of this pipeline.
@@ -1631,6 +1656,10 @@ spec:
                 items:
                   description: How many messages a queue holds.
                   properties:
+                    messages:
+                      description: All messages, including those that a consumer or a replay holds unacknowledged.
+                      format: int64
+                      type: integer
                     name:
                       description: Its name.
                       maxLength: 255
@@ -1752,6 +1781,13 @@ spec:
                     name:
                       description: The DlqReplay's name.
                       maxLength: 63
+                      type: string
+                    operation:
+                      description: Replay, SetAside or Discard.
+                      enum:
+                      - Replay
+                      - SetAside
+                      - Discard
                       type: string
                     result:
                       description: 'How it ended: the reason of its condition Succeeded.'

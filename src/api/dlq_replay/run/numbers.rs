@@ -1,8 +1,8 @@
 //! Pace and guard with their defaults; both may change while a run is under way.
 
-use super::super::{DlqReplaySpec, ReplayTo};
+use super::super::DlqReplaySpec;
 use super::add;
-use crate::api::{Canary, Duration, Guard, Pace, Ramp, ReplayPolicy, TargetKind};
+use crate::api::{Canary, Duration, Guard, Pace, Ramp, ReplayOperation, ReplayPolicy};
 use crate::replay::run as replay;
 use crate::topology::validate::Problem;
 
@@ -71,9 +71,8 @@ impl DlqReplaySpec {
             add(found, "guard.minReturns", message);
         }
         let percent = stop_on_return_percent.unwrap_or(20);
-        let is_to_be_worked_off = self.is_to_be_worked_off();
-        let default_wait =
-            if is_to_be_worked_off { DEFAULT_WAIT_FOR_RETURNS } else { Duration::from_secs(0) };
+        let is_replay = self.operation() == ReplayOperation::Replay;
+        let default_wait = if is_replay { DEFAULT_WAIT_FOR_RETURNS } else { Duration::from_secs(0) };
         let wait_for_returns = wait_for_returns.unwrap_or(default_wait);
         if wait_for_returns > MAX_WAIT_FOR_RETURNS {
             let message = format!("{wait_for_returns} is too long: write at most {MAX_WAIT_FOR_RETURNS}");
@@ -86,20 +85,11 @@ impl DlqReplaySpec {
             canary: to_canary(canary.unwrap_or_default(), found),
             pause_above_target_depth: pause_above_target_depth
                 .map(|depth| positive(found, "guard.pauseAboveTargetDepth", depth)),
-            require_consumers: require_consumers.unwrap_or(is_to_be_worked_off),
+            require_consumers: require_consumers.unwrap_or(is_replay),
             max_unroutable: within(found, "guard.maxUnroutable", max_unroutable.unwrap_or(1), 1, 100_000),
             wait_for_returns: wait_for_returns.to_std(),
         };
         if problems.is_empty() { Ok(guard) } else { Err(problems) }
-    }
-
-    /// Whether somebody should consume what this moves: messages set aside wait for people.
-    fn is_to_be_worked_off(&self) -> bool {
-        let target = self.to.as_ref().map_or(TargetKind::WorkQueue, ReplayTo::kind);
-        match target {
-            TargetKind::WorkQueue | TargetKind::Origin | TargetKind::Queue | TargetKind::Exchange => true,
-            TargetKind::Quarantine | TargetKind::ParkingLot | TargetKind::Discard => false,
-        }
     }
 }
 

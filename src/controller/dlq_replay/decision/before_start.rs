@@ -14,7 +14,7 @@ use super::super::planning::FailedPlan;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use super::super::{history, refusal};
 use crate::api::conditions::ReplayReason;
-use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, RetryPipeline, Time};
+use crate::api::{AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, RetryPipeline, Time};
 use crate::replay::plan::preflight::{SCAN_LIMIT_CHECK, STAYING_CHECKS};
 use crate::replay_worker::plan;
 
@@ -28,16 +28,35 @@ fn wait<T>(reason: ReplayReason, text: impl Into<String>) -> Decision<T> {
     Break(ReplayStep::Wait(ReplayConditionUpdate::waiting(reason, text), Some(RECHECK)))
 }
 
+fn untouched(why: &str, replay: &DlqReplay) -> String {
+    format!("{why}; no messages were {}", replay.spec.operation().participle())
+}
+
 pub(super) fn end_if_cancelled_or_copied(replay: &DlqReplay) -> Decision {
-    end_if(
-        replay
-            .spec
-            .cancel
-            .then_some((ReplayReason::Cancelled, "spec.cancel is true; no messages were moved")),
-    )?;
+    end_if(replay.spec.cancel.then(|| (ReplayReason::Cancelled, untouched("spec.cancel is true", replay))))?;
     let text =
         "this is a copy of a replay that has run, such as from a backup: use another name for a new one";
     end_if(history::is_copy_of_run(replay).then_some((ReplayReason::AlreadyRun, text)))
+}
+
+pub(super) fn end_if_plan_has_expired(facts: &ReplayFacts) -> Decision {
+    let text = untouched("the plan has expired, because it was not started in time", &facts.replay);
+    end_if((time_until_expiry(facts) == Some(Duration::ZERO)).then_some((ReplayReason::Cancelled, text)))
+}
+
+fn time_until_expiry(facts: &ReplayFacts) -> Option<Duration> {
+    let replay = &facts.replay;
+    let (plan, mut lasts) =
+        (replay.plan()?, replay.spec.plan_expires_after.filter(|_| replay.spec.suspend)?.to_std());
+    if facts.pipeline.as_ref().is_some_and(|pipeline| involves_approver(facts, pipeline, plan)) {
+        lasts = lasts.max(facts.settings.approval_lasts);
+    }
+    Some(lasts.saturating_sub(facts.since(&plan.made)))
+}
+
+fn involves_approver(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &ReplayPlan) -> bool {
+    facts.replay.spec.approval.is_some()
+        || matches!(approval::state(facts, pipeline, plan), ApprovalState::Missing(_))
 }
 
 /// Waits until the pipeline can be replayed: without a limit if it has accepted the replay before.
@@ -86,7 +105,8 @@ pub(super) fn end_if_refused(facts: &ReplayFacts, pipeline: &RetryPipeline) -> D
 }
 
 /// The plan in the status, unless pace or guard were changed since. An approval covers them: after it the API server
-/// accepts only stricter values.
+/// accepts only stricter values. A plan that only its requester reviews outlasts such a change, as a new plan could name
+/// other messages.
 pub(in super::super) fn current_plan<'a>(
     facts: &'a ReplayFacts,
     pipeline: &RetryPipeline,
@@ -101,8 +121,26 @@ pub(in super::super) fn current_plan<'a>(
     {
         return None;
     }
-    let settings_hash = || plan::run(replay, pipeline).ok().map(|run| plan::settings_hash(&run));
-    (approval::approved_since(replay).is_some() || plan.settings_hash == settings_hash()).then_some(plan)
+    if lacks_fingerprints(replay, plan) {
+        return None;
+    }
+    let is_kept = plan.for_review && !involves_approver(facts, pipeline, plan);
+    let settings_hash = || replay.to_run(pipeline).ok().map(|run| plan::settings_hash(&run));
+    (is_kept || approval::approved_since(replay).is_some() || plan.settings_hash == settings_hash())
+        .then_some(plan)
+}
+
+/// Whether a released version has planned this discard.
+fn lacks_fingerprints(replay: &DlqReplay, plan: &ReplayPlan) -> bool {
+    replay.spec.operation() == ReplayOperation::Discard && plan.operation.is_none()
+}
+
+/// A replay that has waited applies to the queue as it is at its start, unless a user has reviewed its plan.
+pub(super) fn plan_again_unless_reviewed(facts: &ReplayFacts, plan: &ReplayPlan) -> Decision {
+    let is_reviewed = plan.for_review || facts.replay.spec.approval.is_some();
+    // A worker applies the selection of a released version's plan at the start anyway.
+    let is_released = plan.operation.is_none() && facts.replay.spec.not_before.is_none();
+    step_if(!is_reviewed && !is_released && !facts.planning.is_fresh, ReplayStep::DropPlan)
 }
 
 /// Plans the replay, unless its status has a current plan.
@@ -111,12 +149,21 @@ pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -
     if let Some(plan) = current_plan(facts, pipeline) {
         return Continue(plan);
     }
-    if replay.spec.approval.is_some() && replay.status.as_ref().is_some_and(|status| status.plan.is_some()) {
-        let text = "spec.pace or spec.guard changed after the plan was made: create a new replay and have it approved";
-        return end((ReplayReason::ApprovalMismatch, text));
+    if let Some(plan) = replay.plan().filter(|_| replay.spec.approval.is_some()) {
+        let why = match lacks_fingerprints(replay, plan) {
+            true => {
+                "an earlier version of Redrive made this plan, which does not name the messages to delete"
+            }
+            false => "spec.pace or spec.guard changed after the plan was made",
+        };
+        return end((
+            ReplayReason::ApprovalMismatch,
+            format!("{why}: create a new replay and have it approved"),
+        ));
     }
     if let Some(mut plan) = planning.plan.clone() {
-        plan.findings.extend(facts.finished.takeover_finding(replay, pipeline));
+        plan.shown.for_review = replay.spec.suspend;
+        plan.shown.findings.extend(facts.finished.takeover_finding(replay, pipeline));
         return Break(ReplayStep::SavePlan(Box::new(plan)));
     }
     if !planning.is_running {
@@ -143,9 +190,10 @@ fn await_next_attempt(facts: &ReplayFacts, FailedPlan { failure, first, last }: 
 /// Ends a dry run, and a replay whose plan has found an error.
 pub(super) fn end_if_plan_decides(replay: &DlqReplay, plan: &ReplayPlan) -> Decision {
     end_if(refusal::dangers(plan))?;
-    let text = "status.plan shows what the replay would do; no messages were moved";
+    let text =
+        untouched(&format!("status.plan shows what the {} would do", replay.spec.operation().noun()), replay);
     end_if(
-        replay.spec.dry_run.then(|| (ReplayReason::Completed, with_finding(text, replay, SCAN_LIMIT_CHECK))),
+        replay.spec.dry_run.then(|| (ReplayReason::Completed, with_finding(&text, replay, SCAN_LIMIT_CHECK))),
     )
 }
 
@@ -208,8 +256,8 @@ pub(super) fn await_start(facts: &ReplayFacts, allowance: Allowance) -> Decision
             ReplayConditionUpdate::waiting(ReplayReason::Scheduled, "the replay waits until spec.notBefore");
         return Break(ReplayStep::Wait(shown(update), Some(left)));
     }
-    let paused = ReplayConditionUpdate::paused("spec.suspend is true; no messages were moved");
-    step_if(facts.replay.spec.suspend, ReplayStep::Wait(shown(paused), None))?;
+    let paused = ReplayConditionUpdate::paused(untouched("spec.suspend is true", &facts.replay));
+    step_if(facts.replay.spec.suspend, ReplayStep::Wait(shown(paused), time_until_expiry(facts)))?;
     await_turn(facts, shown)
 }
 

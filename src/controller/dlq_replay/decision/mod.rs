@@ -24,6 +24,7 @@ pub(super) fn decide(facts: &ReplayFacts) -> Decision<Infallible> {
 
         if replay.admission().is_none() {
             before_start::end_if_cancelled_or_copied(replay)?;
+            before_start::end_if_plan_has_expired(facts)?;
             let pipeline = before_start::await_pipeline(facts)?;
             before_start::end_if_refused(facts, pipeline)?;
             let plan = before_start::await_plan(facts, pipeline)?;
@@ -31,6 +32,7 @@ pub(super) fn decide(facts: &ReplayFacts) -> Decision<Infallible> {
             before_start::end_if_nothing_is_selected(facts, plan)?;
             let allowance = before_start::await_approval(facts, pipeline, plan)?;
             before_start::await_start(facts, allowance)?;
+            before_start::plan_again_unless_reviewed(facts, plan)?;
             return Break(ReplayStep::Admit(allowance));
         }
 

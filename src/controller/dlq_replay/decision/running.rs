@@ -8,8 +8,8 @@ use super::super::facts::ReplayFacts;
 use super::super::finalizer;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ProgressState};
-use crate::replay_worker::WorkerState;
+use crate::api::{DlqReplay, ProgressState, ReplayOperation};
+use crate::kubernetes::replay::WorkerState;
 
 /// The interval between checks of a worker that ends by itself.
 const ENDING_RECHECK: Duration = Duration::from_secs(1);
@@ -114,12 +114,23 @@ fn progress(replay: &DlqReplay) -> ReplayConditionUpdate {
     let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
     let message = progress.and_then(|progress| progress.message.as_deref());
     let moving = |reason, text| ReplayConditionUpdate::new(ReplayPhase::Moving, reason, text);
+    let running = match replay.spec.operation() {
+        ReplayOperation::Replay => "messages move",
+        ReplayOperation::SetAside => "messages are being set aside",
+        ReplayOperation::Discard => "messages are being deleted",
+    };
+    let next_test =
+        progress.and_then(|progress| progress.next_test.as_ref()).filter(|_| !replay.spec.suspend);
+    let next_test =
+        next_test.map(|time| format!("; the next test is at {}, or when you resume the replay", time.0));
     match progress.and_then(|progress| progress.state) {
         None => ReplayConditionUpdate::starting(),
-        Some(ProgressState::Running) => moving(ReplayReason::Running, message.unwrap_or("messages move")),
+        Some(ProgressState::Running) => moving(ReplayReason::Running, message.unwrap_or(running)),
         Some(ProgressState::Canary) => {
             moving(ReplayReason::Canary, "a few test messages (canary) show whether messages still fail")
         }
-        Some(ProgressState::Paused) => ReplayConditionUpdate::paused(message.unwrap_or_default()),
+        Some(ProgressState::Paused) => ReplayConditionUpdate::paused(
+            message.unwrap_or_default().to_owned() + &next_test.unwrap_or_default(),
+        ),
     }
 }

@@ -7,14 +7,14 @@ use rstest::rstest;
 use serde_json::{Value, json};
 
 use super::super::line::Turn;
-use super::super::planning::FailedPlan;
+use super::super::planning::{FailedPlan, PlanFailure};
 use super::*;
 use crate::api::annotations::{HAS_RUN, REPLAY_FINALIZER};
 use crate::api::conditions::ReplayReason;
 use crate::api::{ReplayProgress, Time};
 use crate::controller::ReplaySettings;
-use crate::replay_worker::WorkerState::{self, *};
-use crate::replay_worker::plan::{self, PlanFailure};
+use crate::kubernetes::replay::WorkerState::{self, *};
+use crate::replay_worker::plan::{self, NewPlan};
 
 type Facts = ReplayFacts<'static>;
 
@@ -66,12 +66,14 @@ fn facts(replay: &[&Value], pipeline: &Value) -> Facts {
 /// The same with a current plan of 60 messages.
 fn planned(replay: &Value, pipeline: &Value) -> Facts {
     let unplanned = facts(&[&json!({"spec": replay.get("spec").unwrap_or(&json!({}))})], pipeline);
-    let run = plan::run(&unplanned.replay, unplanned.pipeline.as_ref().unwrap()).unwrap();
+    let run = unplanned.replay.to_run(unplanned.pipeline.as_ref().unwrap()).unwrap();
     let plan = json!({"status": {"plan": {
         "hash": "p1", "made": ago(60), "inSource": 60, "matching": 60, "routeCount": 1, "collidingIds": 0,
-        "settingsHash": plan::settings_hash(&run),
+        "settingsHash": plan::settings_hash(&run), "operation": run.operation(),
     }}});
-    facts(&[&plan, replay], pipeline)
+    let mut facts = facts(&[&plan, replay], pipeline);
+    facts.planning.is_fresh = true;
+    facts
 }
 
 fn admitted(replay: &Value, worker: WorkerState) -> Facts {
@@ -223,9 +225,14 @@ fn a_finished_plan_is_saved_with_a_finding_after_a_takeover(
     #[case] findings: usize,
 ) {
     let mut facts = facts(&[], &json!({"status": {"takenOver": ago(taken_over)}}));
-    facts.planning.plan = planned(&json!({}), &json!({})).replay.status.unwrap().plan;
+    facts.planning.plan = planned(&json!({}), &json!({}))
+        .replay
+        .status
+        .unwrap()
+        .plan
+        .map(|shown| NewPlan { shown, messages: None });
     let Break(ReplayStep::SavePlan(plan)) = decide(&facts) else { panic!("{:?}", decide(&facts)) };
-    assert_eq!((plan.matching, plan.findings.len()), (60, findings));
+    assert_eq!((plan.shown.matching, plan.shown.findings.len()), (60, findings));
 }
 
 #[rstest]
@@ -248,6 +255,43 @@ fn a_planned_replay(#[case] replay: Value, #[case] expected: &str) {
     assert_step(&planned(&replay, &json!({})), expected);
 }
 
+#[rstest]
+#[case(json!({"spec": {"notBefore": ago(0)}}), "DropPlan")]
+#[case(json!({"spec": {"notBefore": ago(-HOUR)}}), "Wait Scheduled")]
+#[case(json!({"spec": approval("p1")}), "Admit Approval")]
+#[case(json!({"status": {"plan": {"forReview": true}}}), "Admit NotRequired")]
+#[case::another_pace(json!({"status": {"plan": {"forReview": true, "settingsHash": "other"}}}), "Admit NotRequired")]
+fn replay_that_has_waited_is_planned_again_unless_it_was_reviewed(
+    #[case] replay: Value,
+    #[case] expected: &str,
+) {
+    assert_step(&Facts { planning: Default::default(), ..planned(&replay, &json!({})) }, expected);
+}
+
+#[rstest]
+#[case("60s", true, false, "End Cancelled: the plan has expired")]
+#[case("61s", true, false, "Wait Paused")]
+#[case("60s", false, false, "Admit")]
+#[case("60s", true, true, "Wait AwaitingApproval")]
+fn plan_expires_only_if_it_is_not_started(
+    #[case] after: &str,
+    #[case] suspend: bool,
+    #[case] needs_approval: bool,
+    #[case] expected: &str,
+) {
+    let replay = json!({"spec": {"planExpiresAfter": after, "suspend": suspend}});
+    assert_step(&planned(&replay, &policy(json!({"requireApproval": needs_approval}))), expected);
+}
+
+#[rstest]
+#[case(json!({}), "Plan")]
+#[case(approval("p1"), "End ApprovalMismatch: does not name the messages")]
+fn discard_never_starts_with_the_plan_of_a_released_version(#[case] mut spec: Value, #[case] expected: &str) {
+    spec["to"] = json!({"discard": {}});
+    let replay = json!({"spec": spec, "status": {"plan": {"operation": null}}});
+    assert_step(&planned(&replay, &policy(json!({"allowedTargets": ["Discard"]}))), expected);
+}
+
 #[test]
 fn a_plan_outlasts_a_pipeline_that_is_not_ready_and_a_dry_run_needs_no_more() {
     assert_step(&planned(&json!({}), &not_ready("Blocked")), "Wait Scheduled");
@@ -261,7 +305,7 @@ fn a_plan_outlasts_a_pipeline_that_is_not_ready_and_a_dry_run_needs_no_more() {
 #[case(json!({"select": {"limit": 20}}), 30, "Admit Budget Some(20)")]
 #[case(json!({"select": {"limit": 21}}), 30, "Wait AwaitingApproval: is 20 (50 in 24 hours, less those of earlier replays)")]
 #[case(json!({"select": {"limit": 1}}), i64::MAX, "Wait AwaitingApproval: would move 1 message,")]
-#[case(json!({"select": {"limit": 1}, "to": {"discard": {}}}), 0, "Wait AwaitingApproval: deleting messages always")]
+#[case(json!({"select": {"limit": 1}, "to": {"discard": {}}}), 0, "Wait AwaitingApproval: would delete 1 message, which always")]
 #[case(approval("p1"), i64::MAX, "Admit Approval Some(10)")]
 #[case(approval("p2"), 0, "End ApprovalMismatch: the hash of the plan, p1")]
 fn a_pipeline_that_requires_approval(

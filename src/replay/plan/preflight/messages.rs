@@ -3,8 +3,8 @@
 use super::super::counts::SelectionCounts;
 use super::super::facts::{PreflightFacts, TargetFacts};
 use super::{
-    INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, OTHER_QUEUES_CHECK, PreflightFindings, RequestedRun,
-    SCAN_LIMIT_CHECK, UNKNOWN_QUEUE_CHECK,
+    INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK, OTHER_QUEUES_CHECK, PreflightFindings,
+    RequestedRun, SCAN_LIMIT_CHECK, UNKNOWN_QUEUE_CHECK,
 };
 use crate::replay::classifier::UnjudgedMessages;
 use crate::replay::run::KeptReason;
@@ -110,7 +110,7 @@ fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
     count(
         "UnknownAge",
         counts.unjudged.without_time,
-        "have no time of failure and no timestamp, so their age is unknown and they are not selected: select them without olderThan and newerThan",
+        "have no time of failure and no timestamp, so their age is unknown and they are not selected: select them without olderThan, newerThan, failedAfter and failedBefore",
     );
     count(
         "UnknownReason",
@@ -121,6 +121,11 @@ fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
         UNKNOWN_QUEUE_CHECK,
         counts.unjudged.without_queue,
         "have an unknown work queue, and stay because other queues share this dead-letter queue: select yours by routingKeys or messageIds",
+    );
+    count(
+        NO_SUCH_MESSAGE_CHECK,
+        counts.missing_fingerprints,
+        "of select.fingerprints were not found in the queue: a message gets a new fingerprint when it moves or fails again",
     );
     let error = counts.unjudged.first_error.as_deref().unwrap_or_default();
     count(

@@ -27,10 +27,11 @@ pub const OTHER_QUEUES_CHECK: &str = "OtherQueues";
 const INCOMPATIBLE_CHECK: &str = "Incompatible";
 const UNKNOWN_QUEUE_CHECK: &str = "UnknownQueue";
 const NO_SUCH_CAUSE_CHECK: &str = "NoSuchCause";
+const NO_SUCH_MESSAGE_CHECK: &str = "NoSuchMessage";
 
 /// The findings that explain why messages have stayed. The result of a replay repeats them.
-pub(crate) const STAYING_CHECKS: [&str; 4] =
-    [INCOMPATIBLE_CHECK, OTHER_QUEUES_CHECK, UNKNOWN_QUEUE_CHECK, NO_SUCH_CAUSE_CHECK];
+pub(crate) const STAYING_CHECKS: [&str; 5] =
+    [INCOMPATIBLE_CHECK, OTHER_QUEUES_CHECK, UNKNOWN_QUEUE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK];
 
 /// What of a run bears on the findings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -171,7 +171,7 @@ fn check_length(queue: &QueueFacts, summary: Option<&SelectionCounts>, found: &m
     }
     if !queue.rejects {
         let message = format!(
-            "{name:?} has a limit and drops its oldest messages when it is full, even confirmed ones: set overflow to reject-publish. If it is the only target, the replay fills at most four fifths of it, but can't hold back other publishers"
+            "{name:?} has a limit and drops its oldest messages when it is full, even confirmed ones: set overflow to reject-publish. If it is the only target or the work queue, the replay fills at most four fifths of it, but can't hold back other publishers"
         );
         return found.warning("TargetDropsHead", message);
     }

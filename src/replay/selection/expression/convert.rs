@@ -30,8 +30,9 @@ pub(super) fn properties(message: &Message) -> Cel {
         }
     };
     let text = |text: &Option<String>| text.as_deref().map(Cel::from);
-    add("exchange", Some(Cel::from(message.exchange.as_str())));
-    add("routingKey", Some(Cel::from(message.routing_key.as_str())));
+    let (exchange, routing_key) = crate::replay::origin::arrival(message);
+    add("exchange", Some(Cel::from(exchange)));
+    add("routingKey", Some(Cel::from(routing_key)));
     add("contentType", text(&properties.content_type));
     add("contentEncoding", text(&properties.content_encoding));
     add("deliveryMode", properties.delivery_mode.map(|mode| Cel::Int(mode.into())));

@@ -1,24 +1,27 @@
 //! The controls of a running worker, from live edits of the replay and from what its pipeline allows. Pure.
 
+use kube::ResourceExt;
+
+use crate::api::annotations::TEST_NOW;
 use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
 use crate::api::{AuditLevel, Broker, DlqReplay, DlqReplaySpec, ReplayPolicy, ReplayTo, RetryPipeline};
 use crate::broker::replay::ReplayControls;
 use crate::replay::run::{RunGuard, RunPace};
+use crate::replay_worker::store::{Directive, RequestedEnd};
 
-/// Whether a worker continues, and with which controls.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Directive {
-    /// Continue with these controls, which may require a pause.
-    Go(ReplayControls),
-    /// End the run permanently.
-    End(RequestedEnd),
+/// Whether an edit asks for the test messages: a user has resumed the replay, or set the annotation.
+pub(super) fn requests_test(before: &DlqReplay, after: &DlqReplay) -> bool {
+    let is_new = |value| before.annotations().get(TEST_NOW) != Some(value);
+    (before.spec.suspend && !after.spec.suspend) || after.annotations().get(TEST_NOW).is_some_and(is_new)
 }
 
-/// An end that an edit or a deletion requires, with the reason and the message of the condition.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct RequestedEnd {
-    pub(crate) reason: ReplayReason,
-    pub(crate) why: String,
+/// Whether the annotation has a time after the last checkpoint, so that no worker has sent the requested test.
+pub(super) fn has_open_test_request(replay: &DlqReplay) -> bool {
+    let requested = replay.annotations().get(TEST_NOW).and_then(|time| time.parse().ok());
+    requested
+        > replay.progress().and_then(|progress| {
+            Some(progress.last_checkpoint.as_ref()?.0 + jiff::SignedDuration::from_secs(1))
+        })
 }
 
 /// The directive that follows from the current replay and pipeline; `None` stands for a deleted one. `has_stream`

@@ -13,8 +13,10 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::{WorkerEnd, WorkerInput, WorkerState, work};
+use super::WorkerState;
+use super::worker::{KubernetesWorkerError, WorkerInput, work};
 use crate::api::DlqReplay;
+use crate::replay_worker::WorkerEnd;
 
 /// Failures until a run is given up.
 const MAX_FAILURES: u32 = 6;
@@ -40,7 +42,7 @@ struct Runs {
 struct Run {
     stop: CancellationToken,
     /// `None` between two attempts.
-    task: Option<JoinHandle<Result<WorkerEnd, String>>>,
+    task: Option<JoinHandle<Result<WorkerEnd, KubernetesWorkerError>>>,
     failures: u32,
     last_failure: String,
     not_before: Option<Instant>,
@@ -51,7 +53,9 @@ impl Run {
     fn collect(&mut self) {
         let Some(result) = self.task.as_mut().and_then(FutureExt::now_or_never) else { return };
         self.task = None;
-        if let Err(why) = result.unwrap_or_else(|panic| Err(panic.to_string())) {
+        if let Some(why) =
+            result.map_or_else(|panic| Some(panic.to_string()), |end| Some(end.err()?.to_string()))
+        {
             tracing::warn!(why, "a replay's worker failed");
             self.failures += 1;
             self.last_failure = why;
@@ -95,7 +99,7 @@ impl InProcessWorkers {
         run.stop = CancellationToken::new();
         let running = work(input, run.stop.clone());
         run.task = Some(tokio::spawn(async move {
-            let result = running.await.map_err(|error| error.to_string());
+            let result = running.await;
             // Runs after the task has ended, so that the next reconciliation sees its result.
             tokio::spawn(async move {
                 tokio::task::yield_now().await;

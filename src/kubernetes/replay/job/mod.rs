@@ -17,20 +17,18 @@ use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt};
+use serde_json::json;
 
 pub(crate) use self::manifest::{JobTemplate, LABEL_NAME, LABEL_NAMESPACE, name};
-use self::manifest::{key_of, manifest};
+use self::manifest::{PLAN_FILE, key_of, manifest};
 pub use self::pod_template::WorkerPodTemplate;
-use super::audit::Stream;
-use super::{WorkerState, files};
+use super::{WorkerInput, WorkerState, files};
 use crate::api::{DlqReplay, ProgressState};
 use crate::broker::Endpoint;
+use crate::replay_worker::audit::Stream;
 
 /// The label selector of all workers' Jobs.
 pub(crate) const SELECTOR: &str = "app.kubernetes.io/name=redrive,app.kubernetes.io/component=replay-worker";
-
-/// The field manager of the operator.
-const MANAGER: &str = "redrive-operator";
 
 /// Runs workers as Jobs.
 pub(crate) struct Jobs {
@@ -79,24 +77,32 @@ impl Jobs {
     }
 
     /// Creates the Job if it does not exist, and keeps its Secret current.
-    pub(crate) async fn ensure(
-        &self,
-        replay: &DlqReplay,
-        endpoint: &Endpoint,
-        stream: Option<&Stream>,
-    ) -> Result<(), JobError> {
+    pub(crate) async fn ensure(&self, replay: &DlqReplay, input: &WorkerInput) -> Result<(), JobError> {
         let name = name(replay);
-        let (job, is_new) = match call("Job", "read", self.jobs().get_opt(&name)).await? {
-            Some(job) => (job, false),
-            None => (self.create(replay, stream).await?, true),
+        let job = match call("Job", "read", self.jobs().get_opt(&name)).await? {
+            Some(job) => job,
+            None => self.create(replay, input.stream.as_ref()).await?,
+        };
+        if state(&job) != WorkerState::Working {
+            return Ok(());
+        }
+        let secrets = self.secrets();
+        let Some(secret) = call("Secret", "read", secrets.get_metadata_opt(&name)).await? else {
+            return self.create_secret(&job, input).await;
         };
         let failed = job.status.as_ref().and_then(|status| status.failed).unwrap_or(0);
         let is_paused = replay.status.as_ref().and_then(|status| status.progress.as_ref()?.state)
             == Some(ProgressState::Paused);
-        // After a failure or a pause the password may have been replaced.
-        let may_be_outdated = is_new || failed > 0 || is_paused;
-        if state(&job) == WorkerState::Working && (may_be_outdated || !self.has_secret(&name).await?) {
-            self.write_secret(&job, endpoint, stream).await?;
+        // After a failure or a pause the password may have been replaced. The Secret can be left from an earlier Job.
+        let owners = Vec::from_iter(job.controller_owner_ref(&()));
+        if failed > 0 || is_paused || secret.owner_references() != owners {
+            let patch = json!({"metadata": {"ownerReferences": owners}, "data": connection_files(input)});
+            call(
+                "Secret",
+                "written",
+                secrets.patch_metadata(&name, &PatchParams::default(), &Patch::Merge(patch)),
+            )
+            .await?;
         }
         Ok(())
     }
@@ -135,39 +141,28 @@ impl Jobs {
         }
     }
 
-    async fn has_secret(&self, name: &str) -> Result<bool, JobError> {
-        Ok(call("Secret", "read", self.secrets().get_metadata_opt(name)).await?.is_some())
-    }
-
     /// The run's own Secret, which goes with the Job. Pods wait until it is there.
-    async fn write_secret(
-        &self,
-        job: &Job,
-        endpoint: &Endpoint,
-        stream: Option<&Stream>,
-    ) -> Result<(), JobError> {
+    async fn create_secret(&self, job: &Job, input: &WorkerInput) -> Result<(), JobError> {
         let mut secret = Secret::default();
         secret.metadata.name = Some(job.name_any());
         secret.metadata.labels = job.metadata.labels.clone();
         secret.metadata.owner_references = job.controller_owner_ref(&()).map(|owner| vec![owner]);
-        let mut data: BTreeMap<String, ByteString> = BTreeMap::new();
-        let mut add = |directory: &str, endpoint: &Endpoint| {
-            data.extend(
-                files::data(endpoint)
-                    .into_iter()
-                    .map(|(key, bytes)| (key_of(directory, key), ByteString(bytes))),
-            );
-        };
-        add("connection", endpoint);
-        if let Some(stream) = stream {
-            add("audit", &stream.endpoint);
-        }
-        secret.data = Some(data);
-        let params = PatchParams::apply(MANAGER).force();
-        let secrets = self.secrets();
-        call("Secret", "written", secrets.patch(&job.name_any(), &params, &Patch::Apply(&secret))).await?;
-        Ok(())
+        let files = connection_files(input).into_iter().filter_map(|(key, bytes)| Some((key, bytes?)));
+        // If the fingerprints are lost, the worker starts with an empty file, and reports that.
+        let plan = ByteString(input.messages.as_ref().map(|all| all.to_bytes()).unwrap_or_default());
+        secret.data = Some(files.chain([(key_of(PLAN_FILE.0, PLAN_FILE.1), plan)]).collect());
+        call("Secret", "written", self.secrets().create(&PostParams::default(), &secret)).await.map(drop)
     }
+}
+
+/// Each possible file of the connections, so that a merge patch removes those that are no longer used.
+fn connection_files(input: &WorkerInput) -> BTreeMap<String, Option<ByteString>> {
+    let audit = input.stream.as_ref().map(|stream| ("audit", &stream.endpoint));
+    let of_endpoint = |(directory, endpoint): (&str, &Arc<Endpoint>)| {
+        let mut data = files::data(endpoint);
+        files::KEYS.map(|key| (key_of(directory, key), data.remove(key).map(ByteString)))
+    };
+    [("connection", &input.endpoint)].into_iter().chain(audit).flat_map(of_endpoint).collect()
 }
 
 /// The state that a Job itself shows, without its pods.

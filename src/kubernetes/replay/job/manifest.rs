@@ -5,10 +5,10 @@ use k8s_openapi::api::batch::v1::Job;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 
-use super::super::audit::Stream;
 use super::super::{INTERRUPTED, MEMORY, files};
 use super::pod_template::{CONTAINER, WorkerPodTemplate};
 use crate::api::DlqReplay;
+use crate::replay_worker::audit::Stream;
 
 /// The replay's namespace.
 pub(crate) const LABEL_NAMESPACE: &str = "redrive.dev/replay-namespace";
@@ -19,6 +19,9 @@ const LABEL_UID: &str = "redrive.dev/replay-uid";
 
 /// Where the connections are mounted.
 const MOUNT: &str = "/etc/redrive";
+
+/// The directory and the file with the fingerprints of an exact plan.
+pub(super) const PLAN_FILE: (&str, &str) = ("plan", "fingerprints");
 
 /// Failures of pods until a run is given up.
 const BACKOFF_LIMIT: i32 = 6;
@@ -70,7 +73,9 @@ pub(super) fn manifest(
     let deadline = replay.spec.time_limit().as_secs();
     let labels =
         json!({LABEL_NAMESPACE: replay.namespace(), LABEL_NAME: replay.name_any(), LABEL_UID: replay.uid()});
-    let directories = if stream.is_some() { &["connection", "audit"][..] } else { &["connection"][..] };
+    let directories =
+        [Some("connection"), stream.map(|_| "audit"), has_binding_plan(replay).then_some(PLAN_FILE.0)];
+    let directories: Vec<&str> = directories.into_iter().flatten().collect();
     let spec = json!({
         "backoffLimit": BACKOFF_LIMIT,
         "activeDeadlineSeconds": i64::try_from(deadline).unwrap_or(i64::MAX).saturating_add(BEYOND_DEADLINE),
@@ -80,7 +85,7 @@ pub(super) fn manifest(
             {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
             {"action": "Ignore", "onExitCodes": {"containerName": CONTAINER, "operator": "In", "values": [INTERRUPTED]}},
         ]},
-        "template": {"spec": pod(template, &arguments(template, replay, stream), directories, &name)},
+        "template": {"spec": pod(template, &arguments(template, replay, stream), &directories, &name)},
     });
     job(template, json!({"name": name, "labels": labels}), spec)
 }
@@ -109,6 +114,10 @@ fn job(template: &JobTemplate, mut metadata: Value, mut spec: Value) -> serde_js
     Ok(job)
 }
 
+fn has_binding_plan(replay: &DlqReplay) -> bool {
+    replay.plan().is_some_and(|plan| plan.exact.is_some() || plan.cut_off.is_some())
+}
+
 fn arguments(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>) -> Vec<String> {
     let mut arguments = vec![
         "replay-worker".to_owned(),
@@ -117,6 +126,10 @@ fn arguments(template: &JobTemplate, replay: &DlqReplay, stream: Option<&Stream>
         format!("--uid={}", replay.uid().unwrap_or_default()),
         format!("--connection={MOUNT}/connection"),
     ];
+    // The image of an earlier version refuses this flag. It would otherwise move messages that are not planned.
+    if has_binding_plan(replay) {
+        arguments.push(format!("--plan={MOUNT}/{}/{}", PLAN_FILE.0, PLAN_FILE.1));
+    }
     if template.allow_local_brokers {
         arguments.push("--allow-local-brokers".to_owned());
     }
@@ -172,15 +185,19 @@ fn pod(template: &JobTemplate, arguments: &[String], directories: &[&str], secre
 /// One directory of the run's Secret. Its addresses are required, so that pods wait until the Secret exists.
 fn volume(directory: &str, secret: &str) -> Value {
     let (addresses, others) = files::KEYS.split_at(2);
+    let sources = match directory == PLAN_FILE.0 {
+        true => vec![secret_projection(directory, secret, &[PLAN_FILE.1], false)],
+        false => vec![
+            secret_projection(directory, secret, addresses, false),
+            secret_projection(directory, secret, others, true),
+        ],
+    };
     json!({
         "name": directory,
         "projected": {
             // The user of the pod is not known. Only the worker's container mounts the files.
             "defaultMode": 0o444,
-            "sources": [
-                secret_projection(directory, secret, addresses, false),
-                secret_projection(directory, secret, others, true),
-            ],
+            "sources": sources,
         },
     })
 }

@@ -1,0 +1,54 @@
+//! What a `DlqReplay` does with its messages, and the words for it.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// What happens to the selected messages.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+pub enum ReplayOperation {
+    /// Consumers get them again.
+    #[default]
+    Replay,
+    /// They move to the parking lot or a quarantine queue, and keep their failure.
+    SetAside,
+    /// They are deleted.
+    Discard,
+}
+
+impl ReplayOperation {
+    /// The name in the API.
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Replay => "Replay",
+            Self::SetAside => "SetAside",
+            Self::Discard => "Discard",
+        }
+    }
+
+    /// As in "the discard has ended".
+    pub(crate) const fn noun(self) -> &'static str {
+        match self {
+            Self::Replay => "replay",
+            Self::SetAside => "set-aside",
+            Self::Discard => "discard",
+        }
+    }
+
+    /// As in "delete 5 messages".
+    pub(crate) const fn verb(self) -> &'static str {
+        match self {
+            Self::Replay => "replay",
+            Self::SetAside => "set aside",
+            Self::Discard => "delete",
+        }
+    }
+
+    /// As in "5 messages were deleted". Scripts rely on "moved" in the results of replays.
+    pub(crate) const fn participle(self) -> &'static str {
+        match self {
+            Self::Replay => "moved",
+            Self::SetAside => "set aside",
+            Self::Discard => "deleted",
+        }
+    }
+}

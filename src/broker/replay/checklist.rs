@@ -1,0 +1,50 @@
+//! Shares the checklist of an exact plan, and checks off the messages that the broker has removed.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crate::replay::engine::Tag;
+use crate::replay::plan::messages::{PlanChecklist, PlanPosition};
+
+/// The classifier's thread finds messages in it, the driver checks them off, and the worker saves it.
+#[derive(Clone)]
+pub(crate) struct SharedChecklist(Arc<Mutex<PlanChecklist>>);
+
+impl SharedChecklist {
+    pub(crate) fn new(checklist: PlanChecklist) -> Self {
+        Self(Arc::new(Mutex::new(checklist)))
+    }
+
+    pub(crate) fn lock(&self) -> MutexGuard<'_, PlanChecklist> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Planned messages between their audit record and the flush of their acknowledgement. A lost connection can still put
+/// them back into the queue.
+#[derive(Default)]
+pub(super) struct UnsettledPositions {
+    recorded: BTreeMap<(u16, u64), PlanPosition>,
+    acknowledged: Vec<PlanPosition>,
+}
+
+impl UnsettledPositions {
+    pub(super) fn on_recorded(&mut self, tag: Tag, position: PlanPosition) {
+        self.recorded.insert((tag.channel, tag.number), position);
+    }
+
+    pub(super) fn on_ack(&mut self, channel: u16, number: u64, multiple: bool) {
+        let tags = (channel, if multiple { 0 } else { number })..=(channel, number);
+        self.acknowledged.extend(self.recorded.extract_if(tags, |_, _| true).map(|(_, position)| position));
+    }
+
+    pub(super) fn on_connection_closed(&mut self, checklist: &mut PlanChecklist) {
+        self.recorded.clear();
+        self.acknowledged.drain(..).for_each(|position| checklist.mark_uncertain(position));
+    }
+
+    /// The engine sends no acknowledgement while a flush is pending, so a flush covers all of them.
+    pub(super) fn on_flushed(&mut self, checklist: &mut PlanChecklist) {
+        self.acknowledged.drain(..).for_each(|position| checklist.mark_moved(position));
+    }
+}

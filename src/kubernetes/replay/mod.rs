@@ -1,0 +1,52 @@
+//! Replay workers on Kubernetes: a `DlqReplay` is their store, and they run in a Job or inside the operator.
+
+mod controls;
+pub(crate) mod files;
+mod follow;
+pub(crate) mod in_process;
+pub(crate) mod job;
+mod store;
+mod worker;
+
+pub(crate) use worker::{WorkerInput, work};
+
+/// The exit code of a worker that was stopped. Another one continues the run.
+pub(crate) const INTERRUPTED: u8 = 75;
+
+/// The variable with the memory limit of a worker.
+pub(crate) const MEMORY: &str = "REDRIVE_REPLAY_MEMORY";
+
+/// The state of a worker as the operator sees it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum WorkerState {
+    /// There is none.
+    Absent,
+    /// There is none, because it ran inside an operator that was killed while messages were in flight.
+    Orphaned,
+    /// It was told to stop, and still settles its messages.
+    Stopping,
+    /// It works, or is about to.
+    Working,
+    /// It works, or is about to, after the one before it was killed for this reason.
+    Restarted(&'static str),
+    /// Two workers were killed for this reason. Each further one could duplicate more messages.
+    KilledTwice(&'static str),
+    /// It can't start at present, with the reason in words.
+    NotStarted(String),
+    /// It took much longer than it may.
+    Overdue,
+    /// It is given up, with the reason in words.
+    Failed(String),
+}
+
+impl WorkerState {
+    /// Whether a task or a Job is left.
+    pub(crate) fn exists(&self) -> bool {
+        !matches!(self, Self::Absent | Self::Orphaned)
+    }
+
+    /// Whether the worker may still report an outcome.
+    pub(crate) fn is_running(&self) -> bool {
+        matches!(self, Self::Working | Self::Restarted(_) | Self::Stopping)
+    }
+}

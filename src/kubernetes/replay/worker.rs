@@ -1,0 +1,185 @@
+//! Starts a replay worker with the plan and the store that a `DlqReplay` and its pipeline give it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kube::{Api, Client, ResourceExt};
+use tokio_util::sync::CancellationToken;
+
+use super::controls::{in_force, is_checked_by_operator};
+use super::store::KubernetesStore;
+use crate::api::conditions::ReplayReason;
+use crate::api::{
+    AdmittedBy, AuditLevel, DlqReplay, InvalidRun, QueueRole, ReplayRun, RetryMode, RetryPipeline,
+};
+use crate::broker::replay::ReplayedQueue;
+use crate::broker::{AddressGuard, Endpoint};
+use crate::replay::plan::messages::PlannedMessages;
+use crate::replay::run::ReadResources;
+use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource, Stream};
+use crate::replay_worker::store::{Directive, RequestedEnd};
+use crate::replay_worker::{self, WorkerEnd, WorkerError, WorkerPlan};
+
+/// Reads of a pipeline that was just edited, until the worker fails.
+const READ_ATTEMPTS: usize = 5;
+const READ_INTERVAL: Duration = Duration::from_secs(2);
+
+/// What a worker is started with.
+#[derive(Clone)]
+pub(crate) struct WorkerInput {
+    pub(crate) client: Client,
+    /// The replay's namespace.
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+    /// The worker ignores another replay of the same name.
+    pub(crate) uid: String,
+    /// The fingerprints of an exact plan.
+    pub(crate) messages: Option<Arc<PlannedMessages>>,
+    pub(crate) endpoint: Arc<Endpoint>,
+    pub(crate) guard: AddressGuard,
+    pub(crate) stream: Option<Stream>,
+    /// Whether audit records go to standard output as well.
+    pub(crate) print_records: bool,
+    /// Its memory limit, in MiB.
+    pub(crate) memory: u32,
+}
+
+/// Why a worker on Kubernetes failed. Another worker may succeed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum KubernetesWorkerError {
+    #[error("the {0} can't be read: {1}")]
+    Unreadable(&'static str, #[source] Box<kube::Error>),
+    #[error("the operator has not checked the latest edit of the pipeline yet")]
+    NotChecked,
+    #[error(transparent)]
+    Worker(#[from] WorkerError),
+}
+
+/// Why the resources describe no run.
+#[derive(Debug, thiserror::Error)]
+enum WorkerPlanError {
+    #[error("the {0} is missing: create a new replay")]
+    Missing(&'static str),
+    #[error(transparent)]
+    Invalid(#[from] InvalidRun),
+}
+
+/// Runs a replay until it is over or `stop` is cancelled.
+pub(crate) async fn work(
+    input: WorkerInput,
+    stop: CancellationToken,
+) -> Result<WorkerEnd, KubernetesWorkerError> {
+    let Some(replay) = input.replay().await? else { return Ok(WorkerEnd::Finished) };
+    let pipeline = input.pipeline(&replay).await?;
+    let plan = input.plan(&replay, pipeline.as_deref());
+    let store = Arc::new(KubernetesStore {
+        client: input.client,
+        replay,
+        pipeline,
+        has_stream: input.stream.is_some(),
+    });
+    let end = match (plan, store.first_directive()) {
+        (Ok((plan, trail)), _) => return Ok(replay_worker::work(plan, store, trail, &stop).await?),
+        (Err(_), Directive::End(end)) => end,
+        (Err(error), _) => RequestedEnd { reason: ReplayReason::Failed, why: error.to_string() },
+    };
+    Ok(replay_worker::end_without_run(store, &end, &stop).await?)
+}
+
+impl WorkerInput {
+    async fn replay(&self) -> Result<Option<Arc<DlqReplay>>, KubernetesWorkerError> {
+        let found =
+            Api::<DlqReplay>::namespaced(self.client.clone(), &self.namespace).get_opt(&self.name).await;
+        let found = found.map_err(|error| KubernetesWorkerError::Unreadable("DlqReplay", error.into()))?;
+        Ok(found.filter(|found| found.metadata.uid.as_ref() == Some(&self.uid)).map(Arc::new))
+    }
+
+    /// The pipeline, once the operator has checked its current spec.
+    async fn pipeline(
+        &self,
+        replay: &DlqReplay,
+    ) -> Result<Option<Arc<RetryPipeline>>, KubernetesWorkerError> {
+        let api: Api<RetryPipeline> = Api::namespaced(self.client.clone(), &self.namespace);
+        for _ in 0..READ_ATTEMPTS {
+            let found = api.get_opt(&replay.spec.pipeline_ref.name).await;
+            match found.map_err(|error| KubernetesWorkerError::Unreadable("RetryPipeline", error.into()))? {
+                Some(edited) if !is_checked_by_operator(&edited) => {
+                    tracing::info!("waiting until the operator has checked the latest edit of the pipeline");
+                    tokio::time::sleep(READ_INTERVAL).await;
+                }
+                found => return Ok(found.map(Arc::new)),
+            }
+        }
+        Err(KubernetesWorkerError::NotChecked)
+    }
+
+    fn plan(
+        &self,
+        replay: &DlqReplay,
+        pipeline: Option<&RetryPipeline>,
+    ) -> Result<(WorkerPlan, AuditTrail), WorkerPlanError> {
+        let pipeline = pipeline.ok_or(WorkerPlanError::Missing("pipeline"))?;
+        let mut shown = replay.plan().ok_or(WorkerPlanError::Missing("plan"))?.clone();
+        // The approved plan of a released version has neither fingerprints nor a cut-off.
+        if shown.exact.is_none() && replay.spec.approval.is_some() {
+            shown.cut_off = Some(shown.made.clone());
+        }
+        let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
+        let mut run =
+            DlqReplay { spec: in_force(&replay.spec, &policy), ..replay.clone() }.to_run(pipeline)?;
+        run.limits.messages = replay.message_limit().map(|limit| limit.max(0).unsigned_abs());
+        run.limits.resources = ReadResources::with_memory(self.memory);
+        let (endpoint, guard) = (self.endpoint.clone(), self.guard.clone());
+        let (about, required) =
+            (audit_subject(replay, pipeline, &run), policy.audit == Some(AuditLevel::Required));
+        let trail = AuditTrail::new(about, self.stream.clone(), guard.clone(), required, self.print_records);
+        let queues = pipeline.status.iter().flat_map(|status| &status.queues);
+        let plan = WorkerPlan {
+            from: ReplayedQueue {
+                endpoint,
+                guard,
+                vhost: pipeline.spec.vhost().to_owned(),
+                queue: run.from.clone(),
+            },
+            reader: pipeline.spec.reader_options(),
+            run,
+            messages: self.messages.clone().filter(|_| shown.exact.is_some()),
+            shown,
+            broker_id: pipeline.status.as_ref().and_then(|status| status.broker_id.clone()),
+            retry_queues: queues
+                .filter(|queue| queue.role == QueueRole::Retry)
+                .map(|queue| queue.name.clone())
+                .collect(),
+            may_drop_headers: matches!(pipeline.spec.mode(), RetryMode::Application | RetryMode::None),
+            admitted: replay.admission().map_or_else(Timestamp::now, |admission| admission.time.0),
+        };
+        Ok((plan, trail))
+    }
+}
+
+fn audit_subject(replay: &DlqReplay, pipeline: &RetryPipeline, run: &ReplayRun) -> AuditSubject {
+    let is_approved = replay.admission().is_some_and(|admission| admission.by == AdmittedBy::Approval);
+    AuditSubject {
+        run: audited(replay),
+        pipeline: audited(pipeline),
+        vhost: pipeline.spec.vhost().to_owned(),
+        queue: run.from.clone(),
+        requested_by: replay.spec.requested_by.clone(),
+        approved_by: replay
+            .spec
+            .approval
+            .as_ref()
+            .filter(|_| is_approved)
+            .map(|approval| approval.approved_by.clone()),
+        justification: replay.spec.justification.clone(),
+        operation: run.operation(),
+        headers: run.audit_headers.clone(),
+        replay_limit_queue: run.rewriting.replay_limit_queue.clone(),
+    }
+}
+
+fn audited(resource: &impl ResourceExt) -> AuditedResource {
+    let (namespace, uid) = (resource.namespace().unwrap_or_default(), resource.uid().unwrap_or_default());
+    AuditedResource { namespace, name: resource.name_any(), uid }
+}

@@ -1,0 +1,31 @@
+//! Settings of the engine that follow from the plan, the target and earlier workers.
+
+use jiff::Timestamp;
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct EngineOptions {
+    /// The run never raises the depth of the target above it, including the messages in flight.
+    pub(crate) target_capacity: Option<u64>,
+    pub(crate) extent: ReadExtent,
+    pub(crate) pending_test: Option<PendingTest>,
+}
+
+/// How far a pass reads.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum ReadExtent {
+    /// As many messages as the queue had when the run started.
+    #[default]
+    AtStart,
+    /// As many messages as the queue had when the run was planned.
+    AtPlan,
+    /// All messages. The classifier recognises each planned message, even after a crash has reordered the queue.
+    WholeQueue,
+}
+
+/// The pause of the circuit breaker in which an earlier worker has stopped.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PendingTest {
+    pub(crate) at: Timestamp,
+    /// The messages that had come back by then.
+    pub(crate) returned: u64,
+}

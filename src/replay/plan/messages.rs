@@ -1,0 +1,190 @@
+//! The messages that a plan names, and which of them a run has moved.
+
+use std::collections::BTreeSet;
+use std::io::{Read, Write};
+
+use flate2::Compression;
+use flate2::read::DeflateDecoder;
+use flate2::write::DeflateEncoder;
+use sha2::{Digest, Sha256};
+
+use crate::replay::fingerprint::Fingerprint;
+
+/// The largest exact plan. Its 800,000 bytes fit into one Kubernetes object.
+pub(crate) const MAX_EXACT_PLAN: usize = 100_000;
+
+/// A fingerprint for each selected message: first those that can move, in the order of the queue, then the others.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct PlannedMessages(pub(in crate::replay) Vec<Fingerprint>);
+
+impl PlannedMessages {
+    /// Reads the stored form. Only the digest shows whether it is intact.
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Self {
+        Self(bytes.as_chunks().0.iter().map(|chunk| Fingerprint(u64::from_be_bytes(*chunk))).collect())
+    }
+
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+        self.0.iter().flat_map(|fingerprint| fingerprint.0.to_be_bytes()).collect()
+    }
+
+    /// The SHA-256 of the stored form.
+    pub(crate) fn digest(&self) -> String {
+        format!("{:x}", Sha256::digest(self.to_bytes()))
+    }
+
+    pub(crate) fn count(&self) -> u64 {
+        self.0.len() as u64
+    }
+}
+
+/// The place of a message in its plan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PlanPosition(usize);
+
+/// Matches the messages of a queue with those of a plan. Each planned message matches once in a pass, and never after it
+/// has moved, so an equal message that arrives later stays.
+#[derive(Clone, Debug)]
+pub(crate) struct PlanChecklist {
+    sorted: Vec<(Fingerprint, PlanPosition)>,
+    /// At the first entry of each fingerprint: how many of its entries this pass has used.
+    used: Vec<usize>,
+    pass: u32,
+    /// A bit for each position.
+    moved: Vec<u8>,
+    /// For each position: whether another one has the same fingerprint.
+    is_repeated: Vec<bool>,
+    /// Repeated messages that may have moved without being counted. A later copy could take their place.
+    withheld: BTreeSet<PlanPosition>,
+    /// Only so many of the first positions may move.
+    limit: u64,
+}
+
+impl PlanChecklist {
+    /// `saved` is the result of an earlier worker's [`Self::save`], or empty.
+    pub(crate) fn new(messages: &PlannedMessages, limit: Option<u64>, saved: &[u8]) -> Self {
+        let mut sorted: Vec<_> = messages.0.iter().copied().zip((0..).map(PlanPosition)).collect();
+        sorted.sort_unstable();
+        let mut moved = vec![0; sorted.len().div_ceil(8)];
+        if DeflateDecoder::new(saved).read_exact(&mut moved).is_err() {
+            moved.fill(0);
+        }
+        let mut is_repeated = vec![false; sorted.len()];
+        for (_, position) in
+            sorted.chunk_by(|one, next| one.0 == next.0).filter(|equal| equal.len() > 1).flatten()
+        {
+            is_repeated[position.0] = true;
+        }
+        Self {
+            used: vec![0; sorted.len()],
+            sorted,
+            pass: 0,
+            moved,
+            is_repeated,
+            withheld: BTreeSet::new(),
+            limit: limit.unwrap_or(u64::MAX),
+        }
+    }
+
+    /// Withholds the repeated messages that would have been next, if an earlier worker has left so many `uncounted`.
+    pub(crate) fn after_crash(self, uncounted: u64) -> Self {
+        let positions = (0..self.sorted.len()).map(PlanPosition);
+        let open = positions.filter(|position| self.is_repeated[position.0] && !self.has_moved(*position));
+        Self { withheld: open.take(usize::try_from(uncounted).unwrap_or(usize::MAX)).collect(), ..self }
+    }
+
+    /// A checklist for one more read, which finds every message that is not known to have moved.
+    pub(crate) fn to_recount(&self) -> Self {
+        Self { used: vec![0; self.used.len()], withheld: BTreeSet::new(), ..self.clone() }
+    }
+
+    /// The moved positions, compressed.
+    pub(crate) fn save(&self) -> Vec<u8> {
+        let mut encoder = DeflateEncoder::new(Vec::new(), Compression::default());
+        // Writing to memory never fails.
+        encoder.write_all(&self.moved).and_then(|()| encoder.finish()).unwrap_or_default()
+    }
+
+    /// The position of a message that this pass has read; `None` if the message is not planned.
+    pub(crate) fn find(&mut self, fingerprint: Fingerprint, pass: u32) -> Option<PlanPosition> {
+        if std::mem::replace(&mut self.pass, pass) != pass {
+            self.used.fill(0);
+        }
+        let first = self.sorted.partition_point(|(planned, _)| *planned < fingerprint);
+        loop {
+            let entry = self.sorted.get(first + self.used.get(first)?);
+            let (_, position) = *entry.filter(|(planned, _)| *planned == fingerprint)?;
+            self.used[first] += 1;
+            if !self.has_moved(position) && !self.withheld.contains(&position) {
+                return Some(position);
+            }
+        }
+    }
+
+    pub(crate) fn mark_moved(&mut self, PlanPosition(position): PlanPosition) {
+        self.moved[position / 8] |= 1 << (position % 8);
+    }
+
+    pub(crate) fn is_within_limit(&self, PlanPosition(position): PlanPosition) -> bool {
+        (position as u64) < self.limit
+    }
+
+    /// Records that the acknowledgement of a message may have been lost.
+    pub(crate) fn mark_uncertain(&mut self, position: PlanPosition) {
+        self.withheld.extend(self.is_repeated[position.0].then_some(position));
+    }
+
+    fn has_moved(&self, PlanPosition(position): PlanPosition) -> bool {
+        self.moved[position / 8] & 1 << (position % 8) != 0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn plan(numbers: &[u64]) -> PlannedMessages {
+        PlannedMessages(numbers.iter().copied().map(Fingerprint).collect())
+    }
+
+    fn positions(checklist: &mut PlanChecklist, pass: u32, queue: &[u64]) -> Vec<Option<usize>> {
+        queue.iter().map(|number| Some(checklist.find(Fingerprint(*number), pass)?.0)).collect()
+    }
+
+    #[test]
+    fn checklist_matches_each_planned_message_once_in_a_pass() {
+        let mut checklist = PlanChecklist::new(&plan(&[7, 3, 7]), None, &[]);
+        for pass in [1, 2] {
+            let found = positions(&mut checklist, pass, &[1, 7, 5, 7, 7, 3, 3, 9]);
+            assert_eq!(found, [None, Some(0), None, Some(2), None, Some(1), None, None]);
+        }
+    }
+
+    #[test]
+    fn checklist_leaves_later_copies_of_moved_messages_to_no_pass_and_no_worker() {
+        let messages = plan(&[7, 3, 7]);
+        let mut first = PlanChecklist::new(&messages, None, &[]);
+        first.mark_moved(PlanPosition(0));
+        first.mark_moved(PlanPosition(1));
+        let second = PlanChecklist::new(&messages, None, &first.save());
+        for mut checklist in [first, second] {
+            assert_eq!(positions(&mut checklist, 1, &[7, 7, 3]), [Some(2), None, None]);
+        }
+    }
+
+    #[test]
+    fn checklist_after_a_crash_withholds_only_repeated_messages() {
+        let mut checklist = PlanChecklist::new(&plan(&[3, 7, 7, 7, 7]), None, &[]).after_crash(2);
+        checklist.mark_uncertain(PlanPosition(0));
+        checklist.mark_uncertain(PlanPosition(3));
+        assert_eq!(positions(&mut checklist, 1, &[3, 7, 7]), [Some(0), Some(4), None]);
+        assert_eq!(positions(&mut checklist.to_recount(), 1, &[7, 7]), [Some(1), Some(2)]);
+    }
+
+    #[test]
+    fn stored_plan_keeps_its_digest_unless_it_is_edited() {
+        let (messages, bytes) = (plan(&[7, u64::MAX]), plan(&[7, u64::MAX]).to_bytes());
+        assert_eq!(PlannedMessages::from_bytes(&bytes), messages);
+        assert_ne!(PlannedMessages::from_bytes(&bytes[..15]).digest(), messages.digest());
+        assert_ne!(plan(&[u64::MAX, 7]).digest(), messages.digest());
+    }
+}

@@ -1,0 +1,42 @@
+//! Where a worker saves its progress and gets its controls.
+
+use futures::future::BoxFuture;
+use futures::stream::BoxStream;
+
+use crate::api::ReplayProgress;
+use crate::api::conditions::ReplayReason;
+use crate::replay::run::ReplayControls;
+
+/// The state of one replay that outlasts its workers.
+pub(crate) trait ReplayStore: Send + Sync {
+    /// What earlier workers have saved.
+    fn saved_progress(&self) -> ReplayProgress;
+
+    /// Replaces the progress, and returns once it is durable.
+    fn save_progress<'a>(&'a self, progress: &'a ReplayProgress) -> BoxFuture<'a, Result<(), StoreError>>;
+
+    /// The current directive, followed by each later one.
+    fn directives(&self) -> BoxStream<'static, Directive>;
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("the progress can't be written: {0}")]
+pub(crate) struct StoreError(#[source] pub(crate) Box<dyn std::error::Error + Send + Sync>);
+
+/// What users and policies require of a worker.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Directive {
+    /// Continue with these controls, which may require a pause.
+    Go(ReplayControls),
+    /// Send the test messages now, if the circuit breaker has paused the run.
+    TestNow,
+    /// End the run permanently.
+    End(RequestedEnd),
+}
+
+/// An end that the run has not reached by itself, with the reason and the message of its result.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct RequestedEnd {
+    pub(crate) reason: ReplayReason,
+    pub(crate) why: String,
+}

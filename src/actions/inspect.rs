@@ -79,6 +79,8 @@ impl MessageVisitor for InspectionCounter {
         let sample_fingerprint = (self.report.oldest.len() < self.samples).then(|| Fingerprint::of(&message));
         self.queues.remove_foreign_headers(&mut message);
         self.report.read += 1;
+        // Messages can arrive between the count and the read.
+        self.report.messages = self.report.messages.map(|counted| counted.max(self.report.read));
         self.report.redelivery_warning =
             self.report.redelivery_warning.take().or_else(|| framework::redelivery_warning(&message));
         if failure::is_hidden(&message, &self.queues) {

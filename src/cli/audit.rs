@@ -91,7 +91,8 @@ pub(super) fn run(arguments: &AuditArguments) -> CommandOutcome {
 fn missing_records(missing: usize) -> String {
     format!(
         "the records of at least {missing} messages are missing: the status of a replay holds 256 KiB of records, and \
-         loses the last ones of a killed worker. An audit stream keeps all, until its retention ends (docs/guides/audit.md)"
+         loses the last ones of a killed worker. The standard output of the worker, or of the operator that ran it, \
+         has them too. An audit stream keeps all, until its retention ends (docs/guides/audit.md)"
     )
 }
 

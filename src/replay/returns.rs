@@ -1,6 +1,6 @@
 //! Recognises the messages of a run that are dead letters again, even if a framework has dropped Redrive's headers.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::classifier::was_moved_by;
@@ -77,7 +77,11 @@ pub(crate) struct ReturnCounter {
     earlier: EarlierMessages,
     /// The moved messages that were not found yet.
     missing: HashMap<ReturnKey, u32>,
+    /// The keys of several moved messages. New failures probably have them too.
+    repeated: HashSet<ReturnKey>,
     pub(crate) returned: u64,
+    /// The unidentified dead letters with a repeated key. They can pause a run, but don't prove that it has failed.
+    pub(crate) suspected: u64,
     /// Dead letters that are neither recognised as returns, nor known to be other messages.
     pub(crate) unidentified: u64,
 }
@@ -94,7 +98,8 @@ impl ReturnCounter {
         for (return_key, _) in moved.0.iter().filter(|(_, time)| *time >= fence.time) {
             *missing.entry(*return_key).or_default() += 1;
         }
-        Self { criteria, fence, earlier, missing, returned: 0, unidentified: 0 }
+        let repeated = missing.iter().filter(|(_, count)| **count > 1).map(|(key, _)| *key).collect();
+        Self { criteria, fence, earlier, missing, repeated, suspected: 0, returned: 0, unidentified: 0 }
     }
 
     pub(crate) fn add(&mut self, mut message: Message) {
@@ -106,7 +111,8 @@ impl ReturnCounter {
         let is_new = self.earlier.count == 0 || (self.earlier.were_read && !message.redelivered);
         self.earlier.count = self.earlier.count.saturating_sub(1);
         let has_own_headers = was_moved_by(message, request, self.fence);
-        let missing = self.missing.get_mut(&ReturnKey::of(message)).filter(|count| **count > 0);
+        let key = ReturnKey::of(message);
+        let missing = self.missing.get_mut(&key).filter(|count| **count > 0);
         let is_other = || {
             has_replay_headers
                 || (!is_new && death::last_time(message).is_some_and(|time| time < self.fence.time / 1_000))
@@ -114,7 +120,12 @@ impl ReturnCounter {
         };
         let may_be_rebuilt = is_new && *may_drop_headers;
         if has_own_headers || (may_be_rebuilt && missing.is_some() && !is_other()) {
-            self.returned += 1;
+            if has_own_headers || !self.repeated.contains(&key) {
+                self.returned += 1;
+            } else {
+                self.suspected += 1;
+                self.unidentified += 1;
+            }
             missing.into_iter().for_each(|count| *count -= 1);
         } else if (may_be_rebuilt || missing.is_some()) && !is_other() {
             self.unidentified += 1;
@@ -168,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn fingerprint_ignores_the_body_if_the_message_has_an_id() {
+    fn key_ignores_the_body_if_the_message_has_an_id() {
         let of = |id: &str, body| {
             let mut message = message(body);
             message.properties.message_id = Some(id.to_owned());
@@ -192,6 +203,13 @@ mod tests {
     fn equal_messages_count_only_if_they_are_new_and_as_often_as_they_have_moved_since_the_fence() {
         assert_eq!(count(counter(&[("a", 5)], 1), &[message("a")]), (0, 1));
         assert_eq!(count(counter(&[("a", 4), ("a", 5)], 0), &[message("a"), message("a")]), (1, 1));
+    }
+
+    #[test]
+    fn key_that_several_moved_messages_share_proves_no_return() {
+        let mut counter = counter(&[("a", 5), ("a", 5)], 0);
+        counter.add(message("a"));
+        assert_eq!((counter.returned, counter.suspected, counter.unidentified), (0, 1, 1));
     }
 
     #[test]

@@ -31,7 +31,7 @@ pub(super) struct Progress {
 struct WrittenProgress {
     /// `None` after a failed write, which the store may have carried out.
     progress: Option<ReplayProgress>,
-    at: Option<Instant>,
+    at: Instant,
 }
 
 impl Progress {
@@ -46,7 +46,10 @@ impl Progress {
                 progress.audit_records.as_ref().map_or(&[], |stored| &stored.0),
             )),
             current: Mutex::new(progress.clone()),
-            written: tokio::sync::Mutex::new(WrittenProgress { progress: Some(progress), at: None }),
+            written: tokio::sync::Mutex::new(WrittenProgress {
+                progress: Some(progress),
+                at: Instant::now(),
+            }),
         }
     }
 
@@ -105,7 +108,7 @@ impl Progress {
     /// Writes what is new, if the last write is some time ago.
     pub(super) async fn write_if_changed(&self) -> Result<(), StoreError> {
         let mut written = self.written.lock().await;
-        if written.at.is_some_and(|at| at.elapsed() < WRITE_INTERVAL) {
+        if written.at.elapsed() < WRITE_INTERVAL {
             return Ok(());
         }
         self.write(&mut written).await
@@ -163,7 +166,7 @@ impl Progress {
         if Some(&progress) == written.progress.as_ref() {
             return Ok(());
         }
-        (written.at, written.progress) = (Some(Instant::now()), None);
+        (written.at, written.progress) = (Instant::now(), None);
         self.store.save_progress(&progress).await?;
         written.progress = Some(progress);
         Ok(())

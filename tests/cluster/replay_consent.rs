@@ -75,8 +75,9 @@ async fn the_budget_is_exact_over_all_replays_of_a_day() {
     world.until_phase("one", "AwaitingApproval").await;
     // With another user it is no question of the budget, and takes nothing from it.
     world.approve("five", 5).await;
-    world.until_phase("five", "Completed").await;
-    world.until_messages(&[(DLQ, 15), (SOURCE, 15)]).await;
+    // The replay of four has moved all but one of its messages.
+    world.until_phase("five", "CompletedWithFailures").await;
+    world.until_messages(&[(DLQ, 19), (SOURCE, 11)]).await;
     world.leave().await;
 }
 
@@ -87,7 +88,10 @@ async fn deleting_messages_always_takes_an_approval() {
     world.replay("r", json!({"to": {"discard": {}}})).await;
     let waiting = world.until_phase("r", "AwaitingApproval").await;
     let text = text_of(&waiting, "Succeeded");
-    assert!(text.starts_with("deleting messages always requires an approval: "), "{text}");
+    assert!(
+        text.starts_with("this discard would delete 3 messages, which always requires an approval: "),
+        "{text}"
+    );
     world.until_messages(&[(DLQ, 3), (SOURCE, 0)]).await;
     world.approve("r", 2).await;
     world.until_phase("r", "Completed").await;

@@ -43,7 +43,8 @@ async fn a_cancelled_replay_settles_and_never_goes_on() {
     let world = slow("ro-cancel", json!({}), 50).await;
     world.edit_replay("r", json!({"cancel": true})).await;
     let replay = world.until_phase("r", "Cancelled").await;
-    assert_eq!(text_of(&replay, "Succeeded"), "spec.cancel is true");
+    let counts = format!("spec.cancel is true; {} of 50 planned messages were moved;", moved(&replay));
+    assert!(text_of(&replay, "Succeeded").starts_with(&counts), "{replay:?}");
     all_there(&world, &replay, 50).await;
     let record =
         world.until("orders", "remembers it", |one| !one.status.as_ref().unwrap().replays.is_empty()).await;
@@ -213,9 +214,9 @@ async fn progress_is_written_at_most_once_a_second() {
         .filter(|write| write.to_kubernetes && write.path.contains("fieldManager=redrive-worker"));
     let times: Vec<_> = applies.map(|write| write.at).collect();
     assert!(times.len() > 3, "{times:?}");
-    // They are sent a second apart, and arrive when the machine lets them.
+    // They are sent a second apart, except for the last checkpoint and the outcome.
     let seconds = (times[times.len() - 1] - times[0]).as_secs() as usize;
-    assert!(times.len() <= seconds + 2, "{times:?}");
+    assert!(times.len() <= seconds + 4, "{times:?}");
     world.leave().await;
 }
 
@@ -256,7 +257,7 @@ async fn a_suspended_replay_blocks_neither_an_inspection_nor_another_replay() {
     assert_eq!(code, 0, "{errors}");
     let faster = json!({"messagesPerSecond": 50, "batch": 50, "pauseBetweenBatches": null});
     world.edit_replay("r", json!({"suspend": false, "pace": faster})).await;
-    assert_eq!(moved(&world.until_phase("r", "Completed").await), 15);
+    assert_eq!(moved(&world.until_phase("r", "CompletedWithFailures").await), 15);
     world.until_messages(&[(DLQ, 0), (SOURCE, 20)]).await;
     world.leave().await;
 }

@@ -164,7 +164,10 @@ async fn messages_that_a_killed_worker_has_not_counted_are_found_when_they_come_
     run.start().succeeds().await;
     let replay = world.until_phase("r", "MessagesReturned").await;
     let summary = replay.status.unwrap().summary.unwrap();
-    assert!(summary.returned.is_some_and(|returned| (1..=8).contains(&returned)), "{summary:?}");
+    assert!(
+        summary.returned.is_some_and(|returned| (8..=8 + summary.duplicates_possible).contains(&returned)),
+        "{summary:?}"
+    );
     failing.stop().await;
     world.leave().await;
 }

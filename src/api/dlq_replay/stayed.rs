@@ -27,6 +27,8 @@ pub enum StayReason {
     Unmovable,
     /// The target has routed it to no queue.
     Unroutable,
+    /// An interrupted worker may have moved it, and the message in the queue may be a later, equal one.
+    HeldBack,
     /// The replay has ended or was interrupted before the message was settled.
     NotReached,
     /// The queue could not be read at the end, so the message may have left it.
@@ -43,6 +45,9 @@ impl StayReason {
             Self::Incompatible => "incompatible with the consumer",
             Self::Unmovable => "can't be published again",
             Self::Unroutable => "routed to no queue",
+            Self::HeldBack => {
+                "held back, as an interrupted worker may already have taken as many equal messages"
+            }
             Self::NotReached => "not reached before the end",
             Self::Unchecked => "not verified, as the queue could not be read to its end",
         }

@@ -103,9 +103,10 @@ impl<J: MessageClassifier> ClassifierThread<J> {
         let (mut position, mut is_above_limit) = (None, false);
         if let Some(mut checklist) = self.checklist.as_ref().map(SharedChecklist::lock) {
             let Some(found) = checklist.find(fingerprint, tag.pass) else {
-                return leave(
-                    arrived_later(&message, &self.request, fence).unwrap_or(KeptReason::NotSelected),
-                );
+                // The plan's read has flagged all earlier messages as redelivered.
+                let has_overtaken = !message.redelivered && message.properties.priority > Some(0);
+                let unplanned = if has_overtaken { KeptReason::BehindFence } else { KeptReason::NotSelected };
+                return leave(arrived_later(&message, &self.request, fence).unwrap_or(unplanned));
             };
             (position, is_above_limit) = (Some(found), !checklist.is_within_limit(found));
         }

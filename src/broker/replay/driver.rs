@@ -441,7 +441,7 @@ impl<R: Journal> Driver<R> {
             let counted = count
                 .await
                 .inspect_err(|error| tracing::warn!(%error, "the messages that came back can't be counted"));
-            Some(counted.ok()??.returned)
+            counted.ok()?.map(|counted| counted.returned + counted.suspected)
         };
         // No session has the number 0.
         self.tasks

@@ -47,6 +47,12 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long requeued messages may take until they are counted as ready.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The prefetch for messages that arrive while the rest of a queue with priorities is read.
+const OVERTAKING_ROOM: u64 = 1_000;
+
+/// How long deliveries may be in transit after the queue has counted no ready messages.
+const TRANSIT_TIME: Duration = Duration::from_millis(200);
+
 /// What to read.
 #[derive(Clone, Copy)]
 pub struct QueueRead<'a> {
@@ -145,6 +151,7 @@ struct HeldChannel {
     bytes: u64,
     /// Whether its last message had been requeued before.
     ends_with_requeued: bool,
+    has_priorities: bool,
 }
 
 impl HeldChannel {
@@ -152,13 +159,15 @@ impl HeldChannel {
         self.messages += 1;
         self.bytes += delivery.data.len() as u64;
         self.ends_with_requeued = delivery.redelivered;
+        self.has_priorities |= delivery.properties.priority().is_some();
         sink.take(convert::message(delivery)).await;
     }
 }
 
 impl QueueRead<'_> {
     /// Passes each message to `sink`, in the queue's order, and requeues them all. Returns their number: as many as
-    /// were ready at the start, at most `limit`, or fewer if another consumer took some.
+    /// were ready at the start, at most `limit`, or fewer if another consumer took some. If messages have priorities,
+    /// it reads those that arrive meanwhile too.
     ///
     /// # Errors
     /// [`ScanError`]; `sink` may have seen a part of the messages by then.
@@ -189,14 +198,12 @@ impl QueueRead<'_> {
     ) -> Result<(), ScanError> {
         let (mut read, mut bytes) = (0, 0);
         let mut portion = FIRST_PORTION;
-        // Where each portion takes a channel, huge bodies must not use them up.
-        let least = wanted.div_ceil(MAX_CHANNELS.min(self.connection.consumer_channels()).into());
+        // Where each portion takes a channel, huge bodies must not use them up. One is for overtaken messages.
+        let least = wanted
+            .div_ceil(MAX_CHANNELS.min(self.connection.consumer_channels()).saturating_sub(1).max(1).into());
         while read < wanted {
-            let channel = self.with_timeout(self.connection.create_channel()).await?;
             let most = portion.max(least).min(wanted - read).min(u16::MAX.into());
-            let last =
-                held.push_mut(HeldChannel { channel, messages: 0, bytes: 0, ends_with_requeued: false });
-            self.portion(last, most, sink).await?;
+            let last = self.portion(held, most, std::future::pending(), sink).await?;
             (read, bytes) = (read + last.messages, bytes + last.bytes);
             // Unread messages that an earlier reader has requeued would end up in front of those that were read.
             let keeps_order = !(self.appends_requeued && last.ends_with_requeued);
@@ -206,21 +213,69 @@ impl QueueRead<'_> {
             }
             portion = (PORTION_BYTES / (bytes / read).max(1)).min(MAX_PORTION);
         }
+        if held.iter().any(|held| held.has_priorities) {
+            self.read_overtaken(read, held, sink).await
+        } else {
+            Ok(())
+        }
+    }
+
+    /// New messages with a higher priority take the place of older ones, so only an empty queue proves that all were read.
+    async fn read_overtaken(
+        &self,
+        mut read: u64,
+        held: &mut Vec<HeldChannel>,
+        sink: &mut impl MessageSink,
+    ) -> Result<(), ScanError> {
+        while read < self.limit
+            && !self.stop.is_cancelled()
+            && let ready @ 1.. = self.ready().await?
+        {
+            let most = (u64::from(ready) + OVERTAKING_ROOM).min(self.limit - read).min(u16::MAX.into());
+            let mut was_empty = false;
+            let emptied = async {
+                while self.ready().await? > 0 {
+                    tokio::time::sleep(TRANSIT_TIME).await;
+                }
+                was_empty = true;
+                tokio::time::sleep(TRANSIT_TIME).await;
+                Ok(())
+            };
+            read += self.portion(held, most, emptied, sink).await?.messages;
+            if was_empty {
+                break;
+            }
+        }
         Ok(())
     }
 
-    /// Reads up to `most` messages under one consumer, whose prefetch keeps it from more.
-    async fn portion(
+    /// Reads up to `most` messages on a new channel, whose prefetch keeps it from more, or `until` a future completes.
+    async fn portion<'h>(
         &self,
-        held: &mut HeldChannel,
+        held: &'h mut Vec<HeldChannel>,
         most: u64,
+        until: impl Future<Output = Result<(), ScanError>>,
         sink: &mut impl MessageSink,
-    ) -> Result<(), ScanError> {
+    ) -> Result<&'h HeldChannel, ScanError> {
+        let channel = self.with_timeout(self.connection.create_channel()).await?;
+        let held = held.push_mut(HeldChannel {
+            channel,
+            messages: 0,
+            bytes: 0,
+            ends_with_requeued: false,
+            has_priorities: false,
+        });
+        let mut until = Box::pin(until);
         let channel = &held.channel.clone();
         let prefetch = u16::try_from(most).unwrap_or(u16::MAX);
         let mut consumer = self.consume(channel, prefetch).await?;
         for _ in 0..prefetch {
-            match self.next(&mut consumer).await? {
+            let next = tokio::select! {
+                biased;
+                next = self.next(&mut consumer) => next?,
+                ended = &mut until => ended.map(|()| None)?,
+            };
+            match next {
                 Some(delivery) => held.hold(delivery, sink).await,
                 None => break,
             }
@@ -234,7 +289,8 @@ impl QueueRead<'_> {
             }
             Ok(())
         };
-        futures::try_join!(self.with_timeout(cancel), rest).map(|_| ())
+        futures::try_join!(self.with_timeout(cancel), rest)?;
+        Ok(held)
     }
 
     async fn consume(&self, channel: &Channel, prefetch: u16) -> Result<Deliveries, ScanError> {

@@ -145,7 +145,7 @@ fn scope(out: &mut String, replay: &DlqReplay, plan: &ReplayPlan) {
         (None, None) => return,
     }
     let is_binding = plan.for_review || replay.spec.approval.is_some() || replay.admission().is_some();
-    if !is_binding && !replay.spec.dry_run {
+    if !is_binding && !replay.spec.dry_run && replay.spec.operation() != ReplayOperation::Discard {
         row(out, "", "without an approval, a delayed start makes a new plan");
     }
 }

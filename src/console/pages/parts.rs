@@ -87,7 +87,6 @@ pub(super) fn plain_text(message: &str) -> String {
     let phrases = [
         ("spec.suspend is true", "paused on request"),
         ("spec.cancel is true", "cancelled on request"),
-        (": status.progress counts them", ""),
         ("status.plan shows", "the plan shows"),
     ];
     phrases.into_iter().fold(message.to_owned(), |text, (field, plain)| text.replace(field, plain))

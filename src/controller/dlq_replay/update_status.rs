@@ -55,13 +55,16 @@ pub(super) async fn conclude(
     context: &Context,
 ) -> Result<(), WriteError> {
     let mut progress = object.progress().cloned().unwrap_or_default();
-    let stayed = object.stayed(update.reason);
+    let mut stayed = object.stayed(update.reason);
+    let is_exact = object.plan().is_some_and(|plan| plan.exact.is_some());
     // No worker has read the queue at the end.
-    if progress.stayed_because.is_empty() && object.plan().is_some_and(|plan| plan.exact.is_some()) {
-        let unchecked = stayed
-            .filter(|count| *count > 0)
-            .map(|count| StayedMessages { reason: StayReason::Unchecked, count });
-        progress.stayed_because.extend(unchecked);
+    if let Some(count @ 1..) = stayed.as_mut().filter(|_| is_exact && progress.stayed_because.is_empty()) {
+        let uncounted = progress.under_way.min(*count);
+        *count -= uncounted;
+        progress.uncounted = (uncounted > 0).then_some(uncounted);
+        progress
+            .stayed_because
+            .extend((*count > 0).then_some(StayedMessages { reason: StayReason::Unchecked, count: *count }));
     }
     let summary = summary(update, &progress, stayed);
     tracing::info!(

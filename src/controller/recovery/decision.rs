@@ -209,7 +209,7 @@ fn quarantined(pipeline: &RetryPipeline) -> i64 {
     let name =
         pipeline.to_pipeline().map(|checked: Pipeline| checked.names().quarantine(REPLAY_LIMIT_CATEGORY));
     let mut queues = pipeline.status.iter().flat_map(|status| &status.queues);
-    queues.find(|queue| name.as_ref() == Ok(&queue.name)).map_or(0, |queue| queue.ready)
+    queues.find(|queue| name.as_ref() == Ok(&queue.name)).map_or(0, |queue| queue.total())
 }
 
 fn create(

@@ -303,6 +303,7 @@ impl ReturnGuard {
         self.recent_counts.retain(|(at, _)| at + u64::from(sample) > moved);
         let returned = self.recent_counts.iter().map(|(_, new)| new).sum();
         if are_too_many(returned, guard) {
+            let sample = moved.min(sample.into()).max(returned);
             let why = format!("{returned} of the last {sample} messages came back, the limit is {percent} %");
             self.failed_tests = 0;
             self.wait_for_test(why, guard, now);
@@ -324,7 +325,9 @@ impl ReturnGuard {
         now: Duration,
     ) -> Option<CountVerdict> {
         self.failed_tests += 1;
-        let why = format!("{returned} of {} test messages came back", pass.counts.acked);
+        // The test fails as soon as enough messages are back.
+        let so_far = if returned < pass.counts.acked { "at least " } else { "" };
+        let why = format!("{so_far}{returned} of {} test messages came back", pass.counts.acked);
         if self.failed_tests < guard.canary.tries {
             self.wait_for_test(why, guard, now);
             return None;

@@ -124,6 +124,10 @@ impl PlanChecklist {
         self.moved[position / 8] |= 1 << (position % 8);
     }
 
+    pub(crate) fn withheld(&self) -> &BTreeSet<PlanPosition> {
+        &self.withheld
+    }
+
     pub(crate) fn is_within_limit(&self, PlanPosition(position): PlanPosition) -> bool {
         (position as u64) < self.limit
     }

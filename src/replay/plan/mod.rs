@@ -80,7 +80,8 @@ impl PlannedReplay {
         let findings =
             preflight::findings_with(facts, refusals, &request.asked, request.guard, summary.as_ref());
         let routes = facts.target.routes();
-        let in_queue = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
+        let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready);
+        let in_queue = ready.max(summary.as_ref().map(|summary| summary.examined)).unwrap_or_default();
         let moving = summary.as_ref().map(|summary| {
             let left: u64 = summary.left_behind();
             let most = request.limit.unwrap_or(u64::MAX);

@@ -1,25 +1,32 @@
 //! Accounts for each message of an exact plan: moved, stayed and why, or no longer in the queue. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::api::{ReplayProgress, StayReason, StayedMessages};
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
-use crate::replay::plan::messages::PlanChecklist;
+use crate::replay::plan::messages::{PlanChecklist, PlanPosition};
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
 
 /// Counts the planned messages of a queue that have not moved.
 pub(super) struct RemainingMessages {
     checklist: PlanChecklist,
+    withheld: BTreeSet<PlanPosition>,
     classifier: ReplayClassifier,
     fence: RunFence,
     pub(super) by_reason: BTreeMap<StayReason, i64>,
 }
 
 impl RemainingMessages {
-    pub(super) fn new(checklist: PlanChecklist, classifier: ReplayClassifier, fence: RunFence) -> Self {
-        Self { checklist, classifier, fence, by_reason: BTreeMap::new() }
+    pub(super) fn new(checklist: &PlanChecklist, classifier: ReplayClassifier, fence: RunFence) -> Self {
+        Self {
+            checklist: checklist.to_recount(),
+            withheld: checklist.withheld().clone(),
+            classifier,
+            fence,
+            by_reason: BTreeMap::new(),
+        }
     }
 
     pub(super) fn add(&mut self, mut message: Message) {
@@ -30,8 +37,9 @@ impl RemainingMessages {
             MessageDecision::Leave(KeptReason::UnknownOrigin) => StayReason::UnknownOrigin,
             MessageDecision::Leave(KeptReason::Incompatible) => StayReason::Incompatible,
             MessageDecision::Leave(KeptReason::Unmovable) => StayReason::Unmovable,
-            _ if self.checklist.is_within_limit(position) => StayReason::NotReached,
-            _ => StayReason::AboveLimit,
+            _ if !self.checklist.is_within_limit(position) => StayReason::AboveLimit,
+            _ if self.withheld.contains(&position) => StayReason::HeldBack,
+            _ => StayReason::NotReached,
         };
         *self.by_reason.entry(reason).or_default() += 1;
     }
@@ -45,14 +53,16 @@ pub(super) struct FoundMessages {
     pub(super) is_complete: bool,
 }
 
-/// Sets the numbers of the messages that have not moved, so that all numbers add up to `planned`.
+/// Sets the numbers of the messages that have not moved, so that all numbers add up to `planned`. At most `limit` can have
+/// moved.
 pub(super) fn account(
     planned: i64,
+    limit: i64,
     FoundMessages { mut by_reason, is_complete }: FoundMessages,
     progress: &mut ReplayProgress,
 ) {
     let mut missing = (planned - progress.moved() - by_reason.values().sum::<i64>()).max(0);
-    let uncounted = missing.min(progress.under_way);
+    let uncounted = missing.min(progress.under_way).min((limit - progress.moved()).max(0));
     missing -= uncounted;
     if !is_complete {
         by_reason.insert(StayReason::Unchecked, std::mem::take(&mut missing));
@@ -83,6 +93,7 @@ mod tests {
     #[case::all_found(&[(AboveLimit, 6)], true, 0, &[(AboveLimit, 6)], (None, None))]
     #[case::refused(&[(NotReached, 4)], true, 0, &[(Unroutable, 1), (NotReached, 3)], (Some(2), None))]
     #[case::after_a_kill(&[], true, 4, &[], (Some(2), Some(4)))]
+    #[case::not_beyond_the_limit(&[], true, 50, &[], (Some(1), Some(5)))]
     #[case::partly_read(&[(AboveLimit, 2)], false, 1, &[(AboveLimit, 2), (Unchecked, 3)], (None, Some(1)))]
     fn account_explains_six_of_ten_planned_messages_that_have_not_moved(
         #[case] found: &[(StayReason, i64)],
@@ -98,7 +109,12 @@ mod tests {
             under_way,
             ..ReplayProgress::default()
         };
-        account(10, FoundMessages { by_reason: found.iter().copied().collect(), is_complete }, &mut progress);
+        account(
+            10,
+            9,
+            FoundMessages { by_reason: found.iter().copied().collect(), is_complete },
+            &mut progress,
+        );
         assert_eq!(
             progress.stayed_because.iter().map(|one| (one.reason, one.count)).collect::<Vec<_>>(),
             stayed

@@ -89,11 +89,12 @@ pub(super) fn at_end(
     }
     let is_plain = progress.gone() == progress.replayed
         && progress.stayed_because.iter().all(|stayed| stayed.reason == StayReason::AboveLimit);
-    let reached = match has_failures || shortfall > 0 {
-        true => outcome(ReplayReason::CompletedWithFailures, &counts(plan, progress)),
-        false if is_plain => outcome_of(ReplayOutcome::Completed, None, plan),
-        false => outcome(ReplayReason::Completed, &counts(plan, progress)),
-    };
+    let reached =
+        match has_failures || shortfall > 0 || progress.uncounted.and(progress.disappeared).is_some() {
+            true => outcome(ReplayReason::CompletedWithFailures, &counts(plan, progress)),
+            false if is_plain => outcome_of(ReplayOutcome::Completed, None, plan),
+            false => outcome(ReplayReason::Completed, &counts(plan, progress)),
+        };
     STAYING_CHECKS.into_iter().filter_map(|check| plan.shown.finding(check)).fold(reached, with)
 }
 
@@ -107,7 +108,7 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
         .map(|one| (one.count, format!("stayed ({})", one.reason.explanation())));
     let unexplained = if progress.stayed_because.is_empty() { progress.failed + progress.skipped } else { 0 };
     let interrupted = format!(
-        "more may have been {moved} while a worker was interrupted, which only the audit records show"
+        "more may have been {moved} while a worker was interrupted, or may have been purged or taken by another reader: the audit records show which"
     );
     let others = [
         (unexplained, "stayed".to_owned()),

@@ -90,7 +90,9 @@ impl Worker<'_> {
         let found =
             found.inspect_err(|error| tracing::warn!(%error, "the remaining messages can't be read")).ok();
         let is_read = found.is_some();
-        self.progress.update(|progress| account(exact.messages, found.unwrap_or_default(), progress));
+        self.progress.update(|progress| {
+            account(exact.messages, self.task.plan.total(), found.unwrap_or_default(), progress)
+        });
         is_read
     }
 
@@ -106,11 +108,8 @@ impl Worker<'_> {
             let Some(queue) = &scanner.queue else {
                 return Ok(FoundMessages { is_complete: true, ..FoundMessages::default() });
             };
-            let remaining = RemainingMessages::new(
-                checklist.lock().to_recount(),
-                self.task.classifier(scanner.frame_max())?,
-                fence,
-            );
+            let remaining =
+                RemainingMessages::new(&checklist.lock(), self.task.classifier(scanner.frame_max())?, fence);
             let by_reason = scanner.scan(limit, stop, remaining).await?.by_reason;
             Ok(FoundMessages { by_reason, is_complete: queue.ready <= Some(limit) })
         };

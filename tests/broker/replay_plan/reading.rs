@@ -259,3 +259,36 @@ async fn the_order_of_thousands_stays_through_two_reads(#[values(V43, V40)] vers
     })
     .await;
 }
+
+#[rstest]
+#[tokio::test(flavor = "multi_thread")]
+async fn read_includes_messages_that_new_ones_overtake(
+    #[values(V43, V40)] version: Version,
+    #[values(QueueType::Classic, QueueType::Quorum)] kind: QueueType,
+) {
+    in_vhost(version, "overtaken", async |v| {
+        let v = &v;
+        match kind {
+            QueueType::Classic => v.queue("dlq", kind, [("x-max-priority", 9.into())]).await,
+            _ => readable(v, "dlq", kind).await,
+        }
+        fill(v, "dlq", 30).await;
+        let (mut old, mut new) = (0, 0);
+        let publish = async || {
+            let urgent = BasicProperties::default().with_priority(9);
+            let sent =
+                v.channel.basic_publish("".into(), "dlq".into(), BasicPublishOptions::default(), b"", urgent);
+            sent.await.unwrap().await.unwrap();
+        };
+        let each = |message: Message| match message.properties.priority {
+            Some(9) => new += 1,
+            _ => {
+                old += 1;
+                tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(publish()));
+            }
+        };
+        examine(v, "dlq", 1_000, each).await.unwrap();
+        assert!(old == 30 && new >= 10, "{old} old and {new} new messages");
+    })
+    .await;
+}

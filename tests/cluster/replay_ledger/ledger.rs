@@ -253,7 +253,7 @@ impl Account {
             let candidates = match entry.reason {
                 StayReason::AboveLimit => difference(&self.movable(), &self.permitted()),
                 StayReason::TooManyReplays => difference(&self.planned, &self.movable()),
-                StayReason::NotReached => self.permitted(),
+                StayReason::NotReached | StayReason::HeldBack => self.permitted(),
                 _ => Vec::new(),
             };
             ensure!(entry.count <= count(&intersection(&candidates, queue)), "{entry:?} is too high");

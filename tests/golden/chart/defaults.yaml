@@ -602,6 +602,7 @@ rules:
     - get
     - create
     - update
+    - delete
   - apiGroups:
     - ""
     resources:

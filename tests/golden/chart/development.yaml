@@ -149,6 +149,15 @@ metadata:
     helm.sh/chart: redrive-0.1.0
 rules:
   - apiGroups:
+    - ""
+    resources:
+    - configmaps
+    verbs:
+    - get
+    - create
+    - update
+    - delete
+  - apiGroups:
     - coordination.k8s.io
     resources:
     - leases

@@ -686,6 +686,7 @@ rules:
     - get
     - create
     - update
+    - delete
   - apiGroups:
     - ""
     resources:

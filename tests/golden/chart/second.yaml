@@ -270,6 +270,7 @@ rules:
     - get
     - create
     - update
+    - delete
   - apiGroups:
     - ""
     resources:

@@ -1206,6 +1206,7 @@ spec:
                           - Incompatible
                           - Unmovable
                           - Unroutable
+                          - HeldBack
                           - NotReached
                           - Unchecked
                           type: string
@@ -1346,6 +1347,7 @@ spec:
                           - Incompatible
                           - Unmovable
                           - Unroutable
+                          - HeldBack
                           - NotReached
                           - Unchecked
                           type: string

@@ -243,6 +243,7 @@ fn a_finished_plan_is_saved_with_a_finding_after_a_takeover(
 #[case(with_finding("Warning", "Other", 0), "End Completed: nothing had to move")]
 #[case(with_finding("Warning", "OtherQueues", 0), "End Completed: the finding")]
 #[case(with_finding("Warning", "ScanLimit", 0), "End ScanLimitReached: the finding")]
+#[case(with_finding("Warning", "NoSuchMessage", 0), "End PreflightFailed: the finding")]
 #[case(with_finding("Warning", "MayHaveRun", 1), "Wait AwaitingApproval: the finding")]
 #[case(json!({"spec": {"notBefore": ago(-HOUR)}, "status": {"plan": {"matching": 0}}}), "Wait Scheduled: spec.notBefore")]
 #[case(json!({"spec": {"notBefore": ago(0)}}), "Admit")]

@@ -27,7 +27,7 @@ pub const OTHER_QUEUES_CHECK: &str = "OtherQueues";
 const INCOMPATIBLE_CHECK: &str = "Incompatible";
 const UNKNOWN_QUEUE_CHECK: &str = "UnknownQueue";
 const NO_SUCH_CAUSE_CHECK: &str = "NoSuchCause";
-const NO_SUCH_MESSAGE_CHECK: &str = "NoSuchMessage";
+pub(crate) const NO_SUCH_MESSAGE_CHECK: &str = "NoSuchMessage";
 
 /// The findings that explain why messages have stayed. The result of a replay repeats them.
 pub(crate) const STAYING_CHECKS: [&str; 5] =

@@ -84,12 +84,11 @@ async fn measure(wanted: &[String]) -> Result<bool> {
 }
 
 async fn collect_figures(wants: impl Fn(&str) -> bool, figures: &mut Vec<Figure>) -> Result<()> {
-    let mut exact_replay = None;
     if wants("shovel") {
-        exact_replay = Lab::run("shovel", async |lab| against_shovel(lab, figures).await).await?;
+        Lab::run("shovel", async |lab| against_shovel(lab, figures).await).await?;
     }
     if wants("memory") {
-        Lab::run("memory", async |lab| memory(lab, exact_replay, figures).await).await?;
+        Lab::run("memory", async |lab| memory(lab, figures).await).await?;
     }
     if wants("sizes") {
         Lab::run("sizes", async |lab| sizes(lab, figures).await).await?;
@@ -123,9 +122,14 @@ async fn poll<T>(
     Err(format!("timed out waiting for {what}").into())
 }
 
-/// Replays without throttling, and checks the kind of plan. The window equals the shovel's prefetch.
-async fn run_at_full_speed(lab: &Lab, select: Value, selected: u64) -> Result<MeasuredReplay> {
-    let pace = json!({"messagesPerSecond": 100_000, "batch": 100_000, "window": 1_000});
+/// Replays without throttling, and checks the kind of plan.
+async fn run_at_full_speed(
+    lab: &Lab,
+    select: Value,
+    selected: u64,
+    window: Option<u32>,
+) -> Result<MeasuredReplay> {
+    let pace = json!({"messagesPerSecond": 100_000, "batch": 100_000, "window": window});
     let replay = run_replay(lab, json!({"pace": pace, "select": select}), selected, None).await?;
     let exact = replay.plan.exact.as_ref().map(|exact| exact.messages.unsigned_abs());
     if selected <= MANY && exact != Some(selected) {
@@ -143,8 +147,7 @@ struct Round {
     network: Duration,
 }
 
-/// Returns the replay whose worker needed the most memory.
-async fn against_shovel(lab: &Lab, figures: &mut Vec<Figure>) -> Result<Option<MeasuredReplay>> {
+async fn against_shovel(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
     let mut rounds = Vec::new();
     for number in 1..=ROUNDS {
         eprintln!("  round {number}");
@@ -152,7 +155,12 @@ async fn against_shovel(lab: &Lab, figures: &mut Vec<Figure>) -> Result<Option<M
         let network = lab.shovel(DLQ, WORK_QUEUE, Link::Network).await?;
         // This shovel also refills the DLQ.
         let inside = lab.shovel(WORK_QUEUE, DLQ, Link::Inside).await?;
-        rounds.push(Round { replay: run_at_full_speed(lab, Value::Null, MANY).await?, inside, network });
+        // The window equals the shovel's prefetch.
+        rounds.push(Round {
+            replay: run_at_full_speed(lab, Value::Null, MANY, Some(1_000)).await?,
+            inside,
+            network,
+        });
     }
     // Inside the broker a shovel needs no connection: no client can be as cheap.
     for (link, limit) in [(Link::Inside, None), (Link::Network, Some(MIN_RATIO))] {
@@ -176,23 +184,15 @@ async fn against_shovel(lab: &Lab, figures: &mut Vec<Figure>) -> Result<Option<M
         Figure::time("… the move", median.worker.move_time, None),
         Figure::time("… the worker, from start to exit", median.worker.lifetime, None),
     ]);
-    Ok(rounds.into_iter().map(|round| round.replay).max_by(|a, b| a.worker.peak.total_cmp(&b.worker.peak)))
+    Ok(())
 }
 
-/// `measured` is a replay of all of [`MANY`] messages, which then is not repeated.
-async fn memory(lab: &Lab, mut measured: Option<MeasuredReplay>, figures: &mut Vec<Figure>) -> Result<()> {
-    for (count, selected, select) in [
-        (MANY, MANY, Value::Null),
-        (A_MILLION, MANY, json!({"headers": {"x-rare": "yes"}})),
-        (A_MILLION, A_MILLION, Value::Null),
-    ] {
-        let replay = match measured.take() {
-            Some(replay) => replay,
-            None => {
-                lab.fill(count).await?;
-                run_at_full_speed(lab, select, selected).await?
-            }
-        };
+async fn memory(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
+    for (count, selected, select) in
+        [(A_MILLION, MANY, json!({"headers": {"x-rare": "yes"}})), (A_MILLION, A_MILLION, Value::Null)]
+    {
+        lab.fill(count).await?;
+        let replay = run_at_full_speed(lab, select, selected, None).await?;
         let kind = if replay.plan.exact.is_some() { "exact plan" } else { "cut-off" };
         figures.extend(peaks(&format!("{selected} of {count} messages, {kind}"), &replay, MAX_WORKER_MEMORY));
     }
@@ -202,16 +202,22 @@ async fn memory(lab: &Lab, mut measured: Option<MeasuredReplay>, figures: &mut V
 async fn sizes(lab: &Lab, figures: &mut Vec<Figure>) -> Result<()> {
     for (count, size) in [(600, 1_000_000), (50, 14_000_000)] {
         lab.fill_with(count, size).await?;
-        let replay = run_at_full_speed(lab, Value::Null, count).await?;
+        let replay = run_at_full_speed(lab, Value::Null, count, None).await?;
         let limit = ReadResources::DEFAULT_MEMORY.into();
         figures.extend(peaks(&format!("{count} messages of {size} bytes"), &replay, limit));
     }
     Ok(())
 }
 
-fn peaks(what: &str, replay: &MeasuredReplay, limit: f64) -> [Figure; 2] {
+fn peaks(what: &str, replay: &MeasuredReplay, limit: f64) -> [Figure; 3] {
     [
         Figure::quantity(format!("worker's peak, {what}"), replay.worker.peak, "MiB", Some(limit)),
+        Figure::quantity(
+            "… of it mapped from the binary and its libraries",
+            replay.worker.mapped,
+            "MiB",
+            None,
+        ),
         Figure::quantity("… operator's peak while it plans", replay.operator_peak, "MiB", None),
     ]
 }

@@ -39,6 +39,8 @@ pub(crate) struct WorkerUsage {
     pub(crate) lifetime: Duration,
     /// In MiB.
     pub(crate) peak: f64,
+    /// Resident pages of files, which processes share and the kernel can reclaim. In MiB.
+    pub(crate) mapped: f64,
     cpu_seconds: f64,
     audit_records: u64,
 }
@@ -112,6 +114,8 @@ impl WorkerProcess {
         let mut usage = WorkerUsage::default();
         let status = poll("the worker's exit", SAMPLE_INTERVAL, async || {
             usage.peak = usage.peak.max(process::peak(self.child.id()).unwrap_or_default() / 1024.0);
+            usage.mapped =
+                usage.mapped.max(process::memory(self.child.id(), "RssFile:").unwrap_or_default() / 1024.0);
             usage.cpu_seconds = process::cpu_of(self.child.id())?;
             Ok(self.child.try_wait()?)
         })

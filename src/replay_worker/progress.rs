@@ -16,6 +16,9 @@ use crate::replay::run::{RunFence, from_epoch_millis, to_epoch_millis};
 
 /// The age of the last write after which changes are written without a checkpoint.
 const WRITE_INTERVAL: Duration = Duration::from_millis(1_500);
+/// The same for changed numbers, once the audit records have this size and make each write expensive.
+const LARGE_WRITE_INTERVAL: Duration = Duration::from_secs(6);
+const LARGE_RECORDS: usize = 64 << 10;
 
 /// The progress that a worker has to report, and what it has already reported.
 pub(super) struct Progress {
@@ -108,7 +111,14 @@ impl Progress {
     /// Writes what is new, if the last write is some time ago.
     pub(super) async fn write_if_changed(&self) -> Result<(), StoreError> {
         let mut written = self.written.lock().await;
-        if written.at.elapsed() < WRITE_INTERVAL {
+        let can_wait = written.progress.as_ref().is_some_and(|last| {
+            last.audit_records.as_ref().is_some_and(|records| records.0.len() > LARGE_RECORDS)
+                && self.update(|current| {
+                    (current.state, &current.message, current.queue_released)
+                        == (last.state, &last.message, last.queue_released)
+                })
+        });
+        if written.at.elapsed() < if can_wait { LARGE_WRITE_INTERVAL } else { WRITE_INTERVAL } {
             return Ok(());
         }
         self.write(&mut written).await

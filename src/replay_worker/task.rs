@@ -213,6 +213,7 @@ impl ReplayTask {
             engine: EngineOptions { target_capacity: checked.target_capacity, extent, pending_test },
             returns: self.returns.clone(),
             checklist: self.checklist.clone(),
+            audit_headers: Some(run.audit_headers.clone()),
             test_requests: supervision.test_requests.clone(),
         };
         replay::run_with(assignment, options, supervision.controls.subscribe(), reports, journal, stop).await

@@ -13,7 +13,8 @@ use super::size_limit::MessageSizeLimit;
 use crate::replay::classifier::{MessageClassifier, arrived_later};
 use crate::replay::engine::{MessageAction, Tag};
 use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
+use crate::replay::message::{Message, Properties};
+use crate::replay::origin;
 use crate::replay::plan::messages::PlanPosition;
 use crate::replay::returns::ReturnKey;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
@@ -60,6 +61,7 @@ pub(super) struct ClassifierThread<J> {
     /// The run as `namespace/name`.
     pub(super) request: String,
     pub(super) keeps_records: bool,
+    pub(super) audit_headers: Option<Vec<String>>,
     pub(super) size_limit: MessageSizeLimit,
     pub(super) delivery_count: HighestDeliveryCount,
 }
@@ -110,7 +112,12 @@ impl<J: MessageClassifier> ClassifierThread<J> {
             };
             (position, is_above_limit) = (Some(found), !checklist.is_within_limit(found));
         }
-        let original = self.keeps_records.then(|| Arc::new(without_body(&message)));
+        let original = self.keeps_records.then(|| {
+            Arc::new(match &self.audit_headers {
+                Some(listed) => audited_part(&message, listed),
+                None => without_body(&message),
+            })
+        });
         let content = MessageContent {
             fingerprint: Some(fingerprint),
             position,
@@ -135,6 +142,20 @@ impl<J: MessageClassifier> ClassifierThread<J> {
             }
         }
     }
+}
+
+/// A copy of all headers would take more memory and time than a typical body.
+fn audited_part(message: &Message, listed: &[String]) -> Message {
+    let (exchange, routing_key) = origin::arrival(message);
+    let (exchange, routing_key) = origin::origin(message).map_or_else(
+        || (exchange.to_owned(), routing_key.to_owned()),
+        |origin| (origin.exchange, origin.routing_key),
+    );
+    let headers =
+        listed.iter().filter_map(|name| Some((name.clone(), message.properties.header(name)?.clone())));
+    let message_id = message.properties.message_id.clone();
+    let properties = Properties { headers: Some(headers.collect()), message_id, ..Properties::default() };
+    Message { exchange, routing_key, properties, ..Message::default() }
 }
 
 fn without_body(message: &Message) -> Message {

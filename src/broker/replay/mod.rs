@@ -97,6 +97,8 @@ pub(crate) struct RunOptions {
     pub(crate) returns: ReturnTracker,
     /// The messages of an exact plan. The classifier gets no others.
     pub(crate) checklist: Option<SharedChecklist>,
+    /// If set, the journal gets only these headers of each message, its id, and its origin as exchange and routing key.
+    pub(crate) audit_headers: Option<Vec<String>>,
     /// Each notification ends a pause of the circuit breaker.
     pub(crate) test_requests: Arc<Notify>,
 }
@@ -121,15 +123,16 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     stop: CancellationToken,
 ) -> Result<RunEnd, BrokerError> {
     let search = ReturnSearch { request: assignment.request.clone(), scan_limit: assignment.limits.scan };
-    let (engine, checklist, test_requests) = Default::default();
-    let options = RunOptions { engine, returns: search.to_tracker(), checklist, test_requests };
+    let (engine, checklist, audit_headers, test_requests) = Default::default();
+    let options =
+        RunOptions { engine, returns: search.to_tracker(), checklist, audit_headers, test_requests };
     run_with(assignment, options, controls, reports, journal, stop).await
 }
 
 /// As [`run`].
 pub(crate) async fn run_with<J: MessageClassifier, R: Journal>(
     assignment: Assignment<J>,
-    RunOptions { engine: options, returns, checklist, test_requests }: RunOptions,
+    RunOptions { engine: options, returns, checklist, audit_headers, test_requests }: RunOptions,
     controls: watch::Receiver<ReplayControls>,
     reports: watch::Sender<RunReport>,
     journal: R,
@@ -156,6 +159,7 @@ pub(crate) async fn run_with<J: MessageClassifier, R: Journal>(
         classifier,
         checklist: checklist.clone(),
         request: assignment.request,
+        audit_headers,
         keeps_records: journal.keeps_records(),
         size_limit,
         delivery_count,

@@ -10,9 +10,9 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::layout::PageLayout;
-use super::parts::{command, counted, facts};
+use super::parts::{NO_REQUESTER, command, counted, facts};
 use super::replay_sections::selection;
-use super::search::{NO_REQUESTER, from_flag};
+use super::search::from_flag;
 use super::{ConsoleState, PageResult, replay, rest};
 use crate::actions::create::{self, generated_name};
 use crate::actions::error::ActionError;

@@ -6,6 +6,8 @@ use maud::{Markup, html};
 use crate::api::conditions::{PipelineCondition, ReplayReason};
 use crate::api::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
 
+pub(super) const NO_REQUESTER: &str = "To replay you need the role redrive-requester in this namespace.";
+
 /// The bars of a chart.
 const BARS: usize = 40;
 

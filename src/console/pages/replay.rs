@@ -8,8 +8,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
-use super::parts::{capitalized, command, counted, operation_badge, replay_phase};
-use super::search::NO_REQUESTER;
+use super::parts::{NO_REQUESTER, capitalized, command, counted, operation_badge, replay_phase};
 use super::{ConsoleState, PageResult, replay_sections as sections, rest};
 use crate::actions::approve::{approvable, approve, review};
 use crate::actions::cluster::Connected;

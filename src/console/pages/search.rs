@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::layout::PageRefresh;
-use super::parts::{ago, command, counted, link_button, number};
+use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number};
 use super::replay::path_of;
 use crate::actions::rights::is_permitted;
 use crate::console::error::PageError;
@@ -15,7 +15,6 @@ use crate::console::scans::{QueueChange, QueueScan, QueueSource, ScanProgress};
 use crate::console::state::{Console, ShownQueue};
 use crate::topology::names::shell_word;
 
-pub(super) const NO_REQUESTER: &str = "To replay you need the role redrive-requester in this namespace.";
 const NO_PIPELINE: &str = "A replay needs a pipeline for this queue. `redrive import --external` writes it.";
 const NO_PARKING_LOT: &str = "To set messages aside, the pipeline needs deadLetter.parkingLot: true.";
 const STILL_READING: &str = "Wait until the queue is read.";

@@ -13,7 +13,7 @@ use crate::replay::run::RunPace;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// A run that is slower than its pace still notices a store that fails, and applies a wider window.
-const MAX_INTERVAL: Duration = Duration::from_secs(3);
+const MAX_INTERVAL: Duration = Duration::from_secs(5);
 
 /// What a checkpoint permits.
 #[derive(Clone, Copy, Debug, Default)]

@@ -47,7 +47,7 @@ pub(crate) struct PlanPosition(usize);
 pub(crate) struct PlanChecklist {
     sorted: Vec<(Fingerprint, PlanPosition)>,
     /// At the first entry of each fingerprint: how many of its entries this pass has used.
-    used: Vec<usize>,
+    used: Vec<u32>,
     pass: u32,
     /// A bit for each position.
     moved: Vec<u8>,
@@ -111,7 +111,7 @@ impl PlanChecklist {
         }
         let first = self.sorted.partition_point(|(planned, _)| *planned < fingerprint);
         loop {
-            let entry = self.sorted.get(first + self.used.get(first)?);
+            let entry = self.sorted.get(first + *self.used.get(first)? as usize);
             let (_, position) = *entry.filter(|(planned, _)| *planned == fingerprint)?;
             self.used[first] += 1;
             if !self.has_moved(position) && !self.withheld.contains(&position) {

@@ -9,7 +9,6 @@ use crate::api::ReplayOperation;
 use crate::api::conditions::cut;
 use crate::broker::replay::MovedMessage;
 use crate::replay::message::{HeaderTable, HeaderValue};
-use crate::replay::origin;
 use crate::replay::run::from_epoch_millis;
 
 /// The version of the schema of records.
@@ -96,7 +95,7 @@ pub(crate) struct AuditRecord {
 }
 
 impl AuditRecord {
-    /// The record of one message.
+    /// The record of one message, whose exchange and routing key are those of its origin.
     pub(crate) fn new(about: &AuditSubject, entry: &MovedMessage) -> Self {
         let place = |(exchange, routing_key): (String, String)| AuditedRoute { exchange, routing_key };
         let to_limit = |target: &(String, String)| {
@@ -109,7 +108,6 @@ impl AuditRecord {
             Some(_) => AuditedResult::Replayed,
         };
         let message = &entry.message;
-        let (exchange, routing_key) = origin::arrival(message);
         let kept = |name: &String| Some((name.clone(), json(message.properties.header(name)?)));
         Self {
             version: VERSION,
@@ -117,10 +115,7 @@ impl AuditRecord {
             message_id: message.properties.message_id.clone(),
             fingerprint: entry.fingerprint.map(|fingerprint| fingerprint.to_string()),
             replay_id: entry.replay_id.clone(),
-            origin: origin::origin(message).map_or_else(
-                || place((exchange.to_owned(), routing_key.to_owned())),
-                |origin| place((origin.exchange, origin.routing_key)),
-            ),
+            origin: place((message.exchange.clone(), message.routing_key.clone())),
             target: entry.target.clone().map(place),
             outcome,
             time: from_epoch_millis(entry.time).to_string(),

@@ -137,7 +137,12 @@ impl Worker<'_> {
         self.progress.update(|progress| {
             progress.queue_released = false;
             progress.state = Some(ProgressState::Running);
-            progress.message = Some(shortened(format!("no more messages move; {text}")));
+            let state = if progress.moved() >= self.task.plan.total() {
+                "all messages have moved"
+            } else {
+                "no more messages move"
+            };
+            progress.message = Some(shortened(format!("{state}; {text}")));
             (progress.rate, progress.eta) = (None, None);
         });
     }

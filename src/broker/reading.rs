@@ -37,10 +37,30 @@ impl ReadingConnection {
         vhost: &str,
         name: &str,
     ) -> Result<Self, BrokerError> {
+        Self::open_with(endpoint, guard, vhost, name, AMQPQueryString::default()).await
+    }
+
+    /// A connection that reports the broker's limits, and saves the 10 MiB of buffers that deliveries would need.
+    pub(crate) async fn for_checks(
+        endpoint: &Endpoint,
+        guard: &AddressGuard,
+        vhost: &str,
+        name: &str,
+    ) -> Result<Self, BrokerError> {
+        let query = AMQPQueryString { frame_max: Some(amqp::SMALL_FRAME), ..AMQPQueryString::default() };
+        Self::open_with(endpoint, guard, vhost, name, query).await
+    }
+
+    async fn open_with(
+        endpoint: &Endpoint,
+        guard: &AddressGuard,
+        vhost: &str,
+        name: &str,
+        query: AMQPQueryString,
+    ) -> Result<Self, BrokerError> {
         let (backpressure, frame_max) = (Backpressure::default(), BrokerFrameMax::default());
         let reading = Some((backpressure.clone(), frame_max.clone()));
-        let connection =
-            amqp::connect_with(endpoint, guard, vhost, name, AMQPQueryString::default(), reading).await?;
+        let connection = amqp::connect_with(endpoint, guard, vhost, name, query, reading).await?;
         Ok(Self { connection, frame_max, backpressure })
     }
 

@@ -14,6 +14,8 @@ use super::{death, envelope};
 
 /// The maximum number of moved messages that a worker remembers, with 16 bytes each.
 const MAX_REMEMBERED: usize = 250_000;
+/// The same if consumers keep the headers. A sample then suffices to notice one that does not.
+const MAX_SAMPLED: usize = 8_000;
 
 /// A hash of the parts of a dead letter that are the same after each failure. It is valid only within one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -42,8 +44,8 @@ impl ReturnKey {
 pub(crate) struct MovedKeys(VecDeque<(ReturnKey, u64)>);
 
 impl MovedKeys {
-    pub(crate) fn record(&mut self, return_key: ReturnKey, time: u64) {
-        if self.0.len() == MAX_REMEMBERED {
+    pub(crate) fn record(&mut self, return_key: ReturnKey, time: u64, criteria: &ReturnCriteria) {
+        if self.0.len() >= if criteria.may_drop_headers { MAX_REMEMBERED } else { MAX_SAMPLED } {
             self.0.pop_front();
         }
         self.0.push_back((return_key, time));
@@ -152,7 +154,7 @@ mod tests {
         let criteria = ReturnCriteria { request: "shop/run".to_owned(), queues, may_drop_headers: true };
         let mut fingerprints = MovedKeys::default();
         for (body, time) in moved {
-            fingerprints.record(ReturnKey::of(&message(body)), *time);
+            fingerprints.record(ReturnKey::of(&message(body)), *time, &criteria);
         }
         let earlier = EarlierMessages { count: earlier, were_read: true };
         ReturnCounter::new(criteria, &fingerprints, RunFence { count: 0, time: 5 }, earlier)

@@ -208,7 +208,8 @@ pub(super) async fn check_again(
     options: ReaderOptions,
 ) -> Result<PreflightResult, ScanError> {
     let ReplayedQueue { endpoint, guard, vhost, .. } = from;
-    let connection = ReadingConnection::open(endpoint, guard, vhost, "redrive start of a replay").await?;
+    let connection =
+        ReadingConnection::for_checks(endpoint, guard, vhost, "redrive start of a replay").await?;
     let reader = PreflightReader { management, connection: &connection, endpoint, vhost };
     let overview = management.overview().await?;
     let (read_facts, _) = management.read_facts(&overview, vhost, &from.queue).await?.unwrap_or_default();

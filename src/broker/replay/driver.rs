@@ -236,7 +236,7 @@ impl<R: Journal> Driver<R> {
             Published::Confirmed(tag) => {
                 if let Some(return_key) = self.contents.get(&tag).and_then(|content| content.return_key) {
                     let time = u64::try_from(self.parts.clock.now().as_millis()).unwrap_or(u64::MAX);
-                    self.parts.returns.moved().record(return_key, time);
+                    self.parts.returns.moved().record(return_key, time, &self.parts.returns.criteria);
                 }
                 EngineEvent::Confirmed(tag)
             }

@@ -39,7 +39,8 @@ async fn declare(v: &Vhost, name: &str, settings: &Value) -> bool {
     true
 }
 
-async fn fill(v: &Vhost, queue: &str) {
+/// False if the queue refuses a message. Near its limit, that depends on the timing of a quorum queue.
+async fn fill(v: &Vhost, queue: &str) -> bool {
     let mut confirms = Vec::new();
     for number in 0..MESSAGES {
         let properties = BasicProperties::default().with_priority(u8::try_from(number % 7).unwrap());
@@ -54,9 +55,12 @@ async fn fill(v: &Vhost, queue: &str) {
         confirms.push(publish.await.unwrap());
     }
     for confirm in confirms {
-        assert!(confirm.await.unwrap().is_ack());
+        if !confirm.await.unwrap().is_ack() {
+            return false;
+        }
     }
     v.wait_ready(queue, MESSAGES).await;
+    true
 }
 
 /// The sorted bodies: a killed reader can change their order.
@@ -83,7 +87,9 @@ async fn kill_a_reader(v: &Vhost, queue: &str) {
 /// Reads one of the two queues repeatedly, and compares them. Returns the refusal, if any.
 async fn read_and_compare(v: &Vhost, name: &str) -> Option<String> {
     let [read, twin] = ["read", "twin"].map(|end| format!("{name}.{end}"));
-    futures::join!(fill(v, &read), fill(v, &twin));
+    if futures::join!(fill(v, &read), fill(v, &twin)) != (true, true) {
+        return Some("the broker has refused a message".to_owned());
+    }
     let first = inspect(v, &read, &[]);
     if first.code == 0 {
         kill_a_reader(v, &read).await;

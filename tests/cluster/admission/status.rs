@@ -46,7 +46,7 @@ fn pipeline_status() -> RetryPipelineStatus {
             "name": "orders.queue", "type": "quorum",
             "arguments": {"x-queue-type": "quorum", "x-delivery-limit": -1, "x-single-active-consumer": true},
         }],
-        "queues": [{"role": "DeadLetter", "name": "orders.queue.dlq", "ready": 7}],
+        "queues": [{"role": "DeadLetter", "name": "orders.queue.dlq", "ready": 2, "messages": 7}],
         "drift": {"count": 1, "last": {
             "time": NOW, "object": "queue orders.queue.dlq", "what": "missing", "by": "guest",
             "action": "Repaired",

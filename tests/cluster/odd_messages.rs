@@ -6,17 +6,14 @@ use rstest::rstest;
 use serde_json::json;
 
 use crate::inspect::inspect;
+use crate::kill::Process;
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::worker::Run;
 use crate::support::world::World;
 
-async fn world(version: &str, purpose: &str) -> World {
-    let mut world = World::for_replays_on(version, purpose).await;
-    Run::without_pods(&mut world);
-    world.start();
+async fn create_pipeline(world: &World) {
     world.create_ready("orders", json!({"replayPolicy": {"auditHeaders": ["nested"]}})).await;
     world.broker.fill(&world.vhost, DLQ, 1).await;
-    world
 }
 
 fn publish(world: &World, version: &str, kind: &str) {
@@ -32,12 +29,12 @@ fn publish(world: &World, version: &str, kind: &str) {
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
 async fn headers_are_read_and_moved_however_deeply_they_are_nested(#[values("43", "40")] version: &str) {
-    let world = world(version, "odd-nested").await;
-    let replay = world.replay("r", json!({"select": {"expression": "size(headers) >= 0"}})).await;
-    let mut run = Run::of(&world, &replay).await;
-    // After the plan, which is made on a thread of this test.
+    let world = World::for_replays_on(version, "odd-nested").await;
+    // The threads of a test have smaller stacks than those of the binary.
+    let _operator = Process::start(&world, &std::env::var("KUBECONFIG").unwrap());
+    create_pipeline(&world).await;
     publish(&world, version, "nested");
-    run.start().succeeds().await;
+    world.replay("r", json!({"select": {"expression": "size(headers) >= 0"}})).await;
     world.until_phase("r", "Completed").await;
     world.until_messages(&[(DLQ, 0), (SOURCE, 2)]).await;
     publish(&world, version, "nested");
@@ -50,7 +47,10 @@ async fn headers_are_read_and_moved_however_deeply_they_are_nested(#[values("43"
 #[tokio::test(flavor = "multi_thread")]
 async fn an_id_that_is_no_text_is_explained_and_stays(#[values("43", "40")] version: &str) {
     const WHY: &str = "an id that is not UTF-8";
-    let world = world(version, "odd-binary").await;
+    let mut world = World::for_replays_on(version, "odd-binary").await;
+    Run::without_pods(&mut world);
+    world.start();
+    create_pipeline(&world).await;
     let replay = world.replay("r", json!({})).await;
     let mut run = Run::of(&world, &replay).await;
     publish(&world, version, "binary-id");

@@ -61,6 +61,7 @@ spec:
         && variables.rules[1].select[filter] == variables.rules[0].select[filter])
         && variables.rules[1].?select.orValue({}).all(filter,
         filter in ['causes', 'headers', 'expression', 'limit'] || filter in variables.rules[0].?select.orValue({}))
+        && (!variables.rules[1].?includeUnknownAge.orValue(false) || variables.rules[0].?includeUnknownAge.orValue(false))
     - name: keepsQueue
       expression: >-
         object.spec.?deadLetter.?name == oldObject.spec.?deadLetter.?name

@@ -393,6 +393,9 @@ spec:
                     minItems: 1
                     type: array
                     x-kubernetes-list-type: atomic
+                  includeUnknownAge:
+                    description: The pipeline's recovery.includeUnknownAge.
+                    type: boolean
                   othersSucceed:
                     description: Whether consumers succeeded with other messages when the replay was created. Only then does a failure suggest poison.
                     type: boolean

@@ -286,7 +286,7 @@ spec:
                 description: 'Replays dead letters automatically after an outage; {} enables it with the defaults. Default: off.'
                 properties:
                   circuitBreaker:
-                    description: 'Pauses retries while nearly all deliveries fail, so that rejected messages go straight to the dead-letter queue. Only for mode Broker. Default: off.'
+                    description: 'Pauses retries while all deliveries fail, so that rejected messages go straight to the dead-letter queue. Only for mode Broker. Default: off.'
                     properties:
                       closeAfter:
                         description: How long deliveries must succeed before the breaker closes. Default 30s.
@@ -299,13 +299,13 @@ spec:
                         - message: 'a duration of zero has no meaning here: write 1ms or more'
                           rule: self >= duration('1ms')
                       failurePercent:
-                        description: The breaker opens when this percentage of the last deliveries has failed, 50 to 100. Retries count as deliveries. Default 90.
+                        description: 'The breaker opens when this percentage of the last messages has failed, 50 to 100. Default 100: no message has succeeded.'
                         format: int32
                         maximum: 100.0
                         minimum: 50.0
                         type: integer
                       minDeliveries:
-                        description: The minimum number of deliveries within five minutes before failurePercent applies, 5 to 1000000. Default 20.
+                        description: The minimum number of messages within five minutes before failurePercent applies, 5 to 1000000. Default 20.
                         format: int32
                         maximum: 1000000.0
                         minimum: 5.0
@@ -333,6 +333,9 @@ spec:
                     minItems: 1
                     type: array
                     x-kubernetes-list-type: atomic
+                  includeUnknownAge:
+                    description: Also replay messages without a time of failure or a timestamp, which may be of any age. Default false.
+                    type: boolean
                   pace:
                     description: 'The speed, as in a DlqReplay. Default: 10 messages per second, after a ramp that starts at an eighth of the rate and doubles every 10s.'
                     properties:
@@ -396,7 +399,7 @@ spec:
                         type: integer
                     type: object
                   select:
-                    description: 'Selects the messages to recover, as in a DlqReplay. Default: all messages that failed in a consumer in the last 48 hours.'
+                    description: 'Selects the messages to recover, as in a DlqReplay. Default: all messages that failed in a consumer in the last 48 hours, except those that exceeded the delivery limit outside mode Native.'
                     properties:
                       causes:
                         description: 'The id of the message''s cause, as `redrive inspect` shows it: any of these, at most 64.'
@@ -1715,7 +1718,7 @@ spec:
                     - state
                     type: object
                   due:
-                    description: Messages that were due when the operator last read the dead-letter queue. Absent during an outage.
+                    description: Messages that are due. Absent if the number may have changed since the operator last read the dead-letter queue.
                     format: int64
                     type: integer
                   givenUp:

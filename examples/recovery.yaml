@@ -1,4 +1,4 @@
-# Recovers from an outage automatically. While nearly all deliveries fail, rejected messages skip their retries and
+# Recovers from an outage automatically. While all deliveries fail, rejected messages skip their retries and
 # wait in payments.queue.dlq. When the failures end, the operator replays them.
 apiVersion: redrive.dev/v1alpha1
 kind: RetryPipeline

@@ -58,6 +58,7 @@ class Drill:
 
     def publish(self, channel: BlockingChannel, queue: str, name: str, tenant: int) -> None:
         properties = pika.BasicProperties(message_id=name, delivery_mode=2, headers={"tenant": tenant})
+        properties.timestamp = int(time.time())
         channel.basic_publish("", queue, b"x" * 200, properties, mandatory=True)
         self.published[name] = self.now()
 

@@ -14,7 +14,7 @@ use super::path;
 use crate::topology::consumers::{Consumer, QueueCounts};
 use crate::topology::model::{Arg, Args};
 
-const COUNTS: &str = "?columns=name,messages,messages_unacknowledged,messages_delayed,messages_ready_returned,message_stats.deliver,message_stats.redeliver,message_stats.ack,message_stats.deliver_no_ack";
+const COUNTS: &str = "?columns=name,messages,messages_unacknowledged,messages_delayed,messages_ready_returned,message_stats.deliver,message_stats.get,message_stats.redeliver,message_stats.ack,message_stats.deliver_no_ack";
 const CONSUMERS: &str = "?columns=consumer_details";
 
 impl Management {
@@ -132,7 +132,7 @@ impl CountsRow {
             _ => 0,
         };
         let counts = QueueCounts {
-            delivered: count("deliver") + count("deliver_no_ack"),
+            delivered: count("deliver") + count("get") + count("deliver_no_ack"),
             redelivered: count("redeliver"),
             acknowledged: count("ack"),
             without_acknowledgement: count("deliver_no_ack"),

@@ -22,7 +22,7 @@ use crate::replay::plan::counts::SelectionCounter;
 use crate::replay::plan::facts::PreflightFacts;
 use crate::replay::plan::failure_route::{FailureDestination, FailureRoute};
 use crate::replay::plan::messages::PlannedMessages;
-use crate::replay::plan::preflight::{self, findings_with};
+use crate::replay::plan::preflight::{self, NO_CONSUMER_CHECK, findings_with};
 use crate::replay::plan::{self, PlannedReplay};
 use crate::replay::rewrite::Wire;
 use crate::replay::run::{ReplayTarget, RunFence, to_epoch_millis};
@@ -94,6 +94,8 @@ async fn plan_with(
         made: Time(made),
         ..PlannedReplay::with_refusals(&input, &facts, &refusals, counts).into()
     };
+    // Recovery does not wait for a consumer.
+    shown.findings.retain(|finding| run.criteria.recovery.is_none() || finding.check != NO_CONSUMER_CHECK);
     shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
     shown.findings.extend(routing_keys);
     let Some(counter) = counter else { return Ok(NewPlan { shown, messages: None }) };

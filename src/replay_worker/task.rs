@@ -210,7 +210,12 @@ impl ReplayTask {
             })
         });
         let options = RunOptions {
-            engine: EngineOptions { target_capacity: checked.target_capacity, extent, pending_test },
+            engine: EngineOptions {
+                target_capacity: checked.target_capacity,
+                wakes_consumers: run.criteria.recovery.is_some(),
+                extent,
+                pending_test,
+            },
             returns: self.returns.clone(),
             checklist: self.checklist.clone(),
             audit_headers: Some(run.audit_headers.clone()),

@@ -57,7 +57,7 @@ async fn assert_exported(world: &World, dlq: &str) {
 async fn replay_and_recover(world: &World, wire: &Wire, pipeline: &str, source: &str) {
     world.replay(pipeline, json!({"pipelineRef": {"name": pipeline}, "select": {"limit": 5}})).await;
     assert_eq!(moved(&world.until_phase(pipeline, "Completed").await), 5);
-    world.edit(pipeline, json!({"recovery": {"delays": ["1s"]}})).await;
+    world.edit(pipeline, json!({"recovery": {"includeUnknownAge": true, "delays": ["1s"]}})).await;
     wire.collect(&[source], MESSAGES).await;
 }
 

@@ -30,7 +30,11 @@ impl RetryPipelineSpec {
             guard: Some(guard(rule, others_succeed)),
             justification: "automatic recovery, by spec.recovery of the pipeline".to_owned(),
             ttl_after_finished: Some(TIME_TO_LIVE),
-            recovery: Some(ReplayRecovery { delays: rule.delays(), others_succeed }),
+            recovery: Some(ReplayRecovery {
+                delays: rule.delays(),
+                others_succeed,
+                include_unknown_age: rule.include_unknown_age,
+            }),
             ..DlqReplaySpec::default()
         })
     }
@@ -52,6 +56,12 @@ impl RetryPipelineSpec {
         };
         let name = RunName { namespace: "", name: "", uid: "" };
         let run = replay.to_run(name, pipeline, &[], &self.replay_policy.clone().unwrap_or_default());
+        if run.as_ref().is_ok_and(|run| {
+            run.criteria.recovery_scope.includes_unknown_age && run.criteria.selects_by_time()
+        }) {
+            let why = "recovery.select has an age or a time, which no message of unknown age matches: remove one of the two";
+            return Err(vec![problem("recovery.includeUnknownAge", why)]);
+        }
         run.map(Some).map_err(|problems| problems.into_iter().map(in_rule).collect())
     }
 }

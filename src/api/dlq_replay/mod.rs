@@ -167,6 +167,9 @@ pub struct ReplayRecovery {
     /// Whether consumers succeeded with other messages when the replay was created. Only then does a failure
     /// suggest poison.
     pub others_succeed: bool,
+    /// The pipeline's recovery.includeUnknownAge.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub include_unknown_age: bool,
 }
 
 impl DlqReplay {

@@ -13,9 +13,10 @@ use crate::replay::pipeline_queues::{OWN_HEADERS, PipelineQueues};
 use crate::replay::plan::preflight::RequestedRun;
 use crate::replay::rewrite;
 use crate::replay::run as replay;
-use crate::replay::selection::schedule::RecoverySchedule;
+use crate::replay::selection::schedule::{RecoverySchedule, RecoveryScope};
 use crate::replay::selection::{CompiledSelection, Criteria};
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
+use crate::topology::spec::Mode;
 use crate::topology::validate::Problem;
 
 use super::{DlqReplay, DlqReplaySpec, Expiration, OnFailure, Selection};
@@ -135,6 +136,10 @@ impl DlqReplaySpec {
             others_succeed: recovery.others_succeed,
             has_quarantine: rewriting.replay_limit_queue.is_some(),
         });
+        criteria.recovery_scope = RecoveryScope {
+            includes_unknown_age: self.recovery.as_ref().is_some_and(|recovery| recovery.include_unknown_age),
+            includes_delivery_limit: matches!(pipeline.spec.mode, Mode::Native { .. }),
+        };
         let limits = self.limits(&mut problems);
         let pace = collected(self.to_pace(policy), &mut problems);
         let guard = collected(self.to_guard(), &mut problems);
@@ -292,6 +297,7 @@ impl Selection {
             causes: self.causes.iter().cloned().collect(),
             queues,
             recovery: None,
+            recovery_scope: RecoveryScope::default(),
         };
         if !self.causes.iter().all(|id| cause::is_id(id)) {
             add(problems, "select.causes", rules::NO_CAUSE_ID);

@@ -21,16 +21,20 @@ pub struct Recovery {
     pub delays: Option<Vec<Duration>>,
 
     /// Selects the messages to recover, as in a DlqReplay. Default: all messages that failed in a consumer in
-    /// the last 48 hours.
+    /// the last 48 hours, except those that exceeded the delivery limit outside mode Native.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "deserialize_selection")]
     pub select: Option<Selection>,
+
+    /// Also replay messages without a time of failure or a timestamp, which may be of any age. Default false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub include_unknown_age: bool,
 
     /// The speed, as in a DlqReplay. Default: 10 messages per second, after a ramp that starts at an eighth of the
     /// rate and doubles every 10s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pace: Option<Pace>,
 
-    /// Pauses retries while nearly all deliveries fail, so that rejected messages go straight to the dead-letter
+    /// Pauses retries while all deliveries fail, so that rejected messages go straight to the dead-letter
     /// queue. Only for mode Broker. Default: off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub circuit_breaker: Option<CircuitBreakerSpec>,
@@ -59,12 +63,12 @@ pub struct CircuitBreakerSpec {
     /// until the mode changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mode: Option<BreakerMode>,
-    /// The breaker opens when this percentage of the last deliveries has failed, 50 to 100. Retries count as
-    /// deliveries. Default 90.
+    /// The breaker opens when this percentage of the last messages has failed, 50 to 100. Default 100: no
+    /// message has succeeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 50, max = 100))]
     pub failure_percent: Option<i32>,
-    /// The minimum number of deliveries within five minutes before failurePercent applies, 5 to 1000000.
+    /// The minimum number of messages within five minutes before failurePercent applies, 5 to 1000000.
     /// Default 20.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 1_000_000))]
@@ -99,7 +103,7 @@ pub struct RecoveryStatus {
     /// A human-readable explanation of the reason.
     #[schemars(length(max = 1_024))]
     pub message: String,
-    /// Messages that were due when the operator last read the dead-letter queue. Absent during an outage.
+    /// Messages that are due. Absent if the number may have changed since the operator last read the dead-letter queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub due: Option<i64>,
     /// Messages that recovery does not replay any more, in the dead-letter queue and in the quarantine queue
@@ -171,7 +175,7 @@ impl CircuitBreakerSpec {
     #[must_use]
     pub fn thresholds(&self, retries: usize) -> BreakerThresholds {
         BreakerThresholds {
-            failure_percent: self.failure_percent.unwrap_or(90).min(100).unsigned_abs().into(),
+            failure_percent: self.failure_percent.unwrap_or(100).min(100).unsigned_abs().into(),
             min_deliveries: self.min_deliveries.unwrap_or(20).unsigned_abs().into(),
             close_after: self.close_after.unwrap_or(Duration::from_secs(30)).to_std(),
             attempts: retries as u64 + 1,

@@ -1,6 +1,9 @@
 //! The next state of a pipeline's circuit breaker. Pure.
 
-use crate::api::{BreakerMode, BreakerState, BreakerStatus, DlqReplay, RetryPipeline, Time};
+use super::decision::MANUAL_REPLAY;
+use crate::api::{
+    BreakerMode, BreakerState, BreakerStatus, DlqReplay, RecoveryState, RecoveryStatus, RetryPipeline, Time,
+};
 use crate::replay::recovery::retry_breaker::RetryBreaker;
 use crate::replay::recovery::traffic::TrafficHistory;
 use crate::topology::consumers::BlindSpot;
@@ -26,40 +29,55 @@ pub(super) fn is_testing(replay: &DlqReplay) -> bool {
         && progress.is_none_or(|progress| progress.replayed <= TEST_MESSAGES)
 }
 
-/// `None` without a circuit breaker. Without new `traffic` it neither opens nor closes.
+/// Whether recovery can't drain the DLQ. The plan of a user's replay, and an edit that is not reconciled yet,
+/// interrupt it only for a moment.
+pub(super) fn prevents_draining(
+    pipeline: &RetryPipeline,
+    status: &RecoveryStatus,
+    replays: &[&DlqReplay],
+) -> bool {
+    let mut started =
+        replays.iter().filter(|replay| replay.admission().is_some() && replay.summary().is_none());
+    let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
+    let is_reconciled = conditions.any(|one| one.observed_generation == pipeline.metadata.generation);
+    (status.state == RecoveryState::Blocked && is_reconciled && status.reason != MANUAL_REPLAY)
+        || started.any(|replay| !replay.is_automatic() || replay.spec.suspend)
+}
+
+/// `None` without a circuit breaker. Without new `traffic` it neither opens nor closes. While recovery `is_blocked` it
+/// is closed, because no replay would make up for the skipped retries.
 pub(super) fn next(
     pipeline: &RetryPipeline,
     breaker: &mut RetryBreaker,
     traffic: Option<&TrafficHistory>,
+    is_blocked: bool,
     now: Time,
 ) -> Option<BreakerStatus> {
     let spec = pipeline.spec.recovery.as_ref()?.circuit_breaker.as_ref()?;
     let effective = pipeline.status.as_ref().and_then(|status| status.effective.as_ref());
     let thresholds = spec.thresholds(effective.map_or(0, |effective| effective.delays.len()));
     let last = current(pipeline);
+    let closes =
+        if spec.mode == Some(BreakerMode::Report) { RetryBreaker::would_close } else { RetryBreaker::closes };
     let outage = match last.filter(|_| is_tripped(last)) {
-        Some(_) if traffic.is_some_and(|traffic| breaker.closes(traffic, &thresholds)) => None,
+        Some(_) if traffic.is_some_and(|traffic| closes(breaker, traffic, &thresholds)) => None,
         Some(last) => Some(last.message.clone()),
         None => traffic.and_then(|traffic| breaker.opens(traffic, &thresholds)).map(|window| {
-            format!(
-                "{} of the last {} deliveries failed",
-                window.failures,
-                window.failures + window.successes
-            )
+            format!("{} of the last {} messages failed", window.failures, window.failures + window.successes)
         }),
     };
     let (state, message) = match (spec.mode.unwrap_or_default(), outage, blind_spot(pipeline)) {
         (BreakerMode::ForceOpen, ..) => (BreakerState::ForcedOpen, "the mode is ForceOpen".to_owned()),
+        _ if is_blocked => {
+            (BreakerState::Closed, "messages are retried while recovery is blocked".to_owned())
+        }
         (BreakerMode::Enforce, Some(why), _) => (BreakerState::Open, why),
         (BreakerMode::Report, Some(why), _) => (BreakerState::WouldOpen, why),
         (_, None, Some(why)) => (BreakerState::Unavailable, why.to_owned()),
         (_, None, None) => (BreakerState::Closed, "no outage is detected".to_owned()),
     };
-    Some(last.filter(|last| last.state == state).cloned().unwrap_or(BreakerStatus {
-        state,
-        message,
-        since: now,
-    }))
+    let since = last.filter(|last| last.state == state).map_or(now, |last| last.since.clone());
+    Some(BreakerStatus { state, message, since })
 }
 
 /// Why the broker counts no deliveries, by the condition ConsumersHealthy.

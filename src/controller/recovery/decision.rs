@@ -20,6 +20,7 @@ const MAX_PREFIX: usize = 38;
 
 /// The reason that stays in the status while a count is retried.
 pub(super) const UNREADABLE: &str = "QueueUnreadable";
+pub(super) const MANUAL_REPLAY: &str = "ManualReplay";
 
 /// All that the decision depends on.
 pub(super) struct RecoveryFacts<'a> {
@@ -125,7 +126,7 @@ fn follow(
         }
         None => replaying(&name, last),
     };
-    (step, status)
+    (step, RecoveryStatus { due: status.due.filter(|_| replay.admission().is_none()), ..status })
 }
 
 fn replaying(name: &str, last: &RecoveryStatus) -> RecoveryStatus {
@@ -136,12 +137,22 @@ fn replaying(name: &str, last: &RecoveryStatus) -> RecoveryStatus {
     }
 }
 
-/// A user's replay has priority until it ends: the user may have paused it, or selected messages to delete.
+/// Whether a replay has its plan, and waits for a user or for its time.
+fn is_unstarted_plan(replay: &DlqReplay, now: u64) -> bool {
+    let is_waiting = replay.spec.suspend
+        || replay.phase() == Some(ReplayReason::AwaitingApproval)
+        || replay.spec.not_before > time(now);
+    is_waiting && replay.plan().is_some() && replay.admission().is_none()
+}
+
+/// A user's replay has priority while it is planned, and from its start to its end, even if the user pauses it.
 fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
-    let open = facts.replays.iter().filter(|replay| !replay.is_automatic() && replay.summary().is_none());
+    let open = facts.replays.iter().filter(|replay| {
+        !replay.is_automatic() && replay.summary().is_none() && !is_unstarted_plan(replay, facts.now)
+    });
     let (reason, message) = match open.map(|replay| replay.name_any()).min() {
         Some(name) => {
-            ("ManualReplay", format!("the replay {name} has priority until it ends or is cancelled"))
+            (MANUAL_REPLAY, format!("the replay {name} has priority until it ends or is cancelled"))
         }
         None if facts.pipeline.spec.breaker_mode() == Some(BreakerMode::ForceOpen) => (
             "ForcedOpen",
@@ -171,7 +182,7 @@ fn advance(
 ) -> (RecoveryStep, RecoveryStatus) {
     let number = |count: u64| i64::try_from(count).unwrap_or(i64::MAX);
     if let Some(count) = facts.timing.count() {
-        last.due = Some(number(count.due));
+        last.due = facts.timing.current_due(facts.now).map(number);
         last.given_up = Some(number(count.given_up).saturating_add(quarantined(facts.pipeline)));
     }
     let waiting = |reason, message, until: Option<u64>| RecoveryStatus {

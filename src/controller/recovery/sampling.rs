@@ -14,6 +14,9 @@ use crate::replay_worker::plan::clock;
 /// The least time between two samples on one broker.
 const SAMPLE_SPACING: Duration = Duration::from_millis(50);
 
+/// The broker updates its counters at this interval.
+pub(super) const STATISTICS_INTERVAL: Duration = Duration::from_secs(5);
+
 /// When each broker may be sampled next, by its id.
 #[derive(Debug, Default)]
 pub(super) struct SampleTurns(Mutex<HashMap<Option<String>, Instant>>);
@@ -49,13 +52,33 @@ pub(super) async fn sample(
     }))
 }
 
-/// Whether messages wait for a retry. The counters alone can't tell failures from a burst that consumers still hold.
-pub(super) async fn has_retries(pipeline: &RetryPipeline, management: &Management) -> bool {
-    let queues = pipeline.status.iter().flat_map(|status| &status.queues);
-    for queue in queues.filter(|queue| queue.role == QueueRole::Retry) {
-        if management.depth(pipeline.spec.vhost(), &queue.name).await.is_ok_and(|depth| depth > Some(0)) {
-            return true;
+/// The last count of the messages in a pipeline's retry queues.
+#[derive(Debug, Default)]
+pub(super) struct RetryDepth {
+    /// When it was read, and the work queue's deliveries at that time.
+    read: Option<(Instant, u64)>,
+    pub(super) messages: Option<u64>,
+}
+
+impl RetryDepth {
+    /// Reads the queues once for each update of the broker's statistics.
+    pub(super) async fn refresh(
+        &mut self,
+        delivered: u64,
+        pipeline: &RetryPipeline,
+        management: &Management,
+    ) {
+        if self.read.is_some_and(|(time, before)| before == delivered && time.elapsed() < STATISTICS_INTERVAL)
+        {
+            return;
         }
+        let queues = pipeline.status.iter().flat_map(|status| &status.queues);
+        let mut total = Some(0);
+        for queue in queues.filter(|queue| queue.role == QueueRole::Retry) {
+            let depth = management.depth(pipeline.spec.vhost(), &queue.name).await;
+            let depth = depth.inspect_err(|error| tracing::debug!(%error, "a retry queue can't be counted"));
+            total = total.zip(depth.ok().flatten()).map(|(total, depth)| total + depth.unsigned_abs());
+        }
+        *self = Self { read: Some((Instant::now(), delivered)), messages: total };
     }
-    false
 }

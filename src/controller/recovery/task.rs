@@ -14,10 +14,11 @@ use tokio_util::sync::CancellationToken;
 
 use super::count::{CountResult, count};
 use super::decision::{Blockage, RecoveryFacts, RecoveryStep, UNREADABLE, decide};
-use super::sampling::{self, SampleTurns};
+use super::sampling::{self, RetryDepth, STATISTICS_INTERVAL, SampleTurns};
 use super::{breaker, report};
 use crate::api::conditions::{ReplayReason, now};
-use crate::api::{BreakerStatus, DlqReplay, RecoveryStatus, RetryPipeline};
+use crate::api::{DlqReplay, RecoveryStatus, RetryPipeline};
+use crate::broker::BrokerError;
 use crate::broker::replay::queue_read::ScanError;
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
@@ -27,11 +28,9 @@ use crate::controller::retry_pipeline::{current, uid};
 use crate::replay::recovery::count::RecoveryCount;
 use crate::replay::recovery::retry_breaker::RetryBreaker;
 use crate::replay::recovery::timing::RecoveryTiming;
-use crate::replay::recovery::traffic::TrafficHistory;
+use crate::replay::recovery::traffic::{TrafficHistory, TrafficSample};
 use crate::replay_worker::plan::clock;
 
-/// The broker updates its counters at this interval.
-const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// With a circuit breaker, every second of delay lets retries through.
 const BREAKER_INTERVAL: Duration = Duration::from_secs(1);
 /// How many DLQs are read in parallel.
@@ -61,6 +60,7 @@ pub(super) struct RecoveryTask {
     /// The generation of the pipeline that `timing` and `failure` are for.
     generation: Option<i64>,
     traffic: TrafficHistory,
+    retry_depth: RetryDepth,
     timing: RecoveryTiming,
     breaker: RetryBreaker,
     failure: Option<Blockage>,
@@ -70,6 +70,8 @@ pub(super) struct RecoveryTask {
     count: Option<(JoinHandle<CountResult>, CancellationToken)>,
     /// The automatic replay whose end was not seen yet.
     replay: Option<String>,
+    /// Whether this task, and not a user, has cancelled that replay.
+    has_cancelled: bool,
 }
 
 impl RecoveryTask {
@@ -88,6 +90,7 @@ impl RecoveryTask {
             uid: uid(pipeline),
             generation: pipeline.metadata.generation,
             traffic: TrafficHistory::default(),
+            retry_depth: RetryDepth::default(),
             timing: RecoveryTiming::default(),
             breaker: RetryBreaker::new(clock()),
             failure: None,
@@ -95,6 +98,7 @@ impl RecoveryTask {
             unread_since: None,
             count: None,
             replay: None,
+            has_cancelled: false,
         }
     }
 
@@ -103,7 +107,7 @@ impl RecoveryTask {
         let shutdown = self.shutdown.clone();
         while let Some(pipeline) = self.stored() {
             let interval =
-                if pipeline.spec.breaker_mode().is_some() { BREAKER_INTERVAL } else { SAMPLE_INTERVAL };
+                if pipeline.spec.breaker_mode().is_some() { BREAKER_INTERVAL } else { STATISTICS_INTERVAL };
             let pass = async {
                 if let Err(error) = self.pass(pipeline).await {
                     tracing::info!(pipeline = ?self.name, %error, "a step of recovery failed, and is retried");
@@ -141,11 +145,24 @@ impl RecoveryTask {
         if replays.iter().any(|replay| breaker::is_testing(replay)) {
             self.breaker.distrust(clock());
         }
-        let circuit_breaker = self.next_breaker(&pipeline, is_sampled).await;
         let (timing, failure) = (&self.timing, self.failure.as_ref());
         let (step, status) =
             decide(&RecoveryFacts { pipeline: &pipeline, replays: &replays, timing, failure, now: clock() });
+        let is_blocked =
+            status.as_ref().is_some_and(|status| breaker::prevents_draining(&pipeline, status, &replays));
+        let traffic = is_sampled.then_some(&self.traffic);
+        let circuit_breaker = breaker::next(&pipeline, &mut self.breaker, traffic, is_blocked, now());
         let status = status.map(|status| RecoveryStatus { circuit_breaker, ..status });
+        if let Some(status) = status.as_ref().filter(|status| pipeline.recovery_status() != Some(status)) {
+            tracing::info!(
+                pipeline = ?self.name,
+                reason = status.reason,
+                breaker = ?status.circuit_breaker.as_ref().map(|breaker| breaker.state),
+                traffic = ?self.traffic.recent(0),
+                count = ?self.timing.count(),
+                "the status of recovery changes"
+            );
+        }
         report::save(&pipeline, status.as_ref(), &self.context).await?;
         self.execute(step, pipeline).await
     }
@@ -153,12 +170,9 @@ impl RecoveryTask {
     /// Returns whether there is a new sample.
     async fn sample(&mut self, pipeline: &RetryPipeline) -> bool {
         self.limits.samples.wait(pipeline).await;
-        let sample = match self.context.vhosts.client_of(&self.uid) {
-            Some(management) => sampling::sample(pipeline, &management).await,
-            None => Ok(None),
-        };
+        let sample = self.read_counters(pipeline).await;
         match &sample {
-            Ok(Some(sample)) => self.traffic.add(*sample),
+            Ok(Some(sample)) => self.traffic.add_with_retries(*sample, self.retry_depth.messages),
             Ok(None) => self.traffic = TrafficHistory::default(),
             Err(error) if has_lasted(&mut self.unsampled_since) => {
                 self.fail("BrokerError", error.to_string(), None)
@@ -170,16 +184,17 @@ impl RecoveryTask {
         matches!(sample, Ok(Some(_)))
     }
 
-    async fn next_breaker(&mut self, pipeline: &RetryPipeline, is_sampled: bool) -> Option<BreakerStatus> {
-        let next = breaker::next(pipeline, &mut self.breaker, is_sampled.then_some(&self.traffic), now());
-        if breaker::is_tripped(next.as_ref())
-            && !breaker::is_tripped(breaker::current(pipeline))
-            && let Some(management) = self.context.vhosts.client_of(&self.uid)
-            && !sampling::has_retries(pipeline, &management).await
-        {
-            return breaker::next(pipeline, &mut self.breaker, None, now());
+    async fn read_counters(
+        &mut self,
+        pipeline: &RetryPipeline,
+    ) -> Result<Option<TrafficSample>, BrokerError> {
+        let Some(management) = self.context.vhosts.client_of(&self.uid) else { return Ok(None) };
+        let sample = sampling::sample(pipeline, &management).await?;
+        match sample.filter(|_| pipeline.spec.breaker_mode().is_some()) {
+            Some(sample) => self.retry_depth.refresh(sample.delivered, pipeline, &management).await,
+            None => self.retry_depth = RetryDepth::default(),
         }
-        next
+        Ok(sample)
     }
 
     /// The pipeline's replays that matter. The store may lack one that was just created.
@@ -217,8 +232,8 @@ impl RecoveryTask {
         let summary =
             replays.iter().find(|replay| replay.name_any() == name).and_then(|replay| replay.summary());
         // Messages that it has not reached are still due.
-        let is_cut_short =
-            summary.is_some_and(|summary| matches!(summary.result, Stopped | DeadlineExceeded));
+        let is_cut_short = std::mem::take(&mut self.has_cancelled)
+            || summary.is_some_and(|summary| matches!(summary.result, Stopped | DeadlineExceeded));
         self.timing.restart(is_cut_short, clock());
         if let Some(summary) = summary
             && matches!(summary.result, Failed | PreflightFailed | Unroutable | ApprovalUnverifiable)
@@ -246,6 +261,7 @@ impl RecoveryTask {
                 }
             }
             RecoveryStep::Cancel(name) => {
+                self.has_cancelled = true;
                 let cancel = Patch::Merge(json!({"spec": {"cancel": true}}));
                 written(self.api.patch(&name, &PatchParams::default(), &cancel)).await?;
             }

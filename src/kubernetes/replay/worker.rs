@@ -135,6 +135,7 @@ impl WorkerInput {
             (audit_subject(replay, pipeline, &run), policy.audit == Some(AuditLevel::Required));
         let trail = AuditTrail::new(about, self.stream.clone(), guard.clone(), required, self.print_records);
         let queues = pipeline.status.iter().flat_map(|status| &status.queues);
+        let skips_retries = pipeline.spec.mode() == RetryMode::Broker && replay.is_automatic();
         let plan = WorkerPlan {
             from: ReplayedQueue {
                 endpoint,
@@ -148,7 +149,7 @@ impl WorkerInput {
             shown,
             broker_id: pipeline.status.as_ref().and_then(|status| status.broker_id.clone()),
             retry_queues: queues
-                .filter(|queue| queue.role == QueueRole::Retry)
+                .filter(|queue| queue.role == QueueRole::Retry && !skips_retries)
                 .map(|queue| queue.name.clone())
                 .collect(),
             may_drop_headers: matches!(pipeline.spec.mode(), RetryMode::Application | RetryMode::None),

@@ -70,7 +70,7 @@ pub struct Engine {
     flow: Flow,
     checkpoints: Checkpoints,
     checks: QueueChecks,
-    target_capacity: Option<u64>,
+    options: EngineOptions,
     guard: ReturnGuard,
     rate: RateLimit,
     meter: RateMeter,
@@ -106,7 +106,7 @@ impl Engine {
             flow: Flow::default(),
             checkpoints: Checkpoints::default(),
             checks: QueueChecks::default(),
-            target_capacity: None,
+            options: EngineOptions::default(),
             guard,
             meter: RateMeter::default(),
             outbox: Outbox::default(),
@@ -118,7 +118,7 @@ impl Engine {
         if let Some(test) = options.pending_test {
             self.guard.restore_pause(test, now);
         }
-        Self { target_capacity: options.target_capacity, ..self }
+        Self { options, ..self }
     }
 
     /// Ends the wait of the circuit breaker, so that the next step begins the test.
@@ -326,7 +326,7 @@ impl Engine {
         now: Duration,
     ) {
         let Some(check) = self.checks.on_answer(number, ready) else { return };
-        self.checks.check_target(target, &self.controls.guard, self.target_capacity, check.moved, now);
+        self.checks.check_target(target, &self.controls.guard, self.options, check.moved, now);
         if self.checks.is_queue_drained(ready, self.pass.counts.received, now) {
             self.pass.cancel(&mut self.outbox);
         }
@@ -503,7 +503,7 @@ impl Engine {
         let is_possible = self.outbox.is_due(backoff, now)
             && !self.flow.is_blocked
             && self.checks.target_problem.is_none()
-            && (self.target_capacity.is_none()
+            && (self.options.target_capacity.is_none()
                 || self.progress.moved() + self.flow.unsettled < self.checks.full_at)
             && !self.flow.waiting.is_empty()
             && self.flow.unsettled < self.checkpoints.window(&self.controls.pace)

@@ -6,6 +6,8 @@ use jiff::Timestamp;
 pub(crate) struct EngineOptions {
     /// The run never raises the depth of the target above it, including the messages in flight.
     pub(crate) target_capacity: Option<u64>,
+    /// Whether a target without consumers gets a few messages, for consumers that poll or are scaled to zero.
+    pub(crate) wakes_consumers: bool,
     pub(crate) extent: ReadExtent,
     pub(crate) pending_test: Option<PendingTest>,
 }

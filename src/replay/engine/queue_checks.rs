@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::event::{CommandNumber, EngineCommand, TargetQueueState};
+use super::options::EngineOptions;
 use super::outbox::Outbox;
 use crate::replay::breaker::DepthCheck;
 use crate::replay::run::RunGuard;
@@ -15,6 +16,9 @@ const MIN_INTERVAL: Duration = Duration::from_millis(20);
 /// The time without ready messages or deliveries after which the queue counts as read. A message is no longer
 /// counted as ready once it is being delivered, and a quorum queue without a leader counts none.
 const EMPTY_AFTER: Duration = Duration::from_secs(10);
+
+/// The ready messages at which a run stops trying to wake the consumers of its target.
+const WAKE_UP_MESSAGES: u64 = 10;
 
 #[derive(Debug, Default)]
 pub(super) struct QueueChecks {
@@ -98,7 +102,7 @@ impl QueueChecks {
         &mut self,
         target: Option<TargetQueueState>,
         guard: &RunGuard,
-        capacity: Option<u64>,
+        EngineOptions { target_capacity: capacity, wakes_consumers, .. }: EngineOptions,
         moved: u64,
         now: Duration,
     ) {
@@ -109,8 +113,10 @@ impl QueueChecks {
         let full = || {
             (room == 0).then(|| "the target is nearly full, and would drop its oldest messages".to_owned())
         };
-        self.target_problem =
-            target.and_then(|target| target_problem(target, guard)).or_else(full).map(|why| (why, since));
+        self.target_problem = target
+            .and_then(|target| target_problem(target, guard, wakes_consumers))
+            .or_else(full)
+            .map(|why| (why, since));
     }
 
     /// Whether the queue has ended before the fence, because messages expired or another client took them.
@@ -122,7 +128,12 @@ impl QueueChecks {
     }
 }
 
-fn target_problem(target: TargetQueueState, guard: &RunGuard) -> Option<String> {
+fn target_problem(target: TargetQueueState, guard: &RunGuard, wakes_consumers: bool) -> Option<String> {
+    if wakes_consumers && target.consumers == 0 {
+        let why =
+            "messages wait in the target, which has no consumer: the replay continues when they are taken";
+        return (target.ready >= WAKE_UP_MESSAGES).then(|| why.to_owned());
+    }
     if guard.require_consumers && target.consumers == 0 {
         return Some("the target has no consumer (one that polls is not counted): start one, or use --without-consumers (guard.requireConsumers: false)".to_owned());
     }

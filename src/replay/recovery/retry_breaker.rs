@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::super::run::millis;
-use super::traffic::{HISTORY, TrafficHistory, TrafficWindow};
+use super::traffic::{HISTORY, TrafficHistory, TrafficWindow, WINDOW};
 
 /// The thresholds of a circuit breaker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,12 +19,10 @@ pub struct BreakerThresholds {
 }
 
 impl BreakerThresholds {
-    /// Whether failures would come near the threshold if they were retried. The breaker closes only at half the odds
-    /// at which it opens, so that the retries themselves don't open it again.
+    /// The breaker closes only at half the odds of a failure at which it opens, so that it does not flap.
     fn is_unhealthy(&self, window: TrafficWindow) -> bool {
-        let with_retries = window.failures.saturating_mul(self.attempts);
         window.failures > 0
-            && with_retries.saturating_mul(2 * (100 - self.failure_percent))
+            && window.failures.saturating_mul(2 * (100 - self.failure_percent))
                 >= window.successes.saturating_mul(self.failure_percent)
     }
 }
@@ -51,7 +49,12 @@ impl RetryBreaker {
         thresholds: &BreakerThresholds,
     ) -> Option<TrafficWindow> {
         self.last_unhealthy = traffic.last()?.time;
-        traffic.last_deliveries(thresholds.min_deliveries, self.last_open).filter(|window| {
+        // Acknowledgements may belong to copies in the DLQ, and only a long window can match the two.
+        let found = traffic.observed(self.last_open, thresholds.attempts).find(|window| {
+            window.counts.failures + window.counts.successes >= thresholds.min_deliveries
+                && (window.is_long || !window.has_acknowledgements)
+        });
+        found.map(|window| window.counts).filter(|window| {
             window.failures.saturating_mul(100)
                 >= (window.failures + window.successes) * thresholds.failure_percent
         })
@@ -65,9 +68,22 @@ impl RetryBreaker {
 
     /// For an open breaker: whether deliveries succeed again, or none has failed for five minutes.
     pub fn closes(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
-        let Some((window, last)) = traffic.recent(0).zip(traffic.last()) else { return false };
-        self.last_open = last.time;
-        if thresholds.is_unhealthy(window) {
+        self.would_close(traffic, &BreakerThresholds { attempts: 1, ..*thresholds })
+    }
+
+    /// As [`Self::closes`], while messages are still retried.
+    pub(crate) fn would_close(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
+        let recent = traffic.observed(0, thresholds.attempts).find(|window| window.is_long);
+        let Some((window, last)) = recent.map(|window| window.counts).zip(traffic.last()) else {
+            return false;
+        };
+        // The next updates of the counters still include deliveries without retries.
+        self.last_open = last.time + WINDOW;
+        let mut latest = traffic.observed(0, thresholds.attempts).take_while(|window| !window.is_long);
+        let would_reopen = latest.any(|window| {
+            !window.has_acknowledgements && window.counts.failures >= thresholds.min_deliveries
+        });
+        if would_reopen || thresholds.is_unhealthy(window) {
             self.last_unhealthy = last.time;
         }
         let required = millis(thresholds.close_after).max(if window.successes > 0 { 1 } else { HISTORY });

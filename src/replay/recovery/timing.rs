@@ -111,6 +111,13 @@ impl RecoveryTiming {
         self.last_count.map(|last| last.count)
     }
 
+    /// The due messages, unless the DLQ has changed or another message has become due since the last read.
+    pub(crate) fn current_due(&self, now: u64) -> Option<u64> {
+        let is_current =
+            |last: &LastCount| !last.is_outdated && last.count.next_due.is_none_or(|due| now < due);
+        self.last_count.filter(is_current).map(|last| last.count.due)
+    }
+
     /// The next action. A rule whose first delay is shorter than a pause shortens that pause.
     #[must_use]
     pub fn decide(&self, first_delay: Duration, now: u64) -> RecoveryAction {

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 /// The shortest window. It covers two updates of the broker's statistics.
-const WINDOW: u64 = 10_000;
+pub(super) const WINDOW: u64 = 10_000;
 /// The longest window.
 pub(super) const HISTORY: u64 = 300_000;
 
@@ -46,47 +46,92 @@ impl TrafficWindow {
     }
 }
 
+/// A sample, with the messages in the retry queues if they were read.
+#[derive(Clone, Copy, Debug, Default)]
+struct StoredSample {
+    counters: TrafficSample,
+    retrying: Option<u64>,
+}
+
+/// The deliveries between two samples, judged by where their messages have gone.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ObservedWindow {
+    /// Its failures are only the new messages of the retry queues and the DLQ. The counters of deliveries and of held
+    /// messages have different ages, so their difference proves no failure.
+    pub(super) counts: TrafficWindow,
+    pub(super) has_acknowledgements: bool,
+    /// Whether it covers two updates of each counter.
+    pub(super) is_long: bool,
+}
+
+impl ObservedWindow {
+    /// `attempts` is the number of deliveries that precede a dead letter.
+    fn between(first: &StoredSample, last: &StoredSample, attempts: u64) -> Self {
+        let (retrying_before, retrying) = first.retrying.zip(last.retrying).unwrap_or_default();
+        let (first, last) = (&first.counters, &last.counters);
+        let estimate = TrafficWindow::between(first, last);
+        let acknowledged = last.acknowledged - first.acknowledged;
+        // A consumer that publishes its failures to the DLQ acknowledges the last attempt of each. Any other ratio of
+        // deliveries to acknowledgements shows successes.
+        let may_be_copies =
+            estimate.deliveries.abs_diff(acknowledged.saturating_mul(attempts)) <= acknowledged / 2;
+        let successes = if may_be_copies { estimate.successes } else { acknowledged };
+        let arrived = (last.dead_letters + retrying).saturating_sub(first.dead_letters + retrying_before);
+        let failures = arrived.max(estimate.growth).min(estimate.deliveries.saturating_sub(successes));
+        Self {
+            counts: TrafficWindow { successes, failures, ..estimate },
+            has_acknowledgements: acknowledged > 0,
+            is_long: last.time - first.time >= WINDOW,
+        }
+    }
+}
+
 /// The samples of the last five minutes.
 #[derive(Clone, Debug, Default)]
-pub struct TrafficHistory(VecDeque<TrafficSample>);
+pub struct TrafficHistory(VecDeque<StoredSample>);
 
 impl TrafficHistory {
     /// Adds a sample. Counters start again with the broker, and then so does the history.
     pub fn add(&mut self, sample: TrafficSample) {
+        self.add_with_retries(sample, None);
+    }
+
+    /// As [`Self::add`], with the number of messages in the retry queues.
+    pub fn add_with_retries(&mut self, sample: TrafficSample, retrying: Option<u64>) {
         let is_continued = |last: &TrafficSample| {
             last.time <= sample.time
                 && last.delivered <= sample.delivered
                 && last.acknowledged <= sample.acknowledged
         };
-        if !self.0.back().is_none_or(is_continued) {
+        if !self.last().is_none_or(is_continued) {
             self.0.clear();
         }
-        while self.0.get(1).is_some_and(|second| second.time + HISTORY <= sample.time) {
+        while self.0.get(1).is_some_and(|second| second.counters.time + HISTORY <= sample.time) {
             self.0.pop_front();
         }
-        self.0.push_back(sample);
+        self.0.push_back(StoredSample { counters: sample, retrying });
     }
 
     /// The last sample.
     #[must_use]
     pub fn last(&self) -> Option<&TrafficSample> {
-        self.0.back()
+        self.0.back().map(|last| &last.counters)
     }
 
     /// The last ten seconds, if they begin no earlier than `since`.
-    pub(super) fn recent(&self, since: u64) -> Option<TrafficWindow> {
-        self.windows(since).find(|(span, _)| *span >= WINDOW).map(|(_, window)| window)
+    pub(crate) fn recent(&self, since: u64) -> Option<TrafficWindow> {
+        let last = self.last()?;
+        let first = self.starts(since).find(|first| last.time - first.counters.time >= WINDOW)?;
+        Some(TrafficWindow::between(&first.counters, last))
     }
 
-    /// The shortest window with so many deliveries that begins no earlier than `since`.
-    pub(super) fn last_deliveries(&self, deliveries: u64, since: u64) -> Option<TrafficWindow> {
-        self.windows(since).map(|(_, window)| window).find(|window| window.deliveries >= deliveries)
+    /// The windows that begin no earlier than `since` and end with the last sample, the shortest first.
+    pub(super) fn observed(&self, since: u64, attempts: u64) -> impl Iterator<Item = ObservedWindow> {
+        let last = self.0.back().copied().unwrap_or_default();
+        self.starts(since).map(move |first| ObservedWindow::between(first, &last, attempts))
     }
 
-    /// The windows that end with the last sample, with their length, the shortest first.
-    fn windows(&self, since: u64) -> impl Iterator<Item = (u64, TrafficWindow)> {
-        let last = self.last().copied().unwrap_or_default();
-        let starts = self.0.iter().rev().take_while(move |first| first.time >= since);
-        starts.map(move |first| (last.time - first.time, TrafficWindow::between(first, &last)))
+    fn starts(&self, since: u64) -> impl Iterator<Item = &StoredSample> {
+        self.0.iter().rev().take_while(move |first| first.counters.time >= since)
     }
 }

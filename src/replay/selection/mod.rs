@@ -14,7 +14,7 @@ use jiff::Timestamp;
 
 pub use expression::{Expression, ExpressionError};
 
-use self::schedule::RecoverySchedule;
+use self::schedule::{RecoverySchedule, RecoveryScope};
 use super::cause::{Cause, earlier_id};
 use super::error_type;
 use super::failure::{self, Failure};
@@ -60,10 +60,12 @@ pub struct Criteria {
     pub expression: Option<String>,
     /// For an automatic replay: which of the selected messages are due.
     pub recovery: Option<RecoverySchedule>,
+    /// For an automatic replay: the messages that it takes only on request.
+    pub recovery_scope: RecoveryScope,
 }
 
 impl Criteria {
-    fn selects_by_time(&self) -> bool {
+    pub(crate) fn selects_by_time(&self) -> bool {
         self.older_than.or(self.newer_than).is_some() || self.failed_after.or(self.failed_before).is_some()
     }
 }

@@ -11,7 +11,8 @@ use super::super::rewrite::header;
 use super::super::run::millis;
 use super::Criteria;
 
-/// A message is poison after so many replays that have failed with one cause while other messages succeeded.
+/// A message is poison if so many replays, including its last one, have failed with one cause while other messages
+/// succeeded.
 pub const POISON_REPLAYS: u64 = 3;
 
 /// Without an age in the selection, a message that failed longer ago is not replayed for a first time.
@@ -28,6 +29,15 @@ pub struct RecoverySchedule {
     pub has_quarantine: bool,
 }
 
+/// Messages that recovery gives up by default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RecoveryScope {
+    /// Messages without a time.
+    pub includes_unknown_age: bool,
+    /// Messages that exceeded the delivery limit. That suggests crashed consumers, unless the limit counts retries.
+    pub includes_delivery_limit: bool,
+}
+
 /// What recovery does with a message that its selection matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MessageSchedule {
@@ -37,7 +47,7 @@ pub enum MessageSchedule {
     Later(u64),
     /// It is poison, and moves to the quarantine queue.
     Quarantine,
-    /// It is poison, too old, or has had its last replay.
+    /// It is poison, may crash consumers, may be too old, or has had its last replay.
     GivenUp,
     /// It has not failed, or its consumer has ruled out a retry.
     Excluded,
@@ -59,7 +69,12 @@ impl RecoverySchedule {
             return if self.has_quarantine { MessageSchedule::Quarantine } else { MessageSchedule::GivenUp };
         }
         let is_too_old = |failed: u64| (now / 1_000).saturating_sub(failed) > MAX_AGE.as_secs();
-        if replays == 0 && !criteria.selects_by_time() && failure::time(message).is_some_and(is_too_old) {
+        let RecoveryScope { includes_unknown_age, includes_delivery_limit } = criteria.recovery_scope;
+        let may_be_too_old = || failure::time(message).map_or(!includes_unknown_age, is_too_old);
+        let may_crash = reason.as_deref() == Some("delivery_limit")
+            && criteria.reasons.is_empty()
+            && !includes_delivery_limit;
+        if may_crash || (replays == 0 && !criteria.selects_by_time() && may_be_too_old()) {
             return MessageSchedule::GivenUp;
         }
         // After a user's replay a message waits for the first delay.
@@ -76,6 +91,9 @@ impl RecoverySchedule {
     pub fn record_replay(&self, message: &mut Message, criteria: &Criteria) {
         let cause = Cause::of(message, &criteria.queues).id();
         let repeats = repeats(message, || cause.clone()).saturating_add(self.others_succeed.into());
+        // Before the last delay, an outage of one tenant or an overload looks the same as poison.
+        let is_last = recoveries(message) >= self.delays.len() as u64;
+        let repeats = if is_last { repeats } else { repeats.min(POISON_REPLAYS - 1) };
         let count = i64::try_from(recoveries(message).saturating_add(1)).unwrap_or(i64::MAX);
         message.properties.headers.get_or_insert_default().extend([
             (header::RECOVERIES.to_owned(), HeaderValue::I64(count)),

@@ -69,6 +69,8 @@ async fn an_editor_may_only_tighten_the_rule() {
         (&full, json!({"delays": ["60m"]}), true),
         (&full, json!({"delays": ["1h", "23h"]}), false),
         (&full, json!({"delays": ["1h", "1d", "2d"]}), false),
+        (&full, json!({"includeUnknownAge": true}), false),
+        (&full, json!({"includeUnknownAge": false}), true),
         (&full, json!({"delays": null}), false),
         (&full, json!({"pace": {"messagesPerSecond": null}}), true),
         (&full, json!({"pace": {"messagesPerSecond": 21}}), false),

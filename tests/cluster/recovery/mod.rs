@@ -106,8 +106,7 @@ async fn a_user_overrules_recovery_and_no_message_is_lost() {
     let world = World::for_replays("rc-user").await;
     let start = || Process::start(&world, &std::env::var("KUBECONFIG").unwrap());
     let mut operator = start();
-    let rule =
-        |rate: u32| json!({"recovery": {"delays": ["1s"], "pace": {"messagesPerSecond": rate, "batch": 1}}});
+    let rule = |rate: u32| json!({"recovery": {"includeUnknownAge": true, "delays": ["1s"], "pace": {"messagesPerSecond": rate, "batch": 1}}});
     world.create_ready("orders", json!({})).await;
     let wire = Wire::open(&world).await;
     wire.publish("", DLQ, numbered(0..300)).await;
@@ -119,13 +118,16 @@ async fn a_user_overrules_recovery_and_no_message_is_lost() {
     world.until_phase(&first, "Cancelled").await;
 
     let second = world.until_recovering().await;
-    world.replay("mine", json!({"suspend": true})).await;
+    world.replay("mine", json!({"pace": {"messagesPerSecond": 1}})).await;
     world.until_phase(&second, "Cancelled").await;
+    world.until_replay("mine", "has started", |replay| moved(replay) > 0).await;
+    world.edit_replay("mine", json!({"suspend": true})).await;
     world.until_phase("mine", "Paused").await;
     let blocked = world.until_recovery_is("ManualReplay").await;
     operator.kill();
     operator = start();
     assert_eq!(world.get("orders").await.recovery_status(), Some(&blocked));
+    world.replay("never-started", json!({"suspend": true})).await;
     world.delete_replay("mine").await;
 
     let third = world.until_recovering().await;
@@ -150,15 +152,17 @@ async fn poison_moves_to_quarantine_without_approval_budget_or_records() {
         "retry": {"mode": "None", "delays": null},
         "deadLetter": {"quarantine": [{"category": "crash", "reasons": ["delivery_limit"]}]},
         "replayPolicy": {"messagesWithoutApproval": 0},
-        "recovery": {"delays": vec!["1s"; 10]},
+        "recovery": {"delays": vec!["1s"; 3]},
     });
     world.create_ready("orders", spec).await;
     let service = Service::start(&world).await;
     service.publish_poison().await;
+    for replays in 1..=4 {
+        world.until_recovery("replays the poison", |_| service.poison_deliveries() > replays).await;
+    }
     world.until_event("orders", "MessagesGivenUp").await;
     world.until_messages(&[(DLQ, 0), ("orders.queue.dlq.quarantine.replay-limit", 1)]).await;
-    // A replay that begins before the broker has counted an acknowledgement proves nothing.
-    assert!((4..=6).contains(&service.poison_deliveries()), "{}", service.poison_deliveries());
+    assert_eq!(service.poison_deliveries(), 5);
     assert_eq!(world.get("orders").await.status.unwrap().replays, []);
     world.leave().await;
 }
@@ -171,7 +175,8 @@ async fn external(world: &World, messages: usize, policy: Value) {
     Wire::open(world).await.publish("", DLQ, numbered(0..messages)).await;
     let spec = json!({
         "source": {"ownership": "External", "queue": {"type": "classic"}, "exchange": null, "bindings": null},
-        "retry": null, "deadLetter": {"ownership": "External", "queueType": "classic"}, "recovery": {},
+        "retry": null, "deadLetter": {"ownership": "External", "queueType": "classic"},
+        "recovery": {"includeUnknownAge": true},
         "replayPolicy": policy,
     });
     world.create_ready("orders", spec).await;
@@ -181,7 +186,10 @@ async fn external(world: &World, messages: usize, policy: Value) {
 async fn an_external_queue_is_recovered_and_then_left_alone() {
     let mut world = World::for_replays("rc-external").await;
     world.start();
-    external(&world, 5, Value::Null).await;
+    external(&world, 60, Value::Null).await;
+    // As with an autoscaler, only messages in the work queue start a consumer.
+    let paused = world.until_recovery_is("ReplayPaused").await;
+    assert!(paused.message.contains("messages wait in the target") && paused.due.is_none(), "{paused:?}");
     let _consumer = Wire::open(&world).await.succeed(SOURCE).await;
     world
         .until_recovery("idle after a replay", |status| {
@@ -239,24 +247,17 @@ async fn the_breaker_can_only_report_and_can_be_forced_open() {
 }
 
 #[tokio::test]
-async fn drift_that_is_only_reported_does_not_freeze_the_breaker() {
+async fn breaker_closes_during_an_outage_if_reported_drift_blocks_recovery() {
     let mut world = World::for_replays("rc-drift").await;
     world.start();
-    world
-        .create_ready(
-            "orders",
-            json!({"recovery": {"circuitBreaker": {"closeAfter": "1s"}}, "driftPolicy": "Report"}),
-        )
-        .await;
-    world.broker.unbind(&world.vhost, "orders.exchange", "q", SOURCE).await;
-    let drifted = world.broker.bindings(&world.vhost).await;
+    world.create_ready("orders", json!({"recovery": {"circuitBreaker": {}}, "driftPolicy": "Report"})).await;
+    let closed = world.broker.bindings(&world.vhost).await;
     let service = Service::start(&world).await;
-    for is_down in [true, false] {
-        service.set_down(is_down);
-        world
-            .until("orders", "the breaker switches", |pipeline| pipeline.has_paused_retries() == is_down)
-            .await;
-    }
-    assert_eq!(world.broker.bindings(&world.vhost).await, drifted);
+    service.set_down(true);
+    world.until("orders", "retries are paused", RetryPipeline::has_paused_retries).await;
+    world.broker.unbind(&world.vhost, "orders.exchange", "q", SOURCE).await;
+    world.until_recovery_is("PipelineNotReady").await;
+    world.until("orders", "retries are resumed", |pipeline| !pipeline.has_paused_retries()).await;
+    assert_eq!(world.broker.bindings(&world.vhost).await.len(), closed.len() - 1);
     world.leave().await;
 }

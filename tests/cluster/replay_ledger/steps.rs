@@ -437,8 +437,8 @@ impl<'a> Scenario<'a> {
         self.world.until("orders", "has no recovery", |pipeline| pipeline.recovery_status().is_none()).await;
         // More failures would look like an outage, and delay the replay.
         self.publish(Arrival::Published, ERRORS[1], HEALTHY_TENANT).await;
-        let rule =
-            json!({"select": {"headers": {"tenant": HEALTHY_TENANT}}, "pace": {"messagesPerSecond": 32}});
+        let select = json!({"headers": {"tenant": HEALTHY_TENANT}});
+        let rule = json!({"select": select, "includeUnknownAge": true, "pace": {"messagesPerSecond": 32}});
         self.world.edit("orders", json!({"recovery": rule})).await;
         let name_of = |pipeline: &RetryPipeline| pipeline.recovery_status()?.replay.clone();
         let pipeline = self.world.until("orders", "recovers", |pipeline| name_of(pipeline).is_some()).await;

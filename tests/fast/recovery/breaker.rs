@@ -52,7 +52,7 @@ fn it_opens_during_an_outage_and_closes_after_it(
 ) {
     let found =
         switches(consumer, 1_000, |second| if (100..400).contains(&second) { (0, 20) } else { (20, 0) });
-    assert!(matches!(found[..], [100..=110, 430..=450]), "{found:?}");
+    assert!(matches!(found[..], [100..=115, 430..=450]), "{found:?}");
 }
 
 #[rstest]
@@ -64,7 +64,8 @@ fn one_tenant_of_five_does_not_open_it(
 
 #[test]
 fn it_opens_if_nothing_has_ever_succeeded() {
-    assert_eq!(switches(Consumer::Rejects, 3_600, |_| (0, 1)), [5]);
+    let found = switches(Consumer::Rejects, 3_600, |_| (0, 1));
+    assert!(matches!(found[..], [20..=25]), "{found:?}");
 }
 
 #[test]
@@ -81,6 +82,34 @@ fn no_steady_share_of_failures_makes_it_flap(
             switches(consumer, 1_800, |second| if second < 60 { (0, 20) } else { (20 - failing, failing) });
         assert!(found.len() <= 2, "{failing} of 20: {found:?}");
     }
+}
+
+#[rstest]
+fn breaker_closes_although_most_messages_still_fail(
+    #[values(Consumer::Rejects, Consumer::ReportsErrors)] consumer: Consumer,
+) {
+    let found = switches(consumer, 900, |second| if second < 60 { (0, 20) } else { (5, 15) });
+    assert!(matches!(found[..], [_, 90..=110]), "{found:?}");
+}
+
+#[rstest]
+#[case::slow_consumer(Some(1), 1, None)]
+#[case::one_failure(Some(1), 2, None)]
+#[case::depth_was_unknown(None, 41, None)]
+#[case::all_rejected(Some(1), 41, Some(40))]
+fn breaker_counts_unacknowledged_deliveries_as_failed_only_if_retry_queues_grow(
+    #[case] before: Option<u64>,
+    #[case] after: u64,
+    #[case] failures: Option<u64>,
+) {
+    let mut history = TrafficHistory::default();
+    history.add_with_retries(TrafficSample::default(), before);
+    history.add_with_retries(
+        TrafficSample { time: SECOND, delivered: 40, ..TrafficSample::default() },
+        Some(after),
+    );
+    let opened = RetryBreaker::new(0).opens(&history, &CircuitBreakerSpec::default().thresholds(1));
+    assert_eq!(opened.map(|window| window.failures), failures);
 }
 
 #[test]

@@ -230,12 +230,12 @@ fn after_a_longer_outage_messages_are_given_up_and_no_longer_read() {
 }
 
 #[test]
-fn poison_is_quarantined_after_three_replays() {
+fn poison_is_quarantined_after_its_last_delay() {
     let mut model = Model::new(0..0);
     model.publish("poison", 2);
     model.run_until(2 * 24 * HOUR, |model| model.publish("good", 2));
-    assert!(model.moves.values().all(|times| times.len() == 3), "{:?}", model.moves);
-    assert!(model.quarantined.len() == 2 && model.quarantined[1] < 45 * MINUTE, "{:?}", model.quarantined);
+    assert!(model.moves.values().all(|times| times.len() == DELAYS.len() + 1), "{:?}", model.moves);
+    assert!(model.quarantined.len() == 2 && model.quarantined[1] < 35 * HOUR, "{:?}", model.quarantined);
 }
 
 #[test]
@@ -246,11 +246,19 @@ fn single_failures_are_batched() {
         model.publish("poison", u64::from(model.time % MINUTE == 0));
     });
     assert!(
-        model.replays.len() <= 6 * 12 && model.dlq.len() < 60,
+        model.replays.len() <= 6 * 12 && model.moves.len() > 350,
         "{} {}",
         model.replays.len(),
-        model.dlq.len()
+        model.moves.len()
     );
+}
+
+#[test]
+fn messages_of_a_tenant_too_small_to_show_as_an_outage_are_not_given_up() {
+    let mut model = Model::new(0..4 * HOUR);
+    model.publish("good", 2);
+    model.run_until(12 * HOUR, |model| model.publish("other", 8));
+    assert_eq!((model.dlq.len(), model.quarantined.len()), (0, 0));
 }
 
 #[test]
@@ -281,7 +289,7 @@ fn the_usual_poison_of_a_busy_pipeline_is_no_outage() {
         model.publish("good", 60);
         model.publish("poison", 2);
     });
-    assert!(!model.quarantined.is_empty());
+    assert!(model.moves.values().any(|times| times.len() == 3));
     assert!(
         model.dlq.iter().all(|message| message.properties.message_id.as_ref().unwrap().starts_with("poison"))
     );

@@ -41,8 +41,9 @@ fn after(errors: &[&str], others_succeed: bool) -> (Message, u64) {
 #[rstest]
 #[case::rejected(dead_for("rejected"), json!({}), 0, (1, 0))]
 #[case::published_by_its_consumer(dead_letter(), json!({}), 0, (1, 0))]
-#[case::without_a_time(Message::default(), json!({}), 99, (1, 0))]
-#[case::requeued_too_often(dead_for("delivery_limit"), json!({}), 0, (1, 0))]
+#[case::without_a_time(Message::default(), json!({}), 0, (0, 1))]
+#[case::requeued_too_often(dead_for("delivery_limit"), json!({}), 0, (0, 1))]
+#[case::crashing_and_selected(dead_for("delivery_limit"), json!({"reasons": ["delivery_limit"]}), 0, (1, 0))]
 #[case::expired(dead_for("expired"), json!({}), 0, (0, 0))]
 #[case::dropped(dead_for("maxlen"), json!({}), 0, (0, 0))]
 #[case::expired_and_selected(dead_for("expired"), json!({"reasons": ["expired"]}), 0, (1, 0))]
@@ -66,6 +67,25 @@ fn the_count_and_the_replay_agree_on_what_is_due(
     assert_eq!(Replay::new(&spec, Some(false), now).take(&message).is_some(), counted.due == 1);
 }
 
+#[rstest]
+#[case::unknown_age(Message::default(), json!({"recovery": {"includeUnknownAge": true}}))]
+#[case::native_retries(dead_for("delivery_limit"), json!({"retry": {"mode": "Native", "native": {"min": "1s", "max": "3s", "attempts": 3}}}))]
+fn message_that_is_given_up_by_default_is_due_if_the_pipeline_asks_for_it(
+    #[case] message: Message,
+    #[case] spec: Value,
+) {
+    assert_eq!(count(&pipeline(&spec), [&message], START).due, 1);
+    assert!(Replay::new(&pipeline(&spec), Some(false), START).take(&message).is_some());
+}
+
+#[test]
+fn message_that_a_released_version_has_marked_as_poison_stays_given_up() {
+    let (mut message, time) = after(&["Timeout"; 3], true);
+    let mark = message.properties.headers.as_mut().unwrap().get_mut("x-redrive-same-cause").unwrap();
+    *mark = mark.as_text().unwrap().replace("/2", "/3").as_str().into();
+    assert_eq!(count(&pipeline(&json!({})), [&message], time + 24 * HOUR).given_up, 1);
+}
+
 #[test]
 fn a_message_that_is_too_young_for_the_selection_is_not_forgotten() {
     let spec = pipeline(&json!({"recovery": {"select": {"olderThan": "10m"}}}));
@@ -75,18 +95,17 @@ fn a_message_that_is_too_young_for_the_selection_is_not_forgotten() {
 }
 
 #[rstest]
-#[case::three_times(&["Timeout"; 3], true, true)]
-#[case::twice(&["Timeout"; 2], true, false)]
-#[case::during_an_outage(&["Timeout"; 3], false, false)]
-#[case::with_another_cause(&["Timeout", "Invalid", "Invalid"], true, false)]
-#[case::then_with_another_cause(&["Timeout", "Timeout", "Invalid"], true, false)]
+#[case::after_all_delays(&["Timeout"; 6], true, true)]
+#[case::with_a_delay_left(&["Timeout"; 5], true, false)]
+#[case::during_an_outage(&["Timeout"; 6], false, false)]
+#[case::with_another_cause(&["Timeout", "Timeout", "Timeout", "Timeout", "Invalid", "Invalid"], true, false)]
 fn poison_fails_with_one_cause_while_others_succeed(
     #[case] errors: &[&str],
     #[case] others_succeed: bool,
     #[case] is_poison: bool,
 ) {
     let (message, time) = after(errors, others_succeed);
-    assert_eq!(count(&pipeline(&json!({})), [&message], time).given_up == 1, is_poison);
+    assert_eq!(count(&pipeline(&json!({})), [&message], time).given_up == 1, errors.len() == 6);
     let moved = Replay::new(&pipeline(&with_quarantine()), Some(false), time + 1_000).take(&message);
     assert_eq!(moved.map(|(_, is_quarantined)| is_quarantined), is_poison.then_some(true));
 }

@@ -289,7 +289,8 @@ spec:
   - expression: variables.rules[0].?select.orValue({}).all(filter, filter in variables.rules[1].?select.orValue({})
       && variables.rules[1].select[filter] == variables.rules[0].select[filter]) &&
       variables.rules[1].?select.orValue({}).all(filter, filter in ['causes', 'headers',
-      'expression', 'limit'] || filter in variables.rules[0].?select.orValue({}))
+      'expression', 'limit'] || filter in variables.rules[0].?select.orValue({})) &&
+      (!variables.rules[1].?includeUnknownAge.orValue(false) || variables.rules[0].?includeUnknownAge.orValue(false))
     name: keepsSelection
   - expression: object.spec.?deadLetter.?name == oldObject.spec.?deadLetter.?name &&
       object.spec.?deadLetter.?ownership == oldObject.spec.?deadLetter.?ownership

@@ -14,10 +14,6 @@ impl Notes<'_> {
         let Some(rule) = &spec.recovery else { return };
         let rate = spec.automatic_replay("", false).and_then(|replay| replay.pace?.messages_per_second);
         let delays: Vec<String> = rule.delays().iter().map(|delay| span(delay.as_millis())).collect();
-        let poison = match pipeline.spec.dead_letter.quarantine.is_empty() {
-            true => "is given up".to_owned(),
-            false => format!("moves to {}", pipeline.names().quarantine(REPLAY_LIMIT_CATEGORY)),
-        };
         let mut text = format!(
             "When {} has stopped growing, the operator replays its messages, at most {} per second. A message that \
              fails again is replayed after {}, and is then given up.",
@@ -25,10 +21,14 @@ impl Notes<'_> {
             rate.unwrap_or_default(),
             delays.join(", ")
         );
-        if spec.mode() != RetryMode::Application {
+        if spec.mode() != RetryMode::Application && !pipeline.spec.dead_letter.quarantine.is_empty() {
             text += &format!(
-                " A message that fails in {POISON_REPLAYS} replays with the same cause while others succeed {poison}."
+                " It moves to {} if it has failed in {POISON_REPLAYS} replays with the same cause while others succeeded.",
+                pipeline.names().quarantine(REPLAY_LIMIT_CATEGORY)
             );
+        }
+        if spec.has_external_dlq() && !rule.include_unknown_age {
+            text += " Messages without a time of failure or a timestamp need recovery.includeUnknownAge.";
         }
         self.info("recovery", text);
         self.longest_outage(rule);
@@ -49,13 +49,7 @@ impl Notes<'_> {
         let survives = |time| format!("Recovery survives an outage of up to {}", span(time));
         match limits.filter(|(limit, _)| *limit < total).min() {
             Some((limit, why)) => self.warn("longest-outage", format!("{}, because {why}.", survives(limit))),
-            None => self.info(
-                "longest-outage",
-                format!(
-                    "{}, the sum of its delays, unless it classifies the messages as poison.",
-                    survives(total)
-                ),
-            ),
+            None => self.info("longest-outage", format!("{}, the sum of its delays.", survives(total))),
         }
     }
 
@@ -63,7 +57,7 @@ impl Notes<'_> {
         let Some(breaker) = &rule.circuit_breaker else { return };
         let thresholds = breaker.thresholds(self.pipeline().tiers.len());
         let outage = format!(
-            "{} % of the last {} deliveries fail, until deliveries have succeeded for {}",
+            "{} % of the last {} messages fail, until deliveries have succeeded for {}",
             thresholds.failure_percent,
             thresholds.min_deliveries,
             span(i64::try_from(thresholds.close_after.as_millis()).unwrap_or(i64::MAX))

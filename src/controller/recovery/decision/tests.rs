@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::controller::dlq_replay::refusal;
+use crate::controller::recovery::breaker::prevents_draining;
 use crate::replay::recovery::count::RecoveryCount;
 use crate::replay::recovery::traffic::{TrafficHistory, TrafficSample};
 
@@ -82,6 +83,7 @@ fn of_user(patch: &Value) -> DlqReplay {
 #[case::edited(json!({"metadata": {"generation": 2}}), "StandBack: Blocked PipelineNotReady")]
 #[case::forced(json!({"spec": {"recovery": {"circuitBreaker": {"mode": "ForceOpen"}}}}), "StandBack: Blocked ForcedOpen")]
 #[case::no_cel(json!({"spec": {"recovery": {"select": {"expression": "a b"}}}}), "StandBack: Blocked InvalidRule")]
+#[case::two_ages(json!({"spec": {"recovery": {"includeUnknownAge": true, "select": {"newerThan": "1h"}}}}), "StandBack: Blocked InvalidRule")]
 #[case::empty_filter(json!({"spec": {"recovery": {"select": {"causes": []}}}}), "StandBack: Blocked InvalidRule")]
 fn a_replay_is_created_only_for_a_valid_rule_of_a_ready_pipeline(
     #[case] change: Value,
@@ -122,6 +124,51 @@ fn a_replay_of_a_user_has_priority_until_it_ends() {
 fn only_the_announced_replay_needs_no_approval(#[case] change: Value, #[case] is_accepted: bool) {
     let (replay, pipeline) = recovering(&change, &json!({}));
     assert_eq!(refusal::recovery(&replay, &pipeline).is_none(), is_accepted);
+}
+
+#[rstest]
+#[case::ready(json!({}), vec![], false)]
+#[case::edited(json!({"metadata": {"generation": 2}}), vec![], false)]
+#[case::invalid(json!({"spec": {"recovery": {"select": {"causes": []}}}}), vec![], true)]
+#[case::planning(json!({}), vec![of_user(&json!({}))], false)]
+#[case::started(json!({}), vec![of_user(&admitted())], true)]
+fn breaker_is_kept_closed_only_by_a_lasting_block(
+    #[case] change: Value,
+    #[case] replays: Vec<DlqReplay>,
+    #[case] expected: bool,
+) {
+    let pipeline = pipeline(&change);
+    let status = decided(&pipeline, &replays).1.unwrap();
+    assert_eq!(prevents_draining(&pipeline, &status, &Vec::from_iter(&replays)), expected);
+}
+
+#[rstest]
+#[case::current(9, NOW + 1, Some(0))]
+#[case::new_dead_letter(10, NOW + 1, None)]
+#[case::delay_has_passed(9, NOW, None)]
+fn due_is_absent_if_the_count_is_outdated(
+    #[case] dead_letters: u64,
+    #[case] next_due: u64,
+    #[case] expected: Option<i64>,
+) {
+    let (mut traffic, mut timing) = (TrafficHistory::default(), RecoveryTiming::default());
+    timing.on_count(
+        RecoveryCount { depth: 9, due: 0, given_up: 0, next_due: Some(next_due) },
+        Duration::ZERO,
+        NOW - 10_000,
+    );
+    for time in [NOW - 10_000, NOW] {
+        traffic.add(TrafficSample { time, dead_letters, ..TrafficSample::default() });
+    }
+    timing.observe(&traffic);
+    let facts = RecoveryFacts {
+        pipeline: &pipeline(&json!({})),
+        replays: &[],
+        timing: &timing,
+        failure: None,
+        now: NOW,
+    };
+    assert_eq!(decide(&facts).1.unwrap().due, expected);
 }
 
 #[test]

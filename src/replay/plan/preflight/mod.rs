@@ -24,6 +24,7 @@ pub const SCAN_LIMIT_CHECK: &str = "ScanLimit";
 /// The finding of a plan that leaves the dead letters of other queues.
 pub const OTHER_QUEUES_CHECK: &str = "OtherQueues";
 
+pub(crate) const NO_CONSUMER_CHECK: &str = "TargetNoConsumers";
 const INCOMPATIBLE_CHECK: &str = "Incompatible";
 const UNKNOWN_QUEUE_CHECK: &str = "UnknownQueue";
 const NO_SUCH_CAUSE_CHECK: &str = "NoSuchCause";

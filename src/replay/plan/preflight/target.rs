@@ -144,7 +144,7 @@ fn check_queue(
         let message = format!(
             "{name:?} has no consumer: the replay waits for one, so start one, or use --without-consumers (guard.requireConsumers: false) where consumers poll"
         );
-        found.warning("TargetNoConsumers", message);
+        found.warning(super::NO_CONSUMER_CHECK, message);
     }
     check_length(queue, summary, found);
     if let Some(ttl) = queue.message_ttl {

@@ -14,7 +14,9 @@ use super::path;
 use crate::topology::consumers::{Consumer, QueueCounts};
 use crate::topology::model::{Arg, Args};
 
-const COUNTS: &str = "?columns=name,messages,messages_unacknowledged,messages_delayed,messages_ready_returned,message_stats.deliver,message_stats.get,message_stats.redeliver,message_stats.ack,message_stats.deliver_no_ack";
+const COUNTS: &str = "?columns=name,messages,messages_unacknowledged,messages_delayed,messages_ready_returned,message_stats.deliver,message_stats.redeliver,message_stats.ack,message_stats.deliver_no_ack";
+const TRAFFIC: &str =
+    "?columns=name,messages_unacknowledged,message_stats.deliver,message_stats.get,message_stats.ack";
 const CONSUMERS: &str = "?columns=consumer_details";
 
 impl Management {
@@ -37,6 +39,13 @@ impl Management {
         let found =
             self.each("queues", COUNTS, vhost, &[queue.to_owned()].into(), CountsRow::into_counts).await?;
         Ok(found.into_iter().next().map(|(_, counts)| counts))
+    }
+
+    /// The deliveries of one queue that need an acknowledgement, including those to consumers that poll.
+    pub(crate) async fn deliveries_of(&self, vhost: &str, queue: &str) -> Result<QueueCounts, BrokerError> {
+        let found =
+            self.each("queues", TRAFFIC, vhost, &[queue.to_owned()].into(), CountsRow::into_counts).await?;
+        Ok(found.into_iter().next().map(|(_, counts)| counts).unwrap_or_default())
     }
 
     /// The consumers of one queue, which every user may see who may read the queue; `None` where there

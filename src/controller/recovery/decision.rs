@@ -152,7 +152,7 @@ fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
     });
     let (reason, message) = match open.map(|replay| replay.name_any()).min() {
         Some(name) => {
-            (MANUAL_REPLAY, format!("the replay {name} has priority until it ends or is cancelled"))
+            (MANUAL_REPLAY, format!("the replay {name} has priority while it is planned, runs or is paused"))
         }
         None if facts.pipeline.spec.breaker_mode() == Some(BreakerMode::ForceOpen) => (
             "ForcedOpen",

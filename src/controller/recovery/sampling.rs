@@ -42,10 +42,10 @@ pub(super) async fn sample(
     let effective = pipeline.status.as_ref().and_then(|status| status.effective.as_ref());
     let Some(dlq) = effective.map(|effective| &effective.dead_letter.name) else { return Ok(None) };
     let vhost = pipeline.spec.vhost();
-    let counts = management.counts_of(vhost, &pipeline.spec.source.queue.name).await?.unwrap_or_default();
+    let counts = management.deliveries_of(vhost, &pipeline.spec.source.queue.name).await?;
     Ok(management.depth(vhost, dlq).await?.map(|depth| TrafficSample {
         time: clock(),
-        delivered: (counts.delivered - counts.without_acknowledgement).unsigned_abs(),
+        delivered: counts.delivered.unsigned_abs(),
         acknowledged: counts.acknowledged.unsigned_abs(),
         held: counts.held.unsigned_abs(),
         dead_letters: depth.unsigned_abs(),

@@ -17,8 +17,9 @@ const MIN_INTERVAL: Duration = Duration::from_millis(20);
 /// counted as ready once it is being delivered, and a quorum queue without a leader counts none.
 const EMPTY_AFTER: Duration = Duration::from_secs(10);
 
-/// The ready messages at which a run stops trying to wake the consumers of its target.
-const WAKE_UP_MESSAGES: u64 = 10;
+/// A target without consumers may hold half of the moved messages, within these bounds.
+const MIN_UNCONSUMED: u64 = 20;
+const MAX_UNCONSUMED: u64 = 500;
 
 #[derive(Debug, Default)]
 pub(super) struct QueueChecks {
@@ -110,11 +111,12 @@ impl QueueChecks {
         let room =
             capacity.zip(target).map_or(u64::MAX, |(capacity, target)| capacity.saturating_sub(target.ready));
         self.full_at = moved.saturating_add(room);
+        let unconsumed = wakes_consumers.then(|| (moved / 2).clamp(MIN_UNCONSUMED, MAX_UNCONSUMED));
         let full = || {
             (room == 0).then(|| "the target is nearly full, and would drop its oldest messages".to_owned())
         };
         self.target_problem = target
-            .and_then(|target| target_problem(target, guard, wakes_consumers))
+            .and_then(|target| target_problem(target, guard, unconsumed))
             .or_else(full)
             .map(|why| (why, since));
     }
@@ -128,11 +130,11 @@ impl QueueChecks {
     }
 }
 
-fn target_problem(target: TargetQueueState, guard: &RunGuard, wakes_consumers: bool) -> Option<String> {
-    if wakes_consumers && target.consumers == 0 {
+fn target_problem(target: TargetQueueState, guard: &RunGuard, unconsumed: Option<u64>) -> Option<String> {
+    if let Some(limit) = unconsumed.filter(|_| target.consumers == 0) {
         let why =
             "messages wait in the target, which has no consumer: the replay continues when they are taken";
-        return (target.ready >= WAKE_UP_MESSAGES).then(|| why.to_owned());
+        return (target.ready >= limit).then(|| why.to_owned());
     }
     if guard.require_consumers && target.consumers == 0 {
         return Some("the target has no consumer (one that polls is not counted): start one, or use --without-consumers (guard.requireConsumers: false)".to_owned());

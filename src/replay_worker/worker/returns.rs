@@ -237,10 +237,11 @@ impl Worker<'_> {
         self.progress.update(|progress| progress.returned = i64::try_from(returned).ok());
         let text = format!("{returned} of {} moved messages came back", moved.max(returned));
         if reached.result == ReplayReason::Completed {
-            outcome(
-                ReplayReason::MessagesReturned,
-                &format!("{text}: repair their consumer, then move them with a new replay"),
-            )
+            let next = match self.task.plan.run.criteria.recovery {
+                Some(_) => "recovery replays those that have a delay left",
+                None => "repair their consumer, then move them with a new replay",
+            };
+            outcome(ReplayReason::MessagesReturned, &format!("{text}: {next}"))
         } else {
             with(reached, &text)
         }

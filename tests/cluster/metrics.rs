@@ -125,11 +125,13 @@ async fn each_number_of_the_documentation_is_there_until_its_resource_goes() {
     world.leave().await;
 }
 
-/// A scrape during an automatic replay of another pipeline.
+/// Scrapes before and during an automatic replay of another pipeline.
 async fn with_recovery(world: &World) -> String {
-    world.create_ready("recovered", json!({"recovery": {"circuitBreaker": {}}})).await;
+    let rule = json!({"circuitBreaker": {}, "includeUnknownAge": true, "delays": ["1s"]});
+    world.create_ready("recovered", json!({"recovery": rule})).await;
+    let idle = world.until_scraped("redrive_recovery_due_messages{").await;
     Wire::open(world).await.publish("", "recovered.queue.dlq", numbered(0..1)).await;
-    world.until_scraped("redrive_replay_automatic{").await
+    idle + &world.until_scraped("redrive_replay_automatic{").await
 }
 
 /// All numbers of the documentation, and none that is not there.

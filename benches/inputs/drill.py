@@ -1,9 +1,12 @@
 """One outage: a producer, and a consumer whose dependency fails and comes back."""
 
+import itertools
 import random
 import threading
 import time
 from collections import Counter, deque
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 import pika  # type: ignore[import-not-found]
@@ -11,21 +14,36 @@ from pika.adapters.blocking_connection import BlockingChannel  # type: ignore[im
 
 RATE = 20
 TENANTS = 5
-PREFETCH = 20
 # Seconds from the start. The drill ends early once all good messages are handled.
 OUTAGE_BEGINS, OUTAGE_ENDS, TRAFFIC_ENDS, DRILL_ENDS = 15, 60, 120, 260
 SCRIPT_INTERVAL = 10
+# The interval is no multiple of the broker's 5 s between statistics, so that batches meet them at different offsets.
+BATCH_SIZE, BATCH_INTERVAL = 40, 8.7
 # An overloaded dependency averages its calls over the first time, and stays down for the second.
 LOAD_SECONDS, COLLAPSE_SECONDS = 2, 5
 
 
 @dataclass(frozen=True)
 class Outage:
-    capacity: float = float("inf")
+    # The pipelines share the traffic and the dependency.
+    pipelines: int = 1
+    retry_delays: tuple[str, ...] = ("1s", "2s", "4s")
+    # Calls per second above which the dependency refuses the excess, or fails completely.
+    refuses_above: int | None = None
+    collapses_above: int | None = None
     failing_tenants: int = TENANTS
+    # The share of calls that keep failing after the outage.
+    failure_share: float = 0
     old_poison: int = 5
     traffic_ends: float = TRAFFIC_ENDS
+    in_batches: bool = False
+    prefetch: int = 20
     failure_seconds: float = 0
+    success_seconds: float = 0
+
+    def is_load_sensitive(self) -> bool:
+        """Whether the end of the traffic would make recovery easier."""
+        return bool(self.refuses_above or self.collapses_above or self.failure_share)
 
 
 @dataclass(frozen=True)
@@ -33,21 +51,64 @@ class Result:
     failed_calls: int
     # From the end of the outage until the last good message that it concerned is handled; None if one is left.
     seconds: float | None
+    # Good messages that were not handled at the end of the outage, and at the end of the drill.
+    backlog: int
     good_left: int
     lost: int
     duplicates: int
+    # Collapses after the dependency first came back; None if it never did.
+    collapses: int | None
+    breaker_opened: int
+
+
+class Dependency:
+    def __init__(self, outage: Outage) -> None:
+        self.outage = outage
+        self.calls: deque[float] = deque()
+        self.attempts: Counter[str] = Counter()
+        self.collapsed_until = self.tokens = self.refilled_at = 0.0
+        self.is_back = False
+        self.collapses = 0
+
+    def is_collapsed(self, now: float) -> bool:
+        self.calls.append(now)
+        while self.calls[0] < now - LOAD_SECONDS:
+            self.calls.popleft()
+        if self.outage.collapses_above and len(self.calls) > self.outage.collapses_above * LOAD_SECONDS:
+            self.collapses += self.is_back and now >= self.collapsed_until
+            self.collapsed_until = now + COLLAPSE_SECONDS
+        return now < self.collapsed_until
+
+    def take_token(self, now: float) -> bool:
+        """A token bucket with the calls of one second."""
+        if (rate := self.outage.refuses_above) is None:
+            return True
+        self.tokens, self.refilled_at = min(rate, self.tokens + (now - self.refilled_at) * rate), now
+        has_token = self.tokens >= 1
+        self.tokens -= has_token
+        return has_token
+
+    def call(self, now: float, name: str, tenant: int) -> bool:
+        """Whether the call succeeds."""
+        if self.is_collapsed(now) or not self.take_token(now):
+            return False
+        if now < OUTAGE_ENDS:
+            return now < OUTAGE_BEGINS or tenant >= self.outage.failing_tenants
+        self.is_back = True
+        self.attempts[name] += 1
+        # A message needs the same number of calls under every mechanism.
+        return random.Random(f"{name}/{self.attempts[name]}").random() >= self.outage.failure_share
 
 
 class Drill:
-    def __init__(self, uri: str, queue: str, outage: Outage) -> None:
-        self.uri, self.queue, self.outage = uri, queue, outage
+    def __init__(self, uri: str, queues: list[str], outage: Outage) -> None:
+        self.uri, self.queues, self.outage = uri, queues, outage
+        self.dependency = Dependency(outage)
         self.began = float("inf")
         self.is_over = threading.Event()
         self.published: dict[str, float] = {}
         self.handled: dict[str, float] = {}
         self.failed: set[str] = set()
-        self.calls: deque[float] = deque()
-        self.collapsed_until = 0.0
         self.failed_calls = self.duplicates = 0
 
     def now(self) -> float:
@@ -62,38 +123,47 @@ class Drill:
         channel.basic_publish("", queue, b"x" * 200, properties, mandatory=True)
         self.published[name] = self.now()
 
-    def produce(self) -> None:
+    def produce(self, channel: BlockingChannel) -> None:
         """One message in a hundred is poison."""
         chance = random.Random(1)
-        with self.connect() as connection:
-            channel = connection.channel()
-            channel.confirm_delivery()
-            for number in range(int(self.outage.traffic_ends * RATE)):
-                time.sleep(max(0, number / RATE - self.now()))
-                kind = "poison" if chance.randrange(100) == 0 else "good"
-                self.publish(channel, self.queue, f"{kind}-{number}", chance.randrange(TENANTS))
+        for number, queue in enumerate(itertools.cycle(self.queues)):
+            is_late = number >= self.outage.traffic_ends * RATE
+            if is_late and not (self.outage.is_load_sensitive() and self.good_left() & self.failed):
+                return
+            if self.is_over.wait(number / RATE - self.now()):
+                return
+            kind = "poison" if chance.randrange(100) == 0 else "good"
+            if is_late and self.outage.failure_share:
+                # Some new messages are always in a retry, so the drill can't wait for them.
+                kind = "background"
+            self.publish(channel, queue, f"{kind}-{number}", chance.randrange(TENANTS))
 
-    def script(self) -> None:
+    def produce_batches(self, channel: BlockingChannel) -> None:
+        """One poison message for each pipeline, so that its retry queue is not empty, and then only good messages."""
+        for queue in self.queues:
+            self.publish(channel, queue, f"poison-{queue}", 0)
+        for batch, queue in enumerate(itertools.cycle(self.queues)):
+            at = OUTAGE_BEGINS + batch * BATCH_INTERVAL
+            if at >= self.outage.traffic_ends or self.is_over.wait(at - self.now()):
+                return
+            for number in range(BATCH_SIZE):
+                self.publish(channel, queue, f"good-{batch}-{number}", 0)
+
+    def script(self, channel: BlockingChannel) -> None:
         """What teams write themselves: the whole DLQ again, at full speed, with all its retries."""
+        (queue,) = self.queues
+        while not self.is_over.wait(SCRIPT_INTERVAL):
+            for _ in range(channel.queue_declare(f"{queue}.dlq", passive=True).method.message_count):
+                delivery, properties, body = channel.basic_get(f"{queue}.dlq")
+                properties.headers = {"tenant": properties.headers["tenant"]}
+                channel.basic_publish("", queue, body, properties)
+                channel.basic_ack(delivery.delivery_tag)
+
+    def run_publisher(self, publisher: Callable[[BlockingChannel], None]) -> None:
         with self.connect() as connection:
             channel = connection.channel()
             channel.confirm_delivery()
-            while not self.is_over.wait(SCRIPT_INTERVAL):
-                for _ in range(channel.queue_declare(f"{self.queue}.dlq", passive=True).method.message_count):
-                    delivery, properties, body = channel.basic_get(f"{self.queue}.dlq")
-                    properties.headers = {"tenant": properties.headers["tenant"]}
-                    channel.basic_publish("", self.queue, body, properties)
-                    channel.basic_ack(delivery.delivery_tag)
-
-    def is_down(self, tenant: int) -> bool:
-        now = self.now()
-        self.calls.append(now)
-        while self.calls[0] < now - LOAD_SECONDS:
-            self.calls.popleft()
-        if len(self.calls) > self.outage.capacity * LOAD_SECONDS:
-            self.collapsed_until = now + COLLAPSE_SECONDS
-        is_outage = OUTAGE_BEGINS <= now < OUTAGE_ENDS and tenant < self.outage.failing_tenants
-        return is_outage or now < self.collapsed_until
+            publisher(channel)
 
     def consume(
         self, channel: BlockingChannel, delivery: pika.spec.Basic.Deliver, properties: pika.BasicProperties, _: bytes
@@ -101,44 +171,52 @@ class Drill:
         def reject() -> None:
             channel.basic_reject(delivery.delivery_tag, requeue=False)
 
-        name = properties.message_id
-        if self.is_down(properties.headers["tenant"]):
-            self.failed_calls += 1
-            self.failed.add(name)
-            channel.connection.call_later(self.outage.failure_seconds, reject)
-        elif name.startswith("good"):
+        def acknowledge() -> None:
             self.duplicates += name in self.handled
             self.handled.setdefault(name, self.now())
             channel.basic_ack(delivery.delivery_tag)
-        else:
+
+        name = properties.message_id
+        if not self.dependency.call(self.now(), name, properties.headers["tenant"]):
+            self.failed_calls += 1
+            self.failed.add(name)
+            channel.connection.call_later(self.outage.failure_seconds, reject)
+        elif name.startswith("poison"):
             reject()
+        else:
+            channel.connection.call_later(self.outage.success_seconds, acknowledge)
 
     def good_left(self) -> set[str]:
-        return {name for name in list(self.published) if name.startswith("good")} - self.handled.keys()
+        return {name for name in list(self.published) if name.startswith("good") and name not in self.handled}
 
-    def run(self, with_script: bool, until: float = DRILL_ENDS) -> None:
+    def run(self, with_script: bool, until: float) -> None:
         """Old poison enters the DLQ when the outage begins, so that recovery meets it first."""
-        with self.connect() as connection:
+        with self.connect() as connection, ThreadPoolExecutor() as pool:
             channel = connection.channel()
-            channel.basic_qos(prefetch_count=PREFETCH)
-            channel.basic_consume(self.queue, self.consume)
+            channel.basic_qos(prefetch_count=self.outage.prefetch)
+            for queue in self.queues:
+                channel.basic_consume(queue, self.consume)
             self.began = time.monotonic()
-            tasks = [self.produce, self.script] if with_script else [self.produce]
-            threads = [threading.Thread(target=task) for task in tasks]
-            for thread in threads:
-                thread.start()
-            connection.sleep(OUTAGE_BEGINS)
-            for number in range(self.outage.old_poison):
-                self.publish(channel, f"{self.queue}.dlq", f"old-{number}", 0)
-            while threads[0].is_alive() or self.now() < OUTAGE_ENDS or (self.good_left() and self.now() < until):
-                connection.sleep(0.2)
-            self.is_over.set()
-            for thread in threads:
-                thread.join()
+            producer = pool.submit(self.run_publisher, self.produce_batches if self.outage.in_batches else self.produce)
+            tasks = [producer, pool.submit(self.run_publisher, self.script)] if with_script else [producer]
+            try:
+                connection.sleep(OUTAGE_BEGINS)
+                for number in range(self.outage.old_poison):
+                    self.publish(channel, f"{self.queues[number % len(self.queues)]}.dlq", f"poison-old-{number}", 0)
+                while self.now() < until and (not producer.done() or self.now() < OUTAGE_ENDS or self.good_left()):
+                    connection.sleep(0.2)
+            finally:
+                self.is_over.set()
+            # The last published messages are still in flight.
+            connection.sleep(1)
+            for task in tasks:
+                task.result()
 
-    def result(self, queues: list[str]) -> Result:
+    def result(self, breaker_opened: int) -> Result:
         """Consumes what is left. No other client may use the queues."""
         found: Counter[str] = Counter()
+        suffixes = ["", ".dlq", *(f".retry.{number}" for number in range(len(self.outage.retry_delays)))]
+        queues = [queue + suffix for queue in self.queues for suffix in suffixes]
         with self.connect() as connection:
             channel = connection.channel()
             for queue in queues:
@@ -148,8 +226,16 @@ class Drill:
                 lost = self.published.keys() - self.handled.keys() - found.keys()
                 if not lost:
                     break
-        concerned = self.failed | {name for name, at in self.published.items() if at < OUTAGE_ENDS}
-        last = max(at for name, at in self.handled.items() if name in concerned)
-        copies = sum(count - (name not in self.handled) for name, count in found.items())
-        seconds = None if self.good_left() else max(0, last - OUTAGE_ENDS)
-        return Result(self.failed_calls, seconds, len(self.good_left()), len(lost), self.duplicates + copies)
+        good = {name: self.handled.get(name, float("inf")) for name in self.published if name.startswith("good")}
+        backlog = {name for name, handled in good.items() if self.published[name] < OUTAGE_ENDS <= handled}
+        last = max((good[name] for name in good.keys() & (backlog | self.failed)), default=0)
+        return Result(
+            failed_calls=self.failed_calls,
+            seconds=None if self.good_left() else max(0, last - OUTAGE_ENDS),
+            backlog=len(backlog),
+            good_left=len(self.good_left()),
+            lost=len(lost),
+            duplicates=self.duplicates + sum(count - (name not in self.handled) for name, count in found.items()),
+            collapses=self.dependency.collapses if self.dependency.is_back else None,
+            breaker_opened=breaker_opened,
+        )

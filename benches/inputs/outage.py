@@ -1,7 +1,6 @@
-"""outage.py PROGRAM [CASE…]: outages with and without recovery, as a Markdown table. Replay workers run as Jobs.
+"""outage.py PROGRAM [WORD…]: outages with and without recovery, as a Markdown table. Replay workers run as Jobs.
 
-The exit code is 1 if a message is lost, if recovery leaves a good message, or if the circuit breaker saves less than
-half of the calls in the plain outage.
+Runs the rows that contain all words in their first two columns. The exit code is 1 if a row misses a goal.
 """
 
 import contextlib
@@ -15,27 +14,30 @@ from concurrent.futures import ProcessPoolExecutor
 from typing import Any, NamedTuple
 
 import lab  # type: ignore[import-not-found]
-from drill import DRILL_ENDS, OUTAGE_BEGINS, TRAFFIC_ENDS, Drill, Outage, Result  # type: ignore[import-not-found]
+from drill import DRILL_ENDS, OUTAGE_BEGINS, RATE, TRAFFIC_ENDS, Drill, Outage, Result  # type: ignore[import-not-found]
 
-PARALLEL_DRILLS = 5
-RETRY_DELAYS = ["1s", "2s", "4s"]
-# Seconds. A message that is replayed during the outage waits for the first delay, and then for the next attempt.
-LONGEST_DEFAULT_WAIT = 300 + 300
+PARALLEL_DRILLS = 6
+MAX_PLAIN_SECONDS, MAX_FAILED_CALLS_WITH_BREAKER = 45, 1273
+NO_RECOVERY, SCRIPT, DEFAULTS, SHORT_DELAYS, BREAKER = "no recovery", "script", "defaults", "short delays", "breaker"
 RULE = {"delays": ["15s", "30s", "1m", "2m"], "pace": {"messagesPerSecond": 30}}
-RULES: dict[str, dict[str, Any] | None] = {
-    "no recovery": None,
-    "script": None,
-    "recovery": RULE,
-    "recovery with its defaults": {},
-    "recovery and breaker": RULE | {"circuitBreaker": {}},
-}
+RULES: dict[str, dict[str, Any]] = {DEFAULTS: {}, SHORT_DELAYS: RULE, BREAKER: RULE | {"circuitBreaker": {}}}
+SLOW_BATCHES = Outage(
+    pipelines=3, retry_delays=("10m",), failing_tenants=0, old_poison=0, in_batches=True, prefetch=50, success_seconds=8
+)
+# The drills start in this order. The Jobs of ten pipelines keep two cores busy, so they follow the drills that a
+# stalled consumer would distort.
 OUTAGES = {
-    "plain": Outage(),
-    "collapses above 65 calls/s": Outage(capacity=65),
-    "one tenant of five": Outage(failing_tenants=1),
-    "60 poison messages at the head": Outage(old_poison=60),
-    "no traffic": Outage(traffic_ends=OUTAGE_BEGINS + 1),
-    "failures take 30 s": Outage(failure_seconds=30),
+    "plain": (Outage(), [NO_RECOVERY, SCRIPT, DEFAULTS, BREAKER]),
+    # With three retries, the live traffic alone makes 80 calls a second, and the dependency never comes back.
+    "collapses above 65 calls/s": (Outage(collapses_above=65, retry_delays=("1s",)), [NO_RECOVERY, SCRIPT, DEFAULTS]),
+    "50 % keep failing": (Outage(failure_share=0.5), [SHORT_DELAYS, BREAKER]),
+    "limited to 40 calls/s": (Outage(refuses_above=40), [DEFAULTS, SHORT_DELAYS]),
+    "one tenant of five": (Outage(failing_tenants=1), [BREAKER]),
+    "60 poison messages at the head": (Outage(old_poison=60), [BREAKER]),
+    "no traffic": (Outage(traffic_ends=OUTAGE_BEGINS + 1), [BREAKER]),
+    "failures take 30 s": (Outage(failure_seconds=30), [BREAKER]),
+    "limited, ten pipelines": (Outage(refuses_above=40, pipelines=10), [DEFAULTS]),
+    "none, slow batches": (SLOW_BATCHES, [BREAKER]),
 }
 
 
@@ -44,11 +46,18 @@ class Case(NamedTuple):
     mechanism: str
     broker: str = "43"
 
+    @property
+    def setup(self) -> Outage:
+        return OUTAGES[self.outage][0]
+
+    @property
+    def title(self) -> str:
+        return self.outage if self.broker == "43" else f"{self.outage}, RabbitMQ {'.'.join(self.broker)}"
+
 
 CASES = [
-    *(Case("plain", mechanism, broker) for broker in ("43", "40") for mechanism in RULES),
-    Case("collapses above 65 calls/s", "script"),
-    *(Case(outage, "recovery and breaker") for outage in list(OUTAGES)[1:]),
+    *(Case("plain", mechanism, "40") for mechanism in (DEFAULTS, BREAKER)),
+    *(Case(outage, mechanism) for outage, (_, mechanisms) in OUTAGES.items() for mechanism in mechanisms),
 ]
 
 
@@ -94,45 +103,98 @@ def operator() -> Iterator[None]:
             subprocess.run(["kubectl", "delete", "namespace", lab.NAME, "--wait=false"], stdout=subprocess.DEVNULL)
 
 
-def run(case: Case) -> tuple[Result, int]:
-    """The result, and how often the circuit breaker has opened."""
-    name, rule = f"p{CASES.index(case)}", RULES[case.mechanism]
-    spec = {"broker": {"secretRef": {"name": f"rabbit-{case.broker}"}}, "retry": {"delays": RETRY_DELAYS}}
-    lab.create_pipeline(name, **spec, **({} if rule is None else {"recovery": rule}))
-    queue = f"{name}.queue"
-    drill = Drill(f"{address(case.broker, 'AMQP_URI').geturl()}/{lab.NAME}", queue, OUTAGES[case.outage])
-    if case.mechanism == "no recovery":
-        drill.run(with_script=False, until=TRAFFIC_ENDS)
-    elif case.mechanism == "recovery with its defaults":
-        drill.run(with_script=False, until=DRILL_ENDS + LONGEST_DEFAULT_WAIT)
-    else:
-        drill.run(with_script=case.mechanism == "script")
-    events = lab.kubectl("get", "events", f"--field-selector=involvedObject.name={name}", "-o", "json")
-    opened = sum(event["reason"] == "CircuitBreakerOpen" for event in json.loads(events)["items"])
-    lab.kubectl("delete", "retrypipeline", name, "--cascade=foreground")
-    retry_queues = [f"{queue}.retry.{number}" for number in range(len(RETRY_DELAYS))]
-    return drill.result([queue, f"{queue}.dlq", *retry_queues]), opened
+def run(case: Case) -> Result:
+    names = [f"p{CASES.index(case)}-{number}" for number in range(case.setup.pipelines)]
+    rule = RULES.get(case.mechanism)
+    spec = {"broker": {"secretRef": {"name": f"rabbit-{case.broker}"}}, "retry": {"delays": case.setup.retry_delays}}
+    for name in names:
+        lab.create_pipeline(name, **spec, **({} if rule is None else {"recovery": rule}))
+    uri = f"{address(case.broker, 'AMQP_URI').geturl()}/{lab.NAME}"
+    drill = Drill(uri, [f"{name}.queue" for name in names], case.setup)
+    drill.run(with_script=case.mechanism == SCRIPT, until=TRAFFIC_ENDS if rule is None else DRILL_ENDS)
+    events = json.loads(lab.kubectl("get", "events", "--field-selector=reason=CircuitBreakerOpen", "-o", "json"))
+    lab.kubectl("delete", "retrypipeline", *names, "--cascade=foreground")
+    return drill.result(breaker_opened=sum(event["involvedObject"]["name"] in names for event in events["items"]))
+
+
+def max_seconds(case: Case, backlog: int) -> float | None:
+    if case.mechanism != DEFAULTS:
+        return None
+    if case.setup.refuses_above:
+        # The documented default, not status.recovery.rateLimit: a limit that is too low must not relax the goal.
+        limit = max(2 * RATE, 10 * case.setup.pipelines)
+        return float(30 + 2 * backlog / min(case.setup.refuses_above - RATE, limit))
+    return MAX_PLAIN_SECONDS if case.outage == "plain" else None
+
+
+def missed_goals(case: Case, results: dict[Case, Result]) -> Iterator[str]:
+    result = results[case]
+    # The name, the measured value and the maximum. A goal without a maximum does not apply.
+    goals = [
+        ("lost messages", result.lost, 0),
+        ("seconds to recover", result.seconds, max_seconds(case, result.backlog)),
+    ]
+    if case.mechanism in RULES and not case.setup.failure_share:
+        goals.append(("good messages given up or not handled", result.good_left, 0))
+    if case.setup.collapses_above and case.mechanism != SCRIPT:
+        goals.append(("collapses", result.collapses, 0))
+    if case.setup.collapses_above and case.mechanism == SCRIPT and result.collapses == 0:
+        yield "the script does not overload the dependency, so the drill proves nothing"
+    if case.mechanism == BREAKER and case.outage == "plain":
+        goals.append(("failed calls", result.failed_calls, MAX_FAILED_CALLS_WITH_BREAKER))
+    if case.mechanism == BREAKER and case.setup.failure_share:
+        baseline = results[case._replace(mechanism=SHORT_DELAYS)]
+        goals.append(("good messages not handled, compared with no breaker", result.good_left, baseline.good_left))
+    if not case.setup.failing_tenants:
+        goals.append(("breaker opened without failures", result.breaker_opened, 0))
+    for name, value, maximum in goals:
+        if maximum is not None and (value is None or value > maximum):
+            measured = "not recovered" if value is None else f"{round(value, 1):,}"
+            yield f"{name}: {measured}; the goal is at most {round(maximum, 1):,}"
+
+
+def to_row(case: Case, result: Result) -> dict[str, str]:
+    seconds = "not recovered" if result.seconds is None else f"{result.seconds:.0f}"
+    if goal := max_seconds(case, result.backlog):
+        seconds += f" ({goal:.0f})"
+    collapses = "stays down" if result.collapses is None else str(result.collapses)
+    return {
+        "outage": case.title,
+        "mechanism": case.mechanism,
+        "failed calls": f"{result.failed_calls:,}",
+        "backlog": f"{result.backlog:,}" if case.setup.failing_tenants else "",
+        "seconds to recover (goal)": seconds if case.setup.failing_tenants else "",
+        "good messages not handled": f"{result.good_left:,}",
+        "collapses": collapses if case.setup.collapses_above else "",
+        "breaker opened": str(result.breaker_opened) if case.mechanism == BREAKER else "",
+    }
+
+
+def select_cases(words: list[str]) -> list[Case]:
+    """The matching rows, and the rows that their goals compare them with."""
+    selected = {case for case in CASES if all(word in f"{case.title} {case.mechanism}" for word in words)}
+    selected |= {case._replace(mechanism=SHORT_DELAYS) for case in selected if case.setup.failure_share}
+    return sorted(selected, key=CASES.index)
 
 
 def main() -> int:
-    cases = [case for case in CASES if all(word in " ".join(case) for word in sys.argv[2:])]
-    print("| outage | mechanism | RabbitMQ | failed calls | seconds to recover | good left | lost | twice | opened |")
-    print("|---" * 9 + "|")
-    results = {}
+    if not (cases := select_cases(sys.argv[2:])):
+        print(f"no row contains all of {sys.argv[2:]}", file=sys.stderr)
+        return 2
+    results: dict[Case, Result] = {}
     with operator(), vhost("43"), vhost("40"), ProcessPoolExecutor(PARALLEL_DRILLS) as pool:
-        for case, (result, opened) in zip(cases, pool.map(run, cases), strict=True):
+        for case, result in zip(cases, pool.map(run, cases), strict=True):
+            row = to_row(case, result)
+            if not results:
+                print(f"| {' | '.join(row)} |\n{'|---' * len(row)}|")
+            print(f"| {' | '.join(row.values())} |", flush=True)
             results[case] = result
-            seconds = "never" if result.seconds is None else f"{result.seconds:.0f}"
-            counts = (f"{count:,}" for count in (result.good_left, result.lost, result.duplicates, opened))
-            cells = [case.outage, case.mechanism, ".".join(case.broker), f"{result.failed_calls:,}", seconds, *counts]
-            print(f"| {' | '.join(cells)} |", flush=True)
-    return int(any(has_failed(case, results) for case in results))
-
-
-def has_failed(case: Case, results: dict[Case, Result]) -> bool:
-    result, baseline = results[case], results.get(case._replace(mechanism="no recovery"))
-    saves_little = "breaker" in case.mechanism and baseline and result.failed_calls > baseline.failed_calls / 2
-    return bool(result.lost or (RULES[case.mechanism] is not None and result.good_left) or saves_little)
+    lost, duplicates = sum(r.lost for r in results.values()), sum(r.duplicates for r in results.values())
+    print(f"\nIn total, the drills lost {lost:,} messages and duplicated {duplicates:,}.", flush=True)
+    missed = [f"{case.title} | {case.mechanism}: {goal}" for case in cases for goal in missed_goals(case, results)]
+    for line in missed:
+        print(f"MISSED {line}", file=sys.stderr)
+    return int(bool(missed))
 
 
 if __name__ == "__main__":

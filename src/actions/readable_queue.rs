@@ -1,6 +1,6 @@
 //! A queue of dead letters that a user reads, and what may be shown of its messages.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kube::ResourceExt;
 use kube::api::ListParams;
@@ -18,9 +18,10 @@ use crate::broker::replay::scanner::{LockPolicy, Scanner};
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::topology::read_safety::ReaderOptions;
 
-/// How long a reader waits for the lock. A survey or a plan usually ends within this time.
-const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
-const LOCK_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a reader waits for the lock before it reports that it waits.
+const SILENT_WAIT: Duration = Duration::from_secs(2);
+/// How long it waits after that. A survey, a plan or a round of an adaptive replay usually ends within this time.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Why a queue of a pipeline can't be read.
 #[derive(Debug, thiserror::Error)]
@@ -43,6 +44,9 @@ pub(crate) struct ReadableQueue {
     pub(crate) headers: Option<Vec<String>>,
     pub(crate) allows_bodies: bool,
     pub(crate) reader: ReaderOptions,
+    pub(crate) lock_policy: LockPolicy,
+    /// Called with the timeout if another reader has the queue.
+    pub(crate) on_wait: fn(Duration),
 }
 
 impl ReadableQueue {
@@ -55,10 +59,12 @@ impl ReadableQueue {
             headers: None,
             allows_bodies: true,
             reader: ReaderOptions::default(),
+            lock_policy: LockPolicy::IfPermitted,
+            on_wait: |_| (),
         }
     }
 
-    /// A queue of a pipeline, unless a replay is reading it.
+    /// A queue of a pipeline, unless a replay holds it until its end. An adaptive replay releases it between rounds.
     pub(crate) async fn of_pipeline(
         cluster: &Connected,
         pipeline: &RetryPipeline,
@@ -78,7 +84,8 @@ impl ReadableQueue {
         };
         let replays =
             cluster.api::<DlqReplay>().list(&ListParams::default()).await.map_err(ActionError::from)?;
-        if let Some(replay) = replays.into_iter().find(is_reading) {
+        let reading: Vec<DlqReplay> = replays.into_iter().filter(is_reading).collect();
+        if let Some(replay) = reading.iter().find(|replay| !replay.spec.is_adaptive()) {
             let (replay, pipeline) = (replay.name_any(), pipeline.name_any());
             return Err(ActionError::Conflict(format!(
                 "the replay {replay} is reading the dead letters of {pipeline}: wait until it has ended, suspend it, or read its status.plan"
@@ -93,10 +100,13 @@ impl ReadableQueue {
             headers: Some(policy.audit_headers),
             allows_bodies: policy.allow_body,
             reader: pipeline.spec.reader_options(),
+            // A read without the lock would hide messages from the replay.
+            lock_policy: if reading.is_empty() { LockPolicy::IfPermitted } else { LockPolicy::Required },
+            on_wait: |_| (),
         })
     }
 
-    /// Connects, and takes the lock if the user may. The broker shows the connection as `command`.
+    /// Connects, and waits for the lock. The broker shows the connection as `command`.
     pub(crate) async fn open(
         &self,
         broker: &ReachedBroker,
@@ -105,13 +115,14 @@ impl ReadableQueue {
     ) -> Result<Scanner, ScanError> {
         let (endpoint, guard) = (broker.endpoint.clone(), broker.guard.clone());
         let from = ReplayedQueue { endpoint, guard, vhost: self.vhost.clone(), queue: self.name.clone() };
-        let began = Instant::now();
-        loop {
-            match Scanner::open(&from, command, LockPolicy::IfPermitted).await {
-                Err(BrokerError::InUse { .. }) if began.elapsed() < LOCK_TIMEOUT => {}
-                scanner => return Ok(scanner?.for_reader(self.reader)),
+        let open_within = |wait| Box::pin(Scanner::open_within(&from, command, self.lock_policy, wait));
+        let open = async {
+            match open_within(SILENT_WAIT).await {
+                Err(BrokerError::InUse { .. }) => (self.on_wait)(LOCK_TIMEOUT),
+                scanner => return scanner,
             }
-            stop.run_until_cancelled(tokio::time::sleep(LOCK_INTERVAL)).await.ok_or(ScanError::Cancelled)?;
-        }
+            open_within(LOCK_TIMEOUT).await
+        };
+        Ok(stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??.for_reader(self.reader))
     }
 }

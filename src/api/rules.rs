@@ -337,10 +337,11 @@ pub(super) fn select() -> Value {
 }
 
 /// The fields of a DlqReplay that never change and may be left out.
-const REPLAY_IMMUTABLE: [&str; 17] = [
+const REPLAY_IMMUTABLE: [&str; 18] = [
     "from",
     "to",
     "select",
+    "adaptivePace",
     "onFailure",
     "expiration",
     "maxReplaysPerMessage",
@@ -357,6 +358,11 @@ const REPLAY_IMMUTABLE: [&str; 17] = [
     // Required, but compared in the same way.
     "justification",
 ];
+
+pub(super) const ADAPTIVE_REPLACES_BREAKER: &str = "adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary";
+
+pub(super) const ADAPTIVE_NEEDS_CONSUMERS: &str =
+    "adaptivePace needs a target with consumers: leave it out to set aside or discard";
 
 /// Rules over the whole spec of a DlqReplay.
 pub(super) fn dlq_replay() -> Value {
@@ -399,6 +405,14 @@ pub(super) fn dlq_replay() -> Value {
         {
             "rule": "!(has(self.from) && has(self.to)) || !(has(self.from.quarantine) && has(self.to.quarantine)) || self.from.quarantine.category != self.to.quarantine.category",
             "message": "from and to are the same queue: choose another target",
+        },
+        {
+            "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.guard)) || !(has(self.guard.stopOnReturnPercent) || has(self.guard.sample) || has(self.guard.minReturns) || has(self.guard.canary))",
+            "message": ADAPTIVE_REPLACES_BREAKER,
+        },
+        {
+            "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.to)) || !(has(self.to.quarantine) || has(self.to.parkingLot) || has(self.to.discard))",
+            "message": ADAPTIVE_NEEDS_CONSUMERS,
         },
     ])
 }

@@ -91,6 +91,12 @@ impl QueueAccess {
             (queue, ReachedBroker::direct(access.clone().or_environment().required_endpoint()?), None)
         };
         queue.reader.allows_unknown |= self.allow_unknown_settings;
+        queue.on_wait = |timeout| {
+            eprintln!(
+                "waiting up to {}s until a replay or another reader releases the queue",
+                timeout.as_secs()
+            );
+        };
         super::delivery_limit::offer_to_lift(&queue, &broker, self.lift_delivery_limit).await?;
         let stop = CancellationToken::new();
         stop_on_signals(stop.clone())?;

@@ -120,6 +120,12 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "PER-SECOND", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Pace")]
     rate: Option<i32>,
 
+    /// Test each cause with a few messages, speed up to --rate while they succeed, and slow down when they fail
+    /// again. A cause whose messages all fail stays in the queue. Replaces the circuit breaker.
+    #[arg(long, help_heading = "Pace")]
+    #[arg(conflicts_with_all = ["stop_on_return_percent", "sample", "min_returns", "canary_messages", "canary_after", "canary_tries"])]
+    adaptive: bool,
+
     /// Messages between two pauses. Default: 50.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Pace")]
     batch: Option<i32>,

@@ -51,7 +51,7 @@ pub(super) enum QueueChange {
 }
 
 impl QueueChange {
-    /// An open replay comes first, because it prevents a new scan.
+    /// An open replay comes first, because it prevents or outdates a new scan.
     fn by_replays(replays: &[DlqReplay], scanned: Timestamp) -> Option<Self> {
         let is_active = |replay: &&DlqReplay| {
             let checkpoint = replay.progress().and_then(|progress| progress.last_checkpoint.as_ref());
@@ -79,7 +79,7 @@ impl QueueSource {
         if let Self::Pipeline { pipeline, .. } = self { Some(pipeline) } else { None }
     }
 
-    /// Fails while a replay reads the queue.
+    /// Fails while a replay without an adaptive pace reads the queue.
     pub(super) async fn open(&self) -> Result<(ReadableQueue, Arc<ReachedBroker>), String> {
         match self {
             Self::Broker { broker, vhost, queue, allows_unknown } => {

@@ -178,6 +178,7 @@ async fn who_has_a_broker_user_needs_no_secret() {
     lock::acquire(&connection, &endpoint, &world.vhost, DLQ).await.unwrap();
     let (code, _, err) = inspect(&world, &arguments, &[]).await;
     assert!(code == 1 && err.contains("another replay, plan or inspection reads it"), "{err}");
+    assert!(err.starts_with("waiting up to 60s"), "{err}");
     std::fs::remove_file(file).unwrap();
     world.broker.delete(&["users", &reader]).await;
     world.leave().await;

@@ -62,6 +62,7 @@ mod recovery;
 mod refused;
 mod released;
 mod replay;
+mod replay_adaptive;
 mod replay_audit;
 mod replay_batch;
 mod replay_breaker;

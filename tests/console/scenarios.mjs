@@ -202,8 +202,9 @@ async function arrivals(address, publishAddress, credentials) {
   await page.goto(new URL(message, cause).href);
   await see(page, /Fingerprint [a-z]{16}/);
   await link(page, "Replay this message…").click();
+  await page.getByLabel("Adaptive pace").check();
   await makePlan(page);
-  await see(page, "1 of 29 messages");
+  for (const text of ["1 of 29 messages", "Adaptive: the rate is an upper limit"]) await see(page, text);
   await page.goto(page.url().replace("shown=1", "shown=2"));
   await see(page, "The plan has 1 message instead of the chosen 2");
   await button(page, "Cancel the replay").click();

@@ -40,6 +40,12 @@ fn every_flag_of_a_replay_has_its_field() {
 }
 
 #[test]
+fn adaptive_flag_sets_its_field() {
+    let ended = replay(&["--print", "--adaptive"]);
+    assert!(ended.out.contains("\n  adaptivePace: true\n"), "{}", ended.out);
+}
+
+#[test]
 fn a_ramp_needs_only_its_beginning() {
     let ended = replay(&["--print", "--name", "a", "--ramp-from", "1"]);
     assert!(ended.out.contains("ramp:\n      every: 30s\n      factor: 2\n      from: 1\n"), "{}", ended.out);
@@ -70,6 +76,8 @@ fn a_replay_without_a_name_gets_one_with_the_time() {
 #[case::fingerprint(&["export", "orders", "--fingerprint", ""], "a fingerprint has 16 letters")]
 #[case::list(&["export", "orders", "--fingerprints-from", "nowhere"], "--fingerprints-from nowhere: the input does not exist")]
 #[case::ramp(&["replay", "orders", "--justification", WHY[1], "--ramp-every", "1m"], "--ramp-from <PER-SECOND>")]
+#[case::adaptive_breaker(&["replay", "orders", "--justification", WHY[1], "--adaptive", "--sample", "9"], "cannot be used with")]
+#[case::adaptive_discard(&["replay", "--all", "--justification", WHY[1], "--adaptive", "--to", "discard"], "--adaptive needs a target with consumers")]
 #[case::both(&["replay", "orders", "--justification", WHY[1], "--watch", "--wait"], "cannot be used with")]
 #[case::kubeconfig(&["approve", "orders-1", "--kubeconfig", "nowhere"], "nowhere")]
 #[case::most(&["approve", "orders-1", "--max-messages", "0"], "0 is not in 1..")]

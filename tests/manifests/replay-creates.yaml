@@ -100,6 +100,52 @@ manifest: {spec: {from: {quarantine: {}}}}
 refused:
   - 'spec.from.quarantine.category: Required value'
 ---
+case: adaptivePace with a limit for the target
+base: replay
+manifest: {spec: {adaptivePace: true, guard: {pauseAboveTargetDepth: 100}}}
+---
+case: adaptivePace with guard.stopOnReturnPercent
+base: replay
+manifest: {spec: {adaptivePace: true, guard: {stopOnReturnPercent: 5}}}
+refused:
+  - 'spec: adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
+---
+case: adaptivePace with guard.sample
+base: replay
+manifest: {spec: {adaptivePace: true, guard: {sample: 20}}}
+refused:
+  - 'spec: adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
+---
+case: adaptivePace with guard.minReturns
+base: replay
+manifest: {spec: {adaptivePace: true, guard: {minReturns: 5}}}
+refused:
+  - 'spec: adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
+---
+case: adaptivePace with guard.canary
+base: replay
+manifest: {spec: {adaptivePace: true, guard: {canary: {tries: 1}}}}
+refused:
+  - 'spec: adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
+---
+case: adaptivePace with to.quarantine
+base: replay
+manifest: {spec: {adaptivePace: true, to: {quarantine: {category: a}}}}
+refused:
+  - 'spec: adaptivePace needs a target with consumers: leave it out to set aside or discard'
+---
+case: adaptivePace with to.parkingLot
+base: replay
+manifest: {spec: {adaptivePace: true, to: {parkingLot: {}}}}
+refused:
+  - 'spec: adaptivePace needs a target with consumers: leave it out to set aside or discard'
+---
+case: adaptivePace with to.discard
+base: replay
+manifest: {spec: {adaptivePace: true, to: {discard: {}}}}
+refused:
+  - 'spec: adaptivePace needs a target with consumers: leave it out to set aside or discard'
+---
 case: from the parking lot to the parking lot
 base: replay
 manifest: {spec: {from: {parkingLot: {}}, to: {parkingLot: {}}}}

@@ -273,6 +273,13 @@ updates:
 refused:
   - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
 ---
+case: adaptivePace is added
+base: replay
+updates:
+  - {spec: {adaptivePace: true}}
+refused:
+  - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
+---
 case: allowIncompatible is added
 base: replay
 updates:

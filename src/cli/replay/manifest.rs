@@ -7,7 +7,7 @@ use super::flags::{Direction, QueueOrExchange};
 use crate::actions::create::generated_name;
 use crate::api::{
     Canary, Category, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure, Pace, PipelineRef,
-    Ramp, ReplayFrom, ReplayTo, TargetExchange, TargetQueue, Time,
+    Ramp, ReplayFrom, ReplayOperation, ReplayTo, TargetExchange, TargetQueue, Time,
 };
 
 /// The shortest justification, in characters.
@@ -33,6 +33,7 @@ pub(super) fn manifest(
         to: arguments.to.clone().map(|place| to(place, arguments.to_key.as_deref())).transpose()?,
         select: given(arguments.select.to_selection()?),
         pace: given(pace(arguments)),
+        adaptive_pace: arguments.adaptive,
         guard: given(guard(arguments)),
         on_failure: arguments.retry_failures.then_some(OnFailure::Retry),
         expiration: arguments.keep_expiration.then_some(Expiration::Keep),
@@ -57,6 +58,11 @@ pub(super) fn manifest(
     };
     if arguments.to_key.is_some() && !matches!(spec.to, Some(ReplayTo::Exchange(_))) {
         return Err("--to-key needs --to exchange:NAME".to_owned());
+    }
+    if spec.adaptive_pace && spec.operation() != ReplayOperation::Replay {
+        return Err(
+            "--adaptive needs a target with consumers: leave it out to set aside or discard".to_owned()
+        );
     }
     let name = arguments.name.clone().unwrap_or_else(|| generated_name(pipeline, now));
     let mut manifest = DlqReplay::new(&name, spec);

@@ -16,12 +16,15 @@ pub(super) fn settings(spec: &DlqReplaySpec) -> [(&'static str, Vec<String>); 4]
     let unlimited = ReplayPolicy { max_rate: Some(i32::MAX), ..ReplayPolicy::default() };
     let invalid = |problems: Vec<_>| problems.iter().map(ToString::to_string).collect();
     let mut pace = spec.to_pace(&unlimited).map_or_else(invalid, |resolved| pace(&resolved));
+    if spec.is_adaptive() {
+        pace.push("adaptive: speeds up while messages succeed, and slows down if they fail again".to_owned());
+    }
     pace.extend(spec.not_before.as_ref().map(|time| format!("not before {}", time.0)));
     pace.push(format!("for at most {}", span(spec.time_limit())));
     [
         ("Selection", selection(&spec.select.clone().unwrap_or_default())),
         ("Pace", pace),
-        ("Guard", spec.to_guard().map_or_else(invalid, |resolved| guard(&resolved, spec.operation()))),
+        ("Guard", spec.to_guard().map_or_else(invalid, |resolved| guard(&resolved, spec))),
         ("Messages", messages(spec)),
     ]
 }
@@ -89,7 +92,7 @@ fn pace(pace: &RunPace) -> Vec<String> {
     parts
 }
 
-fn guard(guard: &RunGuard, operation: ReplayOperation) -> Vec<String> {
+fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
     let RunGuard {
         stop_on_return_percent: percent,
         sample,
@@ -119,7 +122,11 @@ fn guard(guard: &RunGuard, operation: ReplayOperation) -> Vec<String> {
         true => "does not check for failures at its end".to_owned(),
         false => format!("waits at least {} for failures at its end", span(*wait_for_returns)),
     };
-    match operation {
+    match spec.operation() {
+        ReplayOperation::Replay if spec.is_adaptive() => {
+            let test = "tests each cause first, and leaves it in the queue if all its messages fail again";
+            [test.to_owned()].into_iter().chain(target).collect()
+        }
         ReplayOperation::Replay => breaker.into_iter().chain(target).chain([end]).collect(),
         ReplayOperation::SetAside => target,
         ReplayOperation::Discard => Vec::new(),

@@ -102,7 +102,9 @@ fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp) -> String {
     };
     row(&mut out, "Selected", &format!("{}{limited}", number(plan.matching)));
     if let Some(expected) = plan.expected_duration {
-        row(&mut out, "Takes about", &units::span(expected.as_millis()));
+        let (name, bound) =
+            if replay.spec.is_adaptive() { ("Takes", "at least ") } else { ("Takes about", "") };
+        row(&mut out, name, &format!("{bound}{}", units::span(expected.as_millis())));
     }
     if operation != ReplayOperation::Discard {
         row(&mut out, "Reaches", &routes(plan));

@@ -25,7 +25,7 @@ use crate::console::state::{Console, ShownQueue};
 /// The messages of a test replay.
 const TEST_MESSAGES: i64 = 5;
 const DEFAULT_RATE: i32 = 10;
-/// A forgotten plan would block recovery.
+/// The operator cancels a plan that is not started within this time.
 const PLAN_LIFETIME: &str = "1h";
 
 #[derive(Deserialize)]
@@ -40,6 +40,8 @@ pub(in crate::console) struct ReplayForm {
     #[serde(default)]
     is_test: bool,
     rate: i32,
+    #[serde(default)]
+    is_adaptive: bool,
     justification: String,
 }
 
@@ -80,7 +82,7 @@ pub(in crate::console) async fn show(
                 ("To", Some(html! { @if is_aside { "its parking lot" } @else { "its work queue" } })),
                 ("Approval", policy.and_then(approval)),
             ]))
-            (fields(!is_aside && count.is_none_or(|count| count as u64 > TEST_MESSAGES.unsigned_abs()), rate, policy))
+            (fields(is_aside, count, rate, policy))
             div.actions {
                 button.button.primary disabled[!may_create] { "Make the plan" }
                 span.muted { @if may_create { "No message moves until you have seen the plan and start it." } @else { (NO_REQUESTER) } }
@@ -129,14 +131,15 @@ fn approval(policy: &EffectiveReplayPolicy) -> Option<Markup> {
     }
 }
 
-fn fields(offers_test: bool, rate: i32, policy: Option<&EffectiveReplayPolicy>) -> Markup {
+fn fields(is_aside: bool, count: Option<usize>, rate: i32, policy: Option<&EffectiveReplayPolicy>) -> Markup {
+    let offers_test = !is_aside && count.is_none_or(|count| count as u64 > TEST_MESSAGES.unsigned_abs());
     let max_rate = policy.map(|policy| policy.max_rate);
     html! {
         @if offers_test { fieldset {
             legend { "How many" }
             label.choice { input type="radio" name="is_test" value="false" checked; span {
                 "All selected messages"
-                small { "The replay pauses if they fail again." }
+                small { "The replay pauses if they fail again, unless its pace is adaptive." }
             } }
             label.choice { input type="radio" name="is_test" value="true"; span {
                 (TEST_MESSAGES) " test messages first" small { "The result offers to replay the rest." }
@@ -145,6 +148,10 @@ fn fields(offers_test: bool, rate: i32, policy: Option<&EffectiveReplayPolicy>) 
         label { "Messages per second" input.short type="number" name="rate" value=(rate) min="1" max=[max_rate] required;
             @if let Some(max_rate) = max_rate { small { "The pipeline permits up to " (max_rate) "." } }
         }
+        @if !is_aside { label.choice { input type="checkbox" name="is_adaptive" value="true"; span {
+            "Adaptive pace"
+            small { "Tests each cause first, and speeds up to this rate while messages succeed. A cause that still fails stays in the queue." }
+        } } }
         label { "Justification" input name="justification" minlength="10" required autofocus autocomplete="off";
             small { "For the approver and the audit records, such as the fix that is deployed. At least 10 characters." }
         }
@@ -168,6 +175,7 @@ pub(in crate::console) async fn create(
         "to": target(&filter)?,
         "select": (select != Selection::default()).then_some(select),
         "pace": {"messagesPerSecond": form.rate},
+        "adaptivePace": form.is_adaptive,
         "justification": form.justification,
         "suspend": true,
         "planExpiresAfter": PLAN_LIFETIME,

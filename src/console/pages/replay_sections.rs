@@ -138,6 +138,7 @@ pub(super) fn request(replay: &DlqReplay) -> Markup {
         "to",
         "select",
         "pace",
+        "adaptivePace",
         "guard",
         "justification",
         "requestedBy",
@@ -159,7 +160,10 @@ pub(super) fn request(replay: &DlqReplay) -> Markup {
             ("Selection", Some(selection(spec.select.as_ref()))),
             ("From", Some(fields(&json!(spec.from())))),
             ("To", Some(fields(&json!(spec.to())))),
-            ("Pace", spec.pace.as_ref().map(|pace| fields(&json!(pace)))),
+            ("Pace", (spec.pace.is_some() || spec.is_adaptive()).then(|| html! {
+                (fields(&json!(spec.pace)))
+                @if spec.is_adaptive() { small { "Adaptive: the rate is an upper limit." } }
+            })),
             ("Guard", spec.guard.as_ref().map(|guard| fields(&json!(guard)))),
             ("Options", (others != json!({})).then(|| fields(&others))),
             ("Ended", replay.summary().map(|summary| html! { (date(Some(seconds(&summary.finished)))) })),
@@ -201,7 +205,7 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
                 ("Expires", expiry(replay, plan)),
                 ("Causes", (!plan.causes.is_empty()).then(|| html! { @for cause in &plan.causes { div { (number(cause.count)) " " (cause.summary) " " code { (cause.id) } } } })),
                 ("Target", (!plan.routes.is_empty()).then(|| html! { (plan.routes.join(", ")) })),
-                ("Duration", plan.expected_duration.map(|duration| html! { "about " (duration) })),
+                ("Duration", plan.expected_duration.map(|duration| html! { @if replay.spec.is_adaptive() { "at least " } @else { "about " } (duration) })),
                 ("Hash", Some(html! { code title=(plan.hash) { (truncate(&plan.hash, 12)) } })),
             ]))
             @for finding in &plan.findings {

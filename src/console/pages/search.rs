@@ -111,6 +111,7 @@ impl QueueSearch {
         html! {
             form.scan method="post" {
                 @match &progress.result {
+                    None if progress.index.is_none() => { span { "Waiting until the queue can be read" } }
                     None => {
                         span { "Reading: " (number(read)) " of " (number(progress.in_queue)) }
                         progress value=(read) max=(progress.in_queue.max(1)) aria-label="Messages read" {}

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 
 use super::conditions::ReplayConditionUpdate;
 use super::facts::ReplayFacts;
-use super::make_plan::make_plan;
+use super::make_plan::{lock_between_rounds, make_plan};
 use super::step::ReplayStep;
 use super::update_status::{conclude, save};
 use super::{ReplayError, decoded, finalizer, finished_replays, history, resolve, uid};
@@ -82,10 +82,12 @@ fn start_plan(facts: &ReplayFacts<'_>, shared: &Arc<Context>) {
     let Some(pipeline) = facts.pipeline.clone() else { return };
     let (replay, context) = (facts.replay.clone(), shared.clone());
     let failed_before = facts.planning.failed.is_some();
-    let make = async move |stop| make_plan(&replay, &pipeline, &context, failed_before, &stop).await;
+    let lock = Box::pin(lock_between_rounds(replay.clone(), pipeline.clone(), context.clone()));
+    let make =
+        async move |locked, stop| make_plan(&replay, &pipeline, &context, locked, failed_before, &stop).await;
     // An attempt that was running when the facts were read may have ended since. The next decision gets its result.
     if !facts.planning.is_running {
-        shared.replays.plans.start(uid(&facts.replay), make, shared.replays.wake(&facts.replay));
+        shared.replays.plans.start(uid(&facts.replay), lock, make, shared.replays.wake(&facts.replay));
     }
 }
 

@@ -24,6 +24,8 @@ pub(super) struct ReplayFacts<'a> {
     /// The replays that have run, beyond those in the pipeline's status.
     pub(super) finished: FinishedReplays,
     pub(super) turn: Turn,
+    /// Differs from `turn` while an adaptive replay runs.
+    pub(super) plan_turn: Turn,
     /// Messages that other replays may still move without approval.
     pub(super) reserved_budget: i64,
     pub(super) planning: Planning,
@@ -43,6 +45,7 @@ impl<'a> ReplayFacts<'a> {
             beyond_grants: None,
             finished: FinishedReplays::default(),
             turn: Turn::Free,
+            plan_turn: Turn::Free,
             reserved_budget: 0,
             planning: Planning::default(),
             unverifiable: None,

@@ -40,6 +40,7 @@ async fn before_start(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<
     facts.planning = replays.plans.state(&uid(replay));
     // The turn is read first. If it is ours, the pipeline has the record of the previous replay, and the budget is exact.
     facts.turn = replays.claims.turn(replay, &all);
+    facts.plan_turn = replays.claims.plan_turn(replay, &all);
     facts.pipeline = resolve::pipeline(replay, context).await?;
     let Ok(pipeline) = refusal::usable_pipeline(replay, facts.pipeline.as_ref()) else { return Ok(()) };
     facts.reserved_budget =

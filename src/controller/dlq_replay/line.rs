@@ -2,6 +2,8 @@
 //!
 //! A replay that is admitted has the turn by its status, also after a restart of the operator. Before the watch shows
 //! that status, and while it is planned, it has the turn by a claim in this process.
+//!
+//! An adaptive replay releases its queue between rounds, so one other replay at a time is planned while it runs.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -37,10 +39,15 @@ impl TurnClaims {
         turn(replay, claims.get(&pipeline(replay)), all)
     }
 
-    /// Claims the turn if it is still free.
+    /// The turn to make a plan.
+    pub(super) fn plan_turn(&self, replay: &DlqReplay, all: &[&DlqReplay]) -> Turn {
+        self.turn(replay, &delaying_plans(all))
+    }
+
+    /// Claims the turn if it is still free for a plan. An admitted replay takes precedence over the claim.
     pub(super) fn claim(&self, replay: &DlqReplay, all: &[&DlqReplay]) {
         let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if turn(replay, claims.get(&pipeline(replay)), all) == Turn::Free {
+        if turn(replay, claims.get(&pipeline(replay)), &delaying_plans(all)) == Turn::Free {
             claims.insert(pipeline(replay), replay.uid());
         }
     }
@@ -52,6 +59,15 @@ impl TurnClaims {
             claims.remove(&pipeline(replay));
         }
     }
+}
+
+/// Whether a replay has started with an adaptive pace.
+pub(super) fn moves_in_rounds(replay: &DlqReplay) -> bool {
+    replay.spec.is_adaptive() && replay.admission().is_some()
+}
+
+fn delaying_plans<'a>(all: &[&'a DlqReplay]) -> Vec<&'a DlqReplay> {
+    all.iter().copied().filter(|replay| !moves_in_rounds(replay)).collect()
 }
 
 fn pipeline(replay: &DlqReplay) -> ReplayedPipeline {
@@ -182,6 +198,18 @@ mod tests {
         ended.metadata.finalizers = Some(vec![REPLAY_FINALIZER.to_owned()]);
         assert_eq!(claims.turn(&b, &[&ended]), taken_by("a"));
         assert_eq!(reserved_budget(&b, &[&ended], &RetryPipelineStatus::default()), 10);
+    }
+
+    #[test]
+    fn adaptive_replay_keeps_its_turn_and_permits_one_plan_at_a_time() {
+        let (claims, b, c) = (TurnClaims::default(), new("b"), new("c"));
+        let mut running = replay("a", "orders", admitted("Budget", 5));
+        assert_eq!(claims.plan_turn(&b, &[&running]), taken_by("a"));
+        running.spec.adaptive_pace = true;
+        let all = [&running, &b, &c];
+        all.iter().for_each(|one| claims.claim(one, &all));
+        assert_eq!([&b, &c].map(|one| claims.plan_turn(one, &all)), [Turn::Ours, taken_by("b")]);
+        assert_eq!(claims.turn(&b, &all), taken_by("a"));
     }
 
     #[test]

@@ -1,22 +1,48 @@
 //! Makes the plan of a `DlqReplay`, with the findings that concern its pipeline and the operator.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use tokio_util::sync::CancellationToken;
 
 use super::planning::PlanFailure;
-use super::resolve;
+use super::{decoded, line, resolve};
 use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{DlqReplay, Finding, MAX_FINDING, RetryPipeline, Severity};
-use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::scanner::{LockPolicy, Scanner};
 use crate::controller::Context;
+use crate::controller::dlq_identity::{DlqIdentity, needs_queue};
 use crate::replay::error_text::is_error_text;
 use crate::replay_worker::plan::{self, NewPlan};
+use crate::topology::read_safety::ReaderOptions;
+
+/// How long one attempt waits for the end of a round.
+const ROUND_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Waits for the lock if an adaptive replay runs, including one of a pipeline that shares the DLQ. [`make_plan`]
+/// reports all errors.
+pub(super) async fn lock_between_rounds(
+    replay: DlqReplay,
+    pipeline: RetryPipeline,
+    context: Arc<Context>,
+) -> Option<Scanner> {
+    let users = DlqIdentity::of(&pipeline).pipelines(&context.store);
+    let is_in_rounds = |other: &DlqReplay| line::moves_in_rounds(other) && needs_queue(other, &users);
+    if !decoded(&context.replays.all()).into_iter().any(is_in_rounds) {
+        return None;
+    }
+    let queue = replay.to_run(&pipeline).ok()?.from;
+    let from = resolve::queue(&pipeline, queue, &context, false).await.ok()?;
+    Scanner::open_within(&from, "redrive plan of a replay", LockPolicy::Required, ROUND_TIMEOUT).await.ok()
+}
 
 /// If an attempt has `failed_before`, the credentials are read again.
 pub(super) async fn make_plan(
     replay: &DlqReplay,
     pipeline: &RetryPipeline,
     context: &Context,
+    locked: Option<Scanner>,
     failed_before: bool,
     stop: &CancellationToken,
 ) -> Result<NewPlan, PlanFailure> {
@@ -25,25 +51,22 @@ pub(super) async fn make_plan(
     let run = replay
         .to_run(pipeline)
         .map_err(|error| PlanFailure::permanent(ReplayReason::InvalidSpec, error.to_string()))?;
-    let from = ReplayedQueue {
-        endpoint: resolve::endpoint(pipeline, context, failed_before)
-            .await
-            .map_err(|error| failure(error.to_string(), true))?,
-        guard: context.replays.guard.clone(),
-        vhost: pipeline.spec.vhost().to_owned(),
-        queue: run.from.clone(),
-    };
-    let mut plan =
-        plan::make_plan(&run, &from, pipeline.spec.reader_options(), stop).await.map_err(|error| {
-            tracing::warn!(replay = run.rewriting.request, %error, "the plan can't be made");
-            let message = match &error {
-                ScanError::Broker(error) if error.concerns_connection() => {
-                    format!("{error} ({})", pipeline.spec.broker_for_replays().connection_source())
-                }
-                error => error.to_string(),
-            };
-            failure(message, error.can_pass())
-        })?;
+    let from = resolve::queue(pipeline, run.from.clone(), context, failed_before).await;
+    let from = from.map_err(|error| failure(error.to_string(), true))?;
+    let reader = ReaderOptions { is_periodic: run.is_adaptive, ..pipeline.spec.reader_options() };
+    if let Some(scanner) = locked {
+        scanner.close().await;
+    }
+    let mut plan = plan::make_plan(&run, &from, reader, stop).await.map_err(|error| {
+        tracing::warn!(replay = run.rewriting.request, %error, "the plan can't be made");
+        let message = match &error {
+            ScanError::Broker(error) if error.concerns_connection() => {
+                format!("{error} ({})", pipeline.spec.broker_for_replays().connection_source())
+            }
+            error => error.to_string(),
+        };
+        failure(message, error.can_pass())
+    })?;
     plan.shown.findings.extend(check_headers(pipeline));
     plan.shown.findings.extend(check_audit(context).await);
     Ok(plan)

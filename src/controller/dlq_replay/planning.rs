@@ -88,11 +88,17 @@ impl Plans {
 
     /// Starts an attempt. `ended` is called once the state shows its result.
     ///
+    /// `prepare` does not count towards the concurrency, so it can wait without delaying other plans.
+    ///
     /// An attempt is never dropped: `make` gets a token, so that it can end without reordering the queue.
-    pub(super) fn start<F: Future<Output = Result<NewPlan, PlanFailure>> + Send + 'static>(
+    pub(super) fn start<
+        T: Send + 'static,
+        F: Future<Output = Result<NewPlan, PlanFailure>> + Send + 'static,
+    >(
         &self,
         uid: String,
-        make: impl FnOnce(CancellationToken) -> F,
+        prepare: impl Future<Output = T> + Send + 'static,
+        make: impl FnOnce(T, CancellationToken) -> F + Send + 'static,
         ended: impl FnOnce() + Send + 'static,
     ) {
         let mut by_uid = self.lock();
@@ -102,10 +108,14 @@ impl Plans {
         // The replay has waited for something else since its last attempt.
         planning.failed.take_if(|failed| now().0.duration_since(failed.last.0) > FAILURE_MEMORY);
         let (plans, stop) = (self.clone(), stop.clone());
-        let attempt = AssertUnwindSafe(make(stop.clone())).catch_unwind();
         tokio::spawn(async move {
-            let Some(_permit) = stop.run_until_cancelled(plans.permits.acquire()).await else { return };
-            let result = attempt.await.unwrap_or_else(|_| {
+            let attempt = async {
+                let prepared = stop.run_until_cancelled(prepare).await?;
+                let _permit = stop.run_until_cancelled(plans.permits.acquire()).await?;
+                Some(make(prepared, stop.clone()).await)
+            };
+            let Some(result) = AssertUnwindSafe(attempt).catch_unwind().await.transpose() else { return };
+            let result = result.unwrap_or_else(|_| {
                 let text = "the plan has failed with an internal error, which the operator's log shows";
                 Err(PlanFailure::permanent(ReplayReason::Failed, text))
             });
@@ -158,7 +168,7 @@ mod tests {
         let plans = Plans::default();
         for uid in ["a", "b", "c"] {
             let (ended, has_ended) = oneshot::channel();
-            plans.start(uid.to_owned(), async |_| panic!("a bug"), || ended.send(()).unwrap());
+            plans.start(uid.to_owned(), async {}, async |(), _| panic!("a bug"), || ended.send(()).unwrap());
             has_ended.await.unwrap();
             let state = plans.state(uid);
             assert!(!state.is_running && !state.failed.unwrap().failure.can_pass);
@@ -166,18 +176,31 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn plans_that_wait_for_their_queues_delay_no_other_plan() {
+        let plans = Plans::default();
+        let make = async |(), _| Err(PlanFailure::permanent(ReplayReason::Failed, "refused"));
+        for uid in 0..CONCURRENCY {
+            plans.start(uid.to_string(), std::future::pending(), make, || ());
+        }
+        let (ended, has_ended) = oneshot::channel();
+        plans.start("other".to_owned(), async {}, make, || ended.send(()).unwrap());
+        has_ended.await.unwrap();
+        plans.finish().await;
+    }
+
+    #[tokio::test]
     async fn a_cancelled_plan_runs_to_its_end_and_leaves_no_result() {
         let plans = Plans::default();
         let (started, has_started) = oneshot::channel();
         let (settled, mut has_settled) = oneshot::channel();
-        let make = async |stop: CancellationToken| {
+        let make = async |(), stop: CancellationToken| {
             started.send(()).unwrap();
             stop.cancelled().await;
             tokio::task::yield_now().await;
             settled.send(()).unwrap();
             Err(PlanFailure::permanent(ReplayReason::Failed, "cancelled"))
         };
-        plans.start("a".to_owned(), make, || ());
+        plans.start("a".to_owned(), async {}, make, || ());
         has_started.await.unwrap();
         plans.forget("a");
         plans.finish().await;

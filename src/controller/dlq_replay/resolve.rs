@@ -54,19 +54,29 @@ pub(in crate::controller) async fn endpoint(
     }
 }
 
+/// A queue of the pipeline with its [`endpoint`].
+pub(super) async fn queue(
+    pipeline: &RetryPipeline,
+    name: String,
+    context: &Context,
+    failed_before: bool,
+) -> Result<ReplayedQueue, ResolveError> {
+    Ok(ReplayedQueue {
+        endpoint: endpoint(pipeline, context, failed_before).await?,
+        guard: context.replays.guard.clone(),
+        vhost: pipeline.spec.vhost().to_owned(),
+        queue: name,
+    })
+}
+
 /// Takes the lock on a pipeline's DLQ, as the user for replays. The broker shows the connection as `name`.
 pub(in crate::controller) async fn dlq_scanner(
     pipeline: &RetryPipeline,
     context: &Context,
     name: &str,
 ) -> Result<Scanner, ScanError> {
-    let endpoint = endpoint(pipeline, context, false).await;
-    let from = ReplayedQueue {
-        endpoint: endpoint.map_err(|error| ScanError::Failed(error.to_string()))?,
-        guard: context.replays.guard.clone(),
-        vhost: pipeline.spec.vhost().to_owned(),
-        queue: pipeline.spec.dead_letter_name(),
-    };
+    let from = queue(pipeline, pipeline.spec.dead_letter_name(), context, false).await;
+    let from = from.map_err(|error| ScanError::Failed(error.to_string()))?;
     let scanner = Scanner::open(&from, name, LockPolicy::Required).await?;
     let reader = ReaderOptions { is_periodic: true, ..pipeline.spec.reader_options() };
     Ok(scanner.for_reader(reader).with_delivery_count(context.delivery_counts.get(pipeline)))

@@ -66,7 +66,7 @@ pub(crate) struct DeliveryLimit {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ReaderOptions {
     pub(crate) allows_unknown: bool,
-    /// Whether it reads periodically. It then leaves half of a delivery limit to users.
+    /// Whether it reads periodically or in rounds. It then leaves half of a delivery limit to users.
     pub(crate) is_periodic: bool,
 }
 
@@ -175,8 +175,12 @@ impl DeliveryLimit {
             _ if *deliveries == 0 => " (before RabbitMQ 4.0 a negative limit means 0)".to_owned(),
             _ if *deliveries < MIN_DELIVERY_LIMIT => String::new(),
             Some(sender) => format!(", including the deliveries in the queue {sender:?}"),
-            None if count >= deliveries - reserve => format!(", and some have at most {reserve} left"),
-            None => return None,
+            None if count < deliveries - reserve => return None,
+            None if reader.is_periodic => format!(
+                ", and some have at most {reserve} left (too few for the repeated reads of surveys, recovery and \
+                 adaptive pace)"
+            ),
+            None => format!(", and some have at most {reserve} left"),
         };
         let default = if self.is_default { "the broker's default of " } else { "" };
         Some(format!(

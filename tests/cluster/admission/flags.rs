@@ -49,6 +49,7 @@ fn flags(object: &Value) -> Vec<String> {
             object.pointer(&format!("/spec/{field}")).map(|value| format!("--{flag}={}", text(value))),
         );
     }
+    flags.extend((object["spec"]["adaptivePace"] == true).then(|| "--adaptive".to_owned()));
     for side in ["from", "to"] {
         let Some(places) = object["spec"][side].as_object() else { continue };
         let places =

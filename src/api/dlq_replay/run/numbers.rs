@@ -2,6 +2,7 @@
 
 use super::super::DlqReplaySpec;
 use super::add;
+use crate::api::rules::{ADAPTIVE_NEEDS_CONSUMERS, ADAPTIVE_REPLACES_BREAKER};
 use crate::api::{Canary, Duration, Guard, Pace, Ramp, ReplayOperation, ReplayPolicy};
 use crate::replay::run as replay;
 use crate::topology::validate::Problem;
@@ -33,6 +34,9 @@ impl DlqReplaySpec {
             );
             add(found, "pace.messagesPerSecond", message);
         }
+        if self.adaptive_pace && self.operation() != ReplayOperation::Replay {
+            add(found, "to", ADAPTIVE_NEEDS_CONSUMERS);
+        }
         let pace = replay::RunPace {
             per_second: within(found, "pace.messagesPerSecond", rate, 1, 100_000),
             batch: within(found, "pace.batch", batch.unwrap_or(50), 1, 100_000),
@@ -61,6 +65,11 @@ impl DlqReplaySpec {
             max_unroutable,
             wait_for_returns,
         } = guard;
+        if self.adaptive_pace
+            && (stop_on_return_percent.or(sample).or(min_returns).is_some() || canary.is_some())
+        {
+            add(found, "guard", ADAPTIVE_REPLACES_BREAKER);
+        }
         let sample = sample.unwrap_or(50);
         // A smaller sample than the default of minReturns must not silence the guard.
         let returns = min_returns.unwrap_or(10.min(sample));

@@ -8,22 +8,31 @@ use crate::topology::diff::has_paused_retries;
 use crate::topology::observed::Observed;
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 
+/// The lowest limit that follows from the traffic, in messages per second.
+const MIN_RATE_LIMIT: i32 = 10;
+
 impl Notes<'_> {
     pub(super) fn recovery(&mut self) {
         let (spec, pipeline) = (self.circumstances.spec, self.pipeline());
         let Some(rule) = &spec.recovery else { return };
-        let rate = spec.automatic_replay("", false).and_then(|replay| replay.pace?.messages_per_second);
+        let max_rate = spec.replay_policy.clone().unwrap_or_default().resolved().max_rate;
+        let limit = match rule.pace.as_ref().and_then(|pace| pace.messages_per_second) {
+            None if max_rate > MIN_RATE_LIMIT => {
+                format!("twice the usual publish rate (between {MIN_RATE_LIMIT} and {max_rate} per second)")
+            }
+            rate => format!("{} per second", rate.unwrap_or(max_rate)),
+        };
         let delays: Vec<String> = rule.delays().iter().map(|delay| span(delay.as_millis())).collect();
         let mut text = format!(
-            "When {} has stopped growing, the operator replays its messages, at most {} per second. A message that \
-             fails again is replayed after {}, and is then given up.",
+            "The operator tests each cause in {} with a few messages. While they succeed it speeds up, to at most \
+             {limit}. A message that fails again is replayed after {}, and is then given up. A failure that an outage \
+             or overload may explain costs no attempt.",
             pipeline.dlq,
-            rate.unwrap_or_default(),
             delays.join(", ")
         );
         if spec.mode() != RetryMode::Application && !pipeline.spec.dead_letter.quarantine.is_empty() {
             text += &format!(
-                " It moves to {} if it has failed in {POISON_REPLAYS} replays with the same cause while others succeeded.",
+                " A message moves to {} if it has failed in {POISON_REPLAYS} replays with the same cause while others succeeded.",
                 pipeline.names().quarantine(REPLAY_LIMIT_CATEGORY)
             );
         }

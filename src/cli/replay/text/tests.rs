@@ -64,6 +64,16 @@ fn a_plan_shows_what_an_approver_needs() {
 }
 
 #[test]
+fn adaptive_plan_shows_a_minimum_duration_and_no_circuit_breaker() {
+    let mut plan = made();
+    (plan["histogram"], plan["findings"]) = (Value::Null, json!([]));
+    assert_golden(
+        "plan-adaptive.txt",
+        &plan_of(&replay(json!({"adaptivePace": true}), json!({"plan": plan}))),
+    );
+}
+
+#[test]
 fn a_plan_of_an_empty_queue_is_short() {
     let empty = json!({
         "hash": "5f0c1d0e9a", "made": "2026-11-29T22:00:00Z", "inSource": 0, "matching": 0, "routeCount": 0,

@@ -170,9 +170,14 @@ pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -
         if let Some(failed) = &planning.failed {
             await_next_attempt(facts, failed)?;
         }
-        await_turn(facts, |update| update)?;
+        await_turn(&facts.plan_turn, |update| update)?;
     }
-    let reading = "the queue is being read for the plan; no messages are moved";
+    let reading = match &facts.turn {
+        Turn::Taken { by, .. } if facts.plan_turn == Turn::Ours => {
+            &format!("the queue is read for the plan between two rounds of the replay {by}")
+        }
+        _ => "the queue is being read for the plan; no messages are moved",
+    };
     let text = planning.failed.as_ref().map_or(reading, |failed| &failed.failure.message);
     Break(ReplayStep::Plan(ReplayConditionUpdate::waiting(ReplayReason::Planning, text)))
 }
@@ -259,7 +264,7 @@ pub(super) fn await_start(facts: &ReplayFacts, allowance: Allowance) -> Decision
     }
     let paused = ReplayConditionUpdate::paused(untouched("spec.suspend is true", &facts.replay));
     step_if(facts.replay.spec.suspend, ReplayStep::Wait(shown(paused), time_until_expiry(facts)))?;
-    await_turn(facts, shown)
+    await_turn(&facts.turn, shown)
 }
 
 fn time_until_start(facts: &ReplayFacts) -> Option<Duration> {
@@ -269,12 +274,9 @@ fn time_until_start(facts: &ReplayFacts) -> Option<Duration> {
 
 /// A replay that ends triggers the next. Those further back in the line check less often and name no replay: their
 /// requests and status writes would grow with the square of their number.
-fn await_turn(
-    facts: &ReplayFacts,
-    shown: impl Fn(ReplayConditionUpdate) -> ReplayConditionUpdate,
-) -> Decision {
-    let Turn::Taken { by, ahead } = &facts.turn else {
-        return step_if(facts.turn == Turn::Free, ReplayStep::TakeTurn);
+fn await_turn(turn: &Turn, shown: impl Fn(ReplayConditionUpdate) -> ReplayConditionUpdate) -> Decision {
+    let Turn::Taken { by, ahead } = turn else {
+        return step_if(*turn == Turn::Free, ReplayStep::TakeTurn);
     };
     let text = match ahead {
         0 => format!("waiting until the replay {by} of the same pipeline has ended"),

@@ -60,7 +60,12 @@ fn facts(replay: &[&Value], pipeline: &Value) -> Facts {
         "status": condition("Ready", "True", "Reconciled", 0),
     });
     let pipeline = (!pipeline.is_null()).then(|| patched(ready, &[pipeline]));
-    Facts { pipeline, turn: Turn::Ours, ..Facts::new(patched(new, replay), &SETTINGS, ago(0).0) }
+    Facts {
+        pipeline,
+        turn: Turn::Ours,
+        plan_turn: Turn::Ours,
+        ..Facts::new(patched(new, replay), &SETTINGS, ago(0).0)
+    }
 }
 
 /// The same with a current plan of 60 messages.
@@ -152,6 +157,9 @@ fn assert_step(facts: &Facts, expected: &str) {
 #[case(json!({"spec": {"select": {"routingKeys": []}}}), json!({}), "End InvalidSpec: select.routingKeys")]
 #[case(json!({"spec": {"select": {"headers": {}}}}), json!({}), "End InvalidSpec: select.headers")]
 #[case(json!({}), policy(json!({"audit": "Required"})), "End PreflightFailed: --audit-vhost")]
+#[case(json!({"spec": {"adaptivePace": true, "guard": {"maxUnroutable": 2}}}), json!({}), "Plan")]
+#[case(json!({"spec": {"adaptivePace": true, "guard": {"sample": 20}}}), json!({}), "End InvalidSpec: replaces the circuit breaker")]
+#[case(json!({"spec": {"adaptivePace": true, "to": {"parkingLot": {}}}}), json!({}), "End InvalidSpec: a target with consumers")]
 fn a_new_replay(#[case] replay: Value, #[case] pipeline: Value, #[case] expected: &str) {
     assert_step(&facts(&[&replay], &pipeline), expected);
 }
@@ -191,8 +199,19 @@ fn a_replay_never_runs_twice() {
 #[case(Turn::Taken { by: "first".to_owned(), ahead: 3 }, "Wait Scheduled: the earlier replays")]
 fn a_plan_and_a_start_need_the_turn(#[case] turn: Turn, #[case] expected: &str) {
     for facts in [facts(&[], &json!({})), planned(&json!({}), &json!({}))] {
-        assert_step(&Facts { turn: turn.clone(), ..facts }, expected);
+        assert_step(&Facts { turn: turn.clone(), plan_turn: turn.clone(), ..facts }, expected);
     }
+}
+
+#[rstest]
+#[case(Turn::Free, "TakeTurn")]
+#[case(Turn::Ours, "Plan Planning: between two rounds of the replay adaptive")]
+#[case(Turn::Taken { by: "dry-run".to_owned(), ahead: 0 }, "Wait Scheduled: the replay dry-run")]
+fn adaptive_replay_delays_a_start_but_no_plan(#[case] plan_turn: Turn, #[case] expected: &str) {
+    let turn = Turn::Taken { by: "adaptive".to_owned(), ahead: 0 };
+    let behind = |facts| Facts { turn: turn.clone(), plan_turn: plan_turn.clone(), ..facts };
+    assert_step(&behind(facts(&[], &json!({}))), expected);
+    assert_step(&behind(planned(&json!({}), &json!({}))), "Wait Scheduled: the replay adaptive");
 }
 
 #[rstest]

@@ -1,4 +1,5 @@
-//! Recovery and the circuit breaker. `hack/bench outage` has the full drills.
+//! Recovery and the circuit breaker. `fast/recovery` simulates many more outages, and `hack/bench outage` has the
+//! full drills.
 
 mod service;
 
@@ -76,8 +77,9 @@ async fn an_outage_ends_without_a_person_although_the_operator_is_killed_in_each
     operator = start();
 
     service.set_down(false);
-    let replay = world.until_recovering().await;
+    service.until_replayed(|delivery| delivery.succeeds).await;
     operator.kill();
+    let replay = world.get("orders").await.recovery_status().unwrap().replay.clone().unwrap();
     operator = start();
     world.until_replay(&replay, "has ended", |replay| replay.summary().is_some()).await;
     world.until("orders", "retries are resumed", |pipeline| !pipeline.has_paused_retries()).await;
@@ -98,6 +100,31 @@ async fn an_outage_ends_without_a_person_although_the_operator_is_killed_in_each
         "{events:#?}"
     );
     drop(operator);
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn default_rule_recovers_a_polling_consumer_and_repeats_failed_tests_without_using_an_attempt() {
+    let mut world = World::for_replays("rc-default").await;
+    world.start();
+    world.create_ready("orders", json!({"retry": {"mode": "None", "delays": null}, "recovery": {}})).await;
+    let service = Service::start_polling(&world).await;
+    world.until_recovery_is("NothingToReplay").await;
+
+    service.set_down(true);
+    let test = service.until_replayed(|delivery| !delivery.succeeds).await;
+    let status =
+        world.until_recovery("the limit follows the traffic", |status| status.rate_limit > Some(10)).await;
+    let stopped = world.until_phase(&status.replay.unwrap(), "Stopped").await;
+    let events = world.events(&stopped.name_any()).await;
+    assert!(!events.iter().any(|event| event.contains("Warning")), "{events:#?}");
+
+    service.set_down(false);
+    // A replay after the first delay of five minutes would be the second attempt.
+    let handled = service.until_replayed(|delivery| delivery.succeeds && delivery.id == test.id).await;
+    assert!(handled.replays > 1 && handled.attempts == 1, "{handled:?}");
+    service.finish().await;
+    assert_eq!(world.until_recovery_is("NothingToReplay").await.given_up, Some(0));
     world.leave().await;
 }
 
@@ -188,8 +215,11 @@ async fn an_external_queue_is_recovered_and_then_left_alone() {
     world.start();
     external(&world, 60, Value::Null).await;
     // As with an autoscaler, only messages in the work queue start a consumer.
-    let paused = world.until_recovery_is("ReplayPaused").await;
-    assert!(paused.message.contains("messages wait in the target") && paused.due.is_none(), "{paused:?}");
+    let is_waiting =
+        |replay: &DlqReplay| json!(replay.status)["progress"].to_string().contains("waiting for the result");
+    world.until_replay(&world.until_recovering().await, "waits for its test messages", is_waiting).await;
+    world.until_messages(&[(DLQ, 55), (SOURCE, 5)]).await;
+    world.until_recovery("shows no outdated count", |status| status.due.is_none()).await;
     let _consumer = Wire::open(&world).await.succeed(SOURCE).await;
     world
         .until_recovery("idle after a replay", |status| {

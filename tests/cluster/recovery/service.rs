@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use lapin::BasicProperties;
+use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicRejectOptions};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -16,6 +17,19 @@ use crate::support::world::World;
 
 /// The id of messages that always fail.
 const POISON: &str = "poison";
+/// The time between two batches of the producer, and between two polls of an empty queue.
+const INTERVAL: Duration = Duration::from_millis(500);
+const BATCH: usize = 5;
+
+/// A delivery of a message that recovery has replayed.
+#[derive(Clone, Debug)]
+pub(super) struct ReplayedDelivery {
+    pub(super) id: String,
+    pub(super) replays: i64,
+    /// The replays that were not excused.
+    pub(super) attempts: i64,
+    pub(super) succeeds: bool,
+}
 
 #[derive(Default)]
 struct State {
@@ -24,6 +38,7 @@ struct State {
     published: usize,
     handled: BTreeSet<String>,
     failed: Vec<String>,
+    replayed: Vec<ReplayedDelivery>,
 }
 
 pub(super) struct Service {
@@ -35,9 +50,21 @@ pub(super) struct Service {
 impl Service {
     /// Publishes ten messages a second.
     pub(super) async fn start(world: &World) -> Self {
+        Self::with_consumer(world, false).await
+    }
+
+    /// The same with a consumer that uses `basic.get`, which the broker does not count as a consumer.
+    pub(super) async fn start_polling(world: &World) -> Self {
+        Self::with_consumer(world, true).await
+    }
+
+    async fn with_consumer(world: &World, polls: bool) -> Self {
         let state = Arc::new(Mutex::new(State { is_publishing: true, ..State::default() }));
         let wire = Arc::new(Wire::open(world).await);
-        let consumer = tokio::spawn(consume(wire.deliveries(SOURCE).await, state.clone()));
+        let consumer = match polls {
+            true => tokio::spawn(poll(Wire::open(world).await, state.clone())),
+            false => tokio::spawn(consume(wire.deliveries(SOURCE).await, state.clone())),
+        };
         let producer = tokio::spawn(produce(wire.clone(), state.clone()));
         Self { state, wire, _tasks: [consumer, producer].map(AbortOnDropHandle::new) }
     }
@@ -52,6 +79,17 @@ impl Service {
 
     pub(super) fn poison_deliveries(&self) -> usize {
         self.state.lock().unwrap().failed.iter().filter(|id| *id == POISON).count()
+    }
+
+    pub(super) async fn until_replayed(
+        &self,
+        matches: impl Fn(&ReplayedDelivery) -> bool,
+    ) -> ReplayedDelivery {
+        eventually("the consumer gets a replayed message", async || {
+            let replayed = &self.state.lock().unwrap().replayed;
+            replayed.iter().find(|one| matches(one)).cloned().ok_or_else(|| format!("{:?}", replayed.last()))
+        })
+        .await
     }
 
     /// Waits until so many new messages have failed, and returns how often the first of them has by then.
@@ -79,29 +117,51 @@ impl Service {
     }
 }
 
+/// Keeps its rate even if confirms are slow.
 async fn produce(wire: Arc<Wire>, state: Arc<Mutex<State>>) {
-    for number in 0.. {
+    let mut ticks = tokio::time::interval(INTERVAL);
+    for number in (0..).step_by(BATCH) {
+        ticks.tick().await;
         {
             let mut state = state.lock().unwrap();
             if !state.is_publishing {
                 return;
             }
-            state.published += 1;
+            state.published += BATCH;
         }
-        wire.publish("", SOURCE, numbered(number..number + 1)).await;
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        wire.publish("", SOURCE, numbered(number..number + BATCH)).await;
     }
 }
 
 async fn consume(mut deliveries: lapin::Consumer, state: Arc<Mutex<State>>) {
     while let Some(Ok(delivery)) = deliveries.next().await {
-        let id = id(&delivery);
-        if state.lock().unwrap().is_down || id == POISON {
-            state.lock().unwrap().failed.push(id);
-            let _ = delivery.acker.reject(BasicRejectOptions { requeue: false }).await;
-        } else {
-            state.lock().unwrap().handled.insert(id);
-            let _ = delivery.acker.ack(BasicAckOptions::default()).await;
+        handle_delivery(delivery, &state).await;
+    }
+}
+
+async fn poll(wire: Wire, state: Arc<Mutex<State>>) {
+    while let Ok(delivery) = wire.poll(SOURCE).await {
+        match delivery {
+            Some(delivery) => handle_delivery(delivery, &state).await,
+            None => tokio::time::sleep(INTERVAL).await,
         }
+    }
+}
+
+async fn handle_delivery(delivery: Delivery, state: &Mutex<State>) {
+    let (id, headers) = (id(&delivery), delivery.properties.headers().clone().unwrap_or_default());
+    let count = |name: &str| headers.inner().get(name).map_or(0, |value| value.as_long_long_int().unwrap());
+    let succeeds = !state.lock().unwrap().is_down && id != POISON;
+    let replays = count("x-redrive-recovery-count");
+    if replays > 0 {
+        let attempts = replays - count("x-redrive-excused-count");
+        state.lock().unwrap().replayed.push(ReplayedDelivery { id: id.clone(), replays, attempts, succeeds });
+    }
+    if succeeds {
+        state.lock().unwrap().handled.insert(id);
+        let _ = delivery.acker.ack(BasicAckOptions::default()).await;
+    } else {
+        state.lock().unwrap().failed.push(id);
+        let _ = delivery.acker.reject(BasicRejectOptions { requeue: false }).await;
     }
 }

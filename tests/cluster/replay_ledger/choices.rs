@@ -13,6 +13,8 @@ pub(super) const ERRORS: [&str; 2] = ["LoadTest", "PaymentTimeout"];
 pub(super) const HEALTHY_TENANT: &str = "acme";
 /// The limit of the selectors by age. Messages pass it between a plan and its run.
 pub(super) const AGE_SECONDS: i64 = 6;
+/// Every run applies these to a replay with `adaptivePace`.
+pub(super) const INTERRUPTIONS: [Disturbance; 2] = [Disturbance::Kill, Disturbance::Pause];
 
 /// Declares an enum, and `ALL` with each variant.
 macro_rules! kinds {
@@ -34,12 +36,18 @@ kinds!(Selector: Everything, Cause, Header, OlderThan, NewerThan);
 kinds!(Disturbance: Arrivals, Kill, Pause, Cancel);
 kinds!(Effect: LimitReached, PlannedMessageTaken, LaterMatchKept, FailedAgain);
 
+/// A disturbance of a user's replay with `adaptivePace`.
+pub(super) fn in_rounds(disturbance: Disturbance) -> String {
+    format!("{disturbance:?}InRounds")
+}
+
 pub(super) fn all_kinds() -> Vec<String> {
     fn names(kinds: &[impl std::fmt::Debug]) -> Vec<String> {
         kinds.iter().map(|kind| format!("{kind:?}")).collect()
     }
     let plans = [names(Operation::ALL), names(Review::ALL), names(Selector::ALL)].concat();
-    [names(Step::ALL), names(Arrival::ALL), plans, names(Disturbance::ALL), names(Effect::ALL)].concat()
+    let disturbances = [names(Disturbance::ALL), INTERRUPTIONS.map(in_rounds).into()].concat();
+    [names(Step::ALL), names(Arrival::ALL), plans, disturbances, names(Effect::ALL)].concat()
 }
 
 impl Operation {

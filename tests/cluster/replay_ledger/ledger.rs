@@ -37,6 +37,10 @@ fn bodies(letters: &[Letter]) -> Vec<String> {
     letters.iter().map(|letter| letter.body.clone()).collect()
 }
 
+fn cause(letter: &Letter) -> &str {
+    letter.body.split('/').nth(1).unwrap()
+}
+
 fn count<T>(items: &[T]) -> i64 {
     i64::try_from(items.len()).unwrap()
 }
@@ -44,7 +48,7 @@ fn count<T>(items: &[T]) -> i64 {
 pub(super) fn assert_causes(causes: &[CauseCount], letters: &[Letter]) {
     let mut expected = BTreeMap::new();
     for letter in letters {
-        *expected.entry(letter.body.split('/').nth(1).unwrap()).or_insert(0) += 1;
+        *expected.entry(cause(letter)).or_insert(0) += 1;
     }
     let reported: BTreeMap<_, _> = causes.iter().map(|cause| (cause.summary.as_str(), cause.count)).collect();
     assert_eq!(reported, expected, "the causes of {letters:?}");
@@ -94,6 +98,7 @@ pub(super) struct Account {
     pub(super) moved: Vec<Letter>,
     /// Messages that have arrived since the start, behind the end marker.
     pub(super) late_arrivals: Vec<Letter>,
+    pub(super) has_adaptive_pace: bool,
     pub(super) was_killed: bool,
     pub(super) was_cancelled: bool,
     duplicates: i64,
@@ -111,6 +116,7 @@ impl Account {
             planned,
             moved,
             late_arrivals,
+            has_adaptive_pace: false,
             was_killed,
             was_cancelled,
             duplicates,
@@ -265,6 +271,9 @@ impl Account {
         let is_repeated = |letter| self.planned.iter().filter(|other| *other == letter).count() > 1;
         let may_stop_early = self.was_killed && self.planned.iter().any(is_repeated);
         let outstanding = self.outstanding(now);
+        if self.has_adaptive_pace && summary.result == ReplayReason::Stopped {
+            return self.check_stopped(summary, &outstanding);
+        }
         ensure!(outstanding.is_empty() || may_stop_early, "planned messages have not moved: {outstanding:?}");
         let has_shortfall = !outstanding.is_empty() || summary.disappeared > Some(0) || summary.skipped > 0;
         let is_complete = count(&self.moved) == count(&self.permitted()) && self.movable() == self.planned;
@@ -278,6 +287,21 @@ impl Account {
             _ => false,
         };
         ensure!(is_true, "the result is wrong");
+        Ok(())
+    }
+
+    /// The adaptive pace leaves only causes whose messages have returned.
+    fn check_stopped(&self, summary: &ReplaySummary, outstanding: &[Letter]) -> Result<(), String> {
+        ensure!(
+            summary.returned > Some(0) && summary.stayed > Some(0),
+            "the replay has stopped without a reason"
+        );
+        let has_failed =
+            |left| self.moved.iter().any(|moved| moved.is_poison() && cause(moved) == cause(left));
+        ensure!(
+            self.duplicates + self.apparent_returns() > 0 || outstanding.iter().all(has_failed),
+            "a cause without returns has stayed: {outstanding:?}"
+        );
         Ok(())
     }
 

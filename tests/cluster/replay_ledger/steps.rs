@@ -13,8 +13,8 @@ use redrive::api::{DlqReplay, ReplayPlan, ReplaySummary, RetryPipeline};
 use serde_json::{Value, json};
 
 use super::choices::{
-    AGE_SECONDS, Arrival, Choices, Disturbance, ERRORS, HEALTHY_TENANT, Operation, Review, Selector, Step,
-    all_kinds,
+    AGE_SECONDS, Arrival, Choices, Disturbance, ERRORS, HEALTHY_TENANT, INTERRUPTIONS, Operation, Review,
+    Selector, Step, all_kinds, in_rounds,
 };
 use super::ledger::{Account, Ledger, MAX_REPLAYS, assert_causes};
 use super::queues::{Letter, Queues};
@@ -52,6 +52,8 @@ pub(super) struct Scenario<'a> {
     /// The messages that were published directly to the DLQ.
     published: Vec<Letter>,
     last_number: usize,
+    /// Every second replay to the work queue has `adaptivePace`.
+    is_next_adaptive: bool,
     /// The id of the cause that [`Selector::Cause`] selects.
     cause: String,
     missing: BTreeSet<String>,
@@ -82,6 +84,7 @@ impl<'a> Scenario<'a> {
             waiting: Vec::new(),
             published: Vec::new(),
             last_number: 0,
+            is_next_adaptive: true,
             cause: String::new(),
             missing: all_kinds().into_iter().collect(),
             started: Instant::now(),
@@ -99,6 +102,14 @@ impl<'a> Scenario<'a> {
 
     fn mark_occurred(&mut self, kind: impl Debug) {
         self.missing.remove(&format!("{kind:?}"));
+    }
+
+    fn mark_disturbed(&mut self, account: &Account, disturbance: Disturbance) {
+        if account.has_adaptive_pace {
+            self.missing.remove(&in_rounds(disturbance));
+        } else {
+            self.mark_occurred(disturbance);
+        }
     }
 
     fn log(&self, text: &str) {
@@ -241,6 +252,10 @@ impl<'a> Scenario<'a> {
             "pace": {"messagesPerSecond": rate, "batch": self.choices.pick(&[1, 3, 50])},
             "guard": {"waitForReturns": "0s", "sample": 10_000, "minReturns": 10_000},
         });
+        if account.has_adaptive_pace {
+            spec["adaptivePace"] = json!(true);
+            spec["guard"] = json!({"waitForReturns": "0s"});
+        }
         merge(&mut spec, account.operation.to_spec());
         spec
     }
@@ -257,10 +272,14 @@ impl<'a> Scenario<'a> {
         let review = if is_discard { Review::Approved } else { self.choices.pick_unused(Review::ALL) };
         let limit = self.choices.pick_unused(&[None, None, None, Some(4)]);
         let mut account = Account::new(operation, self.choices.pick_unused(Selector::ALL), limit);
+        if operation.target() == Some(SOURCE) {
+            account.has_adaptive_pace = self.is_next_adaptive;
+            self.is_next_adaptive = !self.is_next_adaptive;
+        }
         let mut spec = self.choose_spec(&account);
         let is_reviewed = matches!(review, Review::Suspended | Review::Approved);
         spec["suspend"] = json!(is_reviewed && !is_discard);
-        self.log(&format!("{name}: {review:?} {operation:?} {} {}", spec["select"], spec["pace"]));
+        self.log(&format!("{name}: {review:?} {operation:?} {spec}"));
         if review == Review::Scheduled {
             self.schedule(&name, spec).await;
         } else {
@@ -322,8 +341,12 @@ impl<'a> Scenario<'a> {
         }
         let outstanding = replay.account.outstanding(&self.ledger.contents).len();
         let is_discard = replay.account.operation == Operation::Discard;
-        for _ in 0..self.choices.pick_unused(&[0, 1, 2, 2, 3]).min(outstanding / 3) {
-            let disturbance = match self.choices.pick_unused(Disturbance::ALL) {
+        let mut required = Vec::from(INTERRUPTIONS);
+        required.retain(|one| replay.account.has_adaptive_pace && self.missing.contains(&in_rounds(*one)));
+        for index in 0..self.choices.pick_unused(&[0, 1, 2, 2, 3]).max(required.len()).min(outstanding / 3) {
+            let chosen =
+                required.get(index).copied().unwrap_or_else(|| self.choices.pick_unused(Disturbance::ALL));
+            let disturbance = match chosen {
                 // A paused discard keeps its turn, and any other replay would cancel an automatic replay.
                 Disturbance::Pause if is_discard || object.is_automatic() => Disturbance::Kill,
                 disturbance => disturbance,
@@ -347,7 +370,7 @@ impl<'a> Scenario<'a> {
                     replay.process = Some((run.start(), run));
                 }
             }
-            self.mark_occurred(disturbance);
+            self.mark_disturbed(&replay.account, disturbance);
         }
         self.verify_end(replay).await;
     }
@@ -382,7 +405,7 @@ impl<'a> Scenario<'a> {
             return self.verify_end(replay).await;
         }
         replay.account = self.reconcile(Some(&replay.account), None).await.unwrap();
-        self.mark_occurred(Disturbance::Pause);
+        self.mark_disturbed(&replay.account, Disturbance::Pause);
         self.waiting.push(replay);
     }
 
@@ -434,8 +457,6 @@ impl<'a> Scenario<'a> {
     /// Turns recovery on for one automatic replay. The replays of users would block it.
     async fn recover(&mut self) {
         self.finish_replays().await;
-        self.world.until("orders", "has no recovery", |pipeline| pipeline.recovery_status().is_none()).await;
-        // More failures would look like an outage, and delay the replay.
         self.publish(Arrival::Published, ERRORS[1], HEALTHY_TENANT).await;
         let select = json!({"headers": {"tenant": HEALTHY_TENANT}});
         let rule = json!({"select": select, "includeUnknownAge": true, "pace": {"messagesPerSecond": 32}});
@@ -447,6 +468,35 @@ impl<'a> Scenario<'a> {
         account.record_plan(plan_of(&object).unwrap(), &self.ledger.contents);
         self.run(OpenReplay { name: object.name_any(), review: Review::Immediate, account, process: None })
             .await;
+        self.end_recovery().await;
+    }
+
+    /// Late arrivals may have caused another automatic replay. It is cancelled, and needs a worker to end.
+    async fn end_recovery(&mut self) {
         self.world.edit("orders", json!({"recovery": null})).await;
+        while let Some(object) = eventually("recovery ends", async || {
+            let Some(status) = self.world.get("orders").await.recovery_status().cloned() else {
+                return Ok(None);
+            };
+            let last = self.world.replays().get_opt(&status.replay.unwrap()).await.unwrap();
+            let needs_worker =
+                |one: &DlqReplay| one.spec.cancel && has_started(one) && one.summary().is_none();
+            last.filter(needs_worker).map(Some).ok_or(status.message)
+        })
+        .await
+        {
+            let mut account = Account::new(Operation::Replay, Selector::Header, None);
+            account.record_plan(plan_of(&object).unwrap(), &self.ledger.contents);
+            account.was_cancelled = true;
+            let mut run = Run::of(self.world, &object).await;
+            let process = Some((run.start(), run));
+            self.verify_end(OpenReplay {
+                name: object.name_any(),
+                review: Review::Immediate,
+                account,
+                process,
+            })
+            .await;
+        }
     }
 }

@@ -169,6 +169,11 @@ impl Wire {
         self.channel.basic_consume(queue.into(), "".into(), options, FieldTable::default()).await.unwrap()
     }
 
+    /// Polls with `basic.get`, and leaves it to the test to settle the message.
+    pub(crate) async fn poll(&self, queue: &str) -> lapin::Result<Option<Delivery>> {
+        Ok(self.channel.basic_get(queue.into(), Default::default()).await?.map(|message| message.delivery))
+    }
+
     /// Consumes over a connection of its own, and fails.
     pub(crate) async fn fail(&self, queue: &str) -> Failing {
         let connection = connect(&self.endpoint, &self.vhost).await;

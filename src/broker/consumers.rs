@@ -15,8 +15,7 @@ use crate::topology::consumers::{Consumer, QueueCounts};
 use crate::topology::model::{Arg, Args};
 
 const COUNTS: &str = "?columns=name,messages,messages_unacknowledged,messages_delayed,messages_ready_returned,message_stats.deliver,message_stats.redeliver,message_stats.ack,message_stats.deliver_no_ack";
-const TRAFFIC: &str =
-    "?columns=name,messages_unacknowledged,message_stats.deliver,message_stats.get,message_stats.ack";
+const TRAFFIC: &str = "?columns=name,messages_unacknowledged,message_stats.deliver,message_stats.get,message_stats.ack,message_stats.publish_details";
 const CONSUMERS: &str = "?columns=consumer_details";
 
 impl Management {
@@ -41,11 +40,23 @@ impl Management {
         Ok(found.into_iter().next().map(|(_, counts)| counts))
     }
 
-    /// The deliveries of one queue that need an acknowledgement, including those to consumers that poll.
-    pub(crate) async fn deliveries_of(&self, vhost: &str, queue: &str) -> Result<QueueCounts, BrokerError> {
-        let found =
-            self.each("queues", TRAFFIC, vhost, &[queue.to_owned()].into(), CountsRow::into_counts).await?;
-        Ok(found.into_iter().next().map(|(_, counts)| counts).unwrap_or_default())
+    /// The deliveries of one queue that need an acknowledgement, including those to consumers that poll, and the
+    /// messages per second that are published to it.
+    pub(crate) async fn deliveries_of(
+        &self,
+        vhost: &str,
+        queue: &str,
+    ) -> Result<(QueueCounts, f64), BrokerError> {
+        let row = self.queue_columns(vhost, queue, TRAFFIC).await?.unwrap_or_default();
+        let statistics = &row["message_stats"];
+        let count = |name: &str| statistics[name].as_i64().unwrap_or_default();
+        let counts = QueueCounts {
+            delivered: count("deliver") + count("get"),
+            acknowledged: count("ack"),
+            held: row["messages_unacknowledged"].as_i64().unwrap_or_default(),
+            ..QueueCounts::default()
+        };
+        Ok((counts, statistics["publish_details"]["rate"].as_f64().unwrap_or_default()))
     }
 
     /// The consumers of one queue, which every user may see who may read the queue; `None` where there
@@ -141,7 +152,7 @@ impl CountsRow {
             _ => 0,
         };
         let counts = QueueCounts {
-            delivered: count("deliver") + count("get") + count("deliver_no_ack"),
+            delivered: count("deliver") + count("deliver_no_ack"),
             redelivered: count("redeliver"),
             acknowledged: count("ack"),
             without_acknowledgement: count("deliver_no_ack"),

@@ -219,7 +219,7 @@ impl ReplayClassifier {
             }
             Some(schedule) => match schedule.of(&message, criteria, fence.time) {
                 MessageSchedule::Due => {
-                    schedule.record_replay(&mut message, criteria);
+                    schedule.record_replay_at(&mut message, criteria, fence.time);
                     false
                 }
                 MessageSchedule::Quarantine => true,

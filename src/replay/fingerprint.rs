@@ -16,7 +16,7 @@ pub(crate) const FINGERPRINT_PATTERN: &str = "^[bcdfghj-np-t]{16}$";
 /// A hash of a message as its queue delivers it: exchange, routing key, properties, headers and body, without the
 /// broker's delivery counters. Equal messages have the same fingerprint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Fingerprint(pub(super) u64);
+pub struct Fingerprint(pub(crate) u64);
 
 impl Fingerprint {
     /// The fingerprint of a message that was not edited since it was read.

@@ -11,6 +11,7 @@
 //!
 //! What it leaves out: AMQP, Kubernetes, time and chance.
 
+pub mod adaptive;
 pub mod body;
 pub mod breaker;
 pub mod cause;

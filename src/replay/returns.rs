@@ -19,7 +19,7 @@ const MAX_SAMPLED: usize = 8_000;
 
 /// A hash of the parts of a dead letter that are the same after each failure. It is valid only within one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct ReturnKey(u64);
+pub(crate) struct ReturnKey(pub(crate) u64);
 
 impl ReturnKey {
     pub(crate) fn of(message: &Message) -> Self {

@@ -22,6 +22,8 @@ pub mod header {
     pub const COUNT: &str = "x-redrive-replay-count";
     /// How many of those replays were automatic, a whole number. They don't count towards `maxReplaysPerMessage`.
     pub const RECOVERIES: &str = "x-redrive-recovery-count";
+    /// How many of the automatic replays used no attempt, a whole number. Absent if none did.
+    pub const EXCUSED: &str = "x-redrive-excused-count";
     /// `CAUSE/N`: the message's cause before its last automatic replay, and how many replays have tested that cause
     /// while other messages succeeded.
     pub const SAME_CAUSE: &str = "x-redrive-same-cause";

@@ -10,6 +10,7 @@
 pub(crate) mod audit;
 pub(crate) mod plan;
 mod progress;
+mod round;
 pub(crate) mod store;
 mod supervise;
 mod task;

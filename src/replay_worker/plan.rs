@@ -50,11 +50,15 @@ impl MessageVisitor for SelectionCounter {
 pub(crate) async fn make_plan(
     run: &ReplayRun,
     from: &ReplayedQueue,
+    locked: Option<Scanner>,
     reader: ReaderOptions,
     stop: &CancellationToken,
 ) -> Result<NewPlan, ScanError> {
-    let scanner =
-        Scanner::open(from, "redrive plan of a replay", LockPolicy::Required).await?.for_reader(reader);
+    let scanner = match locked {
+        Some(scanner) => scanner,
+        None => Scanner::open(from, "redrive plan of a replay", LockPolicy::Required).await?,
+    };
+    let scanner = scanner.for_reader(reader);
     let plan = plan_with(&scanner, run, stop).await;
     scanner.close().await;
     plan

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::plan::{PreflightResult, build_classifier, check_again, reaches_work_queue};
 use super::progress::Progress;
-use super::supervise::ReplaySupervision;
+use super::round::RoundClassifier;
 use crate::api::{ReplayPlan, ReplayProgress, ReplayRun};
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::returns::ReturnTracker;
@@ -17,12 +17,13 @@ use crate::broker::replay::{
     self, Assignment, Journal, ReplayedQueue, RunOptions, RunReport, SharedChecklist,
 };
 use crate::broker::{BrokerError, Management, ObjectNames};
+use crate::replay::adaptive::ReplayRound;
 use crate::replay::classifier::{PlanScope, ReplayClassifier};
 use crate::replay::engine::{EngineOptions, PendingTest, ReadExtent};
 use crate::replay::outcome::{ReplayOutcome, RunEnd};
 use crate::replay::plan::messages::{PlanChecklist, PlannedMessages};
-use crate::replay::returns::ReturnCriteria;
-use crate::replay::run::{Limits, ReplayTarget, RunFence};
+use crate::replay::returns::{EarlierMessages, ReturnCriteria};
+use crate::replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
 use crate::replay::selection::ExpressionError;
 use crate::topology::read_safety::ReaderOptions;
 
@@ -39,6 +40,8 @@ pub(crate) struct WorkerPlan {
     /// The broker that has the queues, if it is known.
     pub(crate) broker_id: Option<String>,
     pub(crate) retry_queues: Vec<String>,
+    /// Whether a moved message that fails is retried before it is a dead letter again.
+    pub(crate) has_retries: bool,
     /// Whether the application handles failures itself, and may drop Redrive's headers.
     pub(crate) may_drop_headers: bool,
     /// The deadline counts from this time until the first message moves.
@@ -62,13 +65,21 @@ impl WorkerPlan {
     }
 }
 
+/// How a worker steers one run of the engine.
+pub(super) struct EngineSteering<'a> {
+    pub(super) round: Option<&'a ReplayRound>,
+    pub(super) controls: watch::Receiver<ReplayControls>,
+    pub(super) test_requests: Arc<Notify>,
+    pub(super) stop: CancellationToken,
+}
+
 /// A plan, with what its worker learns about the broker and the messages.
 pub(super) struct ReplayTask {
     pub(super) plan: WorkerPlan,
     pub(super) checklist: Option<SharedChecklist>,
     pub(super) returns: ReturnTracker,
     /// The depths of the other failure queues before the run. Only the run's first worker knows them.
-    pub(super) depths_before: BTreeMap<String, u64>,
+    depths_before: BTreeMap<String, u64>,
     /// The queues in which moved messages wait for their consumers, including retry queues.
     draining: BTreeSet<String>,
 }
@@ -104,6 +115,12 @@ impl ReplayTask {
     pub(super) fn failure_queues(&self) -> impl Iterator<Item = ReplayedQueue> {
         let queues = self.plan.run.failure_queues.iter().filter(|queue| !self.draining.contains(*queue));
         queues.map(|queue| ReplayedQueue { queue: queue.clone(), ..self.plan.from.clone() })
+    }
+
+    /// The messages of a failure queue that were there before the run. `left` are those of the replayed queue.
+    pub(super) fn earlier_messages(&self, queue: &ReplayedQueue, left: EarlierMessages) -> EarlierMessages {
+        let count = self.depths_before.get(&queue.queue).copied().unwrap_or_default();
+        if queue.queue == self.plan.from.queue { left } else { EarlierMessages { count, were_read: false } }
     }
 
     pub(super) async fn read_depths_before(&mut self, management: &Management) {
@@ -173,13 +190,12 @@ impl ReplayTask {
         &self,
         checked: &PreflightResult,
         progress: &Progress,
-        supervision: &ReplaySupervision,
+        EngineSteering { round, controls, test_requests, stop }: EngineSteering<'_>,
         reports: watch::Sender<RunReport>,
         journal: impl Journal,
-        stop: CancellationToken,
     ) -> Result<RunEnd, BrokerError> {
         let classifier = match self.classifier(checked.frame_max) {
-            Ok(classifier) => classifier,
+            Ok(classifier) => RoundClassifier::new(classifier, round),
             Err(error) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(error.to_string()))),
         };
         let (WorkerPlan { from, run, shown, .. }, checkpoint) = (&self.plan, progress.checkpoint_so_far());
@@ -205,7 +221,7 @@ impl ReplayTask {
         };
         let pending_test = progress.update(|saved| {
             Some(PendingTest {
-                at: saved.next_test.as_ref()?.0,
+                at: saved.next_test.as_ref().filter(|_| round.is_none())?.0,
                 returned: saved.returned.unwrap_or_default().unsigned_abs(),
             })
         });
@@ -217,11 +233,11 @@ impl ReplayTask {
                 pending_test,
             },
             returns: self.returns.clone(),
-            checklist: self.checklist.clone(),
+            checklist: self.checklist.clone().inspect(|checklist| checklist.lock().rewind()),
             audit_headers: Some(run.audit_headers.clone()),
-            test_requests: supervision.test_requests.clone(),
+            test_requests,
         };
-        replay::run_with(assignment, options, supervision.controls.subscribe(), reports, journal, stop).await
+        replay::run_with(assignment, options, controls, reports, journal, stop).await
     }
 }
 

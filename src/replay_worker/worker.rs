@@ -5,6 +5,8 @@ mod journal;
 mod outcome;
 mod remaining;
 mod returns;
+mod round_reader;
+mod rounds;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +14,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use jiff::Timestamp;
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::journal::RunJournal;
@@ -19,15 +22,17 @@ use self::outcome::{outcome, outcome_of};
 use super::audit::AuditTrail;
 use super::plan::PreflightResult;
 use super::progress::Progress;
+use super::round::controls_of;
 use super::store::{ReplayStore, RequestedEnd, StoreError};
 use super::supervise::ReplaySupervision;
-use super::task::{ReplayTask, WorkerPlan};
+use super::task::{EngineSteering, ReplayTask, WorkerPlan};
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{ProgressOutcome, ProgressState};
 use crate::broker::replay::RunReport;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::{BrokerError, Management};
-use crate::replay::outcome::{ReplayOutcome, RunEnd};
+use crate::replay::adaptive::ReplayRound;
+use crate::replay::outcome::{Activity, ReplayOutcome, RunEnd};
 use crate::replay::plan::preflight::SCAN_LIMIT_CHECK;
 
 /// The interval between checks for unsaved progress.
@@ -130,6 +135,13 @@ struct Worker<'a> {
     stop: &'a CancellationToken,
 }
 
+/// What each run of the engine needs.
+struct RunParts<'a> {
+    checked: &'a PreflightResult,
+    management: &'a Management,
+    journal: RunJournal,
+}
+
 impl Worker<'_> {
     /// An outage, a limit, a new password or another reader is no failure before the deadline.
     async fn run_or_wait(&mut self, trail: AuditTrail) -> Result<WorkResult, ScanError> {
@@ -177,27 +189,54 @@ impl Worker<'_> {
             let depth = self.task.target_depth(&management).await;
             self.progress.update(|progress| progress.target_depth_before = depth.map(u64::cast_signed));
         }
-        Box::pin(self.drive(&checked, trail, &management)).await
+        let journal = RunJournal { trail: Arc::new(trail), progress: self.progress.clone() };
+        Box::pin(self.drive(&RunParts { checked: &checked, management: &management, journal })).await
     }
 
-    async fn drive(
+    /// Moves all messages, or those of one round. A round that exceeds its time limit is interrupted.
+    async fn drive_engine(
         &self,
-        checked: &PreflightResult,
-        trail: AuditTrail,
-        management: &Management,
-    ) -> Result<WorkResult, ScanError> {
+        parts: &RunParts<'_>,
+        round: Option<&ReplayRound>,
+    ) -> Result<RunEnd, BrokerError> {
         let (sender, mut reports) = watch::channel(RunReport::default());
-        let journal = RunJournal { trail, progress: self.progress.clone() };
-        let drive =
-            self.task.drive(checked, self.progress, self.supervision, sender, journal, self.stop.clone());
-        let show = async {
-            while reports.changed().await.is_ok() {
-                self.progress.show(&reports.borrow_and_update());
+        let (mut requested, stop) = (self.supervision.controls.subscribe(), self.stop.child_token());
+        let (applied, controls) = watch::channel(controls_of(round, requested.borrow_and_update().clone()));
+        let test_requests = self.supervision.test_requests.clone();
+        let steering = EngineSteering { round, controls, test_requests, stop: stop.clone() };
+        let before = self.progress.update(|progress| progress.replayed).unsigned_abs();
+        let drive = self.task.drive(parts.checked, self.progress, steering, sender, parts.journal.clone());
+        let follow = async {
+            let mut first_move = None;
+            loop {
+                tokio::select! {
+                    Ok(()) = requested.changed() => {
+                        applied.send_replace(controls_of(round, requested.borrow_and_update().clone()));
+                        continue;
+                    }
+                    changed = reports.changed() => if changed.is_err() { return },
+                }
+                let mut report = reports.borrow_and_update().clone();
+                if round.is_some_and(|round| round.is_test) && report.activity == Activity::Running {
+                    report.activity = Activity::Canary;
+                }
+                self.progress.show(&report);
+                if let Some(round) = round.filter(|_| report.counts.replayed > before)
+                    && first_move.get_or_insert_with(Instant::now).elapsed() > round.time_limit
+                {
+                    stop.cancel();
+                }
             }
         };
-        let RunEnd::Finished(mut ended) = tokio::join!(Box::pin(drive), show).0? else {
-            return Ok(WorkResult::Interrupted);
+        tokio::join!(Box::pin(drive), follow).0
+    }
+
+    async fn drive(&self, parts: &RunParts<'_>) -> Result<WorkResult, ScanError> {
+        let end = match self.task.plan.run.is_adaptive {
+            true => Box::pin(self.drive_rounds(parts)).await?,
+            false => self.drive_engine(parts, None).await?,
         };
+        let RunEnd::Finished(mut ended) = end else { return Ok(WorkResult::Interrupted) };
         let plan = &self.task.plan;
         // Messages that arrived after an exact plan don't concern it.
         if ended == ReplayOutcome::ScanLimitReached
@@ -215,8 +254,7 @@ impl Worker<'_> {
             return Ok(WorkResult::Interrupted);
         }
         let reached = self.progress.update(|progress| outcome::at_end(ended, plan, progress));
-        let report = reports.borrow().clone();
-        Ok(Box::pin(self.with_returns(reached, management, &report)).await)
+        Ok(Box::pin(self.with_returns(reached, parts.management)).await)
     }
 
     /// Counts what a run that has not reached its end leaves in the queue, and what has failed again so far.
@@ -231,9 +269,8 @@ impl Worker<'_> {
             self.until_grace_ends(count).await;
         }
         let ended = outcome_of(ended, requested, &self.task.plan);
-        WorkResult::Ended(
-            self.progress.update(|progress| outcome::with_counts(ended, &self.task.plan, progress)),
-        )
+        let ended = self.progress.update(|progress| outcome::with_counts(ended, &self.task.plan, progress));
+        WorkResult::Ended(self.with_unfinished(ended))
     }
 
     /// Waits, and returns whether the worker has to stop.
@@ -266,11 +303,12 @@ impl Worker<'_> {
 
     /// Reports a pause outside the engine. The replay keeps its turn, unless it is suspended.
     fn pause(&self, why: &str) {
-        tracing::warn!(why, "the replay waits");
         let is_suspended = self.supervision.controls.borrow().pause.is_some();
         self.progress.update(|progress| {
             progress.state = Some(ProgressState::Paused);
-            progress.message = Some(shortened(why));
+            if progress.message.replace(shortened(why)) != progress.message {
+                tracing::warn!(why, "the replay waits");
+            }
             progress.queue_released = is_suspended;
             (progress.rate, progress.eta) = (None, None);
         });

@@ -3,37 +3,42 @@
 use super::run::numbers::DEFAULT_RATE;
 use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, ReplayRun, RunName};
 use crate::api::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
-use crate::api::{
-    Canary, Duration, Guard, Pace, Ramp, Recovery, RetryMode, RetryPipeline, RetryPipelineSpec,
-};
+use crate::api::{Duration, Guard, Pace, RetryMode, RetryPipeline, RetryPipelineSpec};
 use crate::topology::pipeline::Pipeline;
 use crate::topology::validate::Problem;
 
 const TIME_TO_LIVE: Duration = Duration::from_secs(24 * 3_600);
-const RAMP_STEP: Duration = Duration::from_secs(10);
-/// How long a replay waits before each test after its messages have failed again.
-const TEST_INTERVAL: Duration = Duration::from_secs(15);
 
 impl RetryPipelineSpec {
     /// The replay of the recovery rule, if there is a rule, for the pipeline with this name.
     #[must_use]
     pub fn automatic_replay(&self, name: &str, others_succeed: bool) -> Option<DlqReplaySpec> {
+        self.replay_of_rule(name, ReplayRecovery { others_succeed, ..ReplayRecovery::default() }, None)
+    }
+
+    /// The same with all that the operator has `observed`. A rule without a rate gets `rate_limit`.
+    pub(crate) fn replay_of_rule(
+        &self,
+        name: &str,
+        observed: ReplayRecovery,
+        rate_limit: Option<i32>,
+    ) -> Option<DlqReplaySpec> {
         let rule = self.recovery.as_ref()?;
         let pace = rule.pace.clone().unwrap_or_default();
         let max_rate = self.replay_policy.clone().unwrap_or_default().resolved().max_rate;
-        let rate = pace.messages_per_second.unwrap_or(DEFAULT_RATE.min(max_rate));
-        let ramp = pace.ramp.clone().unwrap_or(Ramp { from: (rate / 8).max(1), every: RAMP_STEP, factor: 2 });
+        let rate = pace.messages_per_second.unwrap_or(rate_limit.unwrap_or(DEFAULT_RATE).min(max_rate));
         Some(DlqReplaySpec {
             pipeline_ref: PipelineRef { name: name.to_owned() },
             select: rule.select.clone(),
-            pace: Some(Pace { messages_per_second: Some(rate), ramp: Some(ramp), ..pace }),
-            guard: Some(guard(rule, others_succeed)),
+            pace: Some(Pace { messages_per_second: Some(rate), ..pace }),
+            // The last round has waited for the returns.
+            guard: Some(Guard { wait_for_returns: Some(Duration::from_secs(0)), ..Guard::default() }),
             justification: "automatic recovery, by spec.recovery of the pipeline".to_owned(),
             ttl_after_finished: Some(TIME_TO_LIVE),
             recovery: Some(ReplayRecovery {
                 delays: rule.delays(),
-                others_succeed,
                 include_unknown_age: rule.include_unknown_age,
+                ..observed
             }),
             ..DlqReplaySpec::default()
         })
@@ -71,29 +76,16 @@ impl DlqReplay {
     #[must_use]
     pub fn follows_rule(&self, pipeline: &RetryPipeline) -> bool {
         let own = DlqReplaySpec { requested_by: None, suspend: false, cancel: false, ..self.spec.clone() };
-        let by_rule = |recovery: &ReplayRecovery| {
-            pipeline.spec.automatic_replay(&own.pipeline_ref.name, recovery.others_succeed)
-        };
-        own.recovery.as_ref().and_then(by_rule).as_ref() == Some(&own)
+        // An outdated CRD drops the field of the status.
+        let announced = pipeline.recovery_status().and_then(|status| status.rate_limit);
+        let rate_limit = announced.or(own.rate());
+        let by_rule = |observed| pipeline.spec.replay_of_rule(&own.pipeline_ref.name, observed, rate_limit);
+        own.recovery.clone().and_then(by_rule).as_ref() == Some(&own)
     }
 }
 
-/// While other messages succeed, the dependency is up, and poison at the head of the DLQ must not stop the replay.
-/// Otherwise its first messages are the test.
-fn guard(rule: &Recovery, others_succeed: bool) -> Guard {
-    let (sample, percent, after, tries) = match others_succeed {
-        true => (200, 90, Duration::from_secs(5), 1),
-        false => (10, 50, TEST_INTERVAL, 3),
-    };
-    Guard {
-        sample: Some(sample),
-        stop_on_return_percent: Some(percent),
-        min_returns: Some(5),
-        canary: Some(Canary {
-            messages: Some(5),
-            after: Some(after.min(rule.first_delay())),
-            tries: Some(tries),
-        }),
-        ..Guard::default()
+impl DlqReplaySpec {
+    pub(crate) fn rate(&self) -> Option<i32> {
+        self.pace.as_ref()?.messages_per_second
     }
 }

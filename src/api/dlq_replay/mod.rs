@@ -76,6 +76,12 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pace: Option<Pace>,
 
+    /// Test each cause with a few messages, speed up while they succeed, and slow down when they fail again. A cause
+    /// whose messages all fail stays in the queue. The pace is the upper limit. Replaces the guard's circuit breaker.
+    /// Default false.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub adaptive_pace: bool,
+
     /// The circuit breaker, which pauses and stops the replay. Can change while the replay runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guard: Option<Guard>,
@@ -158,7 +164,7 @@ pub struct DlqReplaySpec {
 }
 
 /// The rule of an automatic replay.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReplayRecovery {
     /// The pipeline's recovery.delays.
@@ -170,6 +176,14 @@ pub struct ReplayRecovery {
     /// The pipeline's recovery.includeUnknownAge.
     #[serde(default, skip_serializing_if = "is_false")]
     pub include_unknown_age: bool,
+    /// An outage or an overload may explain the returns of the replays since this time. Their messages are due
+    /// immediately, and use no attempt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::moment")]
+    pub excused_since: Option<Time>,
+    /// Whether the replay continues with a cause whose test messages fail, to find the good messages among them.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub searches_all: bool,
 }
 
 impl DlqReplay {
@@ -235,6 +249,11 @@ impl DlqReplaySpec {
     /// Where messages move to.
     pub fn to(&self) -> ReplayTo {
         self.to.clone().unwrap_or(ReplayTo::WorkQueue {})
+    }
+
+    /// Whether the results of the moved messages set the pace.
+    pub(crate) fn is_adaptive(&self) -> bool {
+        self.adaptive_pace || self.recovery.is_some()
     }
 
     /// The operation that follows from the target.

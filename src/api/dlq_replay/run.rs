@@ -69,6 +69,8 @@ pub struct ReplayRun {
     pub compatibility: CompatibilityRules,
     /// How fast it goes.
     pub pace: replay::RunPace,
+    /// Whether it moves in rounds, with `pace` as the upper limit.
+    pub is_adaptive: bool,
     /// When it pauses or stops by itself.
     pub guard: replay::RunGuard,
     /// How far it may go.
@@ -136,10 +138,7 @@ impl DlqReplaySpec {
             others_succeed: recovery.others_succeed,
             has_quarantine: rewriting.replay_limit_queue.is_some(),
         });
-        criteria.recovery_scope = RecoveryScope {
-            includes_unknown_age: self.recovery.as_ref().is_some_and(|recovery| recovery.include_unknown_age),
-            includes_delivery_limit: matches!(pipeline.spec.mode, Mode::Native { .. }),
-        };
+        criteria.recovery_scope = self.recovery_scope(pipeline);
         let limits = self.limits(&mut problems);
         let pace = collected(self.to_pace(policy), &mut problems);
         let guard = collected(self.to_guard(), &mut problems);
@@ -172,6 +171,7 @@ impl DlqReplaySpec {
                 allows_incompatible: self.allow_incompatible,
             },
             pace,
+            is_adaptive: self.is_adaptive(),
             guard,
             limits,
             asked,
@@ -186,6 +186,16 @@ impl DlqReplaySpec {
             Self { suspend: false, cancel: false, pace: None, guard: None, approval: None, ..self.clone() };
         // A struct of texts and numbers always has a JSON form.
         serde_json::to_string(&immutable).unwrap_or_default()
+    }
+
+    fn recovery_scope(&self, pipeline: &Pipeline) -> RecoveryScope {
+        let recovery = self.recovery.clone().unwrap_or_default();
+        RecoveryScope {
+            includes_unknown_age: recovery.include_unknown_age,
+            includes_delivery_limit: matches!(pipeline.spec.mode, Mode::Native { .. }),
+            excused_since: recovery.excused_since.map(|time| replay::to_epoch_millis(time.0)),
+            searches_all: recovery.searches_all,
+        }
     }
 
     fn rewriting(

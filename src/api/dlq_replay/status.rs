@@ -362,9 +362,14 @@ pub struct ReplayProgress {
     /// them, unless the queue was purged or consumed at that time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uncounted: Option<i64>,
-    /// Moved messages that were dead-lettered again, counted at each pause of the circuit breaker and at the end.
+    /// Moved messages that were dead-lettered again, counted at each pause of the circuit breaker, after each round
+    /// of an adaptive pace, and at the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<i64>,
+    /// Moved messages whose result an adaptive replay did not know at its end, by the depth of the target and its retry
+    /// queues.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfinished: Option<i64>,
     /// Audit records that the audit stream has confirmed; absent without a stream.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audited: Option<i64>,

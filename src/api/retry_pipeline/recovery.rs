@@ -14,8 +14,9 @@ const DEFAULT_DELAYS: [i64; 5] = [5, 30, 120, 480, 1_440];
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Recovery {
-    /// The minimum time between replays of one message, 1 to 10 delays. The first replay has no delay.
-    /// Recovery gives up on a message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.
+    /// The minimum time between the attempts for one message, 1 to 10 delays. The first attempt has no delay. An
+    /// attempt whose failure an outage or an overload may explain is repeated earlier. Recovery gives up on a
+    /// message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 10), extend("x-kubernetes-list-type" = "atomic"))]
     pub delays: Option<Vec<Duration>>,
@@ -29,8 +30,8 @@ pub struct Recovery {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub include_unknown_age: bool,
 
-    /// The speed, as in a DlqReplay. Default: 10 messages per second, after a ramp that starts at an eighth of the
-    /// rate and doubles every 10s.
+    /// The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: twice the usual traffic of the
+    /// work queue, at least 10 messages per second, and at most replayPolicy.maxRate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pace: Option<Pace>,
 
@@ -94,7 +95,7 @@ pub enum BreakerMode {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RecoveryStatus {
-    /// Idle: there are no messages to replay. Waiting: for the end of an outage, or until messages are due. Replaying.
+    /// Idle: there are no messages to replay. Waiting: for the next test, or until messages are due. Replaying.
     /// Blocked: see the reason.
     pub state: RecoveryState,
     /// Why recovery is in this state, as one word.
@@ -110,7 +111,7 @@ pub struct RecoveryStatus {
     /// replay-limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub given_up: Option<i64>,
-    /// When recovery tries next. The end of an outage makes that earlier, and a new outage later.
+    /// When recovery tries next. The end of an outage makes that earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub next_attempt: Option<Time>,
@@ -122,6 +123,9 @@ pub struct RecoveryStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub replay: Option<String>,
+    /// The highest rate that this replay may reach, in messages per second.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rate_limit: Option<i32>,
     /// The circuit breaker's decision. status.retriesPaused shows whether it is applied on the broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub circuit_breaker: Option<BreakerStatus>,
@@ -133,7 +137,7 @@ pub enum RecoveryState {
     /// There are no messages to replay.
     #[default]
     Idle,
-    /// It waits for the end of an outage, or until messages are due.
+    /// It waits for the next test, or until messages are due.
     Waiting,
     /// An automatic replay exists that has not ended.
     Replaying,

@@ -71,8 +71,11 @@ impl ReturnTracker {
         if scanner.queue.as_ref().and_then(|queue| queue.ready).is_some_and(|ready| ready > self.scan_limit) {
             return Ok(None);
         }
-        let counter = ReturnCounter::new(self.criteria.clone(), &self.moved(), fence, earlier);
-        scanner.scan(self.scan_limit, stop, counter).await.map(Some)
+        scanner.scan(self.scan_limit, stop, self.counter(fence, earlier)).await.map(Some)
+    }
+
+    pub(crate) fn counter(&self, fence: RunFence, earlier: EarlierMessages) -> ReturnCounter {
+        ReturnCounter::new(self.criteria.clone(), &self.moved(), fence, earlier)
     }
 }
 

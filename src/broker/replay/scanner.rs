@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::lock;
@@ -22,6 +23,9 @@ use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions, read_r
 
 /// The consumer timeout that a scan requests, if the broker supports that.
 pub const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
+
+/// Shorter than the gap between two rounds of an adaptive replay. The broker logs each refused attempt.
+const LOCK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A visitor gets its messages in batches of at most about this size.
 const BATCH_MESSAGES: usize = 256;
@@ -64,7 +68,18 @@ impl Scanner {
     /// # Errors
     /// [`BrokerError::InUse`] if another reader has the lock, and every error of a connection.
     pub async fn open(from: &ReplayedQueue, name: &str, policy: LockPolicy) -> Result<Self, BrokerError> {
-        Self::new(from, ReadingConnection::open(&from.endpoint, &from.guard, &from.vhost, name), policy).await
+        Self::open_within(from, name, policy, Duration::ZERO).await
+    }
+
+    /// As [`Self::open`], but waits up to `wait` for another reader's lock. Safe to cancel.
+    pub(crate) async fn open_within(
+        from: &ReplayedQueue,
+        name: &str,
+        policy: LockPolicy,
+        wait: Duration,
+    ) -> Result<Self, BrokerError> {
+        let connect = ReadingConnection::open(&from.endpoint, &from.guard, &from.vhost, name);
+        Self::new(from, connect, policy, wait).await
     }
 
     /// Takes the lock over the connection of a run, which may have it already. The run has passed the check for unknown
@@ -73,7 +88,8 @@ impl Scanner {
         from: &ReplayedQueue,
         connection: Arc<ReadingConnection>,
     ) -> Result<Self, BrokerError> {
-        let scanner = Self::new(from, std::future::ready(Ok(connection)), LockPolicy::Required).await?;
+        let scanner =
+            Self::new(from, std::future::ready(Ok(connection)), LockPolicy::Required, Duration::ZERO).await?;
         Ok(scanner.for_reader(ReaderOptions { allows_unknown: true, is_periodic: false }))
     }
 
@@ -81,13 +97,18 @@ impl Scanner {
         from: &ReplayedQueue,
         connect: impl Future<Output = Result<C, BrokerError>>,
         policy: LockPolicy,
+        wait: Duration,
     ) -> Result<Self, BrokerError> {
         let management = Management::new(&from.endpoint, from.guard.clone())?;
         let overview = management.overview().await?;
         let connection: Arc<ReadingConnection> = connect.await?.into();
-        let has_lock = match lock::acquire(&connection, &from.endpoint, &from.vhost, &from.queue).await {
-            Err(BrokerError::Forbidden { .. }) if policy == LockPolicy::IfPermitted => false,
-            locked => locked.map(|()| true)?,
+        let began = Instant::now();
+        let has_lock = loop {
+            match lock::acquire(&connection, &from.endpoint, &from.vhost, &from.queue).await {
+                Err(BrokerError::InUse { .. }) if began.elapsed() < wait => sleep(LOCK_INTERVAL).await,
+                Err(BrokerError::Forbidden { .. }) if policy == LockPolicy::IfPermitted => break false,
+                locked => break locked.map(|()| true)?,
+            }
         };
         let ReplayedQueue { endpoint, vhost, queue: name, .. } = from;
         let (mut read_facts, observed) =

@@ -54,10 +54,7 @@ pub(super) async fn make_plan(
     let from = resolve::queue(pipeline, run.from.clone(), context, failed_before).await;
     let from = from.map_err(|error| failure(error.to_string(), true))?;
     let reader = ReaderOptions { is_periodic: run.is_adaptive, ..pipeline.spec.reader_options() };
-    if let Some(scanner) = locked {
-        scanner.close().await;
-    }
-    let mut plan = plan::make_plan(&run, &from, reader, stop).await.map_err(|error| {
+    let mut plan = plan::make_plan(&run, &from, locked, reader, stop).await.map_err(|error| {
         tracing::warn!(replay = run.rewriting.request, %error, "the plan can't be made");
         let message = match &error {
             ScanError::Broker(error) if error.concerns_connection() => {

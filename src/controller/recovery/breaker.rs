@@ -1,6 +1,5 @@
 //! The next state of a pipeline's circuit breaker. Pure.
 
-use super::decision::MANUAL_REPLAY;
 use crate::api::{
     BreakerMode, BreakerState, BreakerStatus, DlqReplay, RecoveryState, RecoveryStatus, RetryPipeline, Time,
 };
@@ -8,8 +7,8 @@ use crate::replay::recovery::retry_breaker::RetryBreaker;
 use crate::replay::recovery::traffic::TrafficHistory;
 use crate::topology::consumers::BlindSpot;
 
-/// A replay whose messages all fail stops before it has moved so many.
-const TEST_MESSAGES: i64 = 100;
+/// A replay whose messages all fail moves fewer test messages.
+pub(super) const TEST_MESSAGES: i64 = 25;
 
 /// The state that the status reports.
 pub(super) fn current(pipeline: &RetryPipeline) -> Option<&BreakerStatus> {
@@ -29,8 +28,7 @@ pub(super) fn is_testing(replay: &DlqReplay) -> bool {
         && progress.is_none_or(|progress| progress.replayed <= TEST_MESSAGES)
 }
 
-/// Whether recovery can't drain the DLQ. The plan of a user's replay, and an edit that is not reconciled yet,
-/// interrupt it only for a moment.
+/// Whether recovery can't drain the DLQ. An edit that is not reconciled yet interrupts it only for a moment.
 pub(super) fn prevents_draining(
     pipeline: &RetryPipeline,
     status: &RecoveryStatus,
@@ -40,7 +38,7 @@ pub(super) fn prevents_draining(
         replays.iter().filter(|replay| replay.admission().is_some() && replay.summary().is_none());
     let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
     let is_reconciled = conditions.any(|one| one.observed_generation == pipeline.metadata.generation);
-    (status.state == RecoveryState::Blocked && is_reconciled && status.reason != MANUAL_REPLAY)
+    (status.state == RecoveryState::Blocked && is_reconciled)
         || started.any(|replay| !replay.is_automatic() || replay.spec.suspend)
 }
 
@@ -69,7 +67,7 @@ pub(super) fn next(
     let (state, message) = match (spec.mode.unwrap_or_default(), outage, blind_spot(pipeline)) {
         (BreakerMode::ForceOpen, ..) => (BreakerState::ForcedOpen, "the mode is ForceOpen".to_owned()),
         _ if is_blocked => {
-            (BreakerState::Closed, "messages are retried while recovery is blocked".to_owned())
+            (BreakerState::Closed, "recovery is blocked, and could not replay skipped retries".to_owned())
         }
         (BreakerMode::Enforce, Some(why), _) => (BreakerState::Open, why),
         (BreakerMode::Report, Some(why), _) => (BreakerState::WouldOpen, why),

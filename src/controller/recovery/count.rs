@@ -20,12 +20,14 @@ pub(super) type CountResult = Result<(RecoveryCount, Duration), ScanError>;
 
 pub(super) async fn count(
     pipeline: &RetryPipeline,
+    excused_since: Option<u64>,
     context: &Context,
     stop: &CancellationToken,
 ) -> CountResult {
     let run = pipeline.to_pipeline().and_then(|checked| pipeline.spec.recovery_run(&checked));
     // The decision reports an invalid rule.
-    let run = run.ok().flatten().ok_or(ScanError::Cancelled)?;
+    let mut run = run.ok().flatten().ok_or(ScanError::Cancelled)?;
+    run.criteria.recovery_scope.excused_since = excused_since;
     let open = resolve::dlq_scanner(pipeline, context, "redrive recovery");
     let scanner = stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??;
     context.survey_times.begin(&uid(pipeline));

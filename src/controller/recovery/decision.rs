@@ -2,14 +2,16 @@
 
 use k8s_openapi::jiff::Timestamp;
 use kube::{Resource, ResourceExt};
+use sha2::{Digest, Sha256};
 
 use crate::api::annotations::RECOVERY_OF;
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{
-    BreakerMode, DlqReplay, Recovery, RecoveryState, RecoveryStatus, RetryMode, RetryPipeline, Time,
-    timestamp,
+    BreakerMode, DlqReplay, Recovery, RecoveryState, RecoveryStatus, ReplayRecovery, RetryMode,
+    RetryPipeline, Time, timestamp,
 };
 use crate::controller::dlq_replay::refusal::why_unusable;
+use crate::replay::recovery::signs::UsualTraffic;
 use crate::replay::recovery::timing::{RecoveryAction, RecoveryTiming};
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 
@@ -20,7 +22,6 @@ const MAX_PREFIX: usize = 38;
 
 /// The reason that stays in the status while a count is retried.
 pub(super) const UNREADABLE: &str = "QueueUnreadable";
-pub(super) const MANUAL_REPLAY: &str = "ManualReplay";
 
 /// All that the decision depends on.
 pub(super) struct RecoveryFacts<'a> {
@@ -28,6 +29,7 @@ pub(super) struct RecoveryFacts<'a> {
     /// Its replays, and those of users that need a DLQ which it shares.
     pub(super) replays: &'a [&'a DlqReplay],
     pub(super) timing: &'a RecoveryTiming,
+    pub(super) usual: &'a UsualTraffic,
     /// A recent failure, which is not retried yet.
     pub(super) failure: Option<&'a Blockage>,
     /// Milliseconds since 1970.
@@ -137,23 +139,22 @@ fn replaying(name: &str, last: &RecoveryStatus) -> RecoveryStatus {
     }
 }
 
-/// Whether a replay has its plan, and waits for a user or for its time.
-fn is_unstarted_plan(replay: &DlqReplay, now: u64) -> bool {
-    let is_waiting = replay.spec.suspend
-        || replay.phase() == Some(ReplayReason::AwaitingApproval)
+/// Whether a user's replay has started, or waits only for its turn.
+fn needs_turn(replay: &DlqReplay, now: u64) -> bool {
+    let is_only_a_plan = replay.spec.dry_run
+        || replay.spec.suspend
+        || replay.phase() != Some(ReplayReason::Scheduled)
         || replay.spec.not_before > time(now);
-    is_waiting && replay.plan().is_some() && replay.admission().is_none()
+    replay.admission().is_some() || (replay.plan().is_some() && !is_only_a_plan)
 }
 
-/// A user's replay has priority while it is planned, and from its start to its end, even if the user pauses it.
+/// A user's replay has priority from its start to its end, even if the user pauses it.
 fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
     let open = facts.replays.iter().filter(|replay| {
-        !replay.is_automatic() && replay.summary().is_none() && !is_unstarted_plan(replay, facts.now)
+        !replay.is_automatic() && replay.summary().is_none() && needs_turn(replay, facts.now)
     });
     let (reason, message) = match open.map(|replay| replay.name_any()).min() {
-        Some(name) => {
-            (MANUAL_REPLAY, format!("the replay {name} has priority while it is planned, runs or is paused"))
-        }
+        Some(name) => ("ManualReplay", format!("the replay {name} has priority until it ends")),
         None if facts.pipeline.spec.breaker_mode() == Some(BreakerMode::ForceOpen) => (
             "ForcedOpen",
             "the circuit breaker is forced open: change recovery.circuitBreaker.mode".to_owned(),
@@ -203,7 +204,8 @@ fn advance(
         RecoveryAction::Count => return (RecoveryStep::Count, checking()),
         RecoveryAction::Replay { others_succeed } => return create(others_succeed, facts, &last),
         RecoveryAction::AwaitEnd(until) => {
-            let message = "messages keep failing, and recovery waits until that ends";
+            let message =
+                "messages keep failing: recovery tests again when that ends, or at the next attempt";
             RecoveryStatus { due: None, ..waiting("Outage", message, Some(until)) }
         }
         RecoveryAction::Wait(until) => {
@@ -231,19 +233,37 @@ fn create(
     let (pipeline, name) = (facts.pipeline, facts.pipeline.name_any());
     // In mode Application a consumer acknowledges each message that it retries.
     let others_succeed = others_succeed && pipeline.spec.mode() != RetryMode::Application;
-    let Some(spec) = pipeline.spec.automatic_replay(&name, others_succeed) else {
+    let observed = ReplayRecovery {
+        others_succeed,
+        excused_since: facts.timing.excused_since().and_then(|since| timestamp(since / 1_000)).map(Time),
+        searches_all: facts.timing.searches_all(facts.now),
+        ..ReplayRecovery::default()
+    };
+    let Some(spec) = pipeline.spec.replay_of_rule(&name, observed, facts.usual.rate_limit().try_into().ok())
+    else {
         return (RecoveryStep::Wait, last.clone());
     };
     let now = timestamp(facts.now / 1_000).unwrap_or(Timestamp::UNIX_EPOCH);
-    let prefix: String = name.chars().take(MAX_PREFIX).collect();
-    let replay_name =
-        format!("{}-recovery-{}", prefix.trim_end_matches(['-', '.']), now.strftime("%Y%m%d-%H%M%S"));
+    let replay_name = format!("{}-recovery-{}", name_prefix(&name), now.strftime("%Y%m%d-%H%M%S"));
     let mut replay = DlqReplay::new(&replay_name, spec);
     replay.metadata.namespace = pipeline.namespace();
     replay.metadata.labels = Some([(RECOVERY_OF.to_owned(), name)].into());
     replay.metadata.owner_references = pipeline.owner_ref(&()).map(|owner| vec![owner]);
-    let status = RecoveryStatus { last_attempt: Some(Time(now)), ..replaying(&replay_name, last) };
+    let status = RecoveryStatus {
+        last_attempt: Some(Time(now)),
+        rate_limit: replay.spec.rate(),
+        ..replaying(&replay_name, last)
+    };
     (RecoveryStep::Create(Box::new(replay)), status)
+}
+
+/// The pipeline's name. A long one is cut, and stays unique by its hash.
+fn name_prefix(name: &str) -> String {
+    if name.len() <= MAX_PREFIX {
+        return name.to_owned();
+    }
+    let hash = format!("{:.6x}", Sha256::digest(name));
+    format!("{name:.*}{hash}", MAX_PREFIX - hash.len())
 }
 
 fn delete_oldest(replays: &[&DlqReplay]) -> RecoveryStep {

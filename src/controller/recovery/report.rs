@@ -43,11 +43,8 @@ fn events(last: Option<&RecoveryStatus>, next: &RecoveryStatus) -> Vec<(EventKin
     }
     let given_up = |status: &RecoveryStatus| status.given_up.unwrap_or_default();
     if given_up(next) > last.map_or(0, given_up) {
-        let note = format!(
-            "dead letters that recovery has given up: {}; see redrive inspect. Messages without a time need \
-             recovery.includeUnknownAge",
-            given_up(next)
-        );
+        let note =
+            format!("dead letters that recovery has given up: {}; see redrive inspect", given_up(next));
         events.push((EventKind::Warning, "MessagesGivenUp".to_owned(), note));
     }
     events

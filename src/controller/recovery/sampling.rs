@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::api::{QueueRole, RetryPipeline};
 use crate::broker::{BrokerError, Management};
+use crate::replay::recovery::signs::UsualTraffic;
 use crate::replay::recovery::traffic::TrafficSample;
 use crate::replay_worker::plan::clock;
 
@@ -38,11 +39,13 @@ impl SampleTurns {
 pub(super) async fn sample(
     pipeline: &RetryPipeline,
     management: &Management,
+    usual: &mut UsualTraffic,
 ) -> Result<Option<TrafficSample>, BrokerError> {
     let effective = pipeline.status.as_ref().and_then(|status| status.effective.as_ref());
     let Some(dlq) = effective.map(|effective| &effective.dead_letter.name) else { return Ok(None) };
     let vhost = pipeline.spec.vhost();
-    let counts = management.deliveries_of(vhost, &pipeline.spec.source.queue.name).await?;
+    let (counts, published) = management.deliveries_of(vhost, &pipeline.spec.source.queue.name).await?;
+    usual.add(published, clock());
     Ok(management.depth(vhost, dlq).await?.map(|depth| TrafficSample {
         time: clock(),
         delivered: counts.delivered.unsigned_abs(),

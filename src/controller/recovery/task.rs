@@ -27,12 +27,16 @@ use crate::controller::pipeline_name::PipelineName;
 use crate::controller::retry_pipeline::{current, uid};
 use crate::replay::recovery::count::RecoveryCount;
 use crate::replay::recovery::retry_breaker::RetryBreaker;
-use crate::replay::recovery::timing::RecoveryTiming;
+use crate::replay::recovery::signs::UsualTraffic;
+use crate::replay::recovery::timing::{AttemptResult, RecoveryTiming};
 use crate::replay::recovery::traffic::{TrafficHistory, TrafficSample};
+use crate::replay::run::to_epoch_millis;
 use crate::replay_worker::plan::clock;
 
-/// With a circuit breaker, every second of delay lets retries through.
-const BREAKER_INTERVAL: Duration = Duration::from_secs(1);
+/// With a circuit breaker, and during an outage or its recovery, every second of delay counts.
+const SHORT_INTERVAL: Duration = Duration::from_secs(1);
+/// A replay whose tests fail reads the DLQ so often.
+const READS_PER_TEST: u32 = 5;
 /// How many DLQs are read in parallel.
 const PARALLEL_COUNTS: usize = 2;
 /// For how long a failure that can pass is not reported, and the wait after a reported one, in milliseconds.
@@ -60,6 +64,7 @@ pub(super) struct RecoveryTask {
     /// The generation of the pipeline that `timing` and `failure` are for.
     generation: Option<i64>,
     traffic: TrafficHistory,
+    usual: UsualTraffic,
     retry_depth: RetryDepth,
     timing: RecoveryTiming,
     breaker: RetryBreaker,
@@ -72,6 +77,8 @@ pub(super) struct RecoveryTask {
     replay: Option<String>,
     /// Whether this task, and not a user, has cancelled that replay.
     has_cancelled: bool,
+    /// Whether it has yet to see the replays of an earlier process.
+    is_new: bool,
 }
 
 impl RecoveryTask {
@@ -90,6 +97,7 @@ impl RecoveryTask {
             uid: uid(pipeline),
             generation: pipeline.metadata.generation,
             traffic: TrafficHistory::default(),
+            usual: UsualTraffic::default(),
             retry_depth: RetryDepth::default(),
             timing: RecoveryTiming::default(),
             breaker: RetryBreaker::new(clock()),
@@ -99,6 +107,7 @@ impl RecoveryTask {
             count: None,
             replay: None,
             has_cancelled: false,
+            is_new: true,
         }
     }
 
@@ -106,13 +115,13 @@ impl RecoveryTask {
     pub(super) async fn run(mut self) {
         let shutdown = self.shutdown.clone();
         while let Some(pipeline) = self.stored() {
-            let interval =
-                if pipeline.spec.breaker_mode().is_some() { BREAKER_INTERVAL } else { STATISTICS_INTERVAL };
+            let has_breaker = pipeline.spec.breaker_mode().is_some();
             let pass = async {
                 if let Err(error) = self.pass(pipeline).await {
                     tracing::info!(pipeline = ?self.name, %error, "a step of recovery failed, and is retried");
                 }
-                sleep(interval).await;
+                let is_busy = self.count.is_some() || self.replay.is_some() || self.timing.is_urgent();
+                sleep(if has_breaker || is_busy { SHORT_INTERVAL } else { STATISTICS_INTERVAL }).await;
             };
             if shutdown.run_until_cancelled(pass).await.is_none() {
                 break;
@@ -142,12 +151,28 @@ impl RecoveryTask {
         let replays = self.replays(&pipeline).await?;
         let replays: Vec<&DlqReplay> = replays.iter().collect();
         self.track_replay(&replays);
-        if replays.iter().any(|replay| breaker::is_testing(replay)) {
+        let mut open = replays.iter().filter(|replay| replay.summary().is_none() && !replay.spec.suspend);
+        if open.any(|replay| {
+            replay.progress().is_some_and(|progress| progress.replayed > breaker::TEST_MESSAGES)
+        }) {
+            self.usual.skip(clock());
+        }
+        if replays.iter().any(|replay| breaker::is_testing(replay))
+            || self.timing.follows_failed_test(clock())
+        {
             self.breaker.distrust(clock());
         }
-        let (timing, failure) = (&self.timing, self.failure.as_ref());
-        let (step, status) =
-            decide(&RecoveryFacts { pipeline: &pipeline, replays: &replays, timing, failure, now: clock() });
+        self.timing
+            .set_budget(self.context.vhosts.budget_of(&self.uid).is_none_or(|budget| budget.may_survey()));
+        let (timing, usual, failure) = (&self.timing, &self.usual, self.failure.as_ref());
+        let (step, status) = decide(&RecoveryFacts {
+            pipeline: &pipeline,
+            replays: &replays,
+            timing,
+            usual,
+            failure,
+            now: clock(),
+        });
         let is_blocked =
             status.as_ref().is_some_and(|status| breaker::prevents_draining(&pipeline, status, &replays));
         let traffic = is_sampled.then_some(&self.traffic);
@@ -158,7 +183,9 @@ impl RecoveryTask {
                 pipeline = ?self.name,
                 reason = status.reason,
                 breaker = ?status.circuit_breaker.as_ref().map(|breaker| breaker.state),
-                traffic = ?self.traffic.recent(0),
+                traffic = ?self.timing.window(),
+                excused_since = self.timing.excused_since(),
+                rate_limit = status.rate_limit,
                 count = ?self.timing.count(),
                 "the status of recovery changes"
             );
@@ -189,7 +216,7 @@ impl RecoveryTask {
         pipeline: &RetryPipeline,
     ) -> Result<Option<TrafficSample>, BrokerError> {
         let Some(management) = self.context.vhosts.client_of(&self.uid) else { return Ok(None) };
-        let sample = sampling::sample(pipeline, &management).await?;
+        let sample = sampling::sample(pipeline, &management, &mut self.usual).await?;
         match sample.filter(|_| pipeline.spec.breaker_mode().is_some()) {
             Some(sample) => self.retry_depth.refresh(sample.delivered, pipeline, &management).await,
             None => self.retry_depth = RetryDepth::default(),
@@ -223,23 +250,43 @@ impl RecoveryTask {
 
     /// Notices the end of an automatic replay.
     fn track_replay(&mut self, replays: &[&DlqReplay]) {
-        use ReplayReason::{
-            ApprovalUnverifiable, DeadlineExceeded, Failed, PreflightFailed, Stopped, Unroutable,
-        };
+        use ReplayReason::{ApprovalUnverifiable, Cancelled, Failed, PreflightFailed, Unroutable};
+        if std::mem::take(&mut self.is_new) {
+            self.resume(replays);
+        }
         let running = replays.iter().find(|replay| replay.is_automatic() && replay.summary().is_none());
         let before = std::mem::replace(&mut self.replay, running.map(|replay| replay.name_any()));
         let Some(name) = before.filter(|_| self.replay.is_none()) else { return };
-        let summary =
-            replays.iter().find(|replay| replay.name_any() == name).and_then(|replay| replay.summary());
-        // Messages that it has not reached are still due.
-        let is_cut_short = std::mem::take(&mut self.has_cancelled)
-            || summary.is_some_and(|summary| matches!(summary.result, Stopped | DeadlineExceeded));
-        self.timing.restart(is_cut_short, clock());
+        let ended = replays.iter().find(|replay| replay.name_any() == name);
+        let (summary, result) =
+            (ended.and_then(|replay| replay.summary()), ended.and_then(|replay| result_of(replay)));
+        tracing::info!(pipeline = ?self.name, replay = name, ?result, "an automatic replay has ended");
+        self.timing.on_replay_ended(result.unwrap_or_default(), clock());
+        let has_cancelled = std::mem::take(&mut self.has_cancelled);
+        if summary.is_none_or(|summary| summary.result == Cancelled) {
+            self.timing.restart(has_cancelled, clock());
+        }
         if let Some(summary) = summary
             && matches!(summary.result, Failed | PreflightFailed | Unroutable | ApprovalUnverifiable)
         {
             let message = format!("the replay {name} ended as {}: {}", summary.result, summary.message);
             self.fail("ReplayFailed", message, Some(5 * RETRY_DELAY));
+        }
+    }
+
+    fn resume(&mut self, replays: &[&DlqReplay]) {
+        let started = replays.iter().filter(|replay| replay.admission().is_some());
+        let automatic = started.filter_map(|replay| {
+            Some((replay.creation_timestamp()?.0, replay.spec.recovery.as_ref()?, replay))
+        });
+        if let Some((created, rule, last)) = automatic.max_by_key(|(created, ..)| *created) {
+            let excused_since = rule.excused_since.as_ref().map(|time| to_epoch_millis(time.0));
+            self.timing.resume(
+                to_epoch_millis(created),
+                excused_since,
+                result_of(last).unwrap_or_default(),
+                clock(),
+            );
         }
     }
 
@@ -255,6 +302,8 @@ impl RecoveryTask {
             RecoveryStep::Count => self.start_count(pipeline),
             RecoveryStep::Create(replay) => {
                 self.replay = Some(replay.name_any());
+                self.timing.on_replay_created(clock() / 1_000 * 1_000);
+                self.charge_reads(self.timing.read_time() * READS_PER_TEST);
                 if let Err(error) = written(self.create(*replay)).await {
                     let message = format!("the operator can't create a DlqReplay; check its role: {error}");
                     self.fail("ReplayFailed", message, Some(RETRY_DELAY));
@@ -270,6 +319,13 @@ impl RecoveryTask {
             }
         }
         Ok(())
+    }
+
+    /// Reads beyond the budget are not charged, or an outage would stop the surveys long after its end.
+    fn charge_reads(&self, took: Duration) {
+        if let Some(budget) = self.context.vhosts.budget_of(&self.uid).filter(|budget| budget.may_survey()) {
+            budget.charge_survey(took);
+        }
     }
 
     /// Creates the replay with the operator as its requester, which the admission policies require.
@@ -296,10 +352,10 @@ impl RecoveryTask {
         }
         let (context, limits, stop) =
             (self.context.clone(), self.limits.clone(), self.shutdown.child_token());
-        let token = stop.clone();
+        let (token, excused_since) = (stop.clone(), self.timing.excused_since());
         let read = async move {
             let _turn = stop.run_until_cancelled(limits.counts.acquire()).await;
-            count(&pipeline, &context, &stop).await
+            count(&pipeline, excused_since, &context, &stop).await
         };
         self.count = Some((tokio::spawn(read), token));
     }
@@ -309,7 +365,10 @@ impl RecoveryTask {
         let result = task.await.unwrap_or_else(|panic| Err(ScanError::Failed(panic.to_string())));
         self.unread_since.take_if(|_| result.is_ok());
         match result {
-            Ok((count, took)) => self.timing.on_count(count, took, clock()),
+            Ok((count, took)) => {
+                self.timing.on_count(count, took, clock());
+                self.charge_reads(took);
+            }
             Err(ScanError::Cancelled) => {}
             // Such as a survey, which has the lock for some seconds.
             Err(error) if error.can_pass() && !has_lasted(&mut self.unread_since) => {}
@@ -325,6 +384,17 @@ impl RecoveryTask {
         }
         self.count = None;
     }
+}
+
+fn result_of(replay: &DlqReplay) -> Option<AttemptResult> {
+    let (progress, planned) = (replay.progress()?, replay.plan()?.matching);
+    let returned = progress.returned.unwrap_or_default();
+    let succeeded = progress.replayed - returned - progress.unfinished.unwrap_or_default();
+    Some(AttemptResult {
+        succeeded: succeeded.max(0).unsigned_abs(),
+        returned: returned.unsigned_abs(),
+        has_left_messages: progress.moved() + progress.failed + progress.skipped < planned,
+    })
 }
 
 /// Records a failure, and returns whether failures have lasted long enough to be reported.

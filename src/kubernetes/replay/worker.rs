@@ -11,7 +11,7 @@ use super::controls::{in_force, is_checked_by_operator};
 use super::store::KubernetesStore;
 use crate::api::conditions::ReplayReason;
 use crate::api::{
-    AdmittedBy, AuditLevel, DlqReplay, InvalidRun, QueueRole, ReplayRun, RetryMode, RetryPipeline,
+    AdmittedBy, AuditLevel, DlqReplay, InvalidRun, OnFailure, QueueRole, ReplayRun, RetryMode, RetryPipeline,
 };
 use crate::broker::replay::ReplayedQueue;
 use crate::broker::{AddressGuard, Endpoint};
@@ -20,6 +20,7 @@ use crate::replay::run::ReadResources;
 use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource, Stream};
 use crate::replay_worker::store::{Directive, RequestedEnd};
 use crate::replay_worker::{self, WorkerEnd, WorkerError, WorkerPlan};
+use crate::topology::read_safety::ReaderOptions;
 
 /// Reads of a pipeline that was just edited, until the worker fails.
 const READ_ATTEMPTS: usize = 5;
@@ -135,7 +136,9 @@ impl WorkerInput {
             (audit_subject(replay, pipeline, &run), policy.audit == Some(AuditLevel::Required));
         let trail = AuditTrail::new(about, self.stream.clone(), guard.clone(), required, self.print_records);
         let queues = pipeline.status.iter().flat_map(|status| &status.queues);
-        let skips_retries = pipeline.spec.mode() == RetryMode::Broker && replay.is_automatic();
+        let skips_retries = pipeline.spec.mode() == RetryMode::Broker
+            && run.is_adaptive
+            && replay.spec.on_failure != Some(OnFailure::Retry);
         let plan = WorkerPlan {
             from: ReplayedQueue {
                 endpoint,
@@ -143,7 +146,7 @@ impl WorkerInput {
                 vhost: pipeline.spec.vhost().to_owned(),
                 queue: run.from.clone(),
             },
-            reader: pipeline.spec.reader_options(),
+            reader: ReaderOptions { is_periodic: run.is_adaptive, ..pipeline.spec.reader_options() },
             run,
             messages: self.messages.clone().filter(|_| shown.exact.is_some()),
             shown,
@@ -152,6 +155,7 @@ impl WorkerInput {
                 .filter(|queue| queue.role == QueueRole::Retry && !skips_retries)
                 .map(|queue| queue.name.clone())
                 .collect(),
+            has_retries: !skips_retries && pipeline.spec.mode() != RetryMode::None,
             may_drop_headers: matches!(pipeline.spec.mode(), RetryMode::Application | RetryMode::None),
             admitted: replay.admission().map_or_else(Timestamp::now, |admission| admission.time.0),
         };

@@ -24,7 +24,7 @@ pub const ID_PATTERN: &str = "^[bcdfghjklmnpqrstvwxz]{10}$";
 const MAX_TYPE: usize = 255;
 
 /// What the messages of a group have in common.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Cause {
     /// The consumer has reported an error.
     Error {

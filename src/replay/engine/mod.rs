@@ -57,8 +57,6 @@ pub use self::{CONFIRM_TIMEOUT as PATIENCE, MessageAction as PublishOutcome, Ret
 
 /// How long a run holds its messages while it waits for the target. Then it requeues them and releases the queue.
 const MAX_HOLD_FOR_TARGET: Duration = Duration::from_secs(10);
-/// The same for consumers that may poll. A new pass would restart the ramp, and miss the returns before it.
-const MAX_HOLD_FOR_POLLS: Duration = Duration::from_secs(120);
 
 /// One worker's part of a run.
 #[derive(Debug)]
@@ -398,8 +396,7 @@ impl Engine {
             return None;
         }
         let target_problem = self.checks.target_problem.as_ref();
-        let hold = if self.options.wakes_consumers { MAX_HOLD_FOR_POLLS } else { MAX_HOLD_FOR_TARGET };
-        if target_problem.is_some_and(|(_, since)| self.outbox.is_due(*since + hold, now)) {
+        if target_problem.is_some_and(|(_, since)| self.outbox.is_due(*since + MAX_HOLD_FOR_TARGET, now)) {
             return Some(AfterPass::Idle);
         }
         // The broker closes a channel at the consumer timeout. Half of the time is left for settling.

@@ -42,7 +42,7 @@ pub(super) struct PassCounts {
     read: u64,
     /// Read messages that arrived after the fence.
     newer: u64,
-    /// Newer messages in front of an older one.
+    /// Newer messages that the limit allows for.
     overtaking: u64,
     selected: u64,
     skipped: u64,
@@ -92,6 +92,7 @@ impl Pass {
             moved_before: moved,
             limit: to_fence.min(scan),
             is_scan_limited: scan < to_fence,
+            counts: PassCounts { overtaking: to_fence.saturating_sub(remaining), ..PassCounts::default() },
             ..Self::default()
         }
     }
@@ -153,7 +154,7 @@ impl Pass {
 
     /// Newer messages in front of an older one have overtaken it by their priority, and don't count against the limit.
     fn raise_limit_for_overtaking(&mut self, scan: u64) {
-        if self.consumer.state == ConsumerState::Active {
+        if self.consumer.state == ConsumerState::Active && self.counts.newer > self.counts.overtaking {
             let limit = self.limit + self.counts.newer - self.counts.overtaking;
             let scan = scan.saturating_sub(self.moved_before);
             self.is_scan_limited |= limit > scan;
@@ -286,5 +287,30 @@ impl Pass {
         } else {
             ReplayOutcome::Completed
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replay::run::{Limits, ReadResources, RunFence};
+
+    #[test]
+    fn pass_over_the_whole_queue_ends_with_it_although_a_return_precedes_an_undated_message() {
+        let (deadline, resources) = (Duration::MAX, ReadResources::default());
+        let limits =
+            Limits { messages: None, unselected: 0, scan: 100, deadline, consumer_timeout: None, resources };
+        let (mut progress, mut outbox) = (RunProgress::new(limits, None, Duration::ZERO), Outbox::default());
+        (progress.extent, progress.fence) = (ReadExtent::WholeQueue, Some(RunFence { count: 1, time: 0 }));
+        let mut pass = Pass::default().next(3, &mut progress, Duration::ZERO);
+        pass.start(&progress, 10, &mut outbox);
+        for (number, why) in
+            (1..).zip([KeptReason::NotSelected, KeptReason::Returned, KeptReason::NotSelected])
+        {
+            assert!(!pass.is_read());
+            let delivery = (Tag { pass: 1, channel: 0, number }, 1, MessageAction::Leave { why, name: None });
+            pass.on_delivery(delivery, true, &mut progress, &mut outbox);
+        }
+        assert!(pass.is_read());
     }
 }

@@ -97,6 +97,11 @@ impl PlanChecklist {
         Self { used: vec![0; self.used.len()], withheld: BTreeSet::new(), ..self.clone() }
     }
 
+    /// Begins a new read, whatever the number of its pass is.
+    pub(crate) fn rewind(&mut self) {
+        self.used.fill(0);
+    }
+
     /// The moved positions, compressed.
     pub(crate) fn save(&self) -> Vec<u8> {
         let mut encoder = DeflateEncoder::new(Vec::new(), Compression::default());
@@ -107,7 +112,7 @@ impl PlanChecklist {
     /// The position of a message that this pass has read; `None` if the message is not planned.
     pub(crate) fn find(&mut self, fingerprint: Fingerprint, pass: u32) -> Option<PlanPosition> {
         if std::mem::replace(&mut self.pass, pass) != pass {
-            self.used.fill(0);
+            self.rewind();
         }
         let first = self.sorted.partition_point(|(planned, _)| *planned < fingerprint);
         loop {

@@ -4,5 +4,6 @@
 
 pub mod count;
 pub mod retry_breaker;
+pub mod signs;
 pub mod timing;
 pub mod traffic;

@@ -1,37 +1,39 @@
-//! When recovery reads the DLQ, and when it creates a replay.
+//! When recovery reads the DLQ, when it creates a replay, and which returns it excuses.
 
 use std::time::Duration;
 
 use super::super::run::millis;
 use super::count::RecoveryCount;
+use super::signs::{NOISE, OutageSigns};
 use super::traffic::{TrafficHistory, TrafficWindow};
 
-/// So many messages in a window may be chance.
-const NOISE: u64 = 2;
-/// With more successes for each dead letter, the failures are a busy pipeline's usual ones.
-const SUCCESSES_PER_FAILURE: u64 = 20;
-/// The growth in a window that shows an outage even though some deliveries succeed.
-const LARGE_GROWTH: u64 = 10;
-/// Steady failures look like an endless outage, so recovery tries at this interval regardless.
-const LONGEST_WAIT: u64 = 3_600_000;
-/// The least time between reads of the DLQ, and between replays. Single failures are batched by it.
-const PAUSE: u64 = 300_000;
-const PAUSE_AFTER_OUTAGE: u64 = 30_000;
-/// A pause is at least so many times as long as the last read of the DLQ.
-const PAUSE_PER_READ: u64 = 10;
+/// The pause after a replay with successes, or after the counters have improved.
+const SHORTEST_PAUSE: u64 = 2_000;
+/// Any other pause doubles with each attempt, within these bounds. Single failures are batched by it.
+const FIRST_PAUSE: u64 = 10_000;
+const LONGEST_PAUSE: u64 = 300_000;
+/// So many attempts without a success confirm that the remaining messages fail by themselves.
+const CONFIRMATIONS: u32 = 3;
+/// If failed tests have kept messages waiting for so long, the next replay searches them for good ones.
+const SEARCH_AFTER: u64 = 900_000;
+/// Without a budget, a pause is so many times as long as a read of the DLQ, up to so many first delays.
+const PAUSE_PER_READ: u64 = 100;
+const MAX_BUDGET_DELAYS: u64 = 3;
+/// For so long after a replay, the window of the counters includes its messages.
+const REPLAY_ECHO: u64 = 20_000;
 
 /// What recovery does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecoveryAction {
     /// It needs more samples.
     Observe,
-    /// It waits for the end of an outage, at most until this time.
+    /// All deliveries fail. The next test is at this time, or when the outage ends.
     AwaitEnd(u64),
     /// It reads the DLQ, to count the messages that are due.
     Count,
     /// It creates a replay.
     Replay {
-        /// Whether consumers succeed, and the DLQ is not growing.
+        /// Whether consumers succeed with other messages.
         others_succeed: bool,
     },
     /// Nothing can be done before this time.
@@ -40,69 +42,182 @@ pub enum RecoveryAction {
     Idle,
 }
 
+/// What has become of the messages of an automatic replay.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct AttemptResult {
+    /// Moved messages that consumers have finished, and that have not returned.
+    pub succeeded: u64,
+    /// Moved messages that are dead letters again.
+    pub returned: u64,
+    /// Whether due messages have not moved.
+    pub has_left_messages: bool,
+}
+
 #[derive(Clone, Copy, Debug)]
 struct LastCount {
     count: RecoveryCount,
     ended: u64,
-    took: u64,
-    is_outdated: bool,
+    excused_since: Option<u64>,
+    /// The depth of the DLQ, if it has changed since.
+    new_depth: Option<u64>,
+}
+
+/// The replays whose returns an outage or an overload may explain.
+#[derive(Clone, Copy, Debug)]
+struct DoubtfulReturns {
+    since: u64,
+    /// Whether they were replayed again after a success, so that the doubt ends with the confirmations.
+    has_success: bool,
 }
 
 /// What recovery remembers between decisions. A new process starts with the default.
 #[derive(Clone, Debug, Default)]
 pub struct RecoveryTiming {
-    /// The traffic of the last seconds, if no replay has affected it.
-    window: Option<TrafficWindow>,
-    /// The highest growth of the DLQ since the last attempt.
-    peak: u64,
-    outage_since: Option<u64>,
-    /// Whether deliveries have failed, and none has succeeded since.
-    has_only_failures: bool,
-    follows_outage: bool,
-    /// Whether an outage has shown since the last read of the DLQ, for example during a replay.
-    has_new_outage: bool,
+    signs: OutageSigns,
+    pause: u64,
+    /// The last attempt, or the last improvement of the counters.
+    last_activity: u64,
+    confirmations_left: u32,
+    doubtful: Option<DoubtfulReturns>,
+    /// Since when every replay has left due messages.
+    left_since: Option<u64>,
     last_count: Option<LastCount>,
-    last_replay: u64,
+    given_up: Option<u64>,
+    read_time: u64,
+    lacks_budget: bool,
+    /// The end of the last replay, and its returns.
+    last_replay: (u64, u64),
+    is_replaying: bool,
+    /// Whether other messages succeeded when the last replay was created.
+    others_succeeded: bool,
 }
 
 impl RecoveryTiming {
     /// Takes a new sample into account.
     pub fn observe(&mut self, traffic: &TrafficHistory) {
-        self.window = traffic.recent(self.last_replay);
-        let Some((window, sample)) = self.window.zip(traffic.last()) else { return };
-        let TrafficWindow { successes, failures, growth, .. } = window;
-        self.peak = self.peak.max(growth);
-        let is_outage = growth > NOISE.max(self.peak / 4).max(successes / SUCCESSES_PER_FAILURE)
-            || (failures > NOISE && successes == 0);
-        self.outage_since = is_outage.then(|| self.outage_since.unwrap_or(sample.time));
-        self.has_new_outage |=
-            (is_outage && growth >= LARGE_GROWTH) || (self.has_only_failures && successes > 0);
-        self.follows_outage |= self.has_new_outage;
-        self.has_only_failures = successes == 0 && (self.has_only_failures || failures > 0);
-        if let Some(last) = &mut self.last_count {
-            last.is_outdated |= last.count.depth != sample.dead_letters;
+        let sample = traffic.last().copied().unwrap_or_default();
+        let returns = match self.last_replay {
+            _ if self.is_replaying => u64::MAX,
+            (ended, returned) if sample.time < ended + REPLAY_ECHO => returned,
+            _ => 0,
+        };
+        if self.signs.observe(traffic, returns) {
+            (self.pause, self.confirmations_left, self.last_activity) = (0, CONFIRMATIONS, sample.time);
+        } else if sample.time > self.last_activity + 2 * LONGEST_PAUSE {
+            (self.pause, self.confirmations_left) = (FIRST_PAUSE, 0);
+        }
+        if let Some(last) = &mut self.last_count
+            && (last.new_depth.is_some() || last.count.depth != sample.dead_letters)
+        {
+            last.new_depth = Some(sample.dead_letters);
         }
     }
 
     /// Takes the result of a read of the DLQ.
     pub fn on_count(&mut self, count: RecoveryCount, took: Duration, now: u64) {
-        self.last_count = Some(LastCount { count, ended: now, took: millis(took), is_outdated: false });
-        self.has_new_outage = false;
-        if count.due == 0 {
-            (self.peak, self.outage_since, self.follows_outage) = (0, None, false);
+        // Giving up is final.
+        if self.given_up.replace(count.given_up).is_some_and(|before| before < count.given_up)
+            && self.excused_since().is_none()
+        {
+            self.doubtful = None;
         }
+        if count.due == 0 {
+            self.left_since = None;
+            self.on_attempt(now);
+        }
+        self.read_time = millis(took);
+        let excused_since = self.excused_since();
+        self.last_count = Some(LastCount { count, ended: now, excused_since, new_depth: None });
     }
 
-    /// Starts again, because a replay or an edit has changed what is due. With `continues_soon` the pause is short.
+    /// Records a new replay, after its settings were taken.
+    pub fn on_replay_created(&mut self, now: u64) {
+        let is_excusing = self.excused_since().is_some();
+        self.doubtful.take_if(|doubtful| doubtful.has_success && !is_excusing);
+        self.doubtful.get_or_insert(DoubtfulReturns { since: now, has_success: false });
+        (self.is_replaying, self.others_succeeded) = (true, self.signs.others_succeed());
+        self.on_attempt(now);
+    }
+
+    /// Continues from the last replay of an earlier process: its creation, the returns that it has excused, and its
+    /// result.
+    pub fn resume(&mut self, created: u64, excused_since: Option<u64>, result: AttemptResult, now: u64) {
+        self.doubtful = Some(DoubtfulReturns { since: excused_since.unwrap_or(created), has_success: false });
+        self.confirmations_left = excused_since.map_or(0, |_| 1);
+        self.on_replay_ended(result, created);
+        self.last_activity = now;
+    }
+
+    /// Takes the result of a replay.
+    pub fn on_replay_ended(&mut self, result: AttemptResult, now: u64) {
+        if result.succeeded > 0 {
+            self.confirmations_left = CONFIRMATIONS;
+            self.doubtful.iter_mut().for_each(|doubtful| doubtful.has_success = true);
+        }
+        if result.succeeded > NOISE {
+            self.pause = 0;
+        }
+        self.left_since = result.has_left_messages.then(|| self.left_since.unwrap_or(now));
+        (self.last_replay, self.last_activity) = ((now, result.returned), now);
+        (self.is_replaying, self.last_count) = (false, None);
+    }
+
+    /// Starts again, because a user or an edit has changed what is due. With `continues_soon` the pause is short.
     pub fn restart(&mut self, continues_soon: bool, now: u64) {
-        let (has_only_failures, peak) = (self.has_only_failures, if continues_soon { self.peak } else { 0 });
-        *self = Self {
-            follows_outage: continues_soon || self.has_new_outage,
-            last_replay: now,
-            has_only_failures,
-            peak,
-            ..Self::default()
-        };
+        self.on_replay_ended(AttemptResult::default(), now);
+        self.pause = if continues_soon { FIRST_PAUSE } else { LONGEST_PAUSE };
+    }
+
+    /// Sets whether the broker's budget for surveys allows a read.
+    pub fn set_budget(&mut self, has_budget: bool) {
+        self.lacks_budget = !has_budget;
+    }
+
+    fn on_attempt(&mut self, now: u64) {
+        self.pause = (2 * self.pause).clamp(FIRST_PAUSE, LONGEST_PAUSE);
+        self.confirmations_left = self.confirmations_left.saturating_sub(1);
+        self.last_activity = now;
+    }
+
+    /// The returns of the replays from this time on are excused: during an outage, and after a success or an
+    /// improvement of the counters has shown that failures were temporary.
+    #[must_use]
+    pub fn excused_since(&self) -> Option<u64> {
+        self.doubtful
+            .filter(|_| self.confirmations_left > 0 || self.is_outage())
+            .map(|doubtful| doubtful.since)
+    }
+
+    /// Whether the next replay searches all causes whose tests fail.
+    #[must_use]
+    pub fn searches_all(&self, now: u64) -> bool {
+        !self.is_outage() && self.left_since.is_some_and(|since| since + SEARCH_AFTER <= now)
+    }
+
+    /// Whether deliveries fail, and none succeeds.
+    #[must_use]
+    fn is_outage(&self) -> bool {
+        self.signs.is_outage()
+    }
+
+    /// Whether the next attempt may follow within seconds.
+    #[must_use]
+    pub fn is_urgent(&self) -> bool {
+        self.is_outage() || (self.pause == 0 && self.count().is_some_and(|count| count.due > 0))
+    }
+
+    /// Whether the recent acknowledgements may all belong to failed test messages.
+    pub(crate) fn follows_failed_test(&self, now: u64) -> bool {
+        let (ended, returned) = self.last_replay;
+        returned > 0 && now < ended + REPLAY_ECHO && self.is_outage()
+    }
+
+    pub(crate) fn window(&self) -> Option<TrafficWindow> {
+        self.signs.window
+    }
+
+    pub(crate) fn read_time(&self) -> Duration {
+        Duration::from_millis(self.read_time)
     }
 
     /// The result of the last read of the DLQ, unless a replay has followed it.
@@ -114,30 +229,44 @@ impl RecoveryTiming {
     /// The due messages, unless the DLQ has changed or another message has become due since the last read.
     pub(crate) fn current_due(&self, now: u64) -> Option<u64> {
         let is_current =
-            |last: &LastCount| !last.is_outdated && last.count.next_due.is_none_or(|due| now < due);
+            |last: &LastCount| !self.is_outdated(last) && last.count.next_due.is_none_or(|due| now < due);
         self.last_count.filter(is_current).map(|last| last.count.due)
+    }
+
+    fn is_outdated(&self, last: &LastCount) -> bool {
+        let has_candidates = last.count.due > 0 || last.count.next_due.is_some();
+        last.new_depth.is_some() || (has_candidates && last.excused_since != self.excused_since())
     }
 
     /// The next action. A rule whose first delay is shorter than a pause shortens that pause.
     #[must_use]
     pub fn decide(&self, first_delay: Duration, now: u64) -> RecoveryAction {
-        let Some(window) = self.window else { return RecoveryAction::Observe };
-        if let Some(until) = self.outage_since.map(|since| since + LONGEST_WAIT).filter(|until| now < *until)
-        {
-            return RecoveryAction::AwaitEnd(until);
+        if self.signs.window.is_none() {
+            return RecoveryAction::Observe;
         }
-        let Some(LastCount { count, ended, took, is_outdated }) = self.last_count else {
-            return RecoveryAction::Count;
+        let Some(last) = self.last_count else { return RecoveryAction::Count };
+        let follows_outage = last.count.due > 0 && self.signs.others_succeed() && !self.others_succeeded;
+        let for_budget = match self.lacks_budget && self.pause > 0 && !follows_outage {
+            true => {
+                (self.read_time * PAUSE_PER_READ).min(millis(first_delay).saturating_mul(MAX_BUDGET_DELAYS))
+            }
+            false => 0,
         };
-        let pause = if self.follows_outage { PAUSE_AFTER_OUTAGE } else { PAUSE };
-        let pause = pause.min(millis(first_delay)).max(took * PAUSE_PER_READ);
-        let others_succeed = self.outage_since.is_none() && window.successes > NOISE;
-        let (time, action) = match count.next_due {
-            _ if is_outdated => (ended + pause, RecoveryAction::Count),
-            _ if count.due > 0 => (self.last_replay + pause, RecoveryAction::Replay { others_succeed }),
-            Some(due) => (due.max(ended + pause), RecoveryAction::Count),
+        let pause = self.pause.max(SHORTEST_PAUSE).min(millis(first_delay)).max(for_budget);
+        let is_still_due = last.count.due > 0
+            && last.new_depth != Some(0)
+            && (last.excused_since.is_none() || self.excused_since().is_some());
+        let replay = RecoveryAction::Replay { others_succeed: self.signs.others_succeed() };
+        let (time, action) = match last.count.next_due {
+            _ if is_still_due => (self.last_replay.0 + pause, replay),
+            _ if self.is_outdated(&last) => (last.ended + pause, RecoveryAction::Count),
+            Some(due) => (due.max(last.ended + pause), RecoveryAction::Count),
             None => return RecoveryAction::Idle,
         };
-        if now < time { RecoveryAction::Wait(time) } else { action }
+        match now < time {
+            true if self.is_outage() => RecoveryAction::AwaitEnd(time),
+            true => RecoveryAction::Wait(time),
+            false => action,
+        }
     }
 }

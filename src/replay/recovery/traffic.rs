@@ -36,7 +36,7 @@ pub struct TrafficWindow {
 }
 
 impl TrafficWindow {
-    fn between(first: &TrafficSample, last: &TrafficSample) -> Self {
+    pub(super) fn between(first: &TrafficSample, last: &TrafficSample) -> Self {
         let growth = last.dead_letters.saturating_sub(first.dead_letters);
         let deliveries =
             (last.delivered - first.delivered).saturating_sub(last.held.saturating_sub(first.held));
@@ -118,11 +118,10 @@ impl TrafficHistory {
         self.0.back().map(|last| &last.counters)
     }
 
-    /// The last ten seconds, if they begin no earlier than `since`.
-    pub(crate) fn recent(&self, since: u64) -> Option<TrafficWindow> {
+    /// The samples at the start and the end of the last ten seconds.
+    pub(super) fn recent(&self) -> Option<(&TrafficSample, &TrafficSample)> {
         let last = self.last()?;
-        let first = self.starts(since).find(|first| last.time - first.counters.time >= WINDOW)?;
-        Some(TrafficWindow::between(&first.counters, last))
+        Some((&self.starts(0).find(|first| last.time - first.counters.time >= WINDOW)?.counters, last))
     }
 
     /// The windows that begin no earlier than `since` and end with the last sample, the shortest first.

@@ -4,6 +4,7 @@
 //! a message without any time, does not match, and is reported as unjudged. Limits of a run, such as how many messages it
 //! moves at most, are the engine's.
 
+pub mod attempts;
 pub mod expression;
 pub mod schedule;
 

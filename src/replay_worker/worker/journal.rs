@@ -8,8 +8,9 @@ use crate::replay::outcome::Checkpoint;
 use crate::replay_worker::audit::{AuditTrail, Recorded};
 use crate::replay_worker::progress::Progress;
 
+#[derive(Clone)]
 pub(super) struct RunJournal {
-    pub(super) trail: AuditTrail,
+    pub(super) trail: Arc<AuditTrail>,
     pub(super) progress: Arc<Progress>,
 }
 

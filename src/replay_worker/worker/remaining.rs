@@ -8,7 +8,6 @@ use tokio_util::sync::CancellationToken;
 use super::accounting::{FoundMessages, RemainingMessages, account};
 use super::{RETRY_DELAY, Worker};
 use crate::api::ProgressState;
-use crate::broker::BrokerError;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
 use crate::broker::replay::{ReplayedQueue, SharedChecklist, count_remaining};
@@ -51,11 +50,9 @@ impl Worker<'_> {
         let began = Instant::now();
         let open = async {
             loop {
-                match Box::pin(Scanner::open(from, "redrive end of a replay", LockPolicy::Required)).await {
-                    Err(error)
-                        if (error.is_transient() || matches!(error, BrokerError::InUse { .. }))
-                            && began.elapsed() < GRACE_PERIOD =>
-                    {
+                let name = "redrive check of a replay";
+                match Box::pin(Scanner::open_within(from, name, LockPolicy::Required, GRACE_PERIOD)).await {
+                    Err(error) if error.is_transient() && began.elapsed() < GRACE_PERIOD => {
                         tracing::info!(%error, "waiting for the queue");
                         sleep(RETRY_DELAY).await;
                     }

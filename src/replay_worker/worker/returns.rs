@@ -11,9 +11,10 @@ use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{self, ProgressOutcome, ProgressState};
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::returns::left_in_queue;
-use crate::broker::replay::{ReplayedQueue, RunReport, may_have_consumers};
+use crate::broker::replay::{ReplayedQueue, may_have_consumers};
 use crate::broker::{BrokerError, Management};
 use crate::replay::drain::{DrainState, TargetDrain};
+use crate::replay::outcome::Checkpoint;
 use crate::replay::returns::{EarlierMessages, ReturnCounter};
 use crate::replay::run::RunFence;
 
@@ -34,22 +35,23 @@ struct ReturnedMessages {
 
 impl Worker<'_> {
     /// Adds to the outcome of a run that has reached its end how many messages came back.
-    pub(super) async fn with_returns(
-        &self,
-        reached: ProgressOutcome,
-        management: &Management,
-        report: &RunReport,
-    ) -> WorkResult {
+    pub(super) async fn with_returns(&self, reached: ProgressOutcome, management: &Management) -> WorkResult {
         let task = &self.task;
+        let Some(Checkpoint { fence, counts, .. }) = self.progress.checkpoint_so_far() else {
+            return WorkResult::Ended(reached);
+        };
         let guard = self.supervision.controls.borrow().guard.clone();
         // A killed worker may have moved messages without counting them.
-        let may_have_moved = report.counts.replayed + report.counts.duplicates_possible > 0;
+        let may_have_moved = counts.replayed + counts.duplicates_possible > 0;
         let can_return =
             may_have_moved && !guard.wait_for_returns.is_zero() && task.failure_queues().next().is_some();
         // Another replay may have moved the messages that the circuit breaker has counted.
         let counted = self.progress.update(|progress| progress.returned).unwrap_or_default().unsigned_abs();
-        let unchecked = |reached| WorkResult::Ended(self.returned(reached, counted, report.counts.replayed));
-        let Some(fence) = report.fence.filter(|_| can_return) else { return unchecked(reached) };
+        let unchecked = |reached| WorkResult::Ended(self.returned(reached, counted, counts.replayed));
+        if !can_return {
+            return unchecked(self.with_unfinished(reached));
+        }
+        self.progress.update(|progress| progress.unfinished = None);
         if let Some(target) = task.target_queue().filter(|_| !guard.require_consumers)
             && !may_have_consumers(&task.plan.from, &target)
                 .await
@@ -60,7 +62,7 @@ impl Worker<'_> {
         }
         let find = async {
             let (waited, unfinished) = self.wait_for_consumers(guard.wait_for_returns, management).await?;
-            let found = self.count_returns(fence, left_in_queue(fence, &report.counts)).await?;
+            let found = self.count_returns(fence, left_in_queue(fence, &counts)).await?;
             Some((
                 waited,
                 ReturnedMessages {
@@ -73,7 +75,7 @@ impl Worker<'_> {
         let Some((waited, found)) = find.await else { return self.stopped(reached) };
         WorkResult::Ended(match found {
             ReturnedMessages { returned: returned @ 1.., .. } => {
-                self.returned(reached, returned, report.counts.replayed)
+                self.returned(reached, returned, counts.replayed)
             }
             ReturnedMessages { unknown: Some(why), .. } => unknown(reached, &why),
             ReturnedMessages { skipped: Some(why), .. } => {
@@ -189,12 +191,7 @@ impl Worker<'_> {
         left: EarlierMessages,
         stop: &CancellationToken,
     ) -> Result<Option<ReturnCounter>, ScanError> {
-        let count = self.task.depths_before.get(&from.queue).copied().unwrap_or_default();
-        let earlier = if from.queue == self.task.plan.from.queue {
-            left
-        } else {
-            EarlierMessages { count, were_read: false }
-        };
+        let earlier = self.task.earlier_messages(from, left);
         let scanner = self.open_scanner(from, stop).await?;
         let returned = self.task.returns.count(&scanner, fence, earlier, stop).await;
         scanner.close().await;
@@ -220,6 +217,14 @@ impl Worker<'_> {
         }
         self.progress
             .update(|progress| progress.returned = progress.returned.max((returned > 0).then_some(returned)));
+    }
+
+    /// Adds the messages that the last round of an adaptive replay has not waited for.
+    pub(super) fn with_unfinished(&self, reached: ProgressOutcome) -> ProgressOutcome {
+        match self.progress.update(|progress| progress.unfinished) {
+            Some(count) => with(reached, &format!("{count} may still be in the target or its retry queues")),
+            None => reached,
+        }
     }
 
     /// Another worker repeats the wait, unless the replay was cancelled.

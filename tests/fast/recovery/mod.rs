@@ -1,11 +1,11 @@
 //! The pure parts of recovery.
 
 mod breaker;
-mod model;
 mod routing;
 mod schedule;
+mod simulation;
 
-use redrive::api::{ReplayPolicy, RetryPipelineSpec, RunName};
+use redrive::api::{DlqReplaySpec, ReplayPolicy, RetryPipelineSpec, RunName, Time};
 use redrive::replay::classifier::{MessageClassifier, ReplayClassifier};
 use redrive::replay::message::{HeaderValue, Message};
 use redrive::replay::recovery::count::RecoveryCount;
@@ -59,6 +59,17 @@ impl Replay {
     fn new(spec: &RetryPipelineSpec, others_succeed: Option<bool>, now: u64) -> Self {
         let replay =
             others_succeed.and_then(|succeed| spec.automatic_replay("orders", succeed)).unwrap_or_default();
+        Self::of(spec, &replay, now)
+    }
+
+    fn excusing(spec: &RetryPipelineSpec, since: u64, now: u64) -> Self {
+        let mut replay = spec.automatic_replay("orders", true).unwrap();
+        let since = jiff::Timestamp::from_millisecond(since.cast_signed()).unwrap();
+        replay.recovery.as_mut().unwrap().excused_since = Some(Time(since));
+        Self::of(spec, &replay, now)
+    }
+
+    fn of(spec: &RetryPipelineSpec, replay: &DlqReplaySpec, now: u64) -> Self {
         let name = RunName { namespace: "shop", name: &now.to_string(), uid: "u" };
         let run = replay.to_run(name, &checked(&spec.to_topology()), &[], &ReplayPolicy::default()).unwrap();
         let selection = CompiledSelection::new(run.criteria, false).unwrap();

@@ -127,3 +127,23 @@ fn a_message_that_a_user_has_replayed_waits_for_the_first_delay() {
     let (message, _) = Replay::new(&spec, None, START).take(&dead_letter()).unwrap();
     assert_eq!(count(&spec, [&message], START + MINUTE).next_due, Some(START + 5 * MINUTE));
 }
+
+#[test]
+fn excused_return_is_due_immediately_and_uses_no_attempt_twenty_times() {
+    let (spec, (mut message, since)) = (pipeline(&json!({})), after(&["Timeout"], true));
+    assert!(Replay::excusing(&spec, since + 1, since + MINUTE).take(&message).is_none());
+    let mut now = since;
+    while let Some((replayed, _)) = Replay::excusing(&spec, since, now + MINUTE).take(&message) {
+        now += MINUTE;
+        message = failed(replayed, "Timeout", now);
+    }
+    assert_eq!(now, since + 20 * MINUTE);
+    assert_eq!(count(&spec, [&message], now).next_due, Some(now + 5 * MINUTE));
+}
+
+#[test]
+fn excused_return_of_the_last_attempt_is_no_evidence_of_poison() {
+    let (message, time) = after(&["Timeout"; 6], true);
+    let moved = Replay::excusing(&pipeline(&with_quarantine()), time, time + MINUTE).take(&message);
+    assert_eq!(moved.map(|(_, is_quarantined)| is_quarantined), Some(false));
+}

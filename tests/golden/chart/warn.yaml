@@ -295,11 +295,12 @@ spec:
   - expression: object.spec.?deadLetter.?name == oldObject.spec.?deadLetter.?name &&
       object.spec.?deadLetter.?ownership == oldObject.spec.?deadLetter.?ownership
     name: keepsQueue
-  - expression: variables.rules[1].?pace.?messagesPerSecond.orValue(10) <= variables.rules[0].?pace.?messagesPerSecond.orValue(10)
+  - expression: '(variables.rules[1].?pace.?messagesPerSecond.hasValue() ? variables.rules[1].pace.messagesPerSecond
+      <= variables.rules[0].?pace.?messagesPerSecond.orValue(10) : !variables.rules[0].?pace.?messagesPerSecond.hasValue())
       && variables.rules[1].?pace.?ramp == variables.rules[0].?pace.?ramp && variables.rules[1].?pace.?batch
       == variables.rules[0].?pace.?batch && variables.rules[1].?pace.?pauseBetweenBatches
       == variables.rules[0].?pace.?pauseBetweenBatches && variables.rules[1].?pace.?window
-      == variables.rules[0].?pace.?window
+      == variables.rules[0].?pace.?window'
     name: keepsPace
 ---
 # Source: redrive/templates/admission.yaml

@@ -66,9 +66,12 @@ spec:
       expression: >-
         object.spec.?deadLetter.?name == oldObject.spec.?deadLetter.?name
         && object.spec.?deadLetter.?ownership == oldObject.spec.?deadLetter.?ownership
+    # Without messagesPerSecond the limit follows the traffic: it is at least 10, and may exceed any former value.
     - name: keepsPace
       expression: >-
-        variables.rules[1].?pace.?messagesPerSecond.orValue(10) <= variables.rules[0].?pace.?messagesPerSecond.orValue(10)
+        (variables.rules[1].?pace.?messagesPerSecond.hasValue()
+        ? variables.rules[1].pace.messagesPerSecond <= variables.rules[0].?pace.?messagesPerSecond.orValue(10)
+        : !variables.rules[0].?pace.?messagesPerSecond.hasValue())
         && variables.rules[1].?pace.?ramp == variables.rules[0].?pace.?ramp
         && variables.rules[1].?pace.?batch == variables.rules[0].?pace.?batch
         && variables.rules[1].?pace.?pauseBetweenBatches == variables.rules[0].?pace.?pauseBetweenBatches

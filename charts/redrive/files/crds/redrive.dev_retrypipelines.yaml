@@ -319,7 +319,7 @@ spec:
                         type: string
                     type: object
                   delays:
-                    description: 'The minimum time between replays of one message, 1 to 10 delays. The first replay has no delay. Recovery gives up on a message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.'
+                    description: 'The minimum time between the attempts for one message, 1 to 10 delays. The first attempt has no delay. An attempt whose failure an outage or an overload may explain is repeated earlier. Recovery gives up on a message that fails after the last delay. Default: 5m, 30m, 2h, 8h, 24h.'
                     items:
                       format: duration
                       maxLength: 32
@@ -337,7 +337,7 @@ spec:
                     description: Also replay messages without a time of failure or a timestamp, which may be of any age. Default false.
                     type: boolean
                   pace:
-                    description: 'The speed, as in a DlqReplay. Default: 10 messages per second, after a ramp that starts at an eighth of the rate and doubles every 10s.'
+                    description: 'The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: twice the usual traffic of the work queue, at least 10 messages per second, and at most replayPolicy.maxRate.'
                     properties:
                       batch:
                         description: Messages between two pauses, 1 to 100000. Default 50.
@@ -1735,10 +1735,14 @@ spec:
                     maxLength: 1024
                     type: string
                   nextAttempt:
-                    description: When recovery tries next. The end of an outage makes that earlier, and a new outage later.
+                    description: When recovery tries next. The end of an outage makes that earlier.
                     format: date-time
                     maxLength: 64
                     type: string
+                  rateLimit:
+                    description: The highest rate that this replay may reach, in messages per second.
+                    format: int32
+                    type: integer
                   reason:
                     description: Why recovery is in this state, as one word.
                     maxLength: 64
@@ -1748,7 +1752,7 @@ spec:
                     maxLength: 63
                     type: string
                   state:
-                    description: 'Idle: there are no messages to replay. Waiting: for the end of an outage, or until messages are due. Replaying. Blocked: see the reason.'
+                    description: 'Idle: there are no messages to replay. Waiting: for the next test, or until messages are due. Replaying. Blocked: see the reason.'
                     enum:
                     - Idle
                     - Waiting

@@ -3,13 +3,11 @@
 use super::{NoteContext, Notes};
 use crate::api::{BreakerMode, Duration, Recovery, RetryMode};
 use crate::cli::units::span;
+use crate::replay::recovery::signs::MIN_RATE_LIMIT;
 use crate::replay::selection::schedule::{MAX_AGE, POISON_REPLAYS};
 use crate::topology::diff::has_paused_retries;
 use crate::topology::observed::Observed;
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
-
-/// The lowest limit that follows from the traffic, in messages per second.
-const MIN_RATE_LIMIT: i32 = 10;
 
 impl Notes<'_> {
     pub(super) fn recovery(&mut self) {
@@ -17,7 +15,7 @@ impl Notes<'_> {
         let Some(rule) = &spec.recovery else { return };
         let max_rate = spec.replay_policy.clone().unwrap_or_default().resolved().max_rate;
         let limit = match rule.pace.as_ref().and_then(|pace| pace.messages_per_second) {
-            None if max_rate > MIN_RATE_LIMIT => {
+            None if max_rate.unsigned_abs() > MIN_RATE_LIMIT => {
                 format!("twice the usual publish rate (between {MIN_RATE_LIMIT} and {max_rate} per second)")
             }
             rate => format!("{} per second", rate.unwrap_or(max_rate)),

@@ -43,7 +43,14 @@ fn decided(pipeline: &RetryPipeline, replays: &[DlqReplay]) -> (RecoveryStep, Op
     timing.observe(&traffic);
     timing.on_count(RecoveryCount { depth: 9, due: 7, given_up: 2, next_due: None }, Duration::ZERO, NOW);
     let replays: Vec<&DlqReplay> = replays.iter().collect();
-    decide(&RecoveryFacts { pipeline, replays: &replays, timing: &timing, failure: None, now: NOW })
+    decide(&RecoveryFacts {
+        pipeline,
+        replays: &replays,
+        timing: &timing,
+        usual: &UsualTraffic::default(),
+        failure: None,
+        now: NOW,
+    })
 }
 
 fn describe((step, status): (RecoveryStep, Option<RecoveryStatus>)) -> String {
@@ -107,10 +114,59 @@ fn a_running_replay_ends_with_its_rule(#[case] change: Value, #[case] expected: 
 #[test]
 fn a_replay_of_a_user_has_priority_until_it_ends() {
     let (automatic, pipeline) = recovering(&admitted(), &json!({}));
-    let paused = of_user(&json!({"spec": {"suspend": true}}));
+    let paused: DlqReplay = patched(json!(of_user(&admitted())), &json!({"spec": {"suspend": true}}));
     assert_eq!(decided(&pipeline, &[automatic, paused.clone()]).0, RecoveryStep::Cancel(NAME.to_owned()));
     assert_eq!(describe(decided(&pipeline, &[paused])), "StandBack: Blocked ManualReplay");
     assert_eq!(describe(decided(&pipeline, &[of_user(&ended())])), "Create: Replaying MessagesDue");
+}
+
+#[rstest]
+#[case::being_planned(json!({}), false, false)]
+#[case::dry_run(json!({"dryRun": true}), true, false)]
+#[case::unstarted(json!({"suspend": true}), true, false)]
+#[case::scheduled(json!({"notBefore": "2030-01-01T00:00:00Z"}), true, false)]
+#[case::ready_to_start(json!({}), true, true)]
+fn automatic_replay_yields_only_to_a_replay_that_can_start(
+    #[case] spec: Value,
+    #[case] has_plan: bool,
+    #[case] yields: bool,
+) {
+    let (automatic, pipeline) = recovering(&admitted(), &json!({}));
+    let plan = has_plan.then(|| json!({"hash": "h", "made": TIME, "inSource": 1, "matching": 1, "routeCount": 1, "collidingIds": 0}));
+    let phase = json!({"type": "Succeeded", "status": "Unknown", "reason": "Scheduled", "message": "", "lastTransitionTime": TIME});
+    let manual = of_user(&json!({"spec": spec, "status": {"plan": plan, "conditions": [phase]}}));
+    assert_eq!(decided(&pipeline, &[automatic, manual]).0 != RecoveryStep::Wait, yields);
+}
+
+#[rstest]
+#[case::usual_traffic(json!({}), 40)]
+#[case::pace(json!({"recovery": {"pace": {"messagesPerSecond": 3}}}), 3)]
+#[case::max_rate(json!({"replayPolicy": {"maxRate": 25}}), 25)]
+fn rate_limit_follows_the_traffic_within_the_configured_limits(#[case] spec: Value, #[case] expected: i32) {
+    let (pipeline, mut usual) = (pipeline(&json!({"spec": spec})), UsualTraffic::default());
+    (0..).zip([20.0, 900.0, 0.0]).for_each(|(minute, rate)| usual.add(rate, minute * 60_000));
+    let timing = &RecoveryTiming::default();
+    let facts =
+        RecoveryFacts { pipeline: &pipeline, replays: &[], timing, usual: &usual, failure: None, now: NOW };
+    let (RecoveryStep::Create(replay), status) = create(true, &facts, &RecoveryStatus::default()) else {
+        panic!("no replay")
+    };
+    assert_eq!((replay.spec.rate(), status.rate_limit), (Some(expected), Some(expected)));
+}
+
+#[test]
+fn slow_read_is_repeated_later_without_a_budget() {
+    let (mut traffic, mut timing) = (TrafficHistory::default(), RecoveryTiming::default());
+    timing.on_count(RecoveryCount::default(), Duration::from_secs(8), NOW);
+    for time in [NOW, NOW + 10_000] {
+        traffic.add(TrafficSample { time, dead_letters: 1, ..TrafficSample::default() });
+    }
+    timing.observe(&traffic);
+    for (has_budget, action) in [(false, RecoveryAction::Wait(NOW + 800_000)), (true, RecoveryAction::Count)]
+    {
+        timing.set_budget(has_budget);
+        assert_eq!(timing.decide(Duration::from_secs(300), NOW + 10_000), action);
+    }
 }
 
 #[rstest]
@@ -165,6 +221,7 @@ fn due_is_absent_if_the_count_is_outdated(
         pipeline: &pipeline(&json!({})),
         replays: &[],
         timing: &timing,
+        usual: &UsualTraffic::default(),
         failure: None,
         now: NOW,
     };
@@ -211,6 +268,7 @@ fn only_the_last_ten_replays_are_kept() {
 fn the_longest_pipeline_name_gives_a_valid_name() {
     let (step, _) = decided(&pipeline(&json!({"metadata": {"name": "a".repeat(63)}})), &[]);
     assert!(matches!(step, RecoveryStep::Create(replay) if replay.name_any().len() == 63));
+    assert_ne!(name_prefix(&"a".repeat(63)), name_prefix(&"a".repeat(62)));
 }
 
 #[test]

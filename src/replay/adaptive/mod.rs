@@ -1,0 +1,235 @@
+//! The adaptive pace: a replay moves in rounds, and the result of each round decides the next one.
+//!
+//! Between two rounds the caller reads the queue, and passes on the messages that may move and those that have returned.
+//! The broker reports no single acknowledgement. A message therefore counts as a success if it has not returned, and the
+//! target has not grown by it. Times count from the start of the replay.
+
+mod groups;
+mod rate;
+
+use std::time::Duration;
+
+pub use self::groups::{GroupKey, PacedMessage};
+use self::groups::{GroupState, MessageGroup, MessageGroups, TEST_MESSAGES, WaitingMessage};
+use self::rate::AdaptiveRate;
+use super::rate::RateLimit;
+use super::run::RunPace;
+
+/// The time between a round and the next read. Other readers can take the lock in it.
+const ROUND_GAP: Duration = Duration::from_millis(500);
+/// After this time the broker's statistics include a round.
+const STATISTICS_DELAY: Duration = Duration::from_secs(6);
+/// How long a round waits for consumers, which may poll or have to start.
+const MAX_WAIT: Duration = Duration::from_secs(600);
+/// The same if failed messages are retried before they return. The end of an outage can't show meanwhile.
+const MAX_WAIT_WITH_RETRIES: Duration = Duration::from_secs(120);
+/// For how long one replay searches failing groups for good messages. New dead letters wait meanwhile.
+const MAX_SEARCH: Duration = Duration::from_secs(60);
+/// The test messages of the first round.
+const MAX_FIRST_TESTS: usize = 4 * TEST_MESSAGES;
+/// The replay ends if so many rounds in a row move no message.
+const MAX_EMPTY_ROUNDS: u32 = 3;
+
+/// What is known before the first round.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct AdaptiveSettings {
+    /// Whether consumers succeed with other messages. A failing cause without a reported error is then searched.
+    pub others_succeed: bool,
+    /// Whether every failing cause is searched for good messages.
+    pub searches_all: bool,
+    /// Whether a message that fails again is retried before it returns.
+    pub has_retries: bool,
+}
+
+/// What follows a read of the queue.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AdaptiveStep {
+    /// Move these messages, then call [`AdaptivePace::on_moved`].
+    Move(ReplayRound),
+    /// Read again after this time.
+    Wait(Duration),
+    /// No more messages move.
+    End {
+        /// The messages that stay because their cause keeps failing.
+        left: u64,
+        /// Moved messages that may still be in the target or its retry queues.
+        unfinished: u64,
+    },
+}
+
+/// The messages that move before the next result is known.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReplayRound {
+    /// Their ids, in the order of the queue.
+    pub messages: Vec<u64>,
+    /// The rate.
+    pub per_second: u32,
+    /// The round pauses while the target has more ready messages, so that live messages don't wait behind it.
+    pub max_target_depth: u64,
+    /// The round ends early after this time from its first message.
+    pub time_limit: Duration,
+    /// Whether it has only test messages.
+    pub is_test: bool,
+}
+
+/// A round whose result is not known yet.
+#[derive(Debug)]
+struct OpenRound {
+    messages: Vec<WaitingMessage>,
+    is_test: bool,
+    depth_before: Option<u64>,
+    ended: Duration,
+    /// Its unfinished messages at the last read with current statistics.
+    unfinished: u64,
+}
+
+/// Decides the rounds of one replay.
+#[derive(Debug)]
+pub struct AdaptivePace {
+    settings: AdaptiveSettings,
+    groups: MessageGroups,
+    rate: AdaptiveRate,
+    round: Option<OpenRound>,
+    read_began: Duration,
+    search_began: Option<Duration>,
+    lowest_depth: Option<u64>,
+    moved: u64,
+    empty_rounds: u32,
+    unfinished: u64,
+}
+
+impl AdaptivePace {
+    /// It starts at the first step of the ramp, or else at a quarter of the limit.
+    #[must_use]
+    pub fn new(settings: AdaptiveSettings, pace: &RunPace) -> Self {
+        Self {
+            settings,
+            groups: MessageGroups::default(),
+            rate: AdaptiveRate::new(pace.ramp.as_ref().map_or(pace.per_second.div_ceil(4), |ramp| ramp.from)),
+            round: None,
+            read_began: Duration::ZERO,
+            search_began: None,
+            lowest_depth: None,
+            moved: 0,
+            empty_rounds: 0,
+            unfinished: 0,
+        }
+    }
+
+    /// Forgets the waiting messages of the last read.
+    pub fn begin_read(&mut self, now: Duration) {
+        self.read_began = now;
+        self.groups.begin_read();
+    }
+
+    /// Adds a message that may move, in the order of the queue.
+    pub fn add_waiting(&mut self, message: PacedMessage) {
+        self.groups.add_waiting(message);
+    }
+
+    /// Adds a message that this replay has moved, and that is a dead letter again.
+    pub fn add_return(&mut self, message: PacedMessage) {
+        self.groups.add_return(message);
+    }
+
+    /// Ends a read. `depth` is that of the target and its retry queues, by the broker's statistics.
+    pub fn decide(&mut self, depth: Option<u64>, pace: &RunPace, now: Duration) -> AdaptiveStep {
+        self.groups.end_read();
+        self.lowest_depth = self.lowest_depth.into_iter().chain(depth).min();
+        // Reading takes a bounded share of the time, however deep the queue is.
+        let slowdown = now.saturating_sub(self.read_began).as_secs().clamp(1, 60) as u32;
+        if let Some(wait) = self.await_result(depth, pace, now) {
+            return AdaptiveStep::Wait(wait * slowdown);
+        }
+        let limit = RateLimit::new(pace.clone(), Duration::ZERO).per_second(now);
+        let (per_second, seconds) = self.rate.next_round(limit);
+        let size = ((per_second * seconds * slowdown) as usize).max(TEST_MESSAGES);
+        let (mut messages, is_test) = self.choose_messages(size, now);
+        if messages.is_empty() || self.empty_rounds >= MAX_EMPTY_ROUNDS {
+            let left = if messages.is_empty() { self.groups.waiting.into() } else { 0 };
+            return AdaptiveStep::End { left, unfinished: self.unfinished };
+        }
+        if !pace.pause.is_zero() && !is_test {
+            messages.truncate(pace.batch as usize);
+        }
+        messages.sort_by_key(|message| message.position);
+        let round = ReplayRound {
+            messages: messages.iter().map(|message| message.id).collect(),
+            per_second,
+            max_target_depth: self.lowest_depth.unwrap_or_default() + u64::from(per_second / 2).max(10),
+            time_limit: Duration::from_secs(20) * slowdown,
+            is_test,
+        };
+        self.round =
+            Some(OpenRound { messages, is_test, depth_before: depth, ended: now, unfinished: u64::MAX });
+        AdaptiveStep::Move(round)
+    }
+
+    /// Records that the first `count` messages of the round have moved. Returns the time until the next read.
+    pub fn on_moved(&mut self, count: u64, pace: &RunPace, now: Duration) -> Duration {
+        if let Some(round) = &mut self.round {
+            round.messages.truncate(usize::try_from(count).unwrap_or(usize::MAX));
+            round.ended = now;
+            self.groups.on_moved(&round.messages);
+        }
+        self.moved += count;
+        self.empty_rounds = if count == 0 { self.empty_rounds + 1 } else { 0 };
+        ROUND_GAP.max(pace.pause)
+    }
+
+    /// Evaluates the open round, or returns how long to wait for its result.
+    fn await_result(&mut self, depth: Option<u64>, pace: &RunPace, now: Duration) -> Option<Duration> {
+        let (round, settings) = (self.round.as_mut()?, self.settings);
+        let waited = now.saturating_sub(round.ended);
+        let outstanding = (round.messages.len() as u64).saturating_sub(self.groups.new_returns());
+        let growth = depth.zip(round.depth_before).map_or(0, |(depth, before)| depth.saturating_sub(before));
+        let unfinished = growth.min(outstanding);
+        // If consumers are known to work, or the ramp names a safe rate, the next round may overlap with a test.
+        let may_overlap = !settings.has_retries && (settings.others_succeed || pace.ramp.is_some());
+        let is_behind = unfinished > outstanding / 4;
+        let needs_statistics = is_behind || self.groups.waiting == 0 || (round.is_test && !may_overlap);
+        if outstanding > 0 && needs_statistics && waited < STATISTICS_DELAY {
+            return Some(STATISTICS_DELAY - waited);
+        }
+        let is_falling = unfinished < std::mem::replace(&mut round.unfinished, unfinished);
+        let max_wait = if settings.has_retries { MAX_WAIT_WITH_RETRIES } else { MAX_WAIT };
+        if is_behind && (is_falling || unfinished == outstanding) && waited < max_wait {
+            return Some(STATISTICS_DELAY.max(waited / 8));
+        }
+        match self.groups.end_round(unfinished < outstanding) {
+            (0, _) if round.is_test || round.messages.is_empty() => {}
+            // A search expects its returns.
+            (0, _) => self.rate.raise(),
+            (sent, returned) => self.rate.update(sent, returned + if is_behind { unfinished } else { 0 }),
+        }
+        (self.round, self.unfinished) = (None, if is_behind { unfinished } else { 0 });
+        None
+    }
+
+    /// The messages of the next round, and whether all are test messages.
+    fn choose_messages(&mut self, size: usize, now: Duration) -> (Vec<WaitingMessage>, bool) {
+        let (AdaptiveSettings { others_succeed, searches_all, .. }, groups) = (self.settings, &self.groups);
+        let succeeding = groups.in_state(GroupState::Succeeding);
+        let mut messages = Vec::from_iter(succeeding.into_iter().flat_map(MessageGroup::messages).take(size));
+        let (is_test, successes) = (messages.is_empty(), groups.successes());
+        // After the first round, only a success justifies further tests.
+        if self.moved < TEST_MESSAGES as u64 || others_succeed || searches_all || successes > 0 {
+            let end = messages.len() + MAX_FIRST_TESTS;
+            let mut untested = groups.in_state(GroupState::Untested).into_iter();
+            while let Some(group) = untested.next().filter(|_| messages.len() < end) {
+                messages.extend(group.test_messages());
+            }
+        }
+        if !messages.is_empty() || now > *self.search_began.get_or_insert(now) + MAX_SEARCH {
+            return (messages, is_test);
+        }
+        // Without a reported error, a group can mix poison with good messages. Successes pay for as many failures.
+        let may_hide_good_messages = |group: &&MessageGroup| match group.key {
+            GroupKey { is_reported: false, .. } if group.size() <= successes => true,
+            GroupKey { is_suspect: true, .. } => false,
+            GroupKey { is_reported, .. } => searches_all || (others_succeed && !is_reported),
+        };
+        let failing = groups.in_state(GroupState::Failing).into_iter().filter(may_hide_good_messages);
+        (failing.flat_map(MessageGroup::messages).take(size).collect(), false)
+    }
+}

@@ -1,0 +1,121 @@
+//! Finds the messages that the next round may move, and those that have returned.
+
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use jiff::Timestamp;
+
+use crate::broker::replay::scanner::MessageVisitor;
+use crate::replay::adaptive::{AdaptivePace, GroupKey, PacedMessage};
+use crate::replay::cause::Cause;
+use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
+use crate::replay::fingerprint::Fingerprint;
+use crate::replay::message::Message;
+use crate::replay::outcome::Checkpoint;
+use crate::replay::plan::messages::PlanChecklist;
+use crate::replay::returns::{ReturnCounter, ReturnKey};
+use crate::replay::rewrite::replays;
+use crate::replay::run::{MessageDecision, RunFence};
+use crate::replay::selection::ExpressionError;
+use crate::replay_worker::task::ReplayTask;
+
+pub(super) struct RoundReader {
+    pub(super) pace: AdaptivePace,
+    /// The ids of the messages that go to the quarantine queue.
+    pub(super) poison: Vec<u64>,
+    /// The messages that are known to have returned.
+    pub(super) returned: u64,
+    classifier: ReplayClassifier,
+    checklist: Option<PlanChecklist>,
+    fence: RunFence,
+    counter: Option<ReturnCounter>,
+    /// So many more messages of this queue can belong to the plan.
+    before_fence: u64,
+    /// So many more messages may move.
+    below_limit: u64,
+}
+
+impl RoundReader {
+    pub(super) fn new(
+        pace: AdaptivePace,
+        task: &ReplayTask,
+        frame_max: u32,
+        last: Option<&Checkpoint>,
+    ) -> Result<Self, ExpressionError> {
+        let first = RunFence::at(task.plan.shown.in_queue.unsigned_abs(), Timestamp::now());
+        let fence = last.map_or(first, |last| last.fence);
+        let moved = last.map_or(0, |last| last.counts.replayed + last.counts.quarantined);
+        let mut checklist = task.checklist.as_ref().map(|shared| shared.lock().clone());
+        checklist.iter_mut().for_each(PlanChecklist::rewind);
+        Ok(Self {
+            pace,
+            poison: Vec::new(),
+            returned: 0,
+            classifier: task.classifier(frame_max)?,
+            before_fence: if checklist.is_some() { u64::MAX } else { fence.count.saturating_sub(moved) },
+            below_limit: task.plan.run.limits.messages.unwrap_or(u64::MAX).saturating_sub(moved),
+            checklist,
+            fence,
+            counter: None,
+        })
+    }
+
+    /// The replayed queue comes first.
+    pub(super) fn begin_queue(&mut self, is_replayed: bool, counter: Option<ReturnCounter>) {
+        self.counter = counter;
+        self.before_fence *= u64::from(is_replayed);
+    }
+
+    fn is_planned(&mut self, message: &Message) -> bool {
+        let is_possible = self.before_fence > 0 && self.below_limit > 0;
+        self.before_fence = self.before_fence.saturating_sub(1);
+        is_possible
+            && self.checklist.as_mut().is_none_or(|checklist| {
+                let position = checklist.find(Fingerprint::of(message), 0);
+                position.is_some_and(|position| checklist.is_within_limit(position))
+            })
+    }
+
+    /// Includes a message that only resembles a moved one.
+    fn has_returned(&mut self, message: &Message) -> bool {
+        let Some(counter) = &mut self.counter else { return false };
+        let before = (counter.returned, counter.suspected);
+        counter.add(message.clone());
+        self.returned += counter.returned - before.0;
+        (counter.returned, counter.suspected) != before
+    }
+
+    fn describe(&self, message: &Message) -> PacedMessage {
+        let criteria = self.classifier.selection().criteria();
+        let cause = Cause::of(message, &criteria.queues);
+        let group = GroupKey {
+            cause: BuildHasherDefault::<DefaultHasher>::new().hash_one(&cause),
+            is_reported: matches!(cause, Cause::Error { .. }),
+            was_replayed: replays(message) > 0,
+            is_suspect: criteria
+                .recovery
+                .iter()
+                .any(|rule| rule.is_suspect(message, criteria, self.fence.time)),
+        };
+        let (id, return_key) = (Fingerprint::of(message).0, ReturnKey::of(message).0);
+        PacedMessage { id, return_key, replays: replays(message), group }
+    }
+}
+
+impl MessageVisitor for RoundReader {
+    fn visit(&mut self, mut message: Message) {
+        let (is_planned, has_returned) = (self.is_planned(&message), self.has_returned(&message));
+        if !is_planned && !has_returned {
+            return;
+        }
+        self.classifier.prepare(&mut message);
+        let paced = self.describe(&message);
+        match is_planned.then(|| self.classifier.classify(message, self.fence)) {
+            Some(MessageDecision::Publish { over_limit, .. }) => {
+                self.below_limit -= 1;
+                if over_limit { self.poison.push(paced.id) } else { self.pace.add_waiting(paced) }
+            }
+            _ if has_returned => self.pace.add_return(paced),
+            _ => {}
+        }
+    }
+}

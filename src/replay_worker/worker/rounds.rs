@@ -1,0 +1,189 @@
+//! A run with an adaptive pace: reads the queue, lets the engine move one round, and repeats that.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::round_reader::RoundReader;
+use super::{RunParts, Worker};
+use crate::api::ProgressState;
+use crate::broker::replay::queue_read::ScanError;
+use crate::broker::replay::returns::left_in_queue;
+use crate::replay::adaptive::{AdaptivePace, AdaptiveSettings, AdaptiveStep, ReplayRound};
+use crate::replay::outcome::{ReplayOutcome, RunEnd};
+use crate::replay::run::RunPace;
+
+/// The interval at which a wait checks for a pause and the deadline.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+impl Worker<'_> {
+    pub(super) async fn drive_rounds(&self, parts: &RunParts<'_>) -> Result<RunEnd, ScanError> {
+        let (criteria, began) = (&self.task.plan.run.criteria, Instant::now());
+        let settings = AdaptiveSettings {
+            others_succeed: criteria.recovery.as_ref().is_some_and(|rule| rule.others_succeed),
+            searches_all: criteria.recovery_scope.searches_all,
+            has_retries: self.task.plan.has_retries,
+        };
+        let (mut pace, mut delay) = (AdaptivePace::new(settings, &self.pace_limit()), Duration::ZERO);
+        let mut reached = ReplayOutcome::Completed;
+        loop {
+            if let Some(end) = self.wait_between_rounds(delay).await {
+                return Ok(end);
+            }
+            let read = match Box::pin(self.read_queues(pace, parts, began)).await {
+                Err(ScanError::Cancelled) => return Ok(self.requested_end()),
+                Err(ScanError::Unsafe(why)) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
+                read => read?,
+            };
+            pace = read.pace;
+            let depth = self.task.target_depth(parts.management).await;
+            match pace.decide(depth, &self.pace_limit(), began.elapsed()) {
+                AdaptiveStep::Wait(time) => delay = time,
+                AdaptiveStep::Move(round) => {
+                    let (size, rate, returned) = (round.messages.len(), round.per_second, read.returned);
+                    let before = self.progress.update(|progress| progress.replayed);
+                    tracing::info!(
+                        size,
+                        rate,
+                        round.is_test,
+                        moved = before,
+                        returned,
+                        depth,
+                        "a round begins"
+                    );
+                    match self.drive_round(parts, &round).await? {
+                        RunEnd::Finished(end) if is_end_of_round(&end) => reached = end,
+                        end => return Ok(end),
+                    }
+                    let moved = self.progress.update(|progress| progress.replayed) - before;
+                    delay = pace.on_moved(moved.unsigned_abs(), &self.pace_limit(), began.elapsed());
+                }
+                AdaptiveStep::End { left, unfinished } => {
+                    tracing::info!(left, unfinished, read.returned, depth, "the rounds end");
+                    let unfinished = (unfinished > 0).then_some(unfinished.cast_signed());
+                    self.progress.update(|progress| progress.unfinished = unfinished);
+                    let outcome = if left > 0 { self.outcome_with_failing_causes() } else { reached };
+                    return self.quarantine_poison(parts, read.poison, outcome).await;
+                }
+            }
+        }
+    }
+
+    fn pace_limit(&self) -> RunPace {
+        self.supervision.controls.borrow().pace.clone()
+    }
+
+    async fn drive_round(&self, parts: &RunParts<'_>, round: &ReplayRound) -> Result<RunEnd, ScanError> {
+        let end = self.drive_engine(parts, Some(round)).await?;
+        // The engine counts only the messages of its round as selected.
+        self.progress.update(|progress| progress.matched = progress.matched.max(self.task.plan.total()));
+        let has_timed_out = end == RunEnd::Interrupted && !self.stop.is_cancelled();
+        Ok(if has_timed_out { RunEnd::Finished(ReplayOutcome::Completed) } else { end })
+    }
+
+    /// The last round, which no consumer gets. A run that has moved nothing needs it for its counts.
+    async fn quarantine_poison(
+        &self,
+        parts: &RunParts<'_>,
+        messages: Vec<u64>,
+        outcome: ReplayOutcome,
+    ) -> Result<RunEnd, ScanError> {
+        if !messages.is_empty() || self.progress.checkpoint_so_far().is_none() {
+            let round = ReplayRound {
+                messages,
+                per_second: u32::MAX,
+                max_target_depth: u64::MAX,
+                time_limit: self.task.plan.run.limits.deadline,
+                is_test: false,
+            };
+            match self.drive_round(parts, &round).await? {
+                RunEnd::Finished(end) if is_end_of_round(&end) => {}
+                end => return Ok(end),
+            }
+        }
+        Ok(RunEnd::Finished(outcome))
+    }
+
+    fn outcome_with_failing_causes(&self) -> ReplayOutcome {
+        let next = match self.task.plan.run.criteria.recovery {
+            Some(_) => "recovery tests again later",
+            None => "repair their consumer, then create a new replay",
+        };
+        ReplayOutcome::Stopped(format!("the remaining messages have causes that still fail: {next}"))
+    }
+
+    /// Waits for `time`, and while the replay is paused. Returns an end if there is to be no further round.
+    async fn wait_between_rounds(&self, time: Duration) -> Option<RunEnd> {
+        let until = Instant::now() + time;
+        loop {
+            let pause = self.supervision.controls.borrow().pause.clone();
+            let left = until.saturating_duration_since(Instant::now());
+            match &pause {
+                _ if self.is_past_deadline() => {
+                    return Some(RunEnd::Finished(ReplayOutcome::DeadlineExceeded));
+                }
+                Some(why) => self.pause(why),
+                None if left.is_zero() => return None,
+                None if time > CHECK_INTERVAL => self.progress.update(|progress| {
+                    progress.state.take_if(|state| *state == ProgressState::Paused);
+                    progress.state.get_or_insert(ProgressState::Running);
+                    progress.message = Some("waiting for the result of the moved messages".to_owned());
+                    (progress.rate, progress.eta, progress.queue_released) = (None, None, false);
+                }),
+                None => {}
+            }
+            let step = if pause.is_some() { CHECK_INTERVAL } else { left.min(CHECK_INTERVAL) };
+            if self.is_over_within(step).await {
+                return Some(self.requested_end());
+            }
+        }
+    }
+
+    fn requested_end(&self) -> RunEnd {
+        match self.supervision.ended.is_cancelled() {
+            true => RunEnd::Finished(ReplayOutcome::Cancelled),
+            false => RunEnd::Interrupted,
+        }
+    }
+
+    /// Reads the replayed queue, and the other queues that moved messages may have returned to.
+    async fn read_queues(
+        &self,
+        pace: AdaptivePace,
+        parts: &RunParts<'_>,
+        began: Instant,
+    ) -> Result<RoundReader, ScanError> {
+        let (task, last) = (&self.task, self.progress.checkpoint_so_far());
+        let mut reader = RoundReader::new(pace, task, parts.checked.frame_max, last.as_ref())?;
+        let others =
+            task.failure_queues().filter(|from| last.is_some() && from.queue != task.plan.from.queue);
+        for from in [task.plan.from.clone()].into_iter().chain(others) {
+            let is_replayed = from.queue == task.plan.from.queue;
+            let counter = last.as_ref().map(|last| {
+                let earlier = task.earlier_messages(&from, left_in_queue(last.fence, &last.counts));
+                task.returns.counter(last.fence, earlier)
+            });
+            reader.begin_queue(is_replayed, counter);
+            let scan = async |stop| {
+                let scanner = self.open_scanner(&from, &stop).await?;
+                if is_replayed {
+                    reader.pace.begin_read(began.elapsed());
+                }
+                let read = match scanner.queue {
+                    Some(_) => scanner.scan(task.plan.run.limits.scan, &stop, reader).await,
+                    None => Ok(reader),
+                };
+                scanner.close().await;
+                read
+            };
+            reader = self.until_grace_ends(scan).await?;
+        }
+        let returned = (reader.returned > 0).then_some(reader.returned.cast_signed());
+        self.progress.update(|progress| progress.returned = progress.returned.max(returned));
+        Ok(reader)
+    }
+}
+
+fn is_end_of_round(outcome: &ReplayOutcome) -> bool {
+    outcome.is_at_end() || *outcome == ReplayOutcome::ScanLimitReached
+}

@@ -222,7 +222,8 @@ async fn a_replay_inside_an_operator_that_is_killed_twice_pauses() {
     world.create_ready("orders", json!({})).await;
     let wire = Wire::open(&world).await;
     wire.publish("", DLQ, numbered(0..500)).await;
-    world.replay("r", json!({"pace": {"messagesPerSecond": 1, "batch": 1}})).await;
+    // A kill between two batches leaves no message under way, and can't be told from a stop.
+    world.replay("r", json!({"pace": {"messagesPerSecond": 1, "batch": 200}})).await;
     let until_moving = async || {
         let before = wire.ready(SOURCE).await;
         let has_grown = async || (wire.ready(SOURCE).await > before + 1).then_some(());

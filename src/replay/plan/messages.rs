@@ -97,7 +97,7 @@ impl PlanChecklist {
         Self { used: vec![0; self.used.len()], withheld: BTreeSet::new(), ..self.clone() }
     }
 
-    /// Begins a new read, whatever the number of its pass is.
+    /// Lets each planned message match again. Every round numbers its passes from one, so the number shows no new read.
     pub(crate) fn rewind(&mut self) {
         self.used.fill(0);
     }

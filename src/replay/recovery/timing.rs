@@ -27,7 +27,7 @@ const REPLAY_ECHO: u64 = 20_000;
 pub enum RecoveryAction {
     /// It needs more samples.
     Observe,
-    /// All deliveries fail. The next test is at this time, or when the outage ends.
+    /// The counters show no success. The next test is at this time, or when the outage ends.
     AwaitEnd(u64),
     /// It reads the DLQ, to count the messages that are due.
     Count,

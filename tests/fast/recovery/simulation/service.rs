@@ -85,7 +85,7 @@ pub(super) struct Queues {
     pub handled: u64,
     pub last_recovered: u64,
     pub longest_live_wait: u64,
-    /// The most attempts that a good message has used.
+    /// The maximum number of attempts that a good message has used.
     pub most_attempts: u64,
 }
 

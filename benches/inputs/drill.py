@@ -36,6 +36,7 @@ class Outage:
     failure_share: float = 0
     old_poison: int = 5
     traffic_ends: float = TRAFFIC_ENDS
+    ends: float = DRILL_ENDS
     in_batches: bool = False
     prefetch: int = 20
     failure_seconds: float = 0

@@ -14,9 +14,8 @@ from concurrent.futures import ProcessPoolExecutor
 from typing import Any, NamedTuple
 
 import lab  # type: ignore[import-not-found]
-from drill import DRILL_ENDS, OUTAGE_BEGINS, RATE, TRAFFIC_ENDS, Drill, Outage, Result  # type: ignore[import-not-found]
+from drill import OUTAGE_BEGINS, RATE, TRAFFIC_ENDS, Drill, Outage, Result  # type: ignore[import-not-found]
 
-PARALLEL_DRILLS = 6
 MAX_PLAIN_SECONDS, MAX_FAILED_CALLS_WITH_BREAKER = 45, 1273
 NO_RECOVERY, SCRIPT, DEFAULTS, SHORT_DELAYS, BREAKER = "no recovery", "script", "defaults", "short delays", "breaker"
 RULE = {"delays": ["15s", "30s", "1m", "2m"], "pace": {"messagesPerSecond": 30}}
@@ -24,13 +23,11 @@ RULES: dict[str, dict[str, Any]] = {DEFAULTS: {}, SHORT_DELAYS: RULE, BREAKER: R
 SLOW_BATCHES = Outage(
     pipelines=3, retry_delays=("10m",), failing_tenants=0, old_poison=0, in_batches=True, prefetch=50, success_seconds=8
 )
-# The drills start in this order. The Jobs of ten pipelines keep two cores busy, so they follow the drills that a
-# stalled consumer would distort.
 OUTAGES = {
     "plain": (Outage(), [NO_RECOVERY, SCRIPT, DEFAULTS, BREAKER]),
     # With three retries, the live traffic alone makes 80 calls a second, and the dependency never comes back.
     "collapses above 65 calls/s": (Outage(collapses_above=65, retry_delays=("1s",)), [NO_RECOVERY, SCRIPT, DEFAULTS]),
-    "50 % keep failing": (Outage(failure_share=0.5), [SHORT_DELAYS, BREAKER]),
+    "50 % keep failing": (Outage(failure_share=0.5, ends=720), [SHORT_DELAYS, BREAKER]),
     "limited to 40 calls/s": (Outage(refuses_above=40), [DEFAULTS, SHORT_DELAYS]),
     "one tenant of five": (Outage(failing_tenants=1), [BREAKER]),
     "60 poison messages at the head": (Outage(old_poison=60), [BREAKER]),
@@ -49,6 +46,13 @@ class Case(NamedTuple):
     @property
     def setup(self) -> Outage:
         return OUTAGES[self.outage][0]
+
+    @property
+    def parallel_drills(self) -> int:
+        """On two busy cores, a drill with a goal for its time or its calls would measure the other drills."""
+        if self.mechanism == DEFAULTS or (self.outage, self.mechanism) == ("plain", BREAKER):
+            return 1 if self.setup.pipelines > 1 else 3
+        return 5
 
     @property
     def title(self) -> str:
@@ -111,7 +115,7 @@ def run(case: Case) -> Result:
         lab.create_pipeline(name, **spec, **({} if rule is None else {"recovery": rule}))
     uri = f"{address(case.broker, 'AMQP_URI').geturl()}/{lab.NAME}"
     drill = Drill(uri, [f"{name}.queue" for name in names], case.setup)
-    drill.run(with_script=case.mechanism == SCRIPT, until=TRAFFIC_ENDS if rule is None else DRILL_ENDS)
+    drill.run(with_script=case.mechanism == SCRIPT, until=TRAFFIC_ENDS if rule is None else case.setup.ends)
     events = json.loads(lab.kubectl("get", "events", "--field-selector=reason=CircuitBreakerOpen", "-o", "json"))
     lab.kubectl("delete", "retrypipeline", *names, "--cascade=foreground")
     return drill.result(breaker_opened=sum(event["involvedObject"]["name"] in names for event in events["items"]))
@@ -182,13 +186,17 @@ def main() -> int:
         print(f"no row contains all of {sys.argv[2:]}", file=sys.stderr)
         return 2
     results: dict[Case, Result] = {}
-    with operator(), vhost("43"), vhost("40"), ProcessPoolExecutor(PARALLEL_DRILLS) as pool:
-        for case, result in zip(cases, pool.map(run, cases), strict=True):
-            row = to_row(case, result)
-            if not results:
-                print(f"| {' | '.join(row)} |\n{'|---' * len(row)}|")
-            print(f"| {' | '.join(row.values())} |", flush=True)
-            results[case] = result
+    with operator(), vhost("43"), vhost("40"):
+        for parallel in sorted({case.parallel_drills for case in cases}):
+            group = sorted((case for case in cases if case.parallel_drills == parallel), key=lambda c: -c.setup.ends)
+            with ProcessPoolExecutor(parallel) as pool:
+                for case, result in zip(group, pool.map(run, group), strict=True):
+                    print(f"{case.title} | {case.mechanism}: {result}", file=sys.stderr)
+                    results[case] = result
+    rows = [to_row(case, results[case]) for case in cases]
+    print(f"| {' | '.join(rows[0])} |\n{'|---' * len(rows[0])}|")
+    for row in rows:
+        print(f"| {' | '.join(row.values())} |")
     lost, duplicates = sum(r.lost for r in results.values()), sum(r.duplicates for r in results.values())
     print(f"\nIn total, the drills lost {lost:,} messages and duplicated {duplicates:,}.", flush=True)
     missed = [f"{case.title} | {case.mechanism}: {goal}" for case in cases for goal in missed_goals(case, results)]

@@ -337,7 +337,7 @@ spec:
                     description: Also replay messages without a time of failure or a timestamp, which may be of any age. Default false.
                     type: boolean
                   pace:
-                    description: 'The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: twice the usual traffic of the work queue, at least 10 messages per second, and at most replayPolicy.maxRate.'
+                    description: 'The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: about twice the usual traffic of the work queue, at least 10 messages per second, and at most replayPolicy.maxRate.'
                     properties:
                       batch:
                         description: Messages between two pauses, 1 to 100000. Default 50.

@@ -15,7 +15,7 @@ use crate::topology::consumers::{Consumer, QueueCounts};
 use crate::topology::model::{Arg, Args};
 
 const COUNTS: &str = "?columns=name,messages,messages_unacknowledged,messages_delayed,messages_ready_returned,message_stats.deliver,message_stats.redeliver,message_stats.ack,message_stats.deliver_no_ack";
-const TRAFFIC: &str = "?columns=name,messages_unacknowledged,message_stats.deliver,message_stats.get,message_stats.ack,message_stats.publish_details";
+const TRAFFIC: &str = "?columns=name,messages,messages_unacknowledged,message_stats.deliver,message_stats.get,message_stats.ack,message_stats.publish_details";
 const CONSUMERS: &str = "?columns=consumer_details";
 
 impl Management {
@@ -53,6 +53,7 @@ impl Management {
         let counts = QueueCounts {
             delivered: count("deliver") + count("get"),
             acknowledged: count("ack"),
+            messages: row["messages"].as_i64().unwrap_or_default(),
             held: row["messages_unacknowledged"].as_i64().unwrap_or_default(),
             ..QueueCounts::default()
         };

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use tokio::sync::{Notify, watch};
@@ -13,11 +14,12 @@ use super::round::RoundClassifier;
 use crate::api::{ReplayPlan, ReplayProgress, ReplayRun};
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::returns::ReturnTracker;
+use crate::broker::replay::scanner::{LockPolicy, Scanner};
 use crate::broker::replay::{
     self, Assignment, Journal, ReplayedQueue, RunOptions, RunReport, SharedChecklist,
 };
 use crate::broker::{BrokerError, Management, ObjectNames};
-use crate::replay::adaptive::ReplayRound;
+use crate::replay::adaptive::{ReplayRound, TargetCounts};
 use crate::replay::classifier::{PlanScope, ReplayClassifier};
 use crate::replay::engine::{EngineOptions, PendingTest, ReadExtent};
 use crate::replay::outcome::{ReplayOutcome, RunEnd};
@@ -26,6 +28,9 @@ use crate::replay::returns::{EarlierMessages, ReturnCriteria};
 use crate::replay::run::{Limits, ReplayControls, ReplayTarget, RunFence};
 use crate::replay::selection::ExpressionError;
 use crate::topology::read_safety::ReaderOptions;
+
+/// After this wait for a lock, the broker's statistics include the messages from before it.
+const LOCK_WAIT: Duration = Duration::from_secs(6);
 
 /// Everything about a replay that does not change while a worker runs.
 pub(crate) struct WorkerPlan {
@@ -124,17 +129,10 @@ impl ReplayTask {
     }
 
     pub(super) async fn read_depths_before(&mut self, management: &Management) {
-        let from = &self.plan.from;
-        let others = self.failure_queues().map(|other| other.queue).filter(|queue| *queue != from.queue);
-        for queue in others.collect::<Vec<_>>() {
-            let found = management
-                .queue_totals(&from.vhost, &queue)
-                .await
-                .inspect_err(log_unknown_depth)
-                .ok()
-                .flatten();
-            self.depths_before
-                .extend(found.and_then(|found| Some((queue, found.totals.messages?.unsigned_abs()))));
+        let others = self.failure_queues().filter(|other| other.queue != self.plan.from.queue);
+        for other in others.collect::<Vec<_>>() {
+            let depth = current_depth(&other, management).await.inspect_err(log_unknown_depth).ok().flatten();
+            self.depths_before.extend(depth.map(|depth| (other.queue, depth)));
         }
     }
 
@@ -148,6 +146,19 @@ impl ReplayTask {
             .inspect_err(log_unknown_depth)
             .ok()?;
         observed.queues.values().map(|queue| u64::try_from(queue.totals.messages?).ok()).sum()
+    }
+
+    /// The depth, and the backlog of the queues that moved messages reach first.
+    pub(super) async fn target_counts(&self, management: &Management) -> TargetCounts {
+        let mut target =
+            TargetCounts { depth: self.target_depth(management).await, ..TargetCounts::default() };
+        for queue in self.draining.iter().filter(|queue| !self.plan.retry_queues.contains(queue)) {
+            let read = management.deliveries_of(&self.plan.from.vhost, queue).await;
+            let (counts, _) = read.inspect_err(log_unknown_depth).unwrap_or_default();
+            target.ready += (counts.messages - counts.held).max(0).unsigned_abs();
+            target.delivered += counts.delivered.unsigned_abs();
+        }
+        target
     }
 
     /// The one queue that messages reach, where it is known.
@@ -229,6 +240,7 @@ impl ReplayTask {
             engine: EngineOptions {
                 target_capacity: checked.target_capacity,
                 wakes_consumers: run.criteria.recovery.is_some(),
+                is_round: round.is_some(),
                 extent,
                 pending_test,
             },
@@ -239,6 +251,20 @@ impl ReplayTask {
         };
         replay::run_with(assignment, options, controls, reports, journal, stop).await
     }
+}
+
+/// The broker's statistics lack the messages of the last seconds, so they count only if another reader keeps the lock.
+async fn current_depth(queue: &ReplayedQueue, management: &Management) -> Result<Option<u64>, BrokerError> {
+    let open = Scanner::open_within(queue, "redrive check of a replay", LockPolicy::IfPermitted, LOCK_WAIT);
+    if let Ok(scanner) = Box::pin(open).await {
+        let ready = scanner.queue.as_ref().and_then(|queue| queue.ready);
+        scanner.close().await;
+        if ready.is_some() {
+            return Ok(ready);
+        }
+    }
+    let found = management.queue_totals(&queue.vhost, &queue.queue).await?;
+    Ok(found.and_then(|found| found.totals.messages).map(i64::unsigned_abs))
 }
 
 fn log_unknown_depth(error: &BrokerError) {

@@ -190,7 +190,13 @@ impl Worker<'_> {
             self.progress.update(|progress| progress.target_depth_before = depth.map(u64::cast_signed));
         }
         let journal = RunJournal { trail: Arc::new(trail), progress: self.progress.clone() };
-        Box::pin(self.drive(&RunParts { checked: &checked, management: &management, journal })).await
+        let parts = RunParts { checked: &checked, management: &management, journal };
+        Ok(match Box::pin(self.drive(&parts)).await? {
+            WorkResult::Ended(ended) => {
+                WorkResult::Ended(outcome::with_unreviewed_warning(ended, &self.task.plan))
+            }
+            result => result,
+        })
     }
 
     /// Moves all messages, or those of one round. A round that exceeds its time limit is interrupted.

@@ -49,6 +49,26 @@ async fn adaptive_replay_moves_the_fixed_cause_and_only_tests_the_failing_cause(
 }
 
 #[tokio::test]
+async fn automatic_replay_of_identical_messages_warns_in_its_result() {
+    let world = World::with_dead_letters("ra-identical", json!({}), 0).await;
+    let wire = Wire::open(&world).await;
+    for _ in 0..2 {
+        wire.publish("", DLQ, numbered(0..1)).await;
+    }
+    let _consumer = wire.succeed(SOURCE).await;
+
+    world.edit("orders", json!({"recovery": {"includeUnknownAge": true}})).await;
+
+    let result = eventually("an automatic replay has ended", async || {
+        let replays = world.replays().list(&ListParams::default()).await.unwrap();
+        replays.iter().find_map(|replay| replay.summary().cloned()).ok_or_else(String::new)
+    })
+    .await;
+    assert!(result.replayed == 2 && result.message.contains("the same replay id"), "{result:?}");
+    world.leave().await;
+}
+
+#[tokio::test]
 async fn automatic_replay_continues_after_reads_and_unstarted_plans() {
     let world =
         World::with_dead_letters("ra-readers", json!({"allowBody": true, "requireApproval": true}), 0).await;

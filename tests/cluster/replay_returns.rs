@@ -69,6 +69,26 @@ async fn messages_from_a_quarantine_that_fail_again_are_counted() {
 }
 
 #[tokio::test]
+async fn dead_letters_from_just_before_a_replay_of_the_parking_lot_are_no_returns() {
+    let mut world = World::for_replays("ro-recent").await;
+    world.start();
+    let spec = json!({"retry": {"mode": "None", "delays": null}, "deadLetter": {"parkingLot": true}});
+    world.create_ready("orders", spec).await;
+    let amqp = Wire::open(&world).await;
+    let _working = amqp.succeed(SOURCE).await;
+    amqp.publish("", "orders.queue.dlq.parking", numbered(0..3)).await;
+    let guard = json!({"requireConsumers": true, "waitForReturns": "1s"});
+    world.replay("r", json!({"from": {"parkingLot": {}}, "guard": guard, "suspend": true})).await;
+    world.until_phase("r", "Paused").await;
+
+    amqp.publish("", DLQ, numbered(0..3)).await;
+    world.edit_replay("r", json!({"suspend": false})).await;
+
+    assert_eq!(returned(&world.until_phase("r", "Completed").await), None);
+    world.leave().await;
+}
+
+#[tokio::test]
 async fn a_replay_waits_for_another_reader_to_count_returned_messages() {
     let world = with_quarantine("ro-unknown").await;
     world.broker.fill(&world.vhost, DLQ, 3).await;

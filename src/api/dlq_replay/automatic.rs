@@ -72,6 +72,16 @@ impl RetryPipelineSpec {
 }
 
 impl DlqReplay {
+    /// Why a replay with `spec.cancel` ends.
+    pub(crate) fn cancellation(&self) -> &'static str {
+        match self.is_automatic() {
+            true => {
+                "spec.cancel is true (the operator cancels when recovery is blocked, as by a user's replay, or its rule changes)"
+            }
+            false => "spec.cancel is true",
+        }
+    }
+
     /// Whether the pipeline's current rule would create this replay. Users may only suspend or cancel it.
     #[must_use]
     pub fn follows_rule(&self, pipeline: &RetryPipeline) -> bool {

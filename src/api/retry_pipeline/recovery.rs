@@ -30,7 +30,7 @@ pub struct Recovery {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub include_unknown_age: bool,
 
-    /// The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: twice the usual traffic of the
+    /// The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: about twice the usual traffic of the
     /// work queue, at least 10 messages per second, and at most replayPolicy.maxRate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pace: Option<Pace>,

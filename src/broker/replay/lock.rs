@@ -3,17 +3,22 @@
 //! It prevents a second replay of the same queue from any cluster. It also proves that the messages of a crashed
 //! worker were requeued, since closing that worker's connection releases both.
 
+use std::time::Duration;
+
 use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::FieldTable;
 use lapin::{Connection, ErrorKind};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
+use super::replayed_queue::ReplayedQueue;
 use crate::broker::http::REQUEST_TIMEOUT;
 use crate::broker::{BrokerError, Endpoint, amqp};
 pub(super) use crate::topology::names::replay_lock as name;
 
 /// The broker's reply where another connection has the queue to itself.
 const RESOURCE_LOCKED: u16 = 405;
+/// Shorter than the gap between two rounds of a replay.
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Whether the connection has the lock now. Taking it again changes nothing.
 async fn take(connection: &Connection, queue: &str) -> lapin::Result<bool> {
@@ -54,6 +59,21 @@ pub async fn acquire(
         }),
         Ok(Err(error)) => Err(amqp::classify_error(endpoint, vhost, &format!("lock queue {queue:?}"), error)),
         Err(_) => Err(amqp::late(endpoint)),
+    }
+}
+
+/// As [`acquire`], but waits up to `wait` for another reader.
+pub(super) async fn acquire_within(
+    connection: &Connection,
+    from: &ReplayedQueue,
+    wait: Duration,
+) -> Result<(), BrokerError> {
+    let began = Instant::now();
+    loop {
+        match acquire(connection, &from.endpoint, &from.vhost, &from.queue).await {
+            Err(BrokerError::InUse { .. }) if began.elapsed() < wait => sleep(RETRY_INTERVAL).await,
+            result => return result,
+        }
     }
 }
 

@@ -145,6 +145,7 @@ pub(crate) async fn run_with<J: MessageClassifier, R: Journal>(
     let size_limit = MessageSizeLimit::default();
     let deadline = u64::try_from(limits.deadline.as_millis()).unwrap_or(u64::MAX);
     let settings = SessionSettings {
+        is_round: options.is_round,
         from: from.clone(),
         replay_exchange: ReplayExchange::new(assignment.replay_exchange, &target),
         target: if let ReplayTarget::Queue(name) = target { Some(name) } else { watched },

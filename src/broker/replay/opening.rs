@@ -15,6 +15,10 @@ use crate::topology::read_safety::{ReadFacts, ReaderOptions};
 
 const FIRST_DELAY: Duration = Duration::from_millis(500);
 const MAX_DELAY: Duration = Duration::from_secs(5);
+/// How long a round waits for the round of another replay of the same queue.
+const ROUND_LOCK_WAIT: Duration = Duration::from_secs(30);
+/// How long it waits for missing messages. That replay may have moved them, and they are then missing in every round.
+const ROUND_REQUEUE_WAIT: Duration = Duration::from_secs(1);
 
 /// The result of an attempt to open the queue.
 pub(super) enum OpeningResult {
@@ -149,9 +153,13 @@ async fn open(
     };
     let from = &settings.from;
     let count = async {
-        lock::acquire(&session.reading(), &from.endpoint, &from.vhost, &from.queue).await?;
+        let lock_wait = if settings.is_round { ROUND_LOCK_WAIT } else { Duration::ZERO };
+        lock::acquire_within(&session.reading(), from, lock_wait).await?;
         check_settings(from, settings.delivery_count.get()).await?;
-        Ok(session.queue_counter.settled(expected).await?)
+        Ok(match settings.is_round && number == 1 {
+            true => session.queue_counter.settled_within(expected, ROUND_REQUEUE_WAIT).await?,
+            false => session.queue_counter.settled(expected).await?,
+        })
     };
     match count.await {
         Ok(ready) => Ok((session, ready)),

@@ -70,14 +70,18 @@ impl QueueCounter {
     /// [`BrokerError::NotFound`] where there is no such queue, and every error of a
     /// connection.
     pub(super) async fn settled(&self, expected: u64) -> Result<u64, BrokerError> {
-        let until = Instant::now() + REQUEUE_TIMEOUT;
+        self.settled_within(expected, REQUEUE_TIMEOUT).await
+    }
+
+    pub(super) async fn settled_within(&self, expected: u64, wait: Duration) -> Result<u64, BrokerError> {
+        let until = Instant::now() + wait;
         loop {
             let ready = self.ready().await?;
             if ready >= expected {
                 return Ok(ready);
             }
             if Instant::now() >= until {
-                tracing::info!(ready, expected, waited = ?REQUEUE_TIMEOUT, "the queue has fewer messages than expected");
+                tracing::info!(ready, expected, waited = ?wait, "the queue has fewer messages than expected");
                 return Ok(ready);
             }
             sleep(COUNT_INTERVAL).await;

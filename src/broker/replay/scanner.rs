@@ -6,7 +6,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::lock;
@@ -23,9 +22,6 @@ use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions, read_r
 
 /// The consumer timeout that a scan requests, if the broker supports that.
 pub const CONSUMER_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
-
-/// Shorter than the gap between two rounds of an adaptive replay. The broker logs each refused attempt.
-const LOCK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A visitor gets its messages in batches of at most about this size.
 const BATCH_MESSAGES: usize = 256;
@@ -102,13 +98,9 @@ impl Scanner {
         let management = Management::new(&from.endpoint, from.guard.clone())?;
         let overview = management.overview().await?;
         let connection: Arc<ReadingConnection> = connect.await?.into();
-        let began = Instant::now();
-        let has_lock = loop {
-            match lock::acquire(&connection, &from.endpoint, &from.vhost, &from.queue).await {
-                Err(BrokerError::InUse { .. }) if began.elapsed() < wait => sleep(LOCK_INTERVAL).await,
-                Err(BrokerError::Forbidden { .. }) if policy == LockPolicy::IfPermitted => break false,
-                locked => break locked.map(|()| true)?,
-            }
+        let has_lock = match lock::acquire_within(&connection, from, wait).await {
+            Err(BrokerError::Forbidden { .. }) if policy == LockPolicy::IfPermitted => false,
+            locked => locked.map(|()| true)?,
         };
         let ReplayedQueue { endpoint, vhost, queue: name, .. } = from;
         let (mut read_facts, observed) =

@@ -47,6 +47,7 @@ pub(super) struct SessionSenders {
 /// What all sessions of a run have in common.
 #[derive(Clone)]
 pub(super) struct SessionSettings {
+    pub(super) is_round: bool,
     pub(super) from: ReplayedQueue,
     /// The queue whose depth and consumers count.
     pub(super) target: Option<String>,

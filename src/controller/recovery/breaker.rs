@@ -7,9 +7,6 @@ use crate::replay::recovery::retry_breaker::RetryBreaker;
 use crate::replay::recovery::traffic::TrafficHistory;
 use crate::topology::consumers::BlindSpot;
 
-/// A replay whose messages all fail moves fewer test messages.
-pub(super) const TEST_MESSAGES: i64 = 25;
-
 /// The state that the status reports.
 pub(super) fn current(pipeline: &RetryPipeline) -> Option<&BreakerStatus> {
     pipeline.recovery_status()?.circuit_breaker.as_ref()
@@ -18,14 +15,6 @@ pub(super) fn current(pipeline: &RetryPipeline) -> Option<&BreakerStatus> {
 /// Whether the breaker has detected an outage.
 pub(super) fn is_tripped(status: Option<&BreakerStatus>) -> bool {
     status.is_some_and(|status| matches!(status.state, BreakerState::Open | BreakerState::WouldOpen))
-}
-
-/// Whether an automatic replay may still be testing a dependency that no other traffic has shown to be up.
-pub(super) fn is_testing(replay: &DlqReplay) -> bool {
-    let progress = replay.status.as_ref().and_then(|status| status.progress.as_ref());
-    replay.spec.recovery.as_ref().is_some_and(|recovery| !recovery.others_succeed)
-        && replay.summary().is_none()
-        && progress.is_none_or(|progress| progress.replayed <= TEST_MESSAGES)
 }
 
 /// Whether recovery can't drain the DLQ. An edit that is not reconciled yet interrupts it only for a moment.

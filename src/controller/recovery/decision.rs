@@ -153,8 +153,13 @@ fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
     let open = facts.replays.iter().filter(|replay| {
         !replay.is_automatic() && replay.summary().is_none() && needs_turn(replay, facts.now)
     });
-    let (reason, message) = match open.map(|replay| replay.name_any()).min() {
-        Some(name) => ("ManualReplay", format!("the replay {name} has priority until it ends")),
+    let (reason, message) = match open.map(|replay| (replay.name_any(), &replay.spec.pipeline_ref.name)).min()
+    {
+        Some((name, other)) if *other != facts.pipeline.name_any() => (
+            "ManualReplay",
+            format!("the replay {name} of the pipeline {other} reads the same DLQ, and has priority"),
+        ),
+        Some((name, _)) => ("ManualReplay", format!("the replay {name} has priority until it ends")),
         None if facts.pipeline.spec.breaker_mode() == Some(BreakerMode::ForceOpen) => (
             "ForcedOpen",
             "the circuit breaker is forced open: change recovery.circuitBreaker.mode".to_owned(),
@@ -239,8 +244,9 @@ fn create(
         searches_all: facts.timing.searches_all(facts.now),
         ..ReplayRecovery::default()
     };
-    let Some(spec) = pipeline.spec.replay_of_rule(&name, observed, facts.usual.rate_limit().try_into().ok())
-    else {
+    let has_retries = matches!(pipeline.spec.mode(), RetryMode::Native | RetryMode::Application);
+    let limit = facts.usual.rate_limit(has_retries);
+    let Some(spec) = pipeline.spec.replay_of_rule(&name, observed, limit.try_into().ok()) else {
         return (RecoveryStep::Wait, last.clone());
     };
     let now = timestamp(facts.now / 1_000).unwrap_or(Timestamp::UNIX_EPOCH);

@@ -151,17 +151,10 @@ impl RecoveryTask {
         let replays = self.replays(&pipeline).await?;
         let replays: Vec<&DlqReplay> = replays.iter().collect();
         self.track_replay(&replays);
-        let mut open = replays.iter().filter(|replay| replay.summary().is_none() && !replay.spec.suspend);
-        if open.any(|replay| {
-            replay.progress().is_some_and(|progress| progress.replayed > breaker::TEST_MESSAGES)
-        }) {
-            self.usual.skip(clock());
-        }
-        if replays.iter().any(|replay| breaker::is_testing(replay))
-            || self.timing.follows_failed_test(clock())
-        {
-            self.breaker.distrust(clock());
-        }
+        let open = replays.iter().filter(|replay| replay.summary().is_none() && !replay.spec.suspend);
+        let moved = open.filter_map(|replay| Some(replay.progress()?.replayed.unsigned_abs())).max();
+        self.usual.skip_replay(moved, clock());
+        self.breaker.set_failed_tests(self.timing.failed_tests(moved, clock()));
         self.timing
             .set_budget(self.context.vhosts.budget_of(&self.uid).is_none_or(|budget| budget.may_survey()));
         let (timing, usual, failure) = (&self.timing, &self.usual, self.failure.as_ref());
@@ -235,8 +228,10 @@ impl RecoveryTask {
             true => DlqIdentity::of(pipeline).pipelines(&self.context.store),
             false => Vec::new(),
         };
-        let matters =
-            |replay: &&DlqReplay| is_own(replay) || (!replay.is_automatic() && needs_queue(replay, &sharing));
+        let matters = |replay: &&DlqReplay| {
+            let has_released_queue = replay.progress().is_some_and(|progress| progress.queue_released);
+            is_own(replay) || (!replay.is_automatic() && !has_released_queue && needs_queue(replay, &sharing))
+        };
         let stored = self.context.replays.all();
         let mut own: Vec<DlqReplay> =
             stored.iter().filter_map(|one| one.0.as_ref().ok()).filter(matters).cloned().collect();

@@ -37,7 +37,7 @@ pub(crate) fn directive(
         _ => return end(ReplayReason::Cancelled, "the replay was deleted"),
     };
     if replay.spec.cancel {
-        return end(ReplayReason::Cancelled, "spec.cancel is true");
+        return end(ReplayReason::Cancelled, replay.cancellation());
     }
     let pipeline = match pipeline {
         Some(pipeline) if pipeline.metadata.deletion_timestamp.is_none() => pipeline,

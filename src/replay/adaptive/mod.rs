@@ -1,8 +1,8 @@
 //! The adaptive pace: a replay moves in rounds, and the result of each round decides the next one.
 //!
 //! Between two rounds the caller reads the queue, and passes on the messages that may move and those that have returned.
-//! The broker reports no single acknowledgement. A message therefore counts as a success if it has not returned, and the
-//! target has not grown by it. Times count from the start of the replay.
+//! The broker reports no single acknowledgement. A message therefore counts as a success if it has not returned, the messages
+//! ahead of it are delivered, and the target has not grown by it. Times count from the start of the replay.
 
 mod groups;
 mod rate;
@@ -25,8 +25,8 @@ const MAX_WAIT: Duration = Duration::from_secs(600);
 const MAX_WAIT_WITH_RETRIES: Duration = Duration::from_secs(120);
 /// For how long one replay searches failing groups for good messages. New dead letters wait meanwhile.
 const MAX_SEARCH: Duration = Duration::from_secs(60);
-/// The test messages of the first round.
-const MAX_FIRST_TESTS: usize = 4 * TEST_MESSAGES;
+/// The test messages of one round.
+pub(crate) const MAX_TESTS: usize = 4 * TEST_MESSAGES;
 /// The replay ends if so many rounds in a row move no message.
 const MAX_EMPTY_ROUNDS: u32 = 3;
 
@@ -39,6 +39,17 @@ pub struct AdaptiveSettings {
     pub searches_all: bool,
     /// Whether a message that fails again is retried before it returns.
     pub has_retries: bool,
+}
+
+/// The target, by the broker's statistics.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct TargetCounts {
+    /// All its messages, and those of its retry queues.
+    pub depth: Option<u64>,
+    /// The messages that wait for a consumer.
+    pub ready: u64,
+    /// The deliveries so far, or 0 if the broker counts none.
+    pub delivered: u64,
 }
 
 /// What follows a read of the queue.
@@ -77,10 +88,21 @@ pub struct ReplayRound {
 struct OpenRound {
     messages: Vec<WaitingMessage>,
     is_test: bool,
-    depth_before: Option<u64>,
+    before: TargetCounts,
     ended: Duration,
     /// Its unfinished messages at the last read with current statistics.
     unfinished: u64,
+}
+
+impl OpenRound {
+    /// At most so many of its messages are still in the target. A backlog that shrinks hides their growth.
+    fn in_target(&self, target: TargetCounts) -> u64 {
+        let growth =
+            target.depth.zip(self.before.depth).map_or(0, |(now, before)| now.saturating_sub(before));
+        let delivered = target.delivered.saturating_sub(self.before.delivered);
+        let undelivered = (self.before.ready + self.messages.len() as u64).saturating_sub(delivered);
+        growth.max(undelivered.min(target.ready))
+    }
 }
 
 /// Decides the rounds of one replay.
@@ -132,14 +154,15 @@ impl AdaptivePace {
         self.groups.add_return(message);
     }
 
-    /// Ends a read. `depth` is that of the target and its retry queues, by the broker's statistics.
-    pub fn decide(&mut self, depth: Option<u64>, pace: &RunPace, now: Duration) -> AdaptiveStep {
+    /// Ends a read.
+    pub fn decide(&mut self, target: TargetCounts, pace: &RunPace, now: Duration) -> AdaptiveStep {
         self.groups.end_read();
-        self.lowest_depth = self.lowest_depth.into_iter().chain(depth).min();
+        self.lowest_depth = self.lowest_depth.into_iter().chain(target.depth).min();
         // Reading takes a bounded share of the time, however deep the queue is.
-        let slowdown = now.saturating_sub(self.read_began).as_secs().clamp(1, 60) as u32;
-        if let Some(wait) = self.await_result(depth, pace, now) {
-            return AdaptiveStep::Wait(wait * slowdown);
+        let read_time = now.saturating_sub(self.read_began);
+        let slowdown = read_time.as_secs().clamp(1, 60) as u32;
+        if let Some(wait) = self.await_result(target, pace, now) {
+            return AdaptiveStep::Wait(wait.max(2 * read_time));
         }
         let limit = RateLimit::new(pace.clone(), Duration::ZERO).per_second(now);
         let (per_second, seconds) = self.rate.next_round(limit);
@@ -160,8 +183,7 @@ impl AdaptivePace {
             time_limit: Duration::from_secs(20) * slowdown,
             is_test,
         };
-        self.round =
-            Some(OpenRound { messages, is_test, depth_before: depth, ended: now, unfinished: u64::MAX });
+        self.round = Some(OpenRound { messages, is_test, before: target, ended: now, unfinished: u64::MAX });
         AdaptiveStep::Move(round)
     }
 
@@ -178,12 +200,11 @@ impl AdaptivePace {
     }
 
     /// Evaluates the open round, or returns how long to wait for its result.
-    fn await_result(&mut self, depth: Option<u64>, pace: &RunPace, now: Duration) -> Option<Duration> {
+    fn await_result(&mut self, target: TargetCounts, pace: &RunPace, now: Duration) -> Option<Duration> {
         let (round, settings) = (self.round.as_mut()?, self.settings);
         let waited = now.saturating_sub(round.ended);
         let outstanding = (round.messages.len() as u64).saturating_sub(self.groups.new_returns());
-        let growth = depth.zip(round.depth_before).map_or(0, |(depth, before)| depth.saturating_sub(before));
-        let unfinished = growth.min(outstanding);
+        let unfinished = round.in_target(target).min(outstanding);
         // If consumers are known to work, or the ramp names a safe rate, the next round may overlap with a test.
         let may_overlap = !settings.has_retries && (settings.others_succeed || pace.ramp.is_some());
         let is_behind = unfinished > outstanding / 4;
@@ -214,11 +235,8 @@ impl AdaptivePace {
         let (is_test, successes) = (messages.is_empty(), groups.successes());
         // After the first round, only a success justifies further tests.
         if self.moved < TEST_MESSAGES as u64 || others_succeed || searches_all || successes > 0 {
-            let end = messages.len() + MAX_FIRST_TESTS;
-            let mut untested = groups.in_state(GroupState::Untested).into_iter();
-            while let Some(group) = untested.next().filter(|_| messages.len() < end) {
-                messages.extend(group.test_messages());
-            }
+            let untested = groups.in_state(GroupState::Untested).into_iter();
+            messages.extend(untested.flat_map(MessageGroup::test_messages).take(MAX_TESTS));
         }
         if !messages.is_empty() || now > *self.search_began.get_or_insert(now) + MAX_SEARCH {
             return (messages, is_test);

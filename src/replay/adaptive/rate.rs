@@ -42,11 +42,12 @@ impl AdaptiveRate {
         let safe_rate = self.overload.map_or(0.0, |(rate, successes)| 0.7 * rate * successes);
         let mean = usual.midpoint(loss);
         let chance = (mean * (1.0 - mean) / sent).sqrt();
-        if rate <= safe_rate.max(MIN_RATE) || loss < *usual - chance - TOLERANCE {
+        let is_excessive = |usual: f64| loss > usual + chance + TOLERANCE;
+        if rate <= safe_rate.max(MIN_RATE) || !is_excessive(*usual) {
             *usual += (loss - *usual) * sent / (*weight + sent);
             *weight = (*weight + sent).min(USUAL_SAMPLE);
         }
-        if lost > 1 && loss > *usual + chance + TOLERANCE {
+        if lost > 1 && is_excessive(*usual) {
             self.is_cautious = self.overload.replace((rate, 1.0 - loss)).is_some();
             self.per_second /= 2.0;
         } else {

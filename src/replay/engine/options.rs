@@ -8,6 +8,8 @@ pub(crate) struct EngineOptions {
     pub(crate) target_capacity: Option<u64>,
     /// Whether a target without consumers gets a few messages, for consumers that poll or are scaled to zero.
     pub(crate) wakes_consumers: bool,
+    /// Whether the run is one round of an adaptive replay, and takes turns with other readers.
+    pub(crate) is_round: bool,
     pub(crate) extent: ReadExtent,
     pub(crate) pending_test: Option<PendingTest>,
 }

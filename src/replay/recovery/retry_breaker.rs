@@ -32,14 +32,17 @@ impl BreakerThresholds {
 pub struct RetryBreaker {
     /// Earlier deliveries don't count towards opening.
     last_open: u64,
+    /// Until then the window includes deliveries that were retried, and can't tell copies from successes.
+    earliest_close: u64,
     last_unhealthy: u64,
+    failed_tests: u64,
 }
 
 impl RetryBreaker {
     /// A breaker that knows nothing of the time before `now`.
     #[must_use]
     pub fn new(now: u64) -> Self {
-        Self { last_open: 0, last_unhealthy: now }
+        Self { last_open: 0, earliest_close: 0, last_unhealthy: now, failed_tests: 0 }
     }
 
     /// For a closed breaker: the deliveries that open it.
@@ -49,6 +52,7 @@ impl RetryBreaker {
         thresholds: &BreakerThresholds,
     ) -> Option<TrafficWindow> {
         self.last_unhealthy = traffic.last()?.time;
+        self.earliest_close = self.last_unhealthy + 2 * WINDOW;
         // Acknowledgements may belong to copies in the DLQ, and only a long window can match the two.
         let found = traffic.observed(self.last_open, thresholds.attempts).find(|window| {
             window.counts.failures + window.counts.successes >= thresholds.min_deliveries
@@ -60,10 +64,10 @@ impl RetryBreaker {
         })
     }
 
-    /// Counts the traffic until now as failing. A consumer that publishes a failed test message to the DLQ again
+    /// Discounts so many acknowledgements. A consumer that publishes a failed test message to the DLQ again
     /// acknowledges it, and leaves the depth unchanged, which looks like a success.
-    pub fn distrust(&mut self, now: u64) {
-        self.last_unhealthy = now;
+    pub fn set_failed_tests(&mut self, count: u64) {
+        self.failed_tests = count;
     }
 
     /// For an open breaker: whether deliveries succeed again, or none has failed for five minutes.
@@ -74,9 +78,10 @@ impl RetryBreaker {
     /// As [`Self::closes`], while messages are still retried.
     pub(crate) fn would_close(&mut self, traffic: &TrafficHistory, thresholds: &BreakerThresholds) -> bool {
         let recent = traffic.observed(0, thresholds.attempts).find(|window| window.is_long);
-        let Some((window, last)) = recent.map(|window| window.counts).zip(traffic.last()) else {
+        let Some((mut window, last)) = recent.map(|window| window.counts).zip(traffic.last()) else {
             return false;
         };
+        window.successes = window.successes.saturating_sub(self.failed_tests);
         // The next updates of the counters still include deliveries without retries.
         self.last_open = last.time + WINDOW;
         let mut latest = traffic.observed(0, thresholds.attempts).take_while(|window| !window.is_long);
@@ -87,6 +92,6 @@ impl RetryBreaker {
             self.last_unhealthy = last.time;
         }
         let required = millis(thresholds.close_after).max(if window.successes > 0 { 1 } else { HISTORY });
-        last.time.saturating_sub(self.last_unhealthy) >= required
+        last.time >= self.earliest_close && last.time.saturating_sub(self.last_unhealthy) >= required
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use super::super::adaptive::MAX_TESTS;
 use super::traffic::{TrafficHistory, TrafficWindow, WINDOW};
 
 /// So many messages may be chance.
@@ -10,8 +11,6 @@ pub(super) const NOISE: u64 = 2;
 const OUTAGE_FAILURES: u64 = 8;
 /// The DLQ has stopped growing if so many expected dead letters have not arrived.
 const MISSED_DEAD_LETTERS: u64 = 16;
-/// By so many messages a failed test can change the depth of the DLQ, or the acknowledgements.
-const TEST_MESSAGES: u64 = 20;
 /// The usual traffic is the median of an hour's rates.
 const RATE_INTERVAL: u64 = 5_000;
 const RATE_SAMPLES: usize = 720;
@@ -38,7 +37,8 @@ impl OutageSigns {
         let Some((first, last)) = traffic.recent() else { return false };
         let mut window = TrafficWindow::between(first, last);
         let acknowledged = last.acknowledged - first.acknowledged;
-        let by_test = returns.min(TEST_MESSAGES);
+        // By so many messages a failed test can change the depth of the DLQ, or the acknowledgements.
+        let by_test = returns.min(MAX_TESTS as u64);
         let has_resumed =
             self.stalled_at.take_if(|count| count.abs_diff(last.acknowledged) > by_test).is_some();
         if has_resumed {
@@ -100,18 +100,22 @@ impl UsualTraffic {
         }
     }
 
-    /// Ignores the next figures, because they include the messages of a replay.
-    pub fn skip(&mut self, now: u64) {
-        self.next_sample = now + 2 * RATE_INTERVAL;
+    /// Ignores the next figures if a running replay has `moved` more than its test messages.
+    pub fn skip_replay(&mut self, moved: Option<u64>, now: u64) {
+        if moved > Some(MAX_TESTS as u64) {
+            self.next_sample = now + 2 * RATE_INTERVAL;
+        }
     }
 
-    /// The highest rate of a rule without a pace: twice the usual traffic, and at least ten messages per second.
+    /// The highest rate of a rule without a pace: twice the usual traffic, and at least ten messages per second. If
+    /// consumers retry replayed messages, a part of that is left for the retries.
     #[must_use]
-    pub fn rate_limit(&self) -> u32 {
+    pub fn rate_limit(&self, has_retries: bool) -> u32 {
         let mut rates = Vec::from(self.rates.clone());
         rates.sort_by(f32::total_cmp);
         let median = rates.get(rates.len().saturating_sub(1) / 2).copied().unwrap_or_default();
-        ((2.0 * median).round() as u32).max(MIN_RATE_LIMIT)
+        let factor = if has_retries { 1.5 } else { 2.0 };
+        ((factor * median).round() as u32).max(MIN_RATE_LIMIT)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::super::adaptive::MAX_TESTS;
 use super::super::run::millis;
 use super::count::RecoveryCount;
 use super::signs::{NOISE, OutageSigns};
@@ -87,6 +88,8 @@ pub struct RecoveryTiming {
     lacks_budget: bool,
     /// The end of the last replay, and its returns.
     last_replay: (u64, u64),
+    /// The returns of the last replay, if it has had no success.
+    failed_tests: u64,
     is_replaying: bool,
     /// Whether other messages succeeded when the last replay was created.
     others_succeeded: bool,
@@ -157,6 +160,7 @@ impl RecoveryTiming {
         if result.succeeded > NOISE {
             self.pause = 0;
         }
+        self.failed_tests = if result.succeeded == 0 { result.returned } else { 0 };
         self.left_since = result.has_left_messages.then(|| self.left_since.unwrap_or(now));
         (self.last_replay, self.last_activity) = ((now, result.returned), now);
         (self.is_replaying, self.last_count) = (false, None);
@@ -206,10 +210,11 @@ impl RecoveryTiming {
         self.is_outage() || (self.pause == 0 && self.count().is_some_and(|count| count.due > 0))
     }
 
-    /// Whether the recent acknowledgements may all belong to failed test messages.
-    pub(crate) fn follows_failed_test(&self, now: u64) -> bool {
-        let (ended, returned) = self.last_replay;
-        returned > 0 && now < ended + REPLAY_ECHO && self.is_outage()
+    /// How many recent acknowledgements may belong to failed test messages. `moved` is the count of a running replay.
+    #[must_use]
+    pub fn failed_tests(&self, moved: Option<u64>, now: u64) -> u64 {
+        let running = moved.filter(|moved| *moved <= MAX_TESTS as u64).map_or(0, |_| MAX_TESTS as u64);
+        running + if now < self.last_replay.0 + REPLAY_ECHO { self.failed_tests } else { 0 }
     }
 
     pub(crate) fn window(&self) -> Option<TrafficWindow> {

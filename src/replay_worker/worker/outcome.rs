@@ -3,7 +3,7 @@
 use crate::api::conditions::{ReplayReason, now, shortened};
 use crate::api::{ProgressOutcome, ReplayProgress, StayReason};
 use crate::replay::outcome::ReplayOutcome;
-use crate::replay::plan::preflight::STAYING_CHECKS;
+use crate::replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
 use crate::replay_worker::store::RequestedEnd;
 use crate::replay_worker::task::WorkerPlan;
 
@@ -14,6 +14,12 @@ pub(super) fn outcome(reason: ReplayReason, message: &str) -> ProgressOutcome {
 /// Appends a clause to the message.
 pub(super) fn with(ended: ProgressOutcome, text: &str) -> ProgressOutcome {
     ProgressOutcome { message: shortened(format!("{}; {text}", ended.message)), ..ended }
+}
+
+/// Repeats the warning about identical messages for an automatic replay, because no user reviews its plan.
+pub(super) fn with_unreviewed_warning(ended: ProgressOutcome, plan: &WorkerPlan) -> ProgressOutcome {
+    let warning = plan.run.criteria.recovery.as_ref().and(plan.shown.finding(COLLIDING_IDS_CHECK));
+    warning.into_iter().fold(ended, with)
 }
 
 /// The outcome without its counts.

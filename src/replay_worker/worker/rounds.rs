@@ -36,8 +36,8 @@ impl Worker<'_> {
                 read => read?,
             };
             pace = read.pace;
-            let depth = self.task.target_depth(parts.management).await;
-            match pace.decide(depth, &self.pace_limit(), began.elapsed()) {
+            let target = self.task.target_counts(parts.management).await;
+            match pace.decide(target, &self.pace_limit(), began.elapsed()) {
                 AdaptiveStep::Wait(time) => delay = time,
                 AdaptiveStep::Move(round) => {
                     let (size, rate, returned) = (round.messages.len(), round.per_second, read.returned);
@@ -48,7 +48,7 @@ impl Worker<'_> {
                         round.is_test,
                         moved = before,
                         returned,
-                        depth,
+                        ?target,
                         "a round begins"
                     );
                     match self.drive_round(parts, &round).await? {
@@ -59,10 +59,11 @@ impl Worker<'_> {
                     delay = pace.on_moved(moved.unsigned_abs(), &self.pace_limit(), began.elapsed());
                 }
                 AdaptiveStep::End { left, unfinished } => {
-                    tracing::info!(left, unfinished, read.returned, depth, "the rounds end");
+                    tracing::info!(left, unfinished, read.returned, ?target, "the rounds end");
                     let unfinished = (unfinished > 0).then_some(unfinished.cast_signed());
                     self.progress.update(|progress| progress.unfinished = unfinished);
-                    let outcome = if left > 0 { self.outcome_with_failing_causes() } else { reached };
+                    let outcome =
+                        if left > 0 { self.outcome_with_failing_causes(read.returned) } else { reached };
                     return self.quarantine_poison(parts, read.poison, outcome).await;
                 }
             }
@@ -104,12 +105,16 @@ impl Worker<'_> {
         Ok(RunEnd::Finished(outcome))
     }
 
-    fn outcome_with_failing_causes(&self) -> ReplayOutcome {
+    fn outcome_with_failing_causes(&self, returned: u64) -> ReplayOutcome {
         let next = match self.task.plan.run.criteria.recovery {
             Some(_) => "recovery tests again later",
             None => "repair their consumer, then create a new replay",
         };
-        ReplayOutcome::Stopped(format!("the remaining messages have causes that still fail: {next}"))
+        let why = match returned {
+            0 => "the remaining messages have causes whose test messages have shown no success",
+            _ => "the remaining messages have causes that still fail",
+        };
+        ReplayOutcome::Stopped(format!("{why}: {next}"))
     }
 
     /// Waits for `time`, and while the replay is paused. Returns an end if there is to be no further round.

@@ -120,6 +120,8 @@ impl<'a> Scenario<'a> {
         let step = self.choices.pick_unused(&WEIGHTS.map(|(step, weight)| vec![step; weight]).concat());
         let step = match step {
             Step::Continue | Step::CancelWaiting if self.waiting.is_empty() => Step::Plan,
+            // Its next turn can be dozens of steps away.
+            Step::Continue if self.missing.iter().eq(["CancelWaiting"]) => Step::CancelWaiting,
             step => step,
         };
         self.log(&format!("step {number}: {step:?}"));

@@ -16,7 +16,9 @@ impl Notes<'_> {
         let max_rate = spec.replay_policy.clone().unwrap_or_default().resolved().max_rate;
         let limit = match rule.pace.as_ref().and_then(|pace| pace.messages_per_second) {
             None if max_rate.unsigned_abs() > MIN_RATE_LIMIT => {
-                format!("twice the usual publish rate (between {MIN_RATE_LIMIT} and {max_rate} per second)")
+                format!(
+                    "about twice the usual publish rate (between {MIN_RATE_LIMIT} and {max_rate} per second)"
+                )
             }
             rate => format!("{} per second", rate.unwrap_or(max_rate)),
         };

@@ -33,7 +33,7 @@ fn untouched(why: &str, replay: &DlqReplay) -> String {
 }
 
 pub(super) fn end_if_cancelled_or_copied(replay: &DlqReplay) -> Decision {
-    end_if(replay.spec.cancel.then(|| (ReplayReason::Cancelled, untouched("spec.cancel is true", replay))))?;
+    end_if(replay.spec.cancel.then(|| (ReplayReason::Cancelled, untouched(replay.cancellation(), replay))))?;
     let text =
         "this is a copy of a replay that has run, such as from a backup: use another name for a new one";
     end_if(history::is_copy_of_run(replay).then_some((ReplayReason::AlreadyRun, text)))

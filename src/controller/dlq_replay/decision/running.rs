@@ -92,7 +92,7 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
         }
         // No worker could carry it out.
         WorkerState::NotStarted(_) | WorkerState::KilledTwice(_) if replay.spec.cancel => {
-            ended(ReplayReason::Cancelled, "spec.cancel is true")
+            ended(ReplayReason::Cancelled, replay.cancellation())
         }
         WorkerState::NotStarted(why) => {
             ReplayStep::RunWorker(ReplayConditionUpdate::paused(format!("the worker can't start: {why}")))

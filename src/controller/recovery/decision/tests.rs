@@ -120,6 +120,15 @@ fn a_replay_of_a_user_has_priority_until_it_ends() {
     assert_eq!(describe(decided(&pipeline, &[of_user(&ended())])), "Create: Replaying MessagesDue");
 }
 
+#[test]
+fn replay_of_a_shared_dlq_blocks_recovery_with_the_name_of_its_pipeline() {
+    let (_, pipeline) = recovering(&admitted(), &json!({}));
+    let mut manual = of_user(&admitted());
+    manual.spec.pipeline_ref.name = "mails".to_owned();
+    let message = decided(&pipeline, &[manual]).1.unwrap().message;
+    assert!(message.contains("of the pipeline mails reads the same DLQ"), "{message}");
+}
+
 #[rstest]
 #[case::being_planned(json!({}), false, false)]
 #[case::dry_run(json!({"dryRun": true}), true, false)]

@@ -3,8 +3,8 @@
 use super::super::counts::SelectionCounts;
 use super::super::facts::{PreflightFacts, TargetFacts};
 use super::{
-    INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK, OTHER_QUEUES_CHECK, PreflightFindings,
-    RequestedRun, SCAN_LIMIT_CHECK, UNKNOWN_QUEUE_CHECK,
+    COLLIDING_IDS_CHECK, INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK, OTHER_QUEUES_CHECK,
+    PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, UNKNOWN_QUEUE_CHECK,
 };
 use crate::replay::classifier::UnjudgedMessages;
 use crate::replay::run::KeptReason;
@@ -42,7 +42,7 @@ pub(super) fn check(
         "have reached maxReplaysPerMessage: they move to the quarantine replay-limit",
     );
     count(
-        "CollidingIds",
+        COLLIDING_IDS_CHECK,
         counts.colliding,
         "have the same replay id as another message, as they are identical: consumers that drop known ids drop them",
     );

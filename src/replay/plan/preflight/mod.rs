@@ -30,6 +30,9 @@ const UNKNOWN_QUEUE_CHECK: &str = "UnknownQueue";
 const NO_SUCH_CAUSE_CHECK: &str = "NoSuchCause";
 pub(crate) const NO_SUCH_MESSAGE_CHECK: &str = "NoSuchMessage";
 
+/// The finding for identical messages.
+pub(crate) const COLLIDING_IDS_CHECK: &str = "CollidingIds";
+
 /// The findings that explain why messages have stayed. The result of a replay repeats them.
 pub(crate) const STAYING_CHECKS: [&str; 5] =
     [INCOMPATIBLE_CHECK, OTHER_QUEUES_CHECK, UNKNOWN_QUEUE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK];

@@ -28,6 +28,8 @@ enum Mode {
     Broker,
     /// Mode Broker with a consumer that publishes its last failure to the DLQ, with the error.
     ReportsErrors,
+    /// The same, but the consumer rejects a message whose retries the circuit breaker skips.
+    ReportsLastAttempt,
     Native,
     Application,
 }
@@ -55,11 +57,14 @@ struct Scenario {
     mode: Mode,
     retries: &'static [u64],
     has_breaker: bool,
+    close_after: u64,
     consumer: Consumer,
     per_hour: u64,
     poison_percent: u64,
     /// Dead letters that appear when the outage begins, and the percentage of poison among them.
     backlog: (u64, u64),
+    /// Messages that appear in the work queue at the same time.
+    burst: u64,
     outage: Range<u64>,
     /// The dependency is down for so long, then up for as long, throughout the outage.
     flaps_every: u64,
@@ -80,10 +85,12 @@ const PLAIN: Scenario = Scenario {
     mode: Mode::Broker,
     retries: &[1, 2, 4],
     has_breaker: false,
+    close_after: 30,
     consumer: Consumer::Subscribed,
     per_hour: 20 * HOUR,
     poison_percent: 1,
     backlog: (5, 100),
+    burst: 0,
     outage: 30..75,
     flaps_every: u64::MAX,
     affected_percent: 100,
@@ -112,6 +119,8 @@ struct Outcome {
     moved: u64,
     counts: u64,
     openings: u64,
+    /// From the end of the outage until the circuit breaker has closed for good.
+    closing_time: u64,
 }
 
 impl Scenario {
@@ -158,6 +167,9 @@ impl Scenario {
             }
             for (queues, _) in &mut pipelines {
                 queues.settle(self, now);
+                if queues.pauses_retries {
+                    outcome.closing_time = now.saturating_sub(self.outage.end);
+                }
                 outcome.backlog += if now == self.outage.end { queues.dlq.len() as u64 } else { 0 };
             }
         }
@@ -181,6 +193,7 @@ impl Scenario {
         };
         if now == self.outage.start {
             queues.dlq.extend((0..self.backlog.0).map(|_| item(self.backlog.1)));
+            (0..self.burst).for_each(|_| queues.publish(item(0)));
         }
         for _ in (now - 1) * self.per_hour / HOUR..now * self.per_hour / HOUR {
             queues.publish(item(self.poison_percent));

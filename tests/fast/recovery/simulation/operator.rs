@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use redrive::replay::adaptive::{
-    AdaptivePace, AdaptiveSettings, AdaptiveStep, GroupKey, PacedMessage, ReplayRound,
+    AdaptivePace, AdaptiveSettings, AdaptiveStep, GroupKey, PacedMessage, ReplayRound, TargetCounts,
 };
 use redrive::replay::recovery::count::RecoveryCount;
 use redrive::replay::recovery::retry_breaker::{BreakerThresholds, RetryBreaker};
@@ -13,7 +13,7 @@ use redrive::replay::recovery::traffic::{TrafficHistory, TrafficSample};
 use redrive::replay::run::RunPace;
 use redrive::replay::selection::attempts::{AttemptRule, MessageSchedule};
 
-use super::service::{Item, Queues};
+use super::service::{Item, Queues, Statistics};
 use super::{Consumer, DELAYS, HOUR, Mode, Scenario};
 
 /// The seconds for a plan and the start of a Job.
@@ -51,9 +51,7 @@ impl Operator {
 
     pub(super) fn step(&mut self, queues: &mut Queues, scenario: &Scenario, now: u64) {
         if let Some(worker) = &mut self.worker {
-            if worker.moved > 25 {
-                self.usual.skip(clock(now));
-            }
+            self.usual.skip_replay(Some(worker.moved), clock(now));
             if let Some(result) = worker.step(queues, scenario, now) {
                 self.moved += worker.moved;
                 self.timing.on_replay_ended(result, clock(now));
@@ -76,10 +74,13 @@ impl Operator {
     }
 
     fn switch_retries(&mut self, queues: &mut Queues, scenario: &Scenario, now: u64) {
-        let (close_after, attempts) = (Duration::from_secs(30), scenario.retries.len() as u64 + 1);
+        let (close_after, attempts) =
+            (Duration::from_secs(scenario.close_after), scenario.retries.len() as u64 + 1);
         let thresholds =
             BreakerThresholds { failure_percent: 100, min_deliveries: 20, close_after, attempts };
         let breaker = self.breaker.get_or_insert(RetryBreaker::new(clock(now)));
+        let moved = self.worker.as_ref().map(|worker| worker.moved);
+        breaker.set_failed_tests(self.timing.failed_tests(moved, clock(now)));
         if queues.pauses_retries {
             queues.pauses_retries = !breaker.closes(&self.traffic, &thresholds);
         } else if breaker.opens(&self.traffic, &thresholds).is_some() {
@@ -99,7 +100,13 @@ impl Operator {
                     searches_all: self.timing.searches_all(rule.now),
                     has_retries: scenario.mode.retries_replays(),
                 };
-                self.worker = Some(Worker::new(queues, rule, settings, self.usual.rate_limit(), now));
+                self.worker = Some(Worker::new(
+                    queues,
+                    rule,
+                    settings,
+                    self.usual.rate_limit(settings.has_retries),
+                    now,
+                ));
                 self.timing.on_replay_created(rule.now);
                 (self.replays, self.last_rule) = (self.replays + 1, Some(rule));
             }
@@ -158,7 +165,13 @@ impl Worker {
         if self.round.is_none() && now >= self.next_read {
             let returned = self.read(queues, scenario, elapsed);
             let retrying = if scenario.mode.retries_replays() { queues.statistics.retrying } else { 0 };
-            let step = self.pace.decide(Some(queues.statistics.work + retrying), &self.limit, elapsed);
+            let Statistics { work, counters, .. } = queues.statistics;
+            let target = TargetCounts {
+                depth: Some(work + retrying),
+                ready: work - counters.held,
+                delivered: counters.delivered,
+            };
+            let step = self.pace.decide(target, &self.limit, elapsed);
             match if now > self.began + HOUR { AdaptiveStep::End { left: 1, unfinished: 0 } } else { step } {
                 AdaptiveStep::Wait(time) => self.next_read = now + time.as_secs(),
                 AdaptiveStep::Move(round) => self.round = Some((round, 0, now)),

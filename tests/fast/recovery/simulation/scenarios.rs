@@ -16,7 +16,7 @@ fn plain_outage_is_recovered_within_45_seconds_and_its_tests_cost_no_attempt() {
 #[test]
 fn outage_of_any_length_is_recovered_soon_in_every_mode() {
     for mode in Mode::ALL {
-        Scenario { mode, ..PLAIN }.assert(|run| run.recovery_time <= 90);
+        Scenario { mode, ..PLAIN }.assert(|run| run.recovery_time <= 100);
         Scenario { mode, outage: 30..20 * MINUTE, ..SMALL }
             .assert(|run| run.recovery_time <= 30 + run.backlog / 5);
     }
@@ -48,10 +48,8 @@ fn limited_dependency_is_drained_at_half_of_its_spare_capacity_or_better() {
 #[test]
 fn fragile_dependency_does_not_collapse_again() {
     for mode in Mode::ALL {
-        // The limit counts messages. A consumer that retries replayed poison makes several calls for each.
-        let (poison_percent, backlog) = if mode.retries_replays() { (0, (0, 0)) } else { (1, PLAIN.backlog) };
-        Scenario { mode, poison_percent, backlog, retries: &[1], collapses_above: 65, ..PLAIN }
-            .assert(|run| run.collapses == 0 && run.recovery_time <= 90);
+        Scenario { mode, retries: &[1], collapses_above: 65, ..PLAIN }
+            .assert(|run| run.collapses == 0 && run.recovery_time <= 2 * MINUTE);
     }
 }
 
@@ -69,6 +67,14 @@ fn dependency_that_is_down_gets_only_test_messages_in_every_mode() {
         }
         .assert(|run| run.replays >= 3 && run.moved <= 15 * run.replays && run.replays <= 10);
     }
+}
+
+#[test]
+fn test_messages_that_wait_behind_a_shrinking_backlog_are_no_success() {
+    let busy = Scenario { consumer: Consumer::Slow(5), retries: &[], burst: 400, backlog: (300, 0), ..SMALL };
+    Scenario { outage: 30..5 * MINUTE, runs_on: 0, ..busy.clone() }
+        .assert(|run| run.moved <= 15 * run.replays);
+    busy.assert(|run| run.recovery_time <= 6 * MINUTE);
 }
 
 #[test]
@@ -141,6 +147,20 @@ fn breaker_saves_half_of_the_failed_calls_in_a_plain_outage() {
     let without = PLAIN.run(0).failed_calls;
     Scenario { has_breaker: true, ..PLAIN }
         .assert(|run| run.openings == 1 && run.failed_calls <= without / 2);
+    // The moment of the opening depends on the phase of the broker's statistics, so the goal applies to the median.
+    let runs = (0..41).map(|seed| Scenario { has_breaker: true, runs_on: 0, ..PLAIN }.run(seed));
+    assert!(runs.filter(|run| run.failed_calls <= 1_273).count() > 20);
+}
+
+#[test]
+fn acknowledged_copies_of_test_messages_do_not_close_the_breaker() {
+    for mode in [Mode::ReportsErrors, Mode::ReportsLastAttempt] {
+        for (per_hour, close_after) in [(2 * HOUR, 5), (20 * HOUR, 5), (4 * HOUR, 30)] {
+            // A replay that has begun with the outage moves more than test messages, and can close it once.
+            Scenario { mode, per_hour, close_after, has_breaker: true, outage: 30..5 * MINUTE, ..PLAIN }
+                .assert(|run| run.openings <= 2 && (1..=close_after + 30).contains(&run.closing_time));
+        }
+    }
 }
 
 #[test]

@@ -154,7 +154,9 @@ impl Queues {
                 scenario.mode == Mode::Application
             } else {
                 self.dlq.push(failed);
+                let is_last_attempt = is_replayed || item.failures == scenario.retries.len();
                 scenario.mode == Mode::ReportsErrors
+                    || (scenario.mode == Mode::ReportsLastAttempt && is_last_attempt)
             };
             self.counters.acknowledged += u64::from(is_acknowledged);
         }

@@ -17,6 +17,7 @@ mod console;
 mod controller;
 mod crds;
 mod delivery_limit;
+mod escape;
 mod export;
 #[cfg(any(test, fuzzing))]
 pub(crate) mod fuzz;
@@ -32,10 +33,13 @@ mod queue_access;
 mod reconcile;
 mod replay;
 mod replay_worker;
+mod restore;
 mod rules;
 mod schema;
 mod stack;
+mod status;
 mod steer;
+mod suggested_command;
 mod table;
 mod units;
 mod version;
@@ -82,19 +86,24 @@ enum Command {
     Client(client::ClientArguments),
     /// Check the installation, or the consumers of a pipeline.
     Check(Box<check::CheckArguments>),
+    /// List dead-letter queues, or pipelines and open replays.
+    Status(Box<status::StatusArguments>),
     /// Show why the messages in a dead-letter queue have failed.
     Inspect(Box<inspect::InspectArguments>),
     /// Open the web console for causes and replays.
     Console(Box<console::ConsoleArguments>),
     /// Write dead letters as JSON Lines, and leave them in their queue.
     Export(Box<export::ExportArguments>),
-    /// Replay a pipeline's dead letters, or only plan the replay.
+    /// Publish the messages of an export to a queue.
+    Restore(restore::RestoreArguments),
+    /// Replay dead letters, or only plan the replay.
     Replay(Box<replay::ReplayArguments>),
     /// Approve another user's replay.
     Approve(approve::ApproveArguments),
     /// End a replay permanently.
     Cancel(steer::ReplayControlArguments),
     /// Pause a replay.
+    #[command(visible_alias = "pause")]
     Suspend(steer::ReplayControlArguments),
     /// Resume a paused replay, or send its test messages now.
     Resume(steer::ReplayControlArguments),
@@ -162,9 +171,11 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Import(arguments) => import::run(*arguments),
         Command::Client(arguments) => client::run(&arguments),
         Command::Check(arguments) => check::run(&arguments),
+        Command::Status(arguments) => status::run(&arguments),
         Command::Inspect(arguments) => return inspect::run(&arguments).exit_code(),
         Command::Console(arguments) => console::run(&arguments),
         Command::Export(arguments) => export::run(&arguments),
+        Command::Restore(arguments) => restore::run(&arguments),
         Command::Replay(arguments) => return replay::run(&arguments).exit_code(),
         Command::Approve(arguments) => return approve::run(&arguments).exit_code(),
         Command::Cancel(arguments) => return steer::run(&arguments, ReplayAction::Cancel).exit_code(),
@@ -238,7 +249,7 @@ fn block_on<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, Strin
 /// Errors of actions contain text from resources and messages.
 impl From<ActionError> for String {
     fn from(error: ActionError) -> Self {
-        replay::text::lines(&error.to_string())
+        escape::lines(&error.to_string())
     }
 }
 

@@ -29,6 +29,8 @@ pub(crate) struct InspectRequest {
     pub(crate) samples: usize,
     /// Whether to show their bodies, if the queue permits that.
     pub(crate) with_bodies: bool,
+    /// Limits the report to the messages with this id.
+    pub(crate) message_id: Option<String>,
 }
 
 /// Scans the queue. `stop` cancels the scan without reordering the queue.
@@ -49,6 +51,7 @@ pub(crate) async fn inspect(
         queues,
         headers,
         samples: request.samples,
+        message_id: request.message_id,
         with_bodies: request.with_bodies && readable.allows_bodies,
         now,
         report: InspectReport {
@@ -69,6 +72,7 @@ struct InspectionCounter {
     queues: PipelineQueues,
     headers: Vec<String>,
     samples: usize,
+    message_id: Option<String>,
     with_bodies: bool,
     now: u64,
     report: InspectReport,
@@ -76,13 +80,19 @@ struct InspectionCounter {
 
 impl MessageVisitor for InspectionCounter {
     fn visit(&mut self, mut message: Message) {
-        let sample_fingerprint = (self.report.oldest.len() < self.samples).then(|| Fingerprint::of(&message));
+        let is_selected = self.message_id.is_none() || self.message_id == message.properties.message_id;
+        let sample_fingerprint =
+            (is_selected && self.report.oldest.len() < self.samples).then(|| Fingerprint::of(&message));
         self.queues.remove_foreign_headers(&mut message);
         self.report.read += 1;
         // Messages can arrive between the count and the read.
         self.report.messages = self.report.messages.map(|counted| counted.max(self.report.read));
         self.report.redelivery_warning =
             self.report.redelivery_warning.take().or_else(|| framework::redelivery_warning(&message));
+        if !is_selected {
+            self.report.with_other_ids += 1;
+            return;
+        }
         if failure::is_hidden(&message, &self.queues) {
             self.report.of_other_queues += 1;
             return;

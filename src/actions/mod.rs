@@ -13,6 +13,8 @@ pub(crate) mod error;
 pub(crate) mod export;
 pub(crate) mod inspect;
 pub(crate) mod list;
+pub(crate) mod missing;
+pub(crate) mod overview;
 pub(crate) mod port_forward;
 pub(crate) mod readable_queue;
 pub(crate) mod rights;

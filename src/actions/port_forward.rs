@@ -17,7 +17,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::cluster::Connected;
 use super::error::ActionError;
 use crate::broker::connection::BrokerAddress;
-use crate::broker::{AddressGuard, Endpoint};
+use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
 
 /// How long a direct connection may take before the port is forwarded.
 const DIRECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -62,6 +62,10 @@ impl ReachedBroker {
             }
             result => result,
         }
+    }
+
+    pub(crate) fn management(&self) -> Result<Management, BrokerError> {
+        Management::new(&self.endpoint, self.guard.clone())
     }
 
     /// Adds to an error why a port could not be forwarded.

@@ -13,6 +13,15 @@ use crate::topology::model::QueueType;
 const DEFAULT_TYPES: &str = "?disable_stats=true&columns=name,default_queue_type";
 
 impl Management {
+    /// The vhosts that the user can see.
+    pub(crate) async fn list_vhosts(&self) -> Result<Vec<String>, BrokerError> {
+        let about = CallDescription::new("list", "vhosts", "");
+        let call = ManagementCall::get(path::api(&["vhosts"])?, DEFAULT_TYPES, about);
+        let mut names = Vec::new();
+        self.send(call, &[]).await?.rows(|row: VhostRow| names.extend(row.name)).await?;
+        Ok(names)
+    }
+
     /// The default queue type of a vhost, if the broker reports it.
     ///
     /// # Errors

@@ -101,7 +101,10 @@ async fn find_stream(arguments: &AuditArguments) -> Result<Stream, String> {
     const INSTEAD: &str = "name the stream with --audit-vhost and --broker";
     let access = arguments.broker.clone().or_environment();
     if let Some(vhost) = arguments.audit_vhost.clone() {
-        return Ok(Stream { endpoint: Arc::new(access.required_endpoint()?), vhost });
+        return Ok(Stream {
+            endpoint: Arc::new(access.with_amqp_port(access.required_endpoint()?).await),
+            vhost,
+        });
     }
     let unknown = |why| format!("{why}: {INSTEAD}");
     let cluster = arguments.cluster.connect().await.map_err(unknown)?;
@@ -112,7 +115,7 @@ async fn find_stream(arguments: &AuditArguments) -> Result<Stream, String> {
         return Err(format!("{} installed operators have an audit stream: {INSTEAD}", streams.len()));
     };
     let endpoint = match access.endpoint()? {
-        Some(endpoint) => endpoint,
+        Some(endpoint) => access.with_amqp_port(endpoint).await,
         None => from_secret(&cluster, namespace, secret).await.map_err(with_advice)?,
     };
     Ok(Stream { endpoint: Arc::new(endpoint), vhost: vhost.clone() })

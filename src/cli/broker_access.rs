@@ -1,29 +1,40 @@
 //! Credentials for a broker: from flags and variables, or from a pipeline's Secret.
 
+mod address;
+
+use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;
+use std::sync::OnceLock;
 
-use percent_encoding::percent_decode_str;
-use reqwest::Url;
+use console::Term;
 
+use self::address::GivenAddress;
+use super::escape::clean;
+use super::suggested_command::SuggestedCommand;
 use crate::actions::cluster::Connected;
-use crate::actions::credentials;
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
+use crate::actions::{credentials, missing};
 use crate::api::{Broker, RetryPipeline};
 use crate::broker::connection::{EndpointParts, parse_token};
-use crate::broker::{Endpoint, EndpointError};
+use crate::broker::{BrokerError, Endpoint, EndpointError};
 
 /// The variable with the password of the broker user.
 const PASSWORD: &str = "REDRIVE_BROKER_PASSWORD";
 
+/// The answers to the prompts. The flags name one broker, to which a command may connect several times.
+static TYPED_USER: OnceLock<Option<String>> = OnceLock::new();
+static TYPED_PASSWORD: OnceLock<Option<String>> = OnceLock::new();
+
 /// Flags for a broker and a user on it.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct BrokerAccess {
-    /// The broker: the address of its management API, such as http://USER@HOST:15672.
+    /// The broker: the address of its management UI, such as http://USER@HOST:15672, or an AMQP URL.
     #[arg(long, visible_alias = "broker-uri", value_name = "URI", help_heading = "Broker")]
     broker: Option<String>,
 
-    /// The broker's AMQP address, such as amqp://HOST:5672. Default: the same host, standard port.
+    /// The broker's AMQP address, such as amqp://HOST:5672. Default: the same host, and the port that the broker
+    /// reports or the standard port.
     #[arg(long, visible_alias = "amqp-uri", value_name = "URI", help_heading = "Broker")]
     amqp: Option<String>,
 
@@ -31,7 +42,8 @@ pub(super) struct BrokerAccess {
     #[arg(long, value_name = "NAME", help_heading = "Broker")]
     username: Option<String>,
 
-    /// The file with the user's password. Default: the environment variable REDRIVE_BROKER_PASSWORD.
+    /// The file with the user's password. Default: the environment variable REDRIVE_BROKER_PASSWORD, the password in
+    /// the address, or a prompt.
     #[arg(long, value_name = "FILE", help_heading = "Broker")]
     password_file: Option<PathBuf>,
 
@@ -55,8 +67,10 @@ impl BrokerAccess {
     pub(super) fn or_environment(self) -> Self {
         let given = |text: Option<String>| text.filter(|text| !text.is_empty());
         let broker = given(self.broker).or_else(|| variable("REDRIVE_BROKER_URI"));
-        let amqp =
-            given(self.amqp).or_else(|| broker.as_ref().and_then(|_| variable("REDRIVE_BROKER_AMQP_URI")));
+        let needs_amqp =
+            |uri: &&String| !GivenAddress::parse("--broker", uri).is_ok_and(|given| given.is_amqp());
+        let amqp = given(self.amqp)
+            .or_else(|| broker.as_ref().filter(needs_amqp).and(variable("REDRIVE_BROKER_AMQP_URI")));
         let ca = self.ca.filter(|file| !file.as_os_str().is_empty());
         let ca = ca.or_else(|| variable("REDRIVE_BROKER_CA").map(PathBuf::from));
         Self { broker, amqp, ca, ..self }
@@ -96,6 +110,97 @@ impl BrokerAccess {
         self.endpoint()?.ok_or_else(|| missing.to_owned())
     }
 
+    /// As [`Self::required_endpoint`], with the AMQP port that the broker reports.
+    pub(super) async fn connect(&self) -> Result<ReachedBroker, String> {
+        let mut endpoint = self.required_endpoint()?;
+        let Err(error) = self.ask_amqp_port(&mut endpoint).await else {
+            return Ok(ReachedBroker::direct(endpoint));
+        };
+        let is_wrong_port = error.concerns_connection() && !matches!(error, BrokerError::Unauthorized { .. });
+        Err(match self.addresses().find(|(_, given)| given.is_amqp() && is_wrong_port) {
+            Some((_, given)) => {
+                format!("{error}: if the management API has another address, {}", given.management_advice())
+            }
+            None => error.to_string(),
+        })
+    }
+
+    /// The broker of the flags or the variables, and the vhost: `vhost`, that of the address, or `/`. If the queue is
+    /// not there, the error suggests the nearest name.
+    pub(super) async fn find_queue(
+        &self,
+        vhost: Option<&str>,
+        queue: &str,
+    ) -> Result<(ReachedBroker, String), String> {
+        let access = self.clone().or_environment();
+        let vhost = vhost.map(str::to_owned).or_else(|| access.vhost()).unwrap_or_else(|| "/".to_owned());
+        let broker = access.connect().await?;
+        missing::require_queue(&broker.management().map_err(|error| error.to_string())?, &vhost, queue)
+            .await?;
+        Ok((broker, vhost))
+    }
+
+    /// `endpoint` with the AMQP port that the broker reports, for commands that start even if it does not answer.
+    pub(super) async fn with_amqp_port(&self, mut endpoint: Endpoint) -> Endpoint {
+        let _ = self.ask_amqp_port(&mut endpoint).await;
+        endpoint
+    }
+
+    async fn ask_amqp_port(&self, endpoint: &mut Endpoint) -> Result<(), BrokerError> {
+        if self.amqp.is_none() {
+            let reported =
+                ReachedBroker::direct(endpoint.clone()).management()?.amqp_listener(endpoint).await?;
+            if !self.addresses().any(|(_, given)| given.is_amqp()) {
+                endpoint.amqp = reported;
+            }
+        }
+        Ok(())
+    }
+
+    /// The vhost that an address names. Without a user, `--amqp` names only a listener, as in a Secret.
+    pub(super) fn vhost(&self) -> Option<String> {
+        self.addresses()
+            .find_map(|(flag, given)| given.vhost.filter(|_| flag == "--broker" || given.user.is_some()))
+    }
+
+    /// Fails if an address names another vhost than the pipeline that a command would change.
+    pub(super) fn require_vhost(&self, of_pipeline: &str) -> Result<(), String> {
+        match self.vhost().filter(|vhost| vhost != of_pipeline) {
+            Some(vhost) => Err(format!(
+                "the broker's address names the vhost {vhost:?}, but a pipeline is in {of_pipeline:?}: change spec.vhost, or remove the vhost from the address"
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// The queue, if `--broker` is the address of its page in the management UI.
+    pub(super) fn queue(&self) -> Option<String> {
+        self.addresses().find_map(|(_, given)| given.queue)
+    }
+
+    /// A command for a queue of this broker. It contains no password.
+    pub(super) fn command(&self, name: &str, vhost: &str, queue: &str) -> SuggestedCommand {
+        let user = self.username.as_ref().or_else(|| TYPED_USER.get()?.as_ref());
+        let files = [
+            ("--password-file", &self.password_file),
+            ("--token-file", &self.token_file),
+            ("--ca", &self.ca),
+        ];
+        SuggestedCommand::new(&[name])
+            .with(self.addresses().map(|(flag, given)| (flag, given.to_printable())))
+            .with(user.map(|user| ("--username", user)))
+            .with(files.into_iter().filter_map(|(flag, file)| Some((flag, file.as_ref()?.to_string_lossy()))))
+            .with([("--vhost", vhost), ("--queue", queue)])
+    }
+
+    /// The valid addresses with their flags. [`Self::endpoint`] reports the others.
+    fn addresses(&self) -> impl Iterator<Item = (&'static str, GivenAddress)> {
+        let flags = [("--broker", &self.broker), ("--amqp", &self.amqp)];
+        flags
+            .into_iter()
+            .filter_map(|(flag, uri)| Some((flag, GivenAddress::parse(flag, uri.as_ref()?).ok()?)))
+    }
+
     /// The broker of a pipeline: the one that the flags name, or else that of its connection.
     pub(super) async fn reach(
         &self,
@@ -113,7 +218,7 @@ impl BrokerAccess {
         broker: &Broker,
     ) -> Result<ReachedBroker, ActionError> {
         let endpoint = match self.endpoint().map_err(ActionError::Invalid)? {
-            Some(endpoint) => endpoint,
+            Some(endpoint) => self.with_amqp_port(endpoint).await,
             None => credentials::of_broker(cluster, pipeline, broker).await?,
         };
         ReachedBroker::through(cluster, endpoint).await
@@ -136,25 +241,31 @@ impl BrokerAccess {
     }
 
     fn parse(&self, uri: &str) -> Result<Endpoint, String> {
-        let with_scheme = if uri.contains("://") { uri.to_owned() } else { format!("http://{uri}") };
-        let mut url = Url::parse(&with_scheme)
-            .map_err(|_| "--broker is not a URL: write one such as http://USER@HOST:15672".to_owned())?;
-        let token = self.token_file.as_ref().map(|file| read_secret("--token-file", file)).transpose()?;
-        if token.is_some() && !url.username().is_empty() {
-            return Err("--broker names a user, and --token-file replaces it: remove one of them".to_owned());
+        let broker = GivenAddress::parse("--broker", uri)?;
+        let amqp = self.amqp.as_deref().filter(|uri| !uri.trim().is_empty());
+        let amqp = amqp.map(|uri| GivenAddress::parse("--amqp", uri)).transpose()?;
+        if broker.is_amqp() && amqp.is_some() {
+            return Err(
+                "--broker and --amqp are both AMQP addresses: pass the management UI as --broker".to_owned()
+            );
         }
-        let (user, password) =
-            if token.is_some() { Default::default() } else { self.user_and_password(&url)? };
+        let uri = broker.management_uri()?;
+        let named = self.addresses().find_map(|(flag, given)| Some((flag, given.user?)));
+        let token = self.token_file.as_ref().map(|file| read_secret("--token-file", file)).transpose()?;
+        let (user, password) = match (&token, named) {
+            (Some(_), Some((flag, _))) => {
+                return Err(format!("{flag} names a user, and --token-file replaces it: remove one of them"));
+            }
+            (Some(_), None) => Default::default(),
+            (None, named) => self.user_and_password(named.map(|(_, user)| user))?,
+        };
         let ca = self.ca.as_ref().map(|file| {
             std::fs::read(file).map_err(|error| format!("--ca {} can't be read: {error}", file.display()))
         });
         let ca = ca.transpose()?;
-        // Both fail only for URLs without a host, which the endpoint refuses.
-        let _ = url.set_username("");
-        let _ = url.set_password(None);
         let parts = EndpointParts {
-            uri: url.as_str(),
-            amqp_uri: self.amqp.as_deref(),
+            uri: &uri,
+            amqp_uri: amqp.as_ref().map(|given| given.url.as_str()),
             username: &user,
             password: &password,
             ca: ca.as_deref(),
@@ -163,20 +274,41 @@ impl BrokerAccess {
         Endpoint::with_token(parts, token.as_deref()).map_err(|error| explained(&error))
     }
 
-    fn user_and_password(&self, url: &Url) -> Result<(String, String), String> {
-        let decoded = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
-        let user = self.username.clone().unwrap_or_else(|| decoded(url.username()));
-        if user.is_empty() {
-            return Err("--broker names no user: write one such as http://USER@HOST:15672".to_owned());
+    fn user_and_password(&self, in_address: Option<String>) -> Result<(String, String), String> {
+        if self.addresses().any(|(_, given)| given.user.is_some() && given.user != in_address) {
+            return Err("--broker and --amqp (or REDRIVE_BROKER_AMQP_URI) name different users: remove one"
+                .to_owned());
         }
+        let read_line = |_: &Term| io::stdin().lines().next().unwrap_or_else(|| Ok(String::new()));
+        let user = (self.username.clone().or(in_address).filter(|user| !user.is_empty()))
+            .or_else(|| prompt_once(&TYPED_USER, "Broker user", read_line))
+            .ok_or("--broker names no user: write one such as http://USER@HOST:15672")?;
         let password = match &self.password_file {
             Some(file) => read_secret("--password-file", file)?,
             None => variable(PASSWORD)
-                .or_else(|| url.password().map(decoded))
+                .or_else(|| self.addresses().find_map(|(_, given)| given.password))
+                .or_else(|| {
+                    prompt_once(&TYPED_PASSWORD, &format!("Password for {user}"), Term::read_secure_line)
+                })
                 .ok_or_else(|| format!("there is no password: use --password-file, or set {PASSWORD}"))?,
         };
         Ok((user, password))
     }
+}
+
+/// `None` without a terminal or an answer.
+fn prompt_once(
+    answer: &OnceLock<Option<String>>,
+    question: &str,
+    read: fn(&Term) -> io::Result<String>,
+) -> Option<String> {
+    let ask = || {
+        let terminal =
+            Some(Term::stderr()).filter(|terminal| terminal.is_term() && io::stdin().is_terminal())?;
+        terminal.write_str(&format!("{}: ", clean(question))).ok()?;
+        read(&terminal).ok().filter(|text| !text.is_empty())
+    };
+    answer.get_or_init(ask).clone()
 }
 
 /// A variable; an empty one counts as not set.
@@ -197,9 +329,6 @@ fn explained(error: &EndpointError) -> String {
         EndpointError::Missing { key, advice } => (*key, "is missing", *advice),
         EndpointError::Invalid { key, problem, advice } => (*key, *problem, *advice),
     };
-    if problem == "contains credentials" {
-        return "--amqp (or REDRIVE_BROKER_AMQP_URI) contains credentials: remove them, the user of --broker is used".to_owned();
-    }
     let flag = match key {
         "ca.crt" => "--ca",
         "username" => "the broker user",
@@ -220,3 +349,6 @@ pub(super) fn with_advice(error: ActionError) -> String {
         other => other.into(),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -9,6 +9,8 @@ use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 
 use crate::actions::cluster::Connected;
 use crate::actions::error::{API_SERVER, ActionError, chain};
+use crate::actions::missing;
+use crate::api::RetryPipeline;
 use crate::ops::kubernetes::{self, apply_no_proxy};
 
 /// Flags that choose the cluster and the namespace.
@@ -153,6 +155,14 @@ fn missing_kubeconfig() -> Option<String> {
             Some(format!("there is no kubeconfig at {}: set KUBECONFIG or --kubeconfig", file.display()))
         }
         _ => None,
+    }
+}
+
+/// Reads a pipeline. If it is missing, the error suggests the nearest name.
+pub(super) async fn get_pipeline(cluster: &Connected, name: &str) -> Result<RetryPipeline, String> {
+    match cluster.api().get(name).await {
+        Ok(pipeline) => Ok(pipeline),
+        Err(error) => Err(missing::explain_pipeline(cluster, name, error.into()).await.into()),
     }
 }
 

@@ -85,7 +85,7 @@ async fn source(
         return match flags.first() {
             Some((flag, _)) => Err(format!("with --broker the console uses no cluster: remove {flag}")),
             None => {
-                let access = broker.clone();
+                let (access, endpoint) = (broker.clone(), broker.with_amqp_port(endpoint).await);
                 let reach = Box::new(move || {
                     access
                         .with_current_token(&endpoint)
@@ -117,7 +117,13 @@ mod tests {
     async fn the_console_uses_the_current_token_of_its_file() {
         let file = std::env::temp_dir().join(format!("redrive-token-{}", std::process::id()));
         std::fs::write(&file, "first\n").unwrap();
-        let words = ["console", "--broker", "http://rabbit.invalid", "--token-file", file.to_str().unwrap()];
+        let words = [
+            "console",
+            "--broker=rabbit.invalid",
+            "--amqp=rabbit.invalid",
+            "--token-file",
+            file.to_str().unwrap(),
+        ];
         let matches = ConsoleArguments::augment_args(clap::Command::new("console")).get_matches_from(words);
         let source = source(&ConsoleArguments::from_arg_matches(&matches).unwrap()).await;
         let Ok(ConsoleSource::Broker { reach, .. }) = source else { panic!("no broker") };

@@ -1,7 +1,7 @@
 //! Offers to lift the delivery limit that keeps `redrive inspect` or `redrive export` from reading a queue.
 
 use super::confirm::{confirm, require_terminal};
-use super::replay::text::clean;
+use super::escape::clean;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::broker::{BrokerError, Management};

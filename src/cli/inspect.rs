@@ -2,14 +2,16 @@
 
 mod text;
 
+use std::io::IsTerminal as _;
+
 use super::CommandOutcome;
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
+use super::escape::clean;
 use super::output::OutputFormat;
 use super::queue_access::QueueAccess;
-use super::replay::text::clean;
 use super::replay::{Ending, failed};
-use crate::actions::inspect::{self, InspectRequest};
+use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::readable_queue::ReadableQueue;
 
 const AFTER_HELP: &str = "\
@@ -19,7 +21,8 @@ command refuses a queue that a read could harm: see docs/reference/reading.md.
 The output begins with the causes of their failures, which include error texts.
 It then counts the messages by dead-letter reason, origin, age and error type,
 and by the headers x-opt-category and x-error-stack-hash. Other headers are
-shown only if the pipeline lists them in replayPolicy.auditHeaders.
+shown only if the pipeline lists them in replayPolicy.auditHeaders. On a
+terminal it shows only the largest causes, unless you add --details.
 
 With --broker and --queue the command needs neither a cluster nor a pipeline.
 
@@ -27,21 +30,24 @@ With a pipeline it uses the pipeline's Secret if you may read it, and forwards
 the ports of a broker that only pods can reach. Otherwise give a broker user of
 your own with --broker, and the password in --password-file or
 REDRIVE_BROKER_PASSWORD. Without either, let the operator read the queue:
-  redrive replay PIPELINE --dry-run --wait --justification TEXT
+  redrive replay PIPELINE --dry-run
 
 Exit codes:
   0  the queue was read
-  1  an error
+  1  an error, or no message has the --message-id
 
 Examples:
   redrive inspect --broker http://ann@localhost:15672 --vhost shop \\
     --queue orders.dead --password-file ./password
   redrive inspect orders
+  redrive inspect orders --message-id order-4711
   redrive inspect orders --quarantine poison --samples 3 --show-bodies";
 
 /// The warning for a queue that was read without its lock.
-const UNLOCKED: &str = "the broker user has no configure permission on redrive.lock.*: a replay that started meanwhile \
-    may have missed the messages that were being read";
+const UNLOCKED: &str =
+    "note: no configure permission on redrive.lock.*, so a concurrent replay may have missed messages";
+
+const DEFAULT_SAMPLES: u32 = 5;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -58,9 +64,17 @@ pub(super) struct InspectArguments {
     #[arg(long, value_name = "MESSAGES", default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     scan_limit: u64,
 
-    /// Number of sample messages to show, oldest first.
-    #[arg(long, value_name = "MESSAGES", default_value_t = 5, value_parser = clap::value_parser!(u32).range(0..=1_000))]
-    samples: u32,
+    /// Number of sample messages to show, oldest first. Default: 5, and none in the short output for a terminal.
+    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(u32).range(0..=1_000))]
+    samples: Option<u32>,
+
+    /// Show only the messages with this id.
+    #[arg(long, value_name = "ID")]
+    message_id: Option<String>,
+
+    /// On a terminal, show the full output: more causes, whole error texts, counts and sample messages.
+    #[arg(long)]
+    details: bool,
 
     /// Show the bodies of the sample messages. The pipeline's replayPolicy.allowBody must be true.
     #[arg(long)]
@@ -90,24 +104,53 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
         }
     };
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, check).await?;
-    let samples = arguments.samples as usize;
-    let request =
-        InspectRequest { scan_limit: arguments.scan_limit, samples, with_bodies: arguments.show_bodies };
+    let is_short =
+        arguments.output == OutputFormat::Text && !arguments.details && std::io::stdout().is_terminal();
+    let has_samples = !is_short || arguments.show_bodies || arguments.message_id.is_some();
+    let request = InspectRequest {
+        scan_limit: arguments.scan_limit,
+        samples: arguments.samples.unwrap_or(if has_samples { DEFAULT_SAMPLES } else { 0 }) as usize,
+        with_bodies: arguments.show_bodies,
+        message_id: arguments.message_id.clone(),
+    };
     let report = inspect::inspect(&chosen.queue, request, &chosen.broker, &chosen.stop).await;
     let mut report = report.map_err(|error| chosen.explain(&error, &arguments.broker))?;
-    if report.is_unlocked {
-        eprintln!("{UNLOCKED}");
-    }
     report.redelivery_warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
-    let command = arguments.queue.replay_command(&arguments.cluster);
+    if let Some(id) = arguments.message_id.as_ref().filter(|_| report.with_other_ids == report.read) {
+        return Err(explain_missing_id(id, &report));
+    }
+    let replay = |cause: &str| {
+        (arguments.queue.replay_command(&chosen.queue, &arguments.broker, &arguments.cluster))
+            .with([("--cause", cause)])
+            .with(arguments.message_id.as_ref().map(|id| ("--message-id", id)))
+            .with(chosen.pipeline.as_ref().map(|_| ("-j", "REASON")))
+    };
     for cause in &mut report.causes {
-        cause.replay_command =
-            command.as_ref().map(|command| format!("{command} --cause {} -j REASON", cause.id));
+        cause.replay_command = Some(replay(&cause.id).to_string());
+    }
+    if is_short {
+        report
+            .counts
+            .retain(|counts| arguments.headers.iter().any(|name| counts.by == format!("header {name}")));
     }
     // JSON doesn't escape all characters that change a terminal.
     report.strings_mut().for_each(|text| *text = clean(text));
-    match arguments.output.print(&report, &text::report(&report)) {
+    let mut text = text::report(&report, is_short);
+    if let Some(largest) = report.causes.first().filter(|_| is_short) {
+        text += "\n--details shows more. Once you have fixed the first cause, replay it:\n";
+        text += &replay(&largest.id).to_block();
+    }
+    let outcome = arguments.output.print(&report, &text);
+    if report.is_unlocked {
+        eprintln!("{UNLOCKED}");
+    }
+    match outcome {
         CommandOutcome::Failed => Ok(Ending::Failed),
         _ => Ok(Ending::Good),
     }
+}
+
+fn explain_missing_id(id: &str, report: &InspectReport) -> String {
+    let advice = if report.messages > Some(report.read) { ": raise --scan-limit" } else { "" };
+    format!("no message has the id {id:?} among the {} that were read{advice}", report.read)
 }

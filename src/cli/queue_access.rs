@@ -3,27 +3,30 @@
 use tokio_util::sync::CancellationToken;
 
 use super::broker_access::BrokerAccess;
-use super::cluster::{Cluster, answered};
+use super::cluster::{Cluster, get_pipeline};
 use super::controller::stop_on_signals;
+use super::escape::clean;
+use super::suggested_command::SuggestedCommand;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{Category, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::broker::BrokerError;
 use crate::broker::replay::queue_read::ScanError;
-use crate::topology::names::shell_word;
+
+const NO_QUEUE: &str = "name a pipeline, or a queue with --broker and --queue: `redrive status` lists them";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct QueueAccess {
     /// The pipeline's name.
-    #[arg(required_unless_present = "queue", add = super::completion::pipelines(), value_parser = super::names::pipeline)]
+    #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
     pipeline: Option<String>,
 
     /// Read the quarantine queue of this category instead of the dead-letter queue.
-    #[arg(long, value_name = "CATEGORY", conflicts_with = "parking_lot")]
+    #[arg(long, value_name = "CATEGORY", requires = "pipeline", conflicts_with = "parking_lot")]
     quarantine: Option<String>,
 
     /// Read the parking lot instead of the dead-letter queue.
-    #[arg(long)]
+    #[arg(long, requires = "pipeline")]
     parking_lot: bool,
 
     /// Read this queue of --broker, without a cluster and a pipeline. With a pipeline, read this queue of its
@@ -31,8 +34,8 @@ pub(super) struct QueueAccess {
     #[arg(long, value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
     queue: Option<String>,
 
-    /// The vhost of --queue. Default: /.
-    #[arg(long, value_name = "VHOST", conflicts_with = "pipeline")]
+    /// The vhost of --queue. Default: the vhost in the broker's address, or /.
+    #[arg(long, value_name = "VHOST")]
     vhost: Option<String>,
 
     /// If a delivery limit forbids reading the queue, lift it permanently with a policy for this queue. On a terminal
@@ -52,11 +55,11 @@ pub(super) struct ChosenQueue {
     pub(super) broker: ReachedBroker,
     /// The first Ctrl-C cancels it, so that the scan requeues its messages in their order.
     pub(super) stop: CancellationToken,
-    pipeline: Option<RetryPipeline>,
+    pub(super) pipeline: Option<RetryPipeline>,
 }
 
 impl QueueAccess {
-    /// Finds the queue, lets `check` refuse it, and then reaches its broker.
+    /// Finds the queue, reaches its broker, and lets `check` refuse it.
     pub(super) async fn choose(
         &self,
         access: &BrokerAccess,
@@ -64,8 +67,16 @@ impl QueueAccess {
         check: impl FnOnce(&mut ReadableQueue) -> Result<(), String>,
     ) -> Result<ChosenQueue, String> {
         let (mut queue, broker, pipeline) = if let Some(name) = &self.pipeline {
-            let cluster = cluster.connect().await?;
-            let pipeline = answered(cluster.api::<RetryPipeline>().get(name)).await?;
+            // With --broker, the name is often meant as that of a queue.
+            let or_queue = |why: String| match access.is_given() || self.vhost.is_some() {
+                true => format!("{why}\nTo read a queue without a pipeline, write --queue {}", clean(name)),
+                false => why,
+            };
+            if self.vhost.is_some() {
+                return Err(or_queue("--vhost cannot be used with a pipeline".to_owned()));
+            }
+            let cluster = cluster.connect().await.map_err(or_queue)?;
+            let pipeline = get_pipeline(&cluster, name).await.map_err(or_queue)?;
             let (flag, from) = match self.quarantine.clone() {
                 Some(category) => ("--quarantine", ReplayFrom::Quarantine(Category { category })),
                 None if self.parking_lot => ("--parking-lot", ReplayFrom::ParkingLot {}),
@@ -85,10 +96,11 @@ impl QueueAccess {
             check(&mut queue)?;
             (queue, access.reach(&cluster, &pipeline).await?, Some(pipeline))
         } else {
-            let vhost = self.vhost.clone().unwrap_or_else(|| "/".to_owned());
-            let mut queue = ReadableQueue::without_pipeline(vhost, self.queue.clone().unwrap_or_default());
+            let name = self.queue.clone().or_else(|| access.queue()).ok_or(NO_QUEUE)?;
+            let (broker, vhost) = access.find_queue(self.vhost.as_deref(), &name).await?;
+            let mut queue = ReadableQueue::without_pipeline(vhost, name);
             check(&mut queue)?;
-            (queue, ReachedBroker::direct(access.clone().or_environment().required_endpoint()?), None)
+            (queue, broker, None)
         };
         queue.reader.allows_unknown |= self.allow_unknown_settings;
         queue.on_wait = |timeout| {
@@ -103,14 +115,23 @@ impl QueueAccess {
         Ok(ChosenQueue { queue, broker, stop, pipeline })
     }
 
-    /// The start of a command that replays messages of this queue. `None` without a pipeline.
-    pub(super) fn replay_command(&self, cluster: &Cluster) -> Option<String> {
+    /// The start of a command that replays messages of this queue.
+    pub(super) fn replay_command(
+        &self,
+        queue: &ReadableQueue,
+        access: &BrokerAccess,
+        cluster: &Cluster,
+    ) -> SuggestedCommand {
+        let Some(pipeline) = &self.pipeline else {
+            let command = access.command("replay", &queue.vhost, &queue.name);
+            return command.with_switch("--allow-unknown-settings", self.allow_unknown_settings);
+        };
         let quarantine = self.quarantine.as_ref().map(|category| format!("quarantine:{category}"));
         let from = quarantine.or_else(|| self.parking_lot.then(|| "parking-lot".to_owned()));
         let from = from.or_else(|| self.queue.as_ref().map(|name| format!("queue:{name}")));
-        let flags = cluster.flags().into_iter().chain(from.map(|from| ("--from", from)));
-        let flags: String = flags.map(|(flag, value)| format!(" {flag} {}", shell_word(&value))).collect();
-        Some(format!("redrive replay {}{flags}", shell_word(self.pipeline.as_ref()?)))
+        SuggestedCommand::new(&["replay", pipeline])
+            .with(cluster.flags())
+            .with(from.map(|from| ("--from", from)))
     }
 }
 

@@ -4,8 +4,9 @@ use jiff::Timestamp;
 use kube::api::Patch;
 use serde_json::json;
 
-use super::cluster::{Cluster, answered};
+use super::cluster::Cluster;
 use super::{CommandOutcome, fail, print};
+use crate::actions::missing::explain_pipeline;
 use crate::api::RetryPipeline;
 use crate::api::annotations::REQUESTED_AT;
 
@@ -30,7 +31,8 @@ async fn request(arguments: &ReconcileArguments) -> Result<(), String> {
     let cluster = arguments.cluster.connect().await?;
     let patch = json!({"metadata": {"annotations": {REQUESTED_AT: Timestamp::now().to_string()}}});
     let api = cluster.api::<RetryPipeline>();
-    answered(api.patch(&arguments.pipeline, &crate::actions::patch_parameters(), &Patch::Merge(patch)))
-        .await
-        .map(drop)
+    match api.patch(&arguments.pipeline, &crate::actions::patch_parameters(), &Patch::Merge(patch)).await {
+        Ok(_) => Ok(()),
+        Err(error) => Err(explain_pipeline(&cluster, &arguments.pipeline, error.into()).await.into()),
+    }
 }

@@ -1,6 +1,8 @@
 //! `redrive plan --broker` against real brokers: start them with `hack/dev up` and
 //! name them with `eval "$(hack/dev env)"`.
 
+mod status;
+
 use crate::command;
 
 use std::collections::{BTreeMap, BTreeSet};

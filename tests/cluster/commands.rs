@@ -54,7 +54,7 @@ async fn a_replay_of_a_missing_pipeline_is_not_created() {
     let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     let error = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(1));
-    assert_eq!(error, "error: retrypipelines.redrive.dev \"order\" not found\n");
+    assert!(error.contains(&format!("\"order\" not found in namespace {}", world.namespace)), "{error}");
     let replays = Api::<DlqReplay>::namespaced(world.client.clone(), &world.namespace);
     assert!(replays.list(&ListParams::default()).await.unwrap().items.is_empty());
     world.leave().await;

@@ -140,6 +140,16 @@ async fn two_readers_do_not_take_messages_from_each_other() {
     let (code, _, err) = inspect(&world, &[], &[]).await;
     assert_eq!(code, 1);
     assert!(err.starts_with("error: the replay orders-1 is reading the dead letters of orders"), "{err}");
+
+    let rows = [" orders-1 0 Running orders", " Ready"];
+    eventually("the status lists the pipeline and its replay", async || {
+        let (_, out, err) = run(&["status", "-n", &world.namespace], &[]).await;
+        let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
+        if rows.iter().all(|row| words.contains(row)) { Ok(()) } else { Err(out + &err) }
+    })
+    .await;
+    let (_, _, err) = run(&["inspect", "odrers", "-n", &world.namespace], &[]).await;
+    assert!(err.ends_with(&format!("in namespace {}: did you mean \"orders\"?\n", world.namespace)), "{err}");
     world.leave().await;
 }
 

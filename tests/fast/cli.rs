@@ -222,7 +222,7 @@ fn two_pipelines_can_not_declare_the_same_queue() {
 #[case(&["plan", "-f", "x", "--broker", "http://u:p@h", "--rabbitmq", "4.3"], "cannot be used with")]
 #[case(&["plan", "-f", "x", "--broker", "http://host"], "--broker names no user")]
 #[case(&["plan", "-f", "x", "--broker", "http://user@host"], "REDRIVE_BROKER_PASSWORD")]
-#[case(&["plan", "-f", "x", "--broker", "amqp://u:p@host"], "--broker is an AMQP address")]
+#[case(&["plan", "-f", "x", "--broker", "amqp://u:p@host:5673"], "--broker is an AMQP address")]
 #[case(&["plan", "-f", "x", "--broker", "http://u:p@host", "--ca", "nowhere.pem"], "--ca nowhere.pem can't be read")]
 #[case(&["plan", "-f", "x", "--broker", "https://u:p@host", "--ca", "Cargo.toml"], "--ca contains no certificate")]
 #[case(&["controller", "--poll-interval", "10ms"], "too short")]
@@ -230,6 +230,11 @@ fn two_pipelines_can_not_declare_the_same_queue() {
 #[case(&["controller", "--stuck-after", "soon"], "\"soon\" is not a duration")]
 #[case(&["controller", "--log", "redrive=loud"], "--log <FILTER>")]
 #[case(&["controller", "--kubeconfig", "nowhere.yaml"], "nowhere.yaml")]
+#[case(&["inspect", "--vhost", "shop"], "--broker and --queue")]
+#[case(&["inspect", "orders.dead", "--vhost", "shop"], "write --queue orders.dead")]
+#[case(&["status", "--vhost", "shop"], "--vhost needs --broker")]
+#[case(&["status", "--broker", "http://u:p@host", "-n", "shop"], "remove -n")]
+#[case(&["pause"], "Usage: redrive suspend")]
 #[case(&["launch"], "unrecognized subcommand")]
 fn wrong_arguments_end_with_1_and_say_what_to_write(#[case] arguments: &[&str], #[case] wanted: &str) {
     let ended = redrive(arguments);

@@ -37,7 +37,7 @@ pub(crate) struct CauseReport {
     pub(crate) example: CauseExample,
     /// Values that nearly all its messages have, and most others don't.
     pub(crate) distinguished_by: Vec<SharedValue>,
-    /// The command that replays it; missing without a pipeline.
+    /// The command that replays it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) replay_command: Option<String>,
 }

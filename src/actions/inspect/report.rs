@@ -21,6 +21,9 @@ pub(crate) struct InspectReport {
     /// Messages in a shared External queue that belong to other work queues.
     #[serde(skip_serializing_if = "is_zero")]
     pub(crate) of_other_queues: u64,
+    /// Messages that lack the requested id.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(crate) with_other_ids: u64,
     /// Messages that are shown although they may belong to another work queue.
     #[serde(skip_serializing_if = "is_zero")]
     pub(crate) work_queue_unknown: u64,
@@ -52,7 +55,7 @@ pub(crate) struct CountsBy {
 impl InspectReport {
     /// The messages that causes and counts refer to.
     pub(crate) fn counted(&self) -> u64 {
-        self.read - self.later - self.of_other_queues
+        self.read - self.later - self.of_other_queues - self.with_other_ids
     }
 
     pub(super) fn with_counts(self, mut histogram: MessageHistogram) -> Self {

@@ -4,17 +4,24 @@ use std::fmt::{Display, Write as _};
 
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
 use crate::cli::replay::text::{buckets, number};
+use crate::cli::suggested_command::TERMINAL_COLUMNS;
 
 /// The causes that are shown one by one.
 const MAX_CAUSES: usize = 10;
+/// The same in the short output, and how many of them get more than one line.
+const MAX_SHORT_CAUSES: usize = 6;
+const MAX_DETAILED_SHORT_CAUSES: usize = 2;
 
-pub(super) fn report(report: &InspectReport) -> String {
+pub(super) fn report(report: &InspectReport, is_short: bool) -> String {
     let (queue, read) = (&report.queue, count(report.read));
     let mut out = match report.messages {
         Some(1) => format!("{queue}: 1 message, {read} read\n"),
         Some(messages) => format!("{queue}: {} messages, {read} of them read\n", count(messages)),
         None => format!("{queue}: a stream, {read} messages read\n"),
     };
+    if report.with_other_ids > 0 {
+        let _ = writeln!(out, "{} not shown: they have other ids", count(report.with_other_ids));
+    }
     if report.of_other_queues > 0 {
         let others = count(report.of_other_queues);
         let _ = writeln!(out, "{others} not shown: they have failed in other queues");
@@ -26,7 +33,7 @@ pub(super) fn report(report: &InspectReport) -> String {
             "{unknown} with work queue unknown: a replay moves them only with --routing-key, --message-id or --fingerprint"
         );
     }
-    causes(&mut out, report);
+    causes(&mut out, report, is_short);
     for CountsBy { by, at_least, values } in &report.counts {
         buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
     }
@@ -46,11 +53,25 @@ pub(super) fn report(report: &InspectReport) -> String {
     out
 }
 
-fn causes(out: &mut String, report: &InspectReport) {
+fn causes(out: &mut String, report: &InspectReport, is_short: bool) {
     let Some(largest) = report.causes.first() else { return };
     out.push_str(if report.causes_at_least { "\nCauses (at least)\n" } else { "\nCauses\n" });
-    let shown = &report.causes[..report.causes.len().min(MAX_CAUSES)];
-    shown.iter().for_each(|one| cause(out, one));
+    let shown =
+        &report.causes[..report.causes.len().min(if is_short { MAX_SHORT_CAUSES } else { MAX_CAUSES })];
+    for (position, one) in shown.iter().enumerate() {
+        let mut lines = cause_lines(one);
+        if is_short {
+            lines.truncate(if position < MAX_DETAILED_SHORT_CAUSES { usize::MAX } else { 1 });
+            lines = lines
+                .iter()
+                .map(|line| console::truncate_str(line, TERMINAL_COLUMNS, "…").into_owned())
+                .collect();
+        } else {
+            lines.extend(one.replay_command.iter().map(|command| cause_row("replay", command)));
+        }
+        let gap = if is_short && position > MAX_DETAILED_SHORT_CAUSES { "" } else { "\n" };
+        let _ = writeln!(out, "{gap}{}", lines.join("\n"));
+    }
     let rest = report.counted() - shown.iter().map(|one| one.count).sum::<u64>();
     if rest > 0 {
         let _ = writeln!(out, "\n  {} more with other causes", count(rest));
@@ -60,21 +81,16 @@ fn causes(out: &mut String, report: &InspectReport) {
             "\n  Consumers can report why a message has failed: `redrive client` prints the code.\n",
         );
     }
-    if largest.replay_command.is_none() {
-        out.push_str(
-            "\n  To replay a cause, create a pipeline for this queue: `redrive import` writes it.\n",
-        );
-    }
 }
 
-fn cause(out: &mut String, cause: &CauseReport) {
+fn cause_lines(cause: &CauseReport) -> Vec<String> {
     let CauseReport { id, summary, example, .. } = cause;
     let share = if cause.share < 0.005 { "<1".to_owned() } else { format!("{:.0}", cause.share * 100.0) };
     let pattern = cause.pattern.as_ref().map(|pattern| format!(": {pattern}"));
     let key = cause.routing_key.as_ref().map(|key| format!(", routing key \"{key}\""));
     let message_type = cause.message_type.as_ref().map(|name| format!(", type {name}"));
     let details: String = [pattern, key, message_type].into_iter().flatten().collect();
-    let _ = writeln!(out, "\n  {id}  {} ({share}%)  {summary}{details}", count(cause.count));
+    let head = format!("  {id}  {} ({share}%)  {summary}{details}", count(cause.count));
     let example: Vec<&str> =
         [&example.message_id, &example.error_message].into_iter().flatten().map(String::as_str).collect();
     let rows = [
@@ -85,11 +101,12 @@ fn cause(out: &mut String, cause: &CauseReport) {
     let shared = cause.distinguished_by.iter().map(|shared| {
         ("typical", Some(format!("{} = {} ({} of them)", shared.name, shared.value, count(shared.count))))
     });
-    for (name, text) in rows.into_iter().chain(shared).chain([("replay", cause.replay_command.clone())]) {
-        if let Some(text) = text {
-            let _ = writeln!(out, "      {name:<9} {text}");
-        }
-    }
+    let rows = rows.into_iter().chain(shared).filter_map(|(name, text)| Some(cause_row(name, &text?)));
+    [head].into_iter().chain(rows).collect()
+}
+
+fn cause_row(name: &str, text: &str) -> String {
+    format!("      {name:<9} {text}")
 }
 
 fn range<T: Display + PartialEq>(first: Option<T>, last: Option<T>) -> Option<String> {

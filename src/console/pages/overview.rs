@@ -12,10 +12,12 @@ use super::parts::{ago, command, figure, number, operation_badge, readiness, rep
 use super::replay_sections::expected;
 use super::{ConsoleState, PageResult, recovery, replay};
 use crate::actions::error::ActionError;
+use crate::actions::overview::{
+    dead_letter_queue, dead_letters, is_awaiting_approval, own_share, retain_open, shared_queue,
+    sort_worst_first,
+};
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, QueueDepth, QueueRole, RetryPipeline};
-use crate::broker::Management;
+use crate::api::{DlqReplay, RetryPipeline};
 use crate::console::state::{Console, ConsoleSource};
 use crate::topology::names::is_replay_lock;
 
@@ -25,12 +27,8 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
     }
     let (mut pipelines, mut replays) =
         tokio::try_join!(console.list::<RetryPipeline>(), console.list::<DlqReplay>())?;
-    pipelines.sort_by_cached_key(|one| {
-        (one.is_ready(), Reverse(dead_letters(one)), one.namespace(), one.name_any())
-    });
-    replays.retain(|replay| replay.summary().is_none());
-    let is_waiting = |replay: &DlqReplay| replay.phase() == Some(ReplayReason::AwaitingApproval);
-    replays.sort_by_key(|replay| (!is_waiting(replay), replay.creation_timestamp()));
+    sort_worst_first(&mut pipelines);
+    retain_open(&mut replays);
     let content = html! {
         div #overview .stack data-live {
             h1 { "Dead letters" }
@@ -38,7 +36,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
                 (figure("Dead letters", number(total(&pipelines))))
                 (figure("Pipelines", number(pipelines.len())))
                 (figure("Not ready", number(pipelines.iter().filter(|pipeline| !pipeline.is_ready()).count())))
-                (figure("Awaiting approval", number(replays.iter().filter(|replay| is_waiting(replay)).count())))
+                (figure("Awaiting approval", number(replays.iter().filter(|replay| is_awaiting_approval(replay)).count())))
             }
             @if !replays.is_empty() { (open_replays(&replays)) }
             @if pipelines.is_empty() {
@@ -55,10 +53,6 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
         .render(&content))
 }
 
-fn dead_letter_queue(pipeline: &RetryPipeline) -> Option<&QueueDepth> {
-    pipeline.status.as_ref()?.queues.iter().find(|queue| queue.role == QueueRole::DeadLetter)
-}
-
 /// A shared queue counts once.
 fn total(pipelines: &[RetryPipeline]) -> i64 {
     let depths = pipelines.iter().filter_map(|pipeline| {
@@ -71,21 +65,6 @@ fn total(pipelines: &[RetryPipeline]) -> i64 {
         ))
     });
     depths.collect::<BTreeMap<_, _>>().values().sum()
-}
-
-fn shared_queue(pipeline: &RetryPipeline) -> Option<&QueueDepth> {
-    let is_shared = pipeline.status.as_ref()?.effective.as_ref()?.dead_letter.shared;
-    dead_letter_queue(pipeline).filter(|_| is_shared)
-}
-
-/// In a shared queue only a current survey knows which dead letters are the pipeline's.
-fn own_share(pipeline: &RetryPipeline) -> Option<i64> {
-    let (survey, queue) = (pipeline.status.as_ref()?.dead_letters.as_ref()?, shared_queue(pipeline)?);
-    survey.messages.filter(|_| survey.depth == queue.total())
-}
-
-fn dead_letters(pipeline: &RetryPipeline) -> Option<i64> {
-    own_share(pipeline).or_else(|| dead_letter_queue(pipeline).map(QueueDepth::total))
 }
 
 fn pipeline_table(console: &Console, pipelines: &[RetryPipeline]) -> Markup {
@@ -138,7 +117,7 @@ fn open_replays(replays: &[DlqReplay]) -> Markup {
 }
 
 async fn queues(console: &Console, broker: &ReachedBroker) -> PageResult {
-    let list = async { Management::new(&broker.endpoint, broker.guard.clone())?.list_queues().await };
+    let list = async { broker.management()?.list_queues().await };
     let mut queues = list.await.map_err(|error| ActionError::Unavailable(error.to_string()))?;
     queues.retain(|queue| !is_replay_lock(&queue.name));
     queues.sort_by_key(|queue| Reverse(queue.messages));

@@ -5,6 +5,7 @@
 //! exchange. rabbitkit declares it, and so do most applications. Every other queue gets a sentence with
 //! the reason why it can't be described.
 
+mod dead_letter_queues;
 mod error_queues;
 mod external;
 mod graph;
@@ -26,6 +27,7 @@ use super::super::validate::MAX_PRIORITY;
 use super::numbers::{self, SettingsPlace};
 use super::own::{bare, bare_source, read_bindings, retries};
 use super::{ImportInput, PipelineGuess, naming};
+pub(crate) use dead_letter_queues::dead_letter_queues;
 pub(super) use graph::QueueGraph;
 use reasons::UnfitReason;
 

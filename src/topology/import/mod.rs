@@ -19,10 +19,12 @@ mod verify;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::effective::PolicyIndex;
+use super::names::OWNER_EXCHANGE;
 use super::observed::{BrokerFacts, Observed};
 use super::spec::{Identity, PipelineSpec};
 use super::validate::Pipeline;
 pub use clients::{QueueClients, QueueTraffic};
+pub(crate) use foreign::dead_letter_queues;
 pub use naming::resource_name;
 use verify::Refused;
 pub use verify::{AdoptionEffect, BY_HAND};
@@ -167,6 +169,10 @@ impl ImportState<'_> {
                 continue;
             }
             let guesses = match queue.as_deref() {
+                // Only a definitions file has markers without their exchange.
+                _ if !self.input.observed.exchanges.contains_key(OWNER_EXCHANGE) => {
+                    Err("the file lacks its internal exchanges".to_owned())
+                }
                 Some(queue) => own::read(self.input, &owner, &objects, queue),
                 None => Err("its ownership markers name no work queue".to_owned()),
             };
@@ -271,7 +277,7 @@ impl ImportState<'_> {
         migration: Option<&(String, String)>,
     ) -> Option<ImportedPipeline> {
         let mut guess = graph.external(queue)?;
-        if let Some((why, instead)) = migration {
+        if let Some((why, instead)) = migration.filter(|_| !self.input.prefers_external) {
             guess.remarks.push(format!("Redrive does not manage its retries yet. {queue}: {why}."));
             guess.remarks.push(format!("Optional next step, for managed retries: {instead}."));
         }

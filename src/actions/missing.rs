@@ -1,0 +1,84 @@
+//! Errors for a pipeline, a vhost or a queue that does not exist, with the nearest name.
+
+use kube::ResourceExt;
+
+use super::cluster::Connected;
+use super::error::ActionError;
+use super::list;
+use crate::api::RetryPipeline;
+use crate::broker::{BrokerError, Management};
+
+/// The minimum similarity of a suggested name, from 0 to 1.
+const MIN_SIMILARITY: f64 = 0.6;
+
+/// The end of an error; empty if no name is similar.
+fn suggest_nearest(wanted: &str, names: impl IntoIterator<Item = String>) -> String {
+    let wanted = wanted.to_lowercase();
+    let rated = names
+        .into_iter()
+        .map(|name| (strsim::normalized_damerau_levenshtein(&wanted, &name.to_lowercase()), name));
+    let nearest = rated.filter(|(score, _)| *score >= MIN_SIMILARITY).max_by(|a, b| a.0.total_cmp(&b.0));
+    nearest.map(|(_, name)| format!(": did you mean {name:?}?")).unwrap_or_default()
+}
+
+/// Completes the error of a request for the pipeline `name`.
+pub(crate) async fn explain_pipeline(cluster: &Connected, name: &str, error: ActionError) -> ActionError {
+    // Without the CRD, the error has its own advice.
+    if !matches!(&error, ActionError::NotFound(text) if text.ends_with("not found")) {
+        return error;
+    }
+    let all = list::everywhere::<RetryPipeline>(cluster).await.unwrap_or_default();
+    let (here, elsewhere): (Vec<_>, Vec<_>) =
+        all.iter().partition(|pipeline| pipeline.namespace().as_ref() == Some(&cluster.namespace));
+    let mut advice = suggest_nearest(name, here.into_iter().map(ResourceExt::name_any));
+    let namesake = elsewhere.into_iter().find(|pipeline| pipeline.name_any() == name);
+    if let Some(namespace) = namesake.and_then(ResourceExt::namespace).filter(|_| advice.is_empty()) {
+        advice = format!(": did you mean -n {namespace}?");
+    }
+    ActionError::NotFound(format!("{error} in namespace {}{advice}", cluster.namespace))
+}
+
+/// The text of an error, with the nearest name if a vhost is missing.
+pub(crate) async fn explain_vhost(management: &Management, error: &BrokerError) -> String {
+    let BrokerError::VhostNotFound { vhost } = error else { return error.to_string() };
+    format!("{error}{}", suggest_nearest(vhost, management.list_vhosts().await.unwrap_or_default()))
+}
+
+/// Fails if the queue is not in this vhost. Its reader or writer reports all other errors.
+pub(crate) async fn require_queue(
+    management: &Management,
+    vhost: &str,
+    name: &str,
+) -> Result<(), ActionError> {
+    let error = match management.queue_totals(vhost, name).await {
+        Ok(None) => None,
+        Err(error @ (BrokerError::VhostNotFound { .. } | BrokerError::Forbidden { .. })) => Some(error),
+        _ => return Ok(()),
+    };
+    let all = management.list_queues().await.unwrap_or_default();
+    let (here, elsewhere): (Vec<_>, Vec<_>) = all.into_iter().partition(|queue| queue.vhost == vhost);
+    let mut advice = suggest_nearest(name, here.into_iter().map(|queue| queue.name));
+    let namesakes = elsewhere.iter().filter(|queue| queue.name == name && advice.is_empty());
+    if let Some(queue) = namesakes.min_by_key(|queue| strsim::damerau_levenshtein(vhost, &queue.vhost)) {
+        advice = format!(": did you mean the vhost {:?}?", queue.vhost);
+    }
+    Err(ActionError::NotFound(match error {
+        None => format!("there is no queue {name:?} in vhost {vhost:?}{advice}"),
+        Some(error) if !advice.is_empty() => format!("{error}{advice}"),
+        Some(BrokerError::Forbidden { .. }) => return Ok(()),
+        Some(error) => explain_vhost(management, &error).await,
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_similar_name_is_suggested() {
+        let suggest = |wanted| suggest_nearest(wanted, ["orders", "orders.dead", "shop"].map(str::to_owned));
+        assert_eq!(suggest("Orders.daed"), ": did you mean \"orders.dead\"?");
+        assert_eq!(suggest("sohp"), ": did you mean \"shop\"?");
+        assert_eq!(suggest("billing"), "");
+    }
+}

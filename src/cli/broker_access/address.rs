@@ -1,0 +1,90 @@
+//! Addresses as users copy them: from an application's configuration, or from the browser.
+
+use percent_encoding::percent_decode_str;
+use reqwest::Url;
+
+/// The parts of `--broker` or `--amqp`.
+pub(super) struct GivenAddress {
+    /// Without any of the other parts.
+    pub(super) url: Url,
+    pub(super) user: Option<String>,
+    pub(super) password: Option<String>,
+    pub(super) vhost: Option<String>,
+    pub(super) queue: Option<String>,
+}
+
+impl GivenAddress {
+    /// No error repeats the address, which may hold a password.
+    pub(super) fn parse(flag: &str, text: &str) -> Result<Self, String> {
+        let (scheme, port) = if flag == "--amqp" { ("amqp", 5672) } else { ("http", 15672) };
+        let text = if text.contains("://") { text.to_owned() } else { format!("{scheme}://{text}") };
+        // After an unescaped / or # in a password, the user would be taken for the host.
+        let is_split = |url: &Url| url.username().is_empty() && text.contains('@') && !text.contains("/#/");
+        let mut url =
+            Url::parse(&text).ok().filter(|url| url.has_host() && !is_split(url)).ok_or_else(|| {
+                let advice = if text.contains('@') { ", and percent-encode / ? # in a password" } else { "" };
+                format!("{flag} is not a URL: write one such as {scheme}://USER@HOST:{port}{advice}")
+            })?;
+        let (user, password) = (decode(url.username()), url.password().and_then(decode));
+        let (mut vhost, mut queue) = (None, None);
+        if is_amqp(&url) {
+            vhost = url.path().strip_prefix('/').and_then(decode);
+            url.set_path("");
+            // Options for the application's client, such as its heartbeat.
+            url.set_query(None);
+        } else {
+            match url.fragment().unwrap_or_default().split('/').collect::<Vec<_>>()[..] {
+                ["", "queues", of, name] => (vhost, queue) = (decode(of), decode(name)),
+                ["", "queues" | "exchanges" | "policies" | "vhosts", of, ..] => vhost = decode(of),
+                _ => {}
+            }
+            let path = url.path().trim_end_matches("/index.html").to_owned();
+            url.set_path(&path);
+        }
+        url.set_fragment(None);
+        // Both fail only for URLs without a host.
+        let _ = (url.set_username(""), url.set_password(None));
+        Ok(Self { url, user, password, vhost, queue })
+    }
+
+    pub(super) fn is_amqp(&self) -> bool {
+        is_amqp(&self.url)
+    }
+
+    /// The address of the management API. Next to an unusual AMQP port, the standard port may be that of another
+    /// broker, whose settings say nothing about the safety of a read.
+    pub(super) fn management_uri(&self) -> Result<String, String> {
+        let host = self.url.host_str().unwrap_or_default();
+        match (self.url.scheme(), self.url.port()) {
+            ("amqp", None | Some(5672)) => Ok(format!("http://{host}:15672")),
+            ("amqps", None | Some(5671)) if host.ends_with(".cloudamqp.com") => Ok(format!("https://{host}")),
+            ("amqps", None | Some(5671)) => Ok(format!("https://{host}:15671")),
+            _ if self.is_amqp() => Err(format!(
+                "--broker is an AMQP address with a non-standard port, so the port of the management API is unknown: {}",
+                self.management_advice()
+            )),
+            _ => Ok(self.url.to_string()),
+        }
+    }
+
+    pub(super) fn management_advice(&self) -> String {
+        let (scheme, host) =
+            (self.url.scheme().replace("amqp", "http"), self.url.host_str().unwrap_or_default());
+        format!("pass this URL as --amqp, and the management UI as --broker {scheme}://{host}:PORT")
+    }
+
+    /// With the user, and without the password.
+    pub(super) fn to_printable(&self) -> String {
+        let mut url = self.url.clone();
+        let _ = url.set_username(&self.user.as_deref().unwrap_or_default().replace('%', "%25"));
+        url.as_str().trim_end_matches('/').to_owned()
+    }
+}
+
+fn is_amqp(url: &Url) -> bool {
+    matches!(url.scheme(), "amqp" | "amqps")
+}
+
+fn decode(text: &str) -> Option<String> {
+    (!text.is_empty()).then(|| percent_decode_str(text).decode_utf8_lossy().into_owned())
+}

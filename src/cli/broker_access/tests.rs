@@ -1,0 +1,43 @@
+use rstest::rstest;
+
+use super::*;
+
+fn access(addresses: &str) -> BrokerAccess {
+    let mut words = addresses.split(' ').map(str::to_owned);
+    BrokerAccess { broker: words.next(), amqp: words.next(), ..BrokerAccess::default() }
+}
+
+#[rstest]
+#[case("amqp://ann:secret@mq/shop?heartbeat=5", "http://mq:15672 mq:5672", Some("shop"), None)]
+#[case("amqps://ann:secret@[::1]:5671/%2F", "https://[::1]:15671 [::1]:5671", Some("/"), None)]
+#[case("amqp://ann:secret@mq//", "http://mq:15672 mq:5672", Some("/"), None)]
+#[case("amqp://ann:secret@mq/", "http://mq:15672 mq:5672", None, None)]
+#[case("ann:secret@mq:81/index.html#/queues", "http://mq:81 mq:5672", None, None)]
+#[case("https://ann:secret@mq/ui/#/queues/%2F/a%20b", "https://mq:443/ui mq:5671", Some("/"), Some("a b"))]
+#[case("http://mq:81 amqp://ann:secret@mq:82/shop", "http://mq:81 mq:82", Some("shop"), None)]
+fn copied_addresses_name_the_listeners_the_user_and_the_queue(
+    #[case] addresses: &str,
+    #[case] listeners: &str,
+    #[case] vhost: Option<&str>,
+    #[case] queue: Option<&str>,
+) {
+    let access = access(addresses);
+    let endpoint = access.required_endpoint().unwrap();
+    assert_eq!(format!("{} {}", endpoint.base_url(), endpoint.amqp), listeners);
+    assert_eq!(endpoint.credentials.username, "ann");
+    assert_eq!((access.vhost().as_deref(), access.queue().as_deref()), (vhost, queue));
+    assert_eq!(access.require_vhost("other").is_ok(), vhost.is_none());
+    let suggested = access.command("inspect", "/", "dlq").to_string();
+    assert!(suggested.contains("ann@") && !suggested.contains("secret"), "{suggested}");
+}
+
+#[rstest]
+#[case("amqps://ann:secret@mq:5673", "--broker https://mq:PORT")]
+#[case("amqp://ann:secret@mq amqp://other", "both AMQP addresses")]
+#[case("http://ann@mq amqp://bob:secret@mq", "different users")]
+#[case("http://ann:12#secret@mq", "percent-encode")]
+#[case("amqp://ann:/secret@mq", "percent-encode")]
+fn ambiguous_addresses_are_refused_without_their_password(#[case] addresses: &str, #[case] advice: &str) {
+    let error = access(addresses).required_endpoint().unwrap_err();
+    assert!(error.contains(advice) && !error.contains("secret"), "{error}");
+}

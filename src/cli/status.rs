@@ -1,0 +1,94 @@
+//! `redrive status`: lists where dead letters are, the worst first, and names the next step.
+
+mod pipelines;
+mod queues;
+
+use std::io::IsTerminal as _;
+
+use super::broker_access::BrokerAccess;
+use super::cluster::Cluster;
+use super::output::OutputFormat;
+use super::replay::text::{clean, number};
+use super::table::table;
+use super::{CommandOutcome, fail};
+
+const AFTER_HELP: &str = "\
+With --broker or REDRIVE_BROKER_URI the command lists the dead-letter queues of
+that broker, the largest first. It recognises them by routes and names, and
+reads no message. Counts can be a few seconds old.
+
+Otherwise it lists pipelines and open replays: those of all namespaces that you
+may read, or those of --namespace.
+
+Exit codes:
+  0  the list is complete
+  1  an error
+  2  some vhosts could not be read
+
+Examples:
+  redrive status --broker amqp://ann@localhost/shop
+  redrive status -n shop";
+
+/// The rows of a table on a terminal.
+const MAX_ROWS: usize = 15;
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = AFTER_HELP)]
+pub(super) struct StatusArguments {
+    /// With --broker: list only this vhost. Default: the vhost in the broker's address, or all.
+    #[arg(long, value_name = "VHOST")]
+    vhost: Option<String>,
+
+    /// Show all rows on a terminal. With --broker, list the other queues too.
+    #[arg(long)]
+    all: bool,
+
+    /// Output format.
+    #[arg(short, long, value_enum, default_value_t)]
+    output: OutputFormat,
+
+    #[command(flatten)]
+    broker: BrokerAccess,
+
+    #[command(flatten)]
+    cluster: Cluster,
+}
+
+pub(super) fn run(arguments: &StatusArguments) -> CommandOutcome {
+    super::block_on(show(arguments)).unwrap_or_else(fail)
+}
+
+async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, String> {
+    let access = arguments.broker.clone().or_environment();
+    match arguments.cluster.flags().first() {
+        None if access.is_given() => queues::show(arguments, &access).await,
+        Some((flag, _)) if arguments.broker.is_given() => {
+            Err(format!("with --broker the command uses no cluster: remove {flag}"))
+        }
+        _ if arguments.vhost.is_some() => Err("--vhost needs --broker".to_owned()),
+        _ => {
+            // Refuses the other flags for a broker.
+            arguments.broker.endpoint()?;
+            pipelines::show(arguments).await
+        }
+    }
+}
+
+impl StatusArguments {
+    /// A table with a count in its third column.
+    fn table<const N: usize>(
+        &self,
+        head: [&str; N],
+        rows: impl ExactSizeIterator<Item = [String; N]>,
+    ) -> String {
+        let limit = if !self.all && std::io::stdout().is_terminal() { MAX_ROWS } else { usize::MAX };
+        let hidden = rows.len().saturating_sub(limit);
+        let rows = rows.take(limit).map(|row| row.map(|cell| clean(&cell)));
+        let text = table(&[head.map(str::to_owned)].into_iter().chain(rows).collect::<Vec<_>>(), 2..3);
+        if hidden == 0 { text } else { format!("{text}and {hidden} more: add --all\n") }
+    }
+}
+
+fn count(messages: Option<i64>) -> String {
+    messages.map_or_else(|| "unknown".to_owned(), number)
+}

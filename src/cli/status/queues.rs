@@ -1,0 +1,68 @@
+//! The dead-letter queues of a broker.
+
+use std::fmt::Write as _;
+
+use serde_json::json;
+
+use super::{StatusArguments, count};
+use crate::actions::missing::explain_vhost;
+use crate::actions::overview::{QueueOverview, list_queues};
+use crate::cli::CommandOutcome;
+use crate::cli::broker_access::BrokerAccess;
+use crate::cli::escape::clean;
+
+pub(super) async fn show(
+    arguments: &StatusArguments,
+    access: &BrokerAccess,
+) -> Result<CommandOutcome, String> {
+    let management = access.connect().await?.management().map_err(|error| error.to_string())?;
+    let facts = management.overview().await.map_err(|error| error.to_string())?.facts;
+    let vhosts = match arguments.vhost.clone().or_else(|| access.vhost()) {
+        Some(vhost) => vec![vhost],
+        None => management.list_vhosts().await.map_err(|error| error.to_string())?,
+    };
+    let (mut queues, errors) = list_queues(&management, &facts, &vhosts).await;
+    if errors.len() == vhosts.len() {
+        return Err(match errors.first() {
+            Some((_, error)) => clean(&explain_vhost(&management, error).await),
+            None => "the broker user sees no vhost: give it read permission in one".to_owned(),
+        });
+    }
+    let total = queues.len();
+    queues.retain(|queue| queue.is_dead_letter_queue || arguments.all);
+    let text = to_text(arguments, &queues, total - queues.len());
+    // JSON doesn't escape all characters that change a terminal.
+    for QueueOverview { vhost, name, work_queues, .. } in &mut queues {
+        work_queues.iter_mut().chain([vhost, name]).for_each(|text| *text = clean(text));
+    }
+    let outcome = arguments.output.print(&json!({"queues": queues}), &text);
+    for (vhost, error) in &errors {
+        eprintln!("warning: the vhost {vhost:?} is not listed: {}", clean(&error.to_string()));
+    }
+    Ok(if errors.is_empty() { outcome } else { outcome.max(CommandOutcome::Changes) })
+}
+
+fn to_text(arguments: &StatusArguments, queues: &[QueueOverview], others: usize) -> String {
+    let rows = queues.iter().map(|queue| {
+        let work_queues = match &queue.work_queues[..] {
+            [] if queue.is_dead_letter_queue => "unknown".to_owned(),
+            [] => "-".to_owned(),
+            [only] => only.clone(),
+            [first, rest @ ..] => format!("{first} and {} more", rest.len()),
+        };
+        [queue.vhost.clone(), queue.name.clone(), count(queue.messages), work_queues]
+    });
+    let mut out = match queues {
+        [] => "No dead-letter queue was found.\n".to_owned(),
+        _ => arguments.table(["VHOST", "QUEUE", "MESSAGES", "DEAD LETTERS OF"], rows),
+    };
+    if others > 0 {
+        let _ =
+            writeln!(out, "\n--all also lists {others} other queue{}.", if others == 1 { "" } else { "s" });
+    }
+    if let Some(worst) = queues.iter().find(|queue| queue.is_dead_letter_queue && queue.messages > Some(0)) {
+        let command = arguments.broker.command("inspect", &worst.vhost, &worst.name);
+        let _ = write!(out, "\nSee why the messages have failed:\n{}", command.to_block());
+    }
+    out
+}

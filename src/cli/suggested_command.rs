@@ -1,0 +1,66 @@
+//! Commands that the output suggests as the next step.
+
+use std::fmt;
+
+use super::escape::clean;
+use crate::topology::names::shell_word;
+
+/// The width of output for a terminal.
+pub(super) const TERMINAL_COLUMNS: usize = 100;
+
+/// A command that can be pasted into a shell: its beginning, and each flag with its value.
+#[derive(Clone)]
+pub(super) struct SuggestedCommand(Vec<String>);
+
+impl SuggestedCommand {
+    pub(super) fn new(words: &[&str]) -> Self {
+        let words: Vec<String> = words.iter().map(|word| clean(&shell_word(word))).collect();
+        Self(vec![format!("redrive {}", words.join(" "))])
+    }
+
+    pub(super) fn with(mut self, flags: impl IntoIterator<Item = (&'static str, impl AsRef<str>)>) -> Self {
+        self.0.extend(flags.into_iter().map(|(flag, value)| {
+            let separator = if value.as_ref().starts_with('-') { '=' } else { ' ' };
+            format!("{flag}{separator}{}", clean(&shell_word(value.as_ref())))
+        }));
+        self
+    }
+
+    pub(super) fn with_switch(mut self, flag: &str, is_set: bool) -> Self {
+        self.0.extend(is_set.then(|| flag.to_owned()));
+        self
+    }
+
+    /// Indented, and continued on further lines where it is too wide.
+    pub(super) fn to_block(&self) -> String {
+        let mut lines: Vec<String> = Vec::new();
+        for part in &self.0 {
+            match lines.last_mut() {
+                Some(line) if line.len() + part.len() + 3 <= TERMINAL_COLUMNS => line.extend([" ", part]),
+                Some(_) => lines.push(format!("    {part}")),
+                None => lines.push(format!("  {part}")),
+            }
+        }
+        lines.join(" \\\n") + "\n"
+    }
+}
+
+impl fmt::Display for SuggestedCommand {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.0.join(" "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_quoted_and_never_split() {
+        let long = "a ".repeat(40);
+        let command =
+            SuggestedCommand::new(&["inspect"]).with([("--vhost", "-$(x)\u{1b}"), ("--queue", &long)]);
+        let wanted = format!("  redrive inspect --vhost='-$(x)\\u{{1b}}' \\\n    --queue '{long}'\n");
+        assert_eq!(command.to_block(), wanted);
+    }
+}

@@ -1,0 +1,98 @@
+//! From the address of a broker to one dead letter: `redrive status` and `redrive inspect`.
+
+use std::process::Command;
+
+use redrive::topology::model::QueueType::Classic;
+use rstest::rstest;
+use serde_json::{Value, json};
+
+use crate::command::{Ended, feed, redrive};
+use crate::support::Version::{self, V40, V43};
+use crate::support::{Vhost, encode, eventually, in_vhost};
+
+/// Runs a command on a terminal, and types the first argument once the command has turned off the echo.
+const TYPE_PASSWORD: &str = "
+import os, pty, sys, termios, time
+def read(terminal):
+    text = os.read(terminal, 4096)
+    if b'Password for' in text:
+        while termios.tcgetattr(terminal)[3] & termios.ECHO:
+            time.sleep(0.01)
+        os.write(terminal, sys.argv[1].encode() + b'\\n')
+    return text
+pty.spawn(sys.argv[2:], read)";
+
+/// The address of a page of the management UI.
+fn page(v: &Vhost, fragment: &str) -> String {
+    let endpoint = v.version.endpoint();
+    format!("http://{}@{}/#/{fragment}", endpoint.credentials.username, endpoint.management)
+}
+
+fn run(v: &Vhost, arguments: &[&str]) -> Ended {
+    let mut command = redrive(arguments);
+    command.args(["--broker", &page(v, &format!("vhosts/{}", encode(&v.name)))]);
+    feed(command.env("REDRIVE_BROKER_PASSWORD", v.version.endpoint().credentials.password), "").into()
+}
+
+#[rstest]
+#[tokio::test(flavor = "multi_thread")]
+async fn status_lists_only_dead_letter_queues_the_largest_first(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "status", async |v| {
+        let exchange = || ("x-dead-letter-exchange", "".into());
+        let to = |queue: &str| ("x-dead-letter-routing-key", queue.into());
+        v.queue("orders", Classic, [exchange(), to("the morgue")]).await;
+        v.queue("mails", Classic, [exchange(), to("mails.wait")]).await;
+        v.queue("mails.wait", Classic, [exchange(), to("mails"), ("x-message-ttl", 5_000.into())]).await;
+        for queue in ["the morgue", "mails_error", "poison", "plain"] {
+            v.queue(queue, Classic, []).await;
+        }
+        for queue in ["the morgue", "the morgue", "mails_error", "plain"] {
+            v.publish("", queue).await;
+        }
+        let list = |flags: &[&str]| -> Vec<Value> {
+            let printed: Value =
+                serde_json::from_str(&run(&v, &[&["status", "-ojson"], flags].concat()).out).unwrap();
+            let queues = printed["queues"].as_array().unwrap().iter();
+            queues.map(|queue| json!([queue["name"], queue["messages"], queue["workQueues"]])).collect()
+        };
+        let wanted = json!([["the morgue", 2, ["orders"]], ["mails_error", 1, ["mails"]], ["poison", 0, []]]);
+        assert_eq!((list(&[]).len(), list(&["--all"]).len()), (3, 7));
+        eventually("the counts are current", async || json!(list(&[])) == wanted).await;
+        let out = run(&v, &["status"]).out;
+        assert!(out.contains("redrive inspect --broker") && out.ends_with("--queue 'the morgue'\n"), "{out}");
+
+        let err = run(&v, &["inspect", "--queue", "mails.error"]).err;
+        assert!(err.ends_with("did you mean \"mails_error\"?\n"), "{err}");
+        for command in [&["status"][..], &["export", "--queue", "poison"]] {
+            let err = run(&v, &[command, &["--vhost", &format!("{}x", v.name)]].concat()).err;
+            assert!(err.ends_with(&format!(" {:?}?\n", v.name)), "{err}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn inspect_needs_only_the_page_of_a_queue_and_fits_one_screen() {
+    in_vhost(V43, "inspect-page", async |v| {
+        v.queue("dlq", Classic, []).await;
+        for id in 'a'..='l' {
+            let properties = json!({"message_id": id, "type": id.to_string().repeat(200)});
+            let message = json!({"properties": properties, "routing_key": "dlq", "payload": id, "payload_encoding": "string"});
+            v.raw("POST", &format!("/exchanges/{}/amq.default/publish", encode(&v.name)), Some(message)).await;
+        }
+        v.wait_ready("dlq", 12).await;
+        let mut terminal = Command::new("python3");
+        terminal.args(["-c", TYPE_PASSWORD, &V43.endpoint().credentials.password, env!("CARGO_BIN_EXE_redrive")]);
+        terminal.args(["inspect", "--broker", &page(&v, &format!("queues/{}/dlq", encode(&v.name)))]);
+        let out = Ended::from(feed(terminal.env_remove("REDRIVE_BROKER_PASSWORD"), "")).out;
+        assert!(out.contains(": \r\ndlq: 12 messages") && out.contains("redrive replay --broker"), "{out}");
+        assert!(out.lines().count() <= 30 && out.lines().all(|line| line.chars().count() <= 100), "{out}");
+
+        let out = run(&v, &["inspect", "--queue", "dlq", "--message-id", "k", "--show-bodies"]).out;
+        assert!(out.contains("--message-id k") && out.contains("body         k\n") && !out.contains("  2. "), "{out}");
+        let missing = run(&v, &["inspect", "--queue", "dlq", "--message-id", "z"]);
+        assert!(missing.code == 1 && missing.err.contains("no message has the id"), "{}", missing.err);
+        v.wait_ready("dlq", 12).await;
+    })
+    .await;
+}

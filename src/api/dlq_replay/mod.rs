@@ -184,6 +184,11 @@ pub struct ReplayRecovery {
     /// Whether the replay continues with a cause whose test messages fail, to find the good messages among them.
     #[serde(default, skip_serializing_if = "is_false")]
     pub searches_all: bool,
+    /// The successes of the last replays. The replay continues with up to so many messages without a reported error, even
+    /// if their tests fail.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub recent_successes: Option<i64>,
 }
 
 impl DlqReplay {

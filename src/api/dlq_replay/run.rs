@@ -195,6 +195,7 @@ impl DlqReplaySpec {
             includes_delivery_limit: matches!(pipeline.spec.mode, Mode::Native { .. }),
             excused_since: recovery.excused_since.map(|time| replay::to_epoch_millis(time.0)),
             searches_all: recovery.searches_all,
+            recent_successes: recovery.recent_successes.unwrap_or_default().unsigned_abs(),
         }
     }
 

@@ -242,6 +242,7 @@ fn create(
         others_succeed,
         excused_since: facts.timing.excused_since().and_then(|since| timestamp(since / 1_000)).map(Time),
         searches_all: facts.timing.searches_all(facts.now),
+        recent_successes: i64::try_from(facts.timing.recent_successes()).ok().filter(|count| *count > 0),
         ..ReplayRecovery::default()
     };
     let has_retries = matches!(pipeline.spec.mode(), RetryMode::Native | RetryMode::Application);

@@ -37,6 +37,8 @@ pub struct AdaptiveSettings {
     pub others_succeed: bool,
     /// Whether every failing cause is searched for good messages.
     pub searches_all: bool,
+    /// The successes of the last replays. The returns of their overload can be mixed with poison.
+    pub recent_successes: u64,
     /// Whether a message that fails again is retried before it returns.
     pub has_retries: bool,
 }
@@ -243,7 +245,11 @@ impl AdaptivePace {
         }
         // Without a reported error, a group can mix poison with good messages. Successes pay for as many failures.
         let may_hide_good_messages = |group: &&MessageGroup| match group.key {
-            GroupKey { is_reported: false, .. } if group.size() <= successes => true,
+            GroupKey { is_reported: false, .. }
+                if group.size() <= successes + self.settings.recent_successes =>
+            {
+                true
+            }
             GroupKey { is_suspect: true, .. } => false,
             GroupKey { is_reported, .. } => searches_all || (others_succeed && !is_reported),
         };

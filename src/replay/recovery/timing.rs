@@ -80,6 +80,7 @@ pub struct RecoveryTiming {
     last_activity: u64,
     confirmations_left: u32,
     doubtful: Option<DoubtfulReturns>,
+    recent_successes: u64,
     /// Since when every replay has left due messages.
     left_since: Option<u64>,
     last_count: Option<LastCount>,
@@ -160,6 +161,10 @@ impl RecoveryTiming {
         if result.succeeded > NOISE {
             self.pause = 0;
         }
+        self.recent_successes = match result.succeeded {
+            0 => 0,
+            successes => self.recent_successes.saturating_sub(result.returned) + successes,
+        };
         self.failed_tests = if result.succeeded == 0 { result.returned } else { 0 };
         self.left_since = result.has_left_messages.then(|| self.left_since.unwrap_or(now));
         (self.last_replay, self.last_activity) = ((now, result.returned), now);
@@ -196,6 +201,12 @@ impl RecoveryTiming {
     #[must_use]
     pub fn searches_all(&self, now: u64) -> bool {
         !self.is_outage() && self.left_since.is_some_and(|since| since + SEARCH_AFTER <= now)
+    }
+
+    /// The successes since the last replay without any, less the later returns that they have paid for.
+    #[must_use]
+    pub fn recent_successes(&self) -> u64 {
+        if self.is_outage() { 0 } else { self.recent_successes }
     }
 
     /// Whether deliveries fail, and none succeeds.

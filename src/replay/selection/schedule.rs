@@ -37,6 +37,8 @@ pub struct RecoveryScope {
     pub excused_since: Option<u64>,
     /// The other messages of a cause whose tests fail.
     pub searches_all: bool,
+    /// So many such messages without a reported error.
+    pub recent_successes: u64,
 }
 
 impl RecoverySchedule {

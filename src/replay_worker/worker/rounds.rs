@@ -22,6 +22,7 @@ impl Worker<'_> {
         let settings = AdaptiveSettings {
             others_succeed: criteria.recovery.as_ref().is_some_and(|rule| rule.others_succeed),
             searches_all: criteria.recovery_scope.searches_all,
+            recent_successes: criteria.recovery_scope.recent_successes,
             has_retries: self.task.plan.has_retries,
         };
         let (mut pace, mut delay) = (AdaptivePace::new(settings, &self.pace_limit()), Duration::ZERO);

@@ -98,6 +98,7 @@ impl Operator {
                 let settings = AdaptiveSettings {
                     others_succeed: rule.others_succeed,
                     searches_all: self.timing.searches_all(rule.now),
+                    recent_successes: self.timing.recent_successes(),
                     has_retries: scenario.mode.retries_replays(),
                 };
                 self.worker = Some(Worker::new(

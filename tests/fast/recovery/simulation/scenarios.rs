@@ -46,6 +46,12 @@ fn limited_dependency_is_drained_at_half_of_its_spare_capacity_or_better() {
 }
 
 #[test]
+fn returns_of_an_overload_are_found_among_poison() {
+    // The backlog includes the retry queues: it is 45 seconds of traffic, or of spare capacity.
+    Scenario { capacity: 40, ..PLAIN }.assert(|run| run.recovery_time <= 30 + 2 * 45);
+}
+
+#[test]
 fn fragile_dependency_does_not_collapse_again() {
     for mode in Mode::ALL {
         Scenario { mode, retries: &[1], collapses_above: 65, ..PLAIN }
@@ -114,7 +120,7 @@ fn poison_holds_up_no_good_message() {
     for mode in [Mode::Broker, Mode::ReportsErrors] {
         Scenario { mode, backlog: (1_000, 100), ..SMALL }.assert(|run| run.recovery_time <= 6 * MINUTE);
         Scenario { mode, backlog: (1_000, 95), ..SMALL }.assert(|run| run.recovery_time <= 10 * MINUTE);
-        Scenario { mode, poison_percent: 20, ..PLAIN }.assert(|run| run.recovery_time <= 4 * MINUTE);
+        Scenario { mode, poison_percent: 20, ..PLAIN }.assert(|run| run.recovery_time <= 2 * MINUTE);
     }
 }
 
@@ -184,6 +190,8 @@ fn half_failing_dependency_gets_all_messages_with_and_without_the_breaker() {
     for has_breaker in [false, true] {
         Scenario { has_breaker, failure_percent: 50, per_hour: 4 * HOUR, ..SMALL }
             .assert(|run| run.recovery_time <= 20 * MINUTE && run.good_dead_letters <= 60);
+        Scenario { has_breaker, failure_percent: 50, runs_on: 20 * MINUTE, ..PLAIN }
+            .assert(|run| run.recovery_time <= 20 * MINUTE);
     }
 }
 

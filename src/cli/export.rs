@@ -19,7 +19,8 @@ them as redelivered: see docs/reference/reading.md.
 
 With a pipeline, a line has the body only if replayPolicy.allowBody is true. It
 has the headers in replayPolicy.auditHeaders, and those that record the failure.
-With --broker and --queue it has everything.
+With --broker and --queue it has everything, and redrive restore can put the
+messages back.
 
 Exit codes:
   0  the export has all selected messages, each with its body and all headers

@@ -1,8 +1,14 @@
 //! A message as one line of `redrive export`.
 
+mod header_types;
+mod read;
+#[cfg(test)]
+mod tests;
+
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
+pub(crate) use self::read::read_line;
 use super::cause::Cause;
 use super::error_text::is_error_text;
 use super::fingerprint::Fingerprint;
@@ -42,6 +48,8 @@ pub struct ExportedMessage {
     routing_key: String,
     properties: Map<String, Value>,
     headers: Map<String, Value>,
+    /// Null for a message without a table of headers.
+    header_types: Option<Map<String, Value>>,
     /// Headers that the pipeline does not permit.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub omitted_headers: Vec<String>,
@@ -59,6 +67,7 @@ impl ExportedMessage {
         let is_permitted = |(name, _): &(String, HeaderValue)| {
             rules.headers.as_ref().is_none_or(|listed| listed.contains(name)) || is_failure_header(name)
         };
+        let has_table = properties.headers.is_some();
         let (headers, omitted): (HeaderTable, HeaderTable) =
             properties.headers.take().into_iter().flatten().partition(is_permitted);
         Self {
@@ -68,6 +77,7 @@ impl ExportedMessage {
             routing_key,
             properties: properties_to_json(properties),
             headers: table_to_json(&headers),
+            header_types: has_table.then(|| header_types::of_table(&headers)),
             omitted_headers: omitted.into_keys().collect(),
             body_bytes: body.len(),
             body: rules.with_bodies.then(|| text_to_json(&body)),
@@ -123,6 +133,10 @@ fn value_to_json(value: &HeaderValue) -> Value {
         HeaderValue::Table(table) => table_to_json(table).into(),
         HeaderValue::Timestamp(seconds) => json!({"timestamp": seconds}),
         HeaderValue::Decimal { .. } => json!({"decimal": value.printed()}),
+        // Parsing could change the last digit. Small whole numbers are written without a point.
+        HeaderValue::F64(number) if number.is_finite() && (number.fract() != 0.0 || number.abs() >= 1e18) => {
+            json!(number)
+        }
         // Booleans, numbers and void. NaN and infinity are strings.
         other => other.printed().map_or(Value::Null, |text| text.parse().unwrap_or(Value::String(text))),
     }

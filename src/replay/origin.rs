@@ -27,9 +27,9 @@ pub mod header {
     pub const TIME: &str = "x-redrive-origin-time";
     /// The user who first published it. The property `user_id` can only name the replay's user.
     pub const USER_ID: &str = "x-redrive-origin-user-id";
-    /// On a message that is set aside: the exchange through which it had reached its dead-letter queue.
+    /// On a set-aside or restored message: the exchange through which it had reached its dead-letter queue.
     pub const ARRIVAL_EXCHANGE: &str = "x-redrive-arrival-exchange";
-    /// On a message that is set aside: the routing key with which it had reached its dead-letter queue.
+    /// On a set-aside or restored message: the routing key with which it had reached its dead-letter queue.
     pub const ARRIVAL_KEY: &str = "x-redrive-arrival-key";
 }
 

@@ -1,10 +1,12 @@
-//! The form of a message that is kept in a temporary queue while its own queue is recreated.
+//! The form of a message that is kept in a temporary queue while its own queue is recreated, or that is
+//! restored from an export.
 //!
 //! The message is kept bit for bit, except for what the broker would act upon again, would refuse, or counts
 //! itself.
 
-use super::message::{HeaderValue, Properties};
-use super::origin::header::USER_ID;
+use super::message::{HeaderValue, Message, Properties};
+use super::origin::arrival;
+use super::origin::header::{ARRIVAL_EXCHANGE, ARRIVAL_KEY, USER_ID};
 use super::rewrite::{DELIVERY_HEADERS, DIRECT_REPLY};
 
 /// The properties with which the message is published again.
@@ -22,6 +24,19 @@ pub fn relocate(properties: Properties) -> Properties {
     // Its channel belongs to another client, and the broker refuses it on any other channel.
     let reply_to = properties.reply_to.filter(|queue| queue != DIRECT_REPLY);
     Properties { headers, reply_to, user_id: None, ..properties }
+}
+
+/// The properties with which `user` publishes an exported message to `queue` through the default exchange.
+pub(crate) fn restore(message: &Message, queue: &str, user: &str) -> Properties {
+    let mut properties = message.properties.clone();
+    let user_id = properties.user_id.take_if(|id| id == user);
+    let (exchange, routing_key) = arrival(message);
+    if (exchange, routing_key) != ("", queue) {
+        let headers = properties.headers.get_or_insert_default();
+        headers.insert(ARRIVAL_EXCHANGE.to_owned(), exchange.into());
+        headers.insert(ARRIVAL_KEY.to_owned(), routing_key.into());
+    }
+    Properties { user_id, ..relocate(properties) }
 }
 
 #[cfg(test)]

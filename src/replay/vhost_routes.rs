@@ -89,6 +89,7 @@ impl VhostRoutes {
         message: &Message,
         delay: Option<&Death>,
     ) -> Option<ReachedQueueNames> {
+        let (exchange, routing_key) = origin::arrival(message);
         let origin = origin::by_framework(message);
         let delivered = (origin
             .as_ref()
@@ -97,13 +98,13 @@ impl VhostRoutes {
         // A key that the message had before its failure may equal the name of any queue.
         let has_new_key = origin.map_or_else(
             || FAILURE_STAMP.read(message).is_some(),
-            |origin| origin.routing_key != message.routing_key,
+            |origin| origin.routing_key != routing_key,
         );
         let names_queue = has_new_key && framework::formats(message).any(|row| row.routes_by_queue_name);
-        let by_name = names_queue.then(|| self.work_queues_behind("", &message.routing_key)).flatten();
+        let by_name = names_queue.then(|| self.work_queues_behind("", routing_key)).flatten();
         // Any consumer may use the only route to the DLQ.
         let by_route = || {
-            let senders = self.senders.get(&(message.exchange.clone(), message.routing_key.clone()));
+            let senders = self.senders.get(&(exchange.to_owned(), routing_key.to_owned()));
             senders.filter(|queues| queues.len() == 1 && self.senders.len() > 1).cloned().map(Arc::new)
         };
         match (by_name.or_else(by_route), delivered) {

@@ -1,0 +1,241 @@
+//! `redrive restore`: publishes the messages of an export to a queue.
+
+mod file;
+
+use std::collections::BTreeMap;
+
+use indicatif::ProgressBar;
+use lapin::BasicProperties;
+use tokio_util::sync::CancellationToken;
+
+use self::file::ExportFile;
+use super::broker_access::BrokerAccess;
+use super::controller::stop_on_signals;
+use super::replay::text::clean;
+use super::{CommandOutcome, fail, print};
+use crate::broker::queue_writer::{QueueWriteError, QueueWriter};
+use crate::broker::replay::ReplayedQueue;
+use crate::broker::{BrokerError, convert};
+use crate::replay::export::read_line;
+use crate::replay::{relocate, size};
+use crate::topology::read_safety::ReadFacts;
+
+const AFTER_HELP: &str = "\
+The command checks the whole file, and then adds its messages to the end of the
+queue, in order. It refuses an export that lacks bodies or headers. If you run
+it twice, the queue has each message twice.
+
+Exit codes:
+  0  the broker has confirmed all messages
+  1  an error; it names the line from which to continue, if any was published
+
+Example:
+  redrive restore orders.jsonl --broker http://ann@localhost:15672 \\
+    --vhost shop --queue orders.dead";
+
+/// A batch ends at either limit.
+const BATCH_MESSAGES: usize = 100;
+const BATCH_BYTES: usize = 4 << 20;
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = AFTER_HELP)]
+pub(super) struct RestoreArguments {
+    /// The output of redrive export, or - for standard input.
+    file: String,
+
+    /// The queue of --broker that gets the messages. It must exist.
+    #[arg(long, value_name = "QUEUE")]
+    queue: Option<String>,
+
+    /// The vhost of --queue. Default: the vhost in the broker's address, or /.
+    #[arg(long, value_name = "VHOST")]
+    vhost: Option<String>,
+
+    /// Start at this line of the file, to continue an interrupted restore.
+    #[arg(long, value_name = "NUMBER", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
+    from_line: u64,
+
+    #[command(flatten)]
+    broker: BrokerAccess,
+}
+
+/// What the check of a file has found.
+#[derive(Default)]
+struct RestoreTotals {
+    messages: u64,
+    body_bytes: u64,
+    /// How many messages each warning concerns.
+    warnings: BTreeMap<&'static str, u64>,
+}
+
+struct RestoredMessage {
+    properties: BasicProperties,
+    body: Vec<u8>,
+    warnings: Vec<&'static str>,
+}
+
+struct QueueRestore<'a> {
+    file: ExportFile,
+    from_line: u64,
+    target: &'a ReplayedQueue,
+    writer: QueueWriter<'a>,
+}
+
+pub(super) fn run(arguments: &RestoreArguments) -> CommandOutcome {
+    super::block_on(restore(arguments)).unwrap_or_else(fail)
+}
+
+async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String> {
+    let name = if arguments.file == "-" { "standard input" } else { &arguments.file };
+    let file = ExportFile::open(&arguments.file).map_err(|why| clean(&format!("{name} {why}")))?;
+    let (target, facts) = find_queue(arguments).await?;
+    let writer = QueueWriter::open(&target, "redrive restore").await.map_err(|error| match error {
+        BrokerError::Unreachable { .. } | BrokerError::Timeout { .. } => {
+            format!("{error}: if AMQP has another address, use --amqp")
+        }
+        error => error.to_string(),
+    })?;
+    let mut restore = QueueRestore { file, from_line: arguments.from_line, target: &target, writer };
+    let restored = match restore.check(&facts).await {
+        Ok(totals) => restore.publish(&totals).await.map(|()| totals.messages),
+        Err(why) => Err(format!("{}\nNo message was restored.", clean(&why))),
+    };
+    restore.writer.close().await;
+    restored.map(|count| print(&format!("{}: {count} of {count} messages restored\n", clean(&target.queue))))
+}
+
+async fn find_queue(arguments: &RestoreArguments) -> Result<(ReplayedQueue, ReadFacts), String> {
+    let queue = arguments.queue.clone().or_else(|| arguments.broker.queue()).filter(|name| !name.is_empty());
+    let queue = queue.ok_or("name the queue that gets the messages, with --broker and --queue")?;
+    let (broker, vhost) = arguments.broker.find_queue(arguments.vhost.as_deref(), &queue).await?;
+    let (endpoint, guard) = (broker.endpoint.clone(), broker.guard.clone());
+    let facts = async { broker.management()?.current_read_facts(&vhost, &queue).await };
+    let facts = facts.await.map_err(|error| error.to_string())?;
+    let facts = facts.ok_or_else(|| format!("the vhost {vhost:?} has no queue {queue:?}"))?;
+    Ok((ReplayedQueue { endpoint, guard, vhost, queue }, facts))
+}
+
+impl QueueRestore<'_> {
+    /// Refuses a file with an invalid line, and a queue that would drop messages to make room.
+    async fn check(&mut self, queue: &ReadFacts) -> Result<RestoreTotals, String> {
+        let mut totals = RestoreTotals::default();
+        self.file.seek_line(self.from_line).map_err(unreadable)?;
+        while let Some(RestoredMessage { body, warnings, .. }) = self.next_message()? {
+            totals.messages += 1;
+            totals.body_bytes += body.len() as u64;
+            warnings.into_iter().for_each(|warning| *totals.warnings.entry(warning).or_default() += 1);
+        }
+        if totals.messages == 0 {
+            return Err(format!("the export has no message at or after line {}", self.from_line));
+        }
+        let ready = match queue.max_length {
+            Some(_) => Some(self.writer.count().await.map_err(|error| error.to_string())?.into()),
+            None => None,
+        };
+        for (limit, used, added, unit) in [
+            (queue.max_length, ready, totals.messages, "messages"),
+            (queue.max_bytes, queue.bytes, totals.body_bytes, "bytes"),
+        ] {
+            if let Some(limit) = limit
+                && used.is_none_or(|used| used.saturating_add_unsigned(added) > limit)
+            {
+                return Err(format!(
+                    "the queue drops its oldest messages above {limit} {unit}, and {added} more may exceed that: \
+                     raise the limit, set overflow to reject-publish, or choose another queue"
+                ));
+            }
+        }
+        self.file.seek_line(self.from_line).map_err(unreadable)?;
+        Ok(totals)
+    }
+
+    fn next_message(&mut self) -> Result<Option<RestoredMessage>, String> {
+        let line = self.file.next_line().map_err(unreadable)?;
+        line.map(|line| self.to_message(&line))
+            .transpose()
+            .map_err(|why| format!("line {}: {why}", self.file.line))
+    }
+
+    fn to_message(&self, line: &[u8]) -> Result<RestoredMessage, String> {
+        let (message, has_types) = read_line(line).map_err(|error| error.to_string())?;
+        let old = &message.properties;
+        let new = relocate::restore(&message, &self.target.queue, &self.target.endpoint.credentials.username);
+        let warnings = [
+            (!has_types, "the export has no headerTypes, so whole numbers become 64-bit integers"),
+            (
+                old.user_id != new.user_id,
+                "the userId of another user moves to the header x-redrive-origin-user-id",
+            ),
+            (
+                old.header("CC").or(old.header("BCC")).is_some(),
+                "the headers CC and BCC are removed, because they would route copies to other queues",
+            ),
+            (old.expiration.is_some(), "the expiration starts again"),
+        ];
+        let frame_max = self.writer.frame_max();
+        if size::header_frame(&new) > frame_max {
+            return Err(format!(
+                "the headers exceed the broker's frame_max of {frame_max} bytes: shorten them"
+            ));
+        }
+        let too_long = "a property or the name of a header is longer than 255 bytes: shorten it";
+        Ok(RestoredMessage {
+            properties: convert::to_properties(new).map_err(|_| too_long)?,
+            body: message.body,
+            warnings: warnings.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect(),
+        })
+    }
+
+    /// The first Ctrl-C takes effect between two batches, when no message is in doubt.
+    async fn publish(&mut self, totals: &RestoreTotals) -> Result<(), String> {
+        let total = totals.messages;
+        totals
+            .warnings
+            .iter()
+            .for_each(|(text, count)| eprintln!("warning: {count} of {total} messages: {text}"));
+        let (stop, progress) = (CancellationToken::new(), ProgressBar::new(total));
+        stop_on_signals(stop.clone())?;
+        let mut result = Ok(());
+        while result.is_ok() && progress.position() < total {
+            result = match stop.is_cancelled() {
+                true => Err("the restore was interrupted".to_owned()),
+                false => self.publish_batch(total - progress.position(), &progress).await,
+            };
+        }
+        let (restored, next) = (progress.position(), self.from_line);
+        progress.finish_and_clear();
+        result.map_err(|why| {
+            format!(
+                "{}\n{restored} of {total} messages restored. To continue, use --from-line {next}",
+                clean(&why)
+            )
+        })
+    }
+
+    /// Advances `progress` and `from_line` to the first message that is not confirmed.
+    async fn publish_batch(&mut self, remaining: u64, progress: &ProgressBar) -> Result<(), String> {
+        let (mut batch, mut lines, mut bytes) = (Vec::new(), Vec::new(), 0);
+        while batch.len() < BATCH_MESSAGES && bytes < BATCH_BYTES && (batch.len() as u64) < remaining {
+            let message = self.next_message()?.ok_or("the file has become shorter")?;
+            bytes += message.body.len();
+            batch.push((message.properties, message.body));
+            lines.push(self.file.line);
+        }
+        let written = self.writer.write(batch).await;
+        let (accepted, is_exact) = match written {
+            Ok(()) => (lines.len(), true),
+            Err(QueueWriteError::Refused { accepted, is_exact }) => (accepted, is_exact),
+            Err(_) => (0, false),
+        };
+        progress.inc(accepted as u64);
+        self.from_line = lines.get(accepted).copied().unwrap_or(self.file.line + 1);
+        written.map_err(|error| match is_exact {
+            true => error.to_string(),
+            false => format!("{error}. Lines {} to {} may have arrived too", self.from_line, self.file.line),
+        })
+    }
+}
+
+fn unreadable(error: std::io::Error) -> String {
+    format!("the export can't be read: {error}")
+}

@@ -1,0 +1,99 @@
+//! Reads a line of an export back into its message.
+
+use serde::{Deserialize, Deserializer};
+use serde_json::value::RawValue;
+
+use super::header_types::{RawFields, read_bytes, read_table};
+use crate::replay::message::{HeaderTable, Message, Properties};
+
+/// Why a line is not a whole message.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ExportLineError {
+    #[error(
+        "the line ends inside a message: export again if the file was cut off, or use `jq -c` if it was reformatted"
+    )]
+    CutOff,
+    #[error("this is not a message as `redrive export` writes it: {0}")]
+    Invalid(String),
+    #[error("the export has no body: export again with --broker and --queue, or with replayPolicy.allowBody")]
+    NoBody,
+    #[error(
+        "the export lacks the headers {0}: export again with --broker and --queue, or list them in replayPolicy.auditHeaders"
+    )]
+    OmittedHeaders(String),
+    #[error(
+        "the body has {found} bytes, but bodyBytes is {exported}: if you have edited the body, remove bodyBytes"
+    )]
+    BodySize { found: usize, exported: usize },
+    #[error("the body is invalid: write a string, or {{\"base64\": \"…\"}}")]
+    InvalidBody,
+    #[error("the header {0:?} does not fit its entry in headerTypes: correct the value, or remove the entry")]
+    HeaderType(String),
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", expecting = "one JSON object on each line")]
+struct ExportLine<'a> {
+    exchange: String,
+    routing_key: String,
+    #[serde(with = "ExportedProperties")]
+    properties: Properties,
+    #[serde(borrow)]
+    headers: RawFields<'a>,
+    /// Missing in the first version of the format, and null for a message without a table of headers.
+    #[serde(borrow, default, deserialize_with = "present")]
+    header_types: Option<Option<RawFields<'a>>>,
+    #[serde(default)]
+    omitted_headers: Vec<String>,
+    body_bytes: Option<usize>,
+    #[serde(borrow)]
+    body: Option<&'a RawValue>,
+}
+
+#[derive(Deserialize)]
+#[serde(remote = "Properties", rename_all = "camelCase", deny_unknown_fields)]
+struct ExportedProperties {
+    content_type: Option<String>,
+    content_encoding: Option<String>,
+    #[serde(skip)]
+    headers: Option<HeaderTable>,
+    delivery_mode: Option<u8>,
+    priority: Option<u8>,
+    correlation_id: Option<String>,
+    reply_to: Option<String>,
+    expiration: Option<String>,
+    message_id: Option<String>,
+    timestamp: Option<u64>,
+    #[serde(rename = "type")]
+    kind: Option<String>,
+    user_id: Option<String>,
+    app_id: Option<String>,
+    cluster_id: Option<String>,
+}
+
+fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
+    T::deserialize(deserializer).map(Some)
+}
+
+/// The message of a line, and whether the line records the types of its headers.
+pub(crate) fn read_line(line: &[u8]) -> Result<(Message, bool), ExportLineError> {
+    let line: ExportLine<'_> = serde_json::from_slice(line).map_err(|error| match error.is_eof() {
+        true => ExportLineError::CutOff,
+        false => ExportLineError::Invalid(error.to_string().replace(" at line 1 column ", " at column ")),
+    })?;
+    let ExportLine { exchange, routing_key, mut properties, headers, header_types, .. } = line;
+    let body = read_bytes(line.body.ok_or(ExportLineError::NoBody)?).ok_or(ExportLineError::InvalidBody)?;
+    if !line.omitted_headers.is_empty() {
+        return Err(ExportLineError::OmittedHeaders(line.omitted_headers.join(", ")));
+    }
+    if let Some(exported) = line.body_bytes.filter(|bytes| *bytes != body.len()) {
+        return Err(ExportLineError::BodySize { found: body.len(), exported });
+    }
+    let has_types = header_types.is_some() || headers.is_empty();
+    let types = header_types.flatten();
+    if types.is_some() || !headers.is_empty() {
+        let table = read_table(headers, &types.unwrap_or_default(), 0);
+        properties.headers = Some(table.map_err(ExportLineError::HeaderType)?);
+    }
+    Ok((Message { exchange, routing_key, redelivered: false, properties, body }, has_types))
+}

@@ -1,0 +1,86 @@
+use proptest::collection::{btree_map, vec};
+use proptest::prelude::*;
+use rstest::rstest;
+
+use super::*;
+use crate::replay::pipeline_queues::PipelineQueues;
+
+fn to_line(message: &Message) -> String {
+    let cause = Cause::of(message, &PipelineQueues::default());
+    let rules = ExportRules { headers: None, with_bodies: true };
+    serde_json::to_string(&ExportedMessage::new(message.clone(), &cause, &rules)).expect("JSON")
+}
+
+fn any_value() -> impl Strategy<Value = HeaderValue> {
+    let scalar = prop_oneof![
+        any::<bool>().prop_map(HeaderValue::Bool),
+        any::<i8>().prop_map(HeaderValue::I8),
+        any::<u8>().prop_map(HeaderValue::U8),
+        any::<i16>().prop_map(HeaderValue::I16),
+        any::<u16>().prop_map(HeaderValue::U16),
+        any::<i32>().prop_map(HeaderValue::I32),
+        any::<u32>().prop_map(HeaderValue::U32),
+        any::<i64>().prop_map(HeaderValue::I64),
+        proptest::num::f32::ANY.prop_map(HeaderValue::F32),
+        proptest::num::f64::ANY.prop_map(HeaderValue::F64),
+        any::<(u8, u32)>().prop_map(|(scale, value)| HeaderValue::Decimal { scale, value }),
+        "NaN|1.5|aGk=|.*".prop_map(|text| HeaderValue::from(text.as_str())),
+        any::<Vec<u8>>().prop_map(HeaderValue::Text),
+        any::<Vec<u8>>().prop_map(HeaderValue::Bytes),
+        any::<u64>().prop_map(HeaderValue::Timestamp),
+        Just(HeaderValue::Void),
+    ];
+    scalar.prop_recursive(3, 12, 3, |inner| {
+        prop_oneof![
+            vec(inner.clone(), 0..4).prop_map(HeaderValue::Array),
+            btree_map("base64|timestamp|decimal|.?", inner, 0..3).prop_map(HeaderValue::Table),
+        ]
+    })
+}
+
+proptest! {
+    #[test]
+    fn line_keeps_every_byte_and_type(
+        headers in proptest::option::of(btree_map(".{0,3}", any_value(), 0..12)),
+        texts: [Option<String>; 10],
+        numbers: (Option<u8>, Option<u8>, Option<u64>),
+        body: Vec<u8>,
+    ) {
+        let (delivery_mode, priority, timestamp) = numbers;
+        let [
+            content_type, content_encoding, correlation_id, reply_to, expiration, message_id, kind, user_id, app_id,
+            cluster_id,
+        ] = texts;
+        let properties = Properties {
+            content_type, content_encoding, headers, delivery_mode, priority, correlation_id, reply_to, expiration,
+            message_id, timestamp, kind, user_id, app_id, cluster_id,
+        };
+        let message = Message { properties, body, ..Message::default() };
+        let read = read_line(to_line(&message).as_bytes()).expect("a whole message");
+        // As strings, NaN equals itself, and the two zeros differ.
+        assert_eq!(format!("{read:?}"), format!("{:?}", (message, true)));
+    }
+}
+
+#[test]
+fn headers_deeper_than_the_limit_of_serde_json_are_read() {
+    let deep = (0..150).fold(HeaderValue::I8(1), |inner, _| HeaderValue::Array(vec![inner]));
+    let mut message = Message::default();
+    message.properties.headers = Some([("deep".to_owned(), deep)].into());
+    assert_eq!(read_line(to_line(&message).as_bytes()).expect("a whole message").0, message);
+}
+
+#[rstest]
+#[case::no_body(r#","body":"hi""#, "", "has no body")]
+#[case::omitted(r#""body":"#, r#""omittedHeaders":["tenant"],"body":"#, "lacks the headers tenant")]
+#[case::cut_off(r#"hi"}"#, "h", "ends inside a message")]
+#[case::edited(r#""hi""#, r#""hello""#, "remove bodyBytes")]
+#[case::body_as_json(r#""hi""#, r#"{"id":1}"#, "write a string")]
+#[case::overflow(r#""n":1"#, r#""n":300"#, r#""n" does not fit"#)]
+#[case::misspelt(r#""properties":{"#, r#""properties":{"messageID":"1""#, "unknown field `messageID`")]
+fn incomplete_line_is_refused(#[case] from: &str, #[case] to: &str, #[case] reason: &str) {
+    let mut message = Message { body: b"hi".to_vec(), ..Message::default() };
+    message.properties.headers = Some([("n".to_owned(), HeaderValue::I8(1))].into());
+    let error = read_line(to_line(&message).replace(from, to).as_bytes()).expect_err("a refusal");
+    assert!(error.to_string().contains(reason), "{error}");
+}

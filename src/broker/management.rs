@@ -412,7 +412,7 @@ fn parse_overview(answer: &Value) -> Result<Overview, &'static str> {
 }
 
 /// `4.3.6`, `4.4.0-rc.1`, `4.3.1+12.gabc`: the first three numbers.
-fn parse_version(text: &str) -> Option<(u32, u32, u32)> {
+pub(super) fn parse_version(text: &str) -> Option<(u32, u32, u32)> {
     let core = text.split(['-', '+']).next()?;
     let mut numbers = core.split('.').map(|part| part.parse().ok());
     let mut next = || numbers.next().flatten();

@@ -110,8 +110,8 @@ impl QueueRow {
 
 pub(super) fn queue_type(name: &str) -> QueueType {
     match name {
-        "quorum" => QueueType::Quorum,
-        "classic" => QueueType::Classic,
+        "quorum" | "rabbit_quorum_queue" => QueueType::Quorum,
+        "classic" | "rabbit_classic_queue" => QueueType::Classic,
         _ => QueueType::Stream,
     }
 }

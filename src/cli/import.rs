@@ -1,6 +1,7 @@
 //! `redrive import`: generates RetryPipeline manifests from the queues in a vhost. It never writes
 //! to a broker.
 
+mod definitions;
 mod manifest;
 mod read;
 mod text;
@@ -13,8 +14,8 @@ use std::path::{Path, PathBuf};
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::{CommandOutcome, fail, print};
+use crate::actions::missing::explain_vhost;
 use crate::api::{Broker, ClusterRef, SecretRef};
-use crate::broker::Endpoint;
 use crate::topology::effective::PolicyIndex;
 use crate::topology::import::{self, AdoptionEffect, ImportInput, ImportResult, QueueClients, UnfitQueue};
 use crate::topology::observed::{BrokerFacts, Observed};
@@ -42,8 +43,8 @@ and the next step.
 Exit codes:
   0  the manifests cover all dead-lettering, and applying them changes no queue
      and no routing
-  1  an error: wrong arguments, a broker that can't be read, or files that can't
-     be written
+  1  an error: wrong arguments, a broker or file that can't be read, or files
+     that can't be written
   2  some queues can't be imported, or applying a manifest would change queues
      or routing
 
@@ -52,14 +53,20 @@ Examples:
       -n shop > pipelines.yaml
   redrive import --vhost /shop --broker http://admin@rabbit:15672 \\
       --queue 'orders.*' --dir pipelines/
+  redrive import -f definitions.json --vhost /shop -n shop > pipelines.yaml
   redrive plan -f pipelines.yaml --broker http://admin@rabbit:15672";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct ImportArguments {
-    /// The vhost to read.
+    /// The vhost to read. Default: the vhost in the broker's address, or the only vhost with queues in --file.
     #[arg(long, value_name = "VHOST")]
-    vhost: String,
+    vhost: Option<String>,
+
+    /// Read this definitions export of the management UI or rabbitmqctl instead of a broker, or - for standard input.
+    #[arg(short, long, visible_alias = "filename", value_name = "FILE")]
+    #[arg(conflicts_with_all = ["broker", "amqp", "username", "password_file", "token_file", "ca"])]
+    file: Option<String>,
 
     /// Import only work queues whose name matches this pattern with * and ?. Repeat it for several.
     #[arg(long = "queue", value_name = "GLOB")]
@@ -110,7 +117,6 @@ pub(super) struct ImportArguments {
 
 /// Validated arguments.
 struct ImportSettings {
-    endpoint: Endpoint,
     wanted: ImportRequest,
     output: Option<PathBuf>,
 }
@@ -156,15 +162,14 @@ impl ImportRequest {
 }
 
 impl ImportSettings {
-    fn new(arguments: ImportArguments) -> Result<Self, String> {
-        let endpoint = arguments.broker.or_environment().required_endpoint()?;
+    fn new(arguments: ImportArguments, vhost: String) -> Result<Self, String> {
         let queues = arguments.queues.iter().map(|glob| pattern(glob)).collect::<Result<_, _>>()?;
         let reference = match &arguments.cluster_ref {
             Some(text) => Broker::ClusterRef(cluster_ref(text)),
             None => Broker::SecretRef(SecretRef { name: arguments.secret }),
         };
         let wanted = ImportRequest {
-            vhost: arguments.vhost,
+            vhost,
             queues,
             work_queues: arguments
                 .work_queues
@@ -182,7 +187,7 @@ impl ImportSettings {
         };
         // With its slash, no directory has the name of a format.
         let output = arguments.dir.map(|dir| dir.join("")).or(arguments.output);
-        Ok(Self { endpoint, wanted, output })
+        Ok(Self { wanted, output })
     }
 }
 
@@ -214,14 +219,30 @@ fn cluster_ref(text: &str) -> ClusterRef {
     }
 }
 
-pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
-    let settings = match ImportSettings::new(arguments) {
-        Ok(settings) => settings,
-        Err(why) => return fail(why),
+/// Reads the vhost from a file, which shows no clients, or from the broker.
+fn load(arguments: ImportArguments) -> Result<(ImportSettings, BrokerFacts, Observed, QueueClients), String> {
+    if let Some(file) = &arguments.file {
+        let (vhost, facts, observed) = definitions::read(file, arguments.vhost.clone())?;
+        return Ok((ImportSettings::new(arguments, vhost)?, facts, observed, QueueClients::default()));
+    }
+    let access = arguments.broker.clone().or_environment();
+    let vhost = arguments.vhost.clone().or_else(|| access.vhost());
+    let vhost =
+        vhost.ok_or("--vhost is missing: name a vhost of --broker, or read a definitions export with -f")?;
+    let settings = ImportSettings::new(arguments, vhost)?;
+    let read = async {
+        let management = access.connect().await?.management().map_err(|error| error.to_string())?;
+        match read::vhost(&management, &settings.wanted).await {
+            Ok(found) => Ok(found),
+            Err(error) => Err(explain_vhost(&management, &error).await),
+        }
     };
-    let read =
-        async { read::vhost(&settings.endpoint, &settings.wanted).await.map_err(|error| error.to_string()) };
-    let (facts, observed, clients) = match super::block_on(read) {
+    let (facts, observed, clients) = super::block_on(read)?;
+    Ok((settings, facts, observed, clients))
+}
+
+pub(super) fn run(arguments: ImportArguments) -> CommandOutcome {
+    let (settings, facts, observed, clients) = match load(arguments) {
         Ok(found) => found,
         Err(why) => return fail(why),
     };

@@ -1,6 +1,9 @@
 //! `redrive import` against real brokers: start them with `hack/dev up brokers` and name them with
 //! `eval "$(hack/dev env)"`.
 
+mod definitions;
+mod restore;
+
 use crate::command;
 
 use std::collections::BTreeMap;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write as _;
 
 use super::ImportRequest;
-use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
+use crate::broker::{BrokerError, Management};
 use crate::topology::import::{QueueClients, QueueTraffic, related_queues};
 use crate::topology::observed::{BrokerFacts, Observed};
 
@@ -16,10 +16,10 @@ const MAX_SINGLE_READS: usize = 200;
 /// With `--queue` it reads totals and clients only of related queues. It needs all declarations even then: a queue of
 /// any name may dead-letter to a wanted one.
 pub(super) async fn vhost(
-    endpoint: &Endpoint,
+    management: &Management,
     wanted: &ImportRequest,
 ) -> Result<(BrokerFacts, Observed, QueueClients), BrokerError> {
-    let (management, vhost) = (Management::new(endpoint, AddressGuard::new(true, []))?, &wanted.vhost);
+    let vhost = &wanted.vhost;
     let facts = management.overview().await?.facts;
     if !wanted.queues.is_empty() {
         let mut observed = management.declarations(vhost).await?;

@@ -12,6 +12,9 @@ const LISTED: usize = 50;
 /// Most steps that a comment lists.
 const STEPS: usize = 40;
 
+/// The columns of a comment after its `# `.
+const COMMENT_WIDTH: usize = 98;
+
 /// Objects that Redrive adds to every pipeline, in addition to its queues and their routing.
 const ADDITIONS: &str = "ownership markers and exchanges for replays or error reports";
 
@@ -45,8 +48,22 @@ pub(super) fn comments(described: &ImportedPipeline) -> String {
                 .to_owned(),
         );
     }
-    lines.extend(described.remarks.iter().cloned());
+    lines.extend(described.remarks.iter().flat_map(|remark| wrap_remark(remark)));
     lines.iter().map(|line| format!("# {}\n", clean(line))).collect()
+}
+
+/// Breaks a remark at spaces. A command at its end gets one line, so that it can be copied.
+fn wrap_remark(remark: &str) -> Vec<String> {
+    let (prose, command) = remark.split_at(remark.find(" rabbitmqctl ").unwrap_or(remark.len()));
+    let mut lines: Vec<String> = Vec::new();
+    for word in prose.split(' ') {
+        match lines.last_mut() {
+            Some(line) if line.len() + word.len() < COMMENT_WIDTH => line.extend([" ", word]),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines.extend((!command.is_empty()).then(|| format!(" {command}")));
+    lines
 }
 
 fn what(described: &ImportedPipeline) -> String {

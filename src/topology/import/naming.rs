@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use sha2::{Digest, Sha256};
+
 use super::super::names;
 use super::super::validate::MAX_NUMBER_FROM;
 
@@ -148,15 +150,32 @@ fn digit_runs(name: &str) -> Vec<(usize, usize)> {
     runs
 }
 
-/// A name for the resource: what a queue's name leaves when only letters, digits, hyphens and dots
-/// are kept, at most 63 characters.
+/// The usual Latin letters outside ASCII, after their spelling in ASCII.
+const LATIN_LETTERS: &str = "a:àáâãäåāăą ae:æ c:çćč d:ďđð e:èéêëēėęě g:ğģ i:ìíîïīįı k:ķ l:ĺļľł n:ñńņň \
+    o:òóôõöøōő oe:œ r:ŕř s:śşšș ss:ß t:ţťț th:þ u:ùúûüūůűų y:ýÿ z:źżž";
+
+/// A name for the resource, of at most 63 letters, digits, hyphens and dots. Latin letters lose their accents. A hash
+/// of the queue's name replaces all other characters outside ASCII, so that the name does not depend on other queues.
 #[must_use]
 pub fn resource_name(queue: &str) -> String {
-    let plain = |character: char| match character.to_ascii_lowercase() {
+    let mut latin = queue.to_lowercase().replace(|accent| ('\u{300}'..='\u{36f}').contains(&accent), "");
+    for (ascii, letters) in LATIN_LETTERS.split(' ').filter_map(|entry| entry.split_once(':')) {
+        latin = latin.replace(|letter: char| letters.contains(letter), ascii);
+    }
+    if latin.is_ascii() {
+        return to_dns_name(&latin, 63);
+    }
+    latin.retain(|letter| letter.is_ascii());
+    let hash = format!("{:x}", Sha256::digest(queue));
+    format!("{}-{}", to_dns_name(&latin, 56), &hash[..6])
+}
+
+fn to_dns_name(queue: &str, length: usize) -> String {
+    let plain = |character: char| match character {
         kept @ ('a'..='z' | '0'..='9' | '.') => kept,
         _ => '-',
     };
-    let name: String = queue.chars().map(plain).take(63).collect();
+    let name: String = queue.chars().map(plain).take(length).collect();
     let labels: Vec<&str> =
         name.split('.').map(|label| label.trim_matches('-')).filter(|label| !label.is_empty()).collect();
     if labels.is_empty() { "queue".to_owned() } else { labels.join(".") }
@@ -216,7 +235,10 @@ mod tests {
             ("Orders_EU", "orders-eu"),
             ("..", "queue"),
             ("-a-.-b-", "a.b"),
-            ("zakaz é", "zakaz"),
+            ("zakaz é", "zakaz-e"),
+            ("Größe.mai\u{308}l", "grosse.mail"),
+            ("订单", "queue-3d5436"),
+            ("shop.заказы", "shop-058666"),
         ] {
             assert_eq!(resource_name(queue), name);
         }

@@ -129,7 +129,7 @@ async fn high_limit_that_the_work_queue_shares_is_refused_and_reported_by_import
         v.wait_ready("dlq", 1).await;
         let import = command(V43, &v.name, "import", "work").args(["--external", "-n", "shop"]).output();
         let import = Ended::from(import.unwrap());
-        for text in [inspect(&v, "dlq", &[]).err, import.out, import.err] {
+        for text in [inspect(&v, "dlq", &[]).err, import.out.replace("\n#", ""), import.err] {
             assert!(text.contains("including the deliveries in the queue \"work\""), "{text}");
         }
         assert_eq!(v.ready("dlq").await, 1);

@@ -22,7 +22,7 @@ async fn advice(world: &World) -> String {
     let arguments = ["import", "--vhost", &world.vhost, "--broker", &broker];
     let (_, manifests, report) =
         run(&arguments, &[("REDRIVE_BROKER_PASSWORD", &world.broker.password)]).await;
-    format!("{manifests} {report}").split_whitespace().collect::<Vec<_>>().join(" ")
+    format!("{manifests} {report}").replace("\n#", "").split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// A work queue, an exchange for its dead letters, and a queue behind that.

@@ -184,7 +184,10 @@ fn the_queues_of_sneakers_take_one_entry() {
         .bind("jobs-retry-requeue", "jobs", "#");
     let (out, err, _) = imported(vhost, None);
     assert!(out.contains("# jobs and its dead-letter queue jobs-error, as they are.\n"), "{out}");
-    assert!(out.contains("as Sneakers declares it") && !err.contains("Not described"), "{out}{err}");
+    assert!(
+        out.replace("\n#", "").contains("as Sneakers declares it") && !err.contains("Not described"),
+        "{out}{err}"
+    );
 }
 
 #[test]
@@ -291,7 +294,10 @@ fn arguments_that_change_nothing_about_messages_do_not_keep_a_queue_from_being_a
     // In a DLQ, priorities let newer messages overtake those that a replay has selected.
     let dlq = [("x-max-priority", 5.into())];
     let (out, _, _) = imported(way("x-max-priority").queue(QueueType::Classic, "jobs.dlq", &dlq), None);
-    assert!(out.contains("x-max-priority is 5 instead of none") && !out.contains("adopt:"), "{out}");
+    assert!(
+        out.replace("\n#", "").contains("x-max-priority is 5 instead of none") && !out.contains("adopt:"),
+        "{out}"
+    );
 }
 
 #[test]
@@ -308,7 +314,8 @@ fn the_queues_of_dapr_and_symfony_are_named() {
         .queue(QueueType::Classic, "delay_messages_jobs_1000_retry", &delayed);
     let (out, err, _) = imported(vhost, None);
     assert!(
-        out.contains("as Dapr declares it") && err.contains("Symfony Messenger delays messages"),
+        out.replace("\n#", "").contains("as Dapr declares it")
+            && err.contains("Symfony Messenger delays messages"),
         "{err}"
     );
 }

@@ -1,0 +1,79 @@
+//! Reads the vhost to import from a definitions file.
+
+use std::collections::BTreeSet;
+
+use crate::broker::definitions::DefinitionsExport;
+use crate::cli::input_files::{SizeLimit, read_text};
+use crate::cli::replay::text::clean;
+use crate::topology::model::Destination;
+use crate::topology::observed::{BrokerFacts, Observed};
+use crate::topology::versions::release_of_series;
+
+const LIMIT: SizeLimit = SizeLimit { mebibytes: 128, explanation: ": export only one vhost" };
+
+/// The maximum number of names in a message.
+const MAX_NAMES: usize = 10;
+
+/// The name of the vhost, its broker and its objects.
+pub(super) fn read(file: &str, vhost: Option<String>) -> Result<(String, BrokerFacts, Observed), String> {
+    let name = if file == "-" { "standard input" } else { file };
+    read_text(file, LIMIT).and_then(|text| parse(&text, vhost)).map_err(|why| clean(&format!("{name} {why}")))
+}
+
+fn parse(text: &str, vhost: Option<String>) -> Result<(String, BrokerFacts, Observed), String> {
+    let export: DefinitionsExport = serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|error| {
+        format!(
+            "is not a definitions export ({error}): use the JSON of `rabbitmqctl export_definitions`, or of \
+             Export definitions in the management UI"
+        )
+    })?;
+    let (vhosts, version) = (export.vhosts(), export.version());
+    let choice = || format!("set --vhost to one of {}", listed(&vhosts));
+    let vhost = match (vhost, vhosts.first()) {
+        (Some(vhost), _) => vhost,
+        (None, Some(only)) if vhosts.len() == 1 => only.clone(),
+        (None, Some(_)) => return Err(format!("has queues in several vhosts: {}", choice())),
+        (None, None) => return Err("does not name the vhost of any queue: add --vhost".to_owned()),
+    };
+    let mut observed = export.into_vhost(&vhost);
+    if observed.queues.is_empty() && !vhosts.is_empty() && !vhosts.contains(&vhost) {
+        return Err(format!("has no queues in the vhost {vhost:?}: {}", choice()));
+    }
+    let version = version.unwrap_or_else(|| {
+        eprintln!(
+            "warning: the file has no rabbit_version: assuming RabbitMQ 4.3, with classic queues by default"
+        );
+        release_of_series(4, 3)
+    });
+    observed.version = Some(version);
+    let missing = missing_exchanges(&observed);
+    if !missing.is_empty() {
+        eprintln!(
+            "warning: RabbitMQ exports no internal exchanges, and the file lacks {}: import the queues that use \
+             them with --broker",
+            clean(&listed(&missing))
+        );
+    }
+    let exchange_types = observed.exchanges.values().map(|exchange| exchange.kind.clone()).collect();
+    Ok((vhost, BrokerFacts { version, exchange_types }, observed))
+}
+
+/// The exchanges that occur only in bindings, apart from the broker's own.
+fn missing_exchanges(observed: &Observed) -> BTreeSet<String> {
+    let bound = observed.bindings().iter().flat_map(|binding| match &binding.destination {
+        Destination::Exchange(name) => vec![&binding.source, name],
+        Destination::Queue(_) => vec![&binding.source],
+    });
+    bound
+        .filter(|name| !name.starts_with("amq.") && !observed.exchanges.contains_key(*name))
+        .cloned()
+        .collect()
+}
+
+fn listed(names: &BTreeSet<String>) -> String {
+    let shown = names.iter().take(MAX_NAMES).map(|name| format!("{name:?}")).collect::<Vec<_>>().join(", ");
+    match names.len().saturating_sub(MAX_NAMES) {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
+}

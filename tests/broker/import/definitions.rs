@@ -1,0 +1,66 @@
+//! `redrive import -f`.
+
+use serde_json::json;
+
+use super::*;
+
+#[rstest]
+#[tokio::test]
+async fn exports_of_the_broker_and_of_one_vhost_give_the_manifests_of_the_broker(
+    #[values(Version::V43, Version::V40)] version: Version,
+) {
+    in_vhost(version, "import-file", async |v| {
+        for (work, dlq) in [("größe", "größe.dlq"), ("mails", "mails.dlq")] {
+            let route =
+                [("x-dead-letter-exchange", "amq.direct".into()), ("x-dead-letter-routing-key", work.into())];
+            v.queue(work, QueueType::Classic, route).await;
+            v.queue(dlq, QueueType::Quorum, []).await;
+            bind(&v.channel, "amq.direct", dlq, work).await;
+        }
+        let lifted =
+            json!({"pattern": "^mails", "apply-to": "quorum_queues", "definition": {"delivery-limit": -1}});
+        v.raw("PUT", &format!("/operator-policies/{}/lifted", v.name), Some(lifted)).await;
+        let live = import(&v, &["--external"]);
+        assert_eq!(live.err.matches("20 deliveries").count(), 1, "{}", live.err);
+        assert!(live.out.contains("name: grosse\n") && !live.out.contains("managed retries"), "{}", live.out);
+        for path in ["/definitions".to_owned(), format!("/definitions/{}", v.name)] {
+            // The export of a whole broker can fail while another test deletes its vhost.
+            let mut export = (0, String::new());
+            eventually("an export", async || {
+                export = v.raw("GET", &path, None).await;
+                export.0 == 200
+            })
+            .await;
+            let arguments = ["import", "-f", "-", "--external", "--vhost", &v.name, "-n", "shop"];
+            let file = redrive(&arguments, &format!("\u{feff}{}\r\n", export.1));
+            assert_eq!((file.code, &file.out, &file.err), (0, &live.out, &live.err), "{path}");
+        }
+    })
+    .await;
+}
+
+const TWO_VHOSTS: &str = r#"{"queues": [{"name": "q", "vhost": "a"}, {"name": "q", "vhost": "b"}]}"#;
+
+#[rstest]
+#[case::several_vhosts(TWO_VHOSTS, &[], 1, r#"set --vhost to one of "a", "b""#)]
+#[case::other_vhost(TWO_VHOSTS, &["--vhost", "c"], 1, r#"no queues in the vhost "c""#)]
+#[case::unnamed_vhost(r#"{"queues": [{"name": "q"}]}"#, &[], 1, "add --vhost")]
+#[case::manifest(r#"{"kind": "RetryPipeline"}"#, &[], 1, "is not a definitions export")]
+#[case::internal_exchanges(
+    include_str!("../../released/f263f3a/rabbitmq-43/definitions.json"), &["--queue", "full.queue"], 2,
+    "the file lacks its internal exchanges"
+)]
+fn unusable_file_gives_a_reason_and_no_manifest(
+    #[case] file: &str,
+    #[case] flags: &[&str],
+    #[case] code: i32,
+    #[case] reason: &str,
+) {
+    let ended = redrive(&[&["import", "-f", "-", "-n", "shop"], flags].concat(), file);
+    assert!(
+        ended.code == code && ended.out.is_empty() && ended.err.contains(reason),
+        "{}{}",
+        ended.out,
+        ended.err
+    );
+}

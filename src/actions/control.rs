@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kube::api::Patch;
+use kube::api::{ListParams, Patch};
 use serde_json::json;
 
 use super::cluster::Connected;
@@ -25,6 +25,32 @@ impl ReplayAction {
         self == Self::Resume
             && !replay.spec.cancel
             && replay.progress().is_some_and(|progress| progress.next_test.is_some())
+    }
+}
+
+/// The replay with this name, or else the only open replay of the pipeline with this name.
+pub(crate) async fn find_replay(cluster: &Connected, name: &str) -> Result<DlqReplay, ActionError> {
+    let api = cluster.api::<DlqReplay>();
+    let missing = match api.get(name).await.map_err(ActionError::from) {
+        Err(missing @ ActionError::NotFound(_)) => missing,
+        found => return found,
+    };
+    let mut replays = api.list(&ListParams::default()).await?.items;
+    replays.retain(|replay| replay.spec.pipeline_ref.name == name);
+    let last = replays.iter().max_by_key(|replay| replay.creation_timestamp()).ok_or(missing)?.name_any();
+    replays.retain(|replay| replay.summary().is_none() && replay.metadata.deletion_timestamp.is_none());
+    match &replays[..] {
+        [only] => Ok(only.clone()),
+        [] => Err(ActionError::NotFound(format!(
+            "all replays of the pipeline {name} have ended; the last one is {last}"
+        ))),
+        several => {
+            let lines = several.iter().map(|one| format!("\n  {}  {}", one.name_any(), one.describe_phase()));
+            let lines: String = lines.collect();
+            Err(ActionError::Conflict(format!(
+                "the pipeline {name} has several open replays: name one of them{lines}"
+            )))
+        }
     }
 }
 

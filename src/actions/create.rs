@@ -1,5 +1,7 @@
 //! Creates a replay in the name of the user.
 
+pub(crate) mod direct;
+
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::PostParams;
@@ -7,7 +9,8 @@ use serde_json::json;
 
 use super::cluster::Connected;
 use super::error::ActionError;
-use crate::api::{DlqReplay, RetryPipeline, Selection};
+use super::missing::explain_pipeline;
+use crate::api::{DlqReplay, InvalidRun, RetryPipeline, Selection};
 
 /// The longest name of a DlqReplay.
 const MAX_NAME: usize = 63;
@@ -24,7 +27,7 @@ pub(crate) async fn create(
     // A replay of a missing pipeline would wait a minute before it fails. The user may have no right to read pipelines.
     let pipeline = cluster.api::<RetryPipeline>().get_metadata(&replay.spec.pipeline_ref.name).await;
     if let Err(missing @ ActionError::NotFound(_)) = pipeline.map_err(ActionError::from) {
-        return Err(missing);
+        return Err(explain_pipeline(cluster, &replay.spec.pipeline_ref.name, missing).await);
     }
     // Required if no admission policy sets it. A policy sets the same name.
     replay.spec.requested_by = Some(cluster.own_name().await?);
@@ -47,6 +50,14 @@ pub(crate) async fn create(
             result => return Ok(result?),
         }
     }
+}
+
+/// Why the operator would end the replay as `InvalidSpec`. `None` also if the user may not read the pipeline, or if
+/// the pipeline has no status yet.
+pub(crate) async fn why_invalid(cluster: &Connected, replay: &DlqReplay) -> Option<InvalidRun> {
+    let pipeline = cluster.api::<RetryPipeline>().get(&replay.spec.pipeline_ref.name).await.ok()?;
+    let is_current = pipeline.status.as_ref()?.observed_generation == pipeline.metadata.generation;
+    replay.to_run(&pipeline).err().filter(|error| is_current && matches!(error, InvalidRun::Replay(_)))
 }
 
 /// Fails if the API server has dropped a field of the selection.

@@ -21,3 +21,10 @@ pub(super) fn confirm(question: &str) -> Result<bool, String> {
         .map_err(|error| format!("the answer can't be read: {error}"))?;
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }
+
+/// Asks on a thread of its own, which the process does not wait for after Ctrl-C.
+pub(super) async fn ask(question: String) -> Result<bool, String> {
+    let (sender, answer) = tokio::sync::oneshot::channel();
+    std::thread::spawn(move || sender.send(confirm(&question)));
+    answer.await.unwrap_or(Ok(false))
+}

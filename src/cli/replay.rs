@@ -1,10 +1,12 @@
 //! `redrive replay`: builds a DlqReplay from flags, and creates or prints it.
 
 mod batch;
+mod direct;
 mod ending;
 mod fingerprints;
 mod flags;
 pub(super) mod follow;
+mod interactive;
 mod manifest;
 pub(super) mod selection;
 mod settings;
@@ -12,36 +14,47 @@ pub(super) mod text;
 
 pub(super) use ending::Ending;
 
+use std::io::{IsTerminal as _, stdin, stdout};
+
 use k8s_openapi::jiff::Timestamp;
 
 use self::batch::BatchArguments;
+use self::direct::DirectArguments;
 use self::flags::{QueueOrExchange, moment};
-use self::follow::{Until, follow};
+use self::follow::{Screen, Until};
 use self::selection::SelectionArguments;
+use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::output::OutputFormat;
 use super::{CommandOutcome, fail, print};
 use crate::actions;
-use crate::api::{DlqReplay, Duration};
+use crate::api::{DlqReplay, DlqReplaySpec, Duration, ReplayPlan};
 
 const AFTER_HELP: &str = "\
+On a terminal, the command shows the plan, asks, and follows the replay. In a
+script, and with --output, --suspend or --not-before, it only creates the
+replay. --watch and --wait follow it without asking.
+
+With --broker and --queue, the command needs no cluster, and moves the messages
+itself: see docs/guides/replay-without-a-cluster.md.
+
 Exit codes:
-  0  created; with --watch or --wait: all selected messages were moved, or the
-     plan of a dry run is ready
-  1  an error, or the replay failed
+  0  created; if the command follows the replay: all selected messages were
+     moved, or the plan of a dry run is ready
+  1  an error, you did not confirm, or the replay failed
   3  completed, but some selected messages stayed or were no longer in the queue
   4  ended early: stopped by its guard or a limit, or cancelled by a user
   5  with --wait: the replay waits for approval
   6  refused: no message was moved
   7  all selected messages were moved, but some failed again
 
-Ctrl-C does not end the replay. To end it: redrive cancel NAME
+Ctrl-C ends a replay with --queue. To end another one: redrive cancel NAME
 With --selector or --all, Ctrl-C deletes the replays that have not started, and
 the exit code is that of the worst result.
 
 Examples:
-  redrive replay orders --dry-run --wait \\
-      --justification \"dead letters since 4.2.0\"
+  redrive replay --broker http://ann@localhost:15672 --queue orders.dead
+  redrive replay orders --dry-run
   redrive replay orders --limit 10 --watch \\
       --justification \"10 of ORD-1123, fixed in 4.2.1\"
   redrive replay orders --header x-tenant-id=42 --rate 20 --print \\
@@ -54,12 +67,13 @@ Examples:
 pub(super) struct ReplayArguments {
     /// The pipeline whose dead letters to replay.
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
-    #[arg(required_unless_present = "pipelines", conflicts_with_all = ["pipelines", "all_namespaces", "parallel", "yes"])]
+    #[arg(required_unless_present_any = ["pipelines", "queue", "broker"], conflicts_with_all = ["pipelines", "all_namespaces", "parallel"])]
     pipeline: Option<String>,
 
-    /// Reason for the replay, 10 characters or more, such as the fix that is deployed.
-    #[arg(short, long, value_name = "TEXT")]
-    justification: String,
+    /// Reason for the replay, 10 characters or more, such as the fix that is deployed. Optional with --dry-run
+    /// and --queue.
+    #[arg(short, long, value_name = "TEXT", required_unless_present_any = ["dry_run", "queue", "broker", "follow"])]
+    justification: Option<String>,
 
     /// The replay's name. Default: the pipeline's name and the time.
     #[arg(long, value_name = "NAME")]
@@ -84,6 +98,24 @@ pub(super) struct ReplayArguments {
     /// Like --watch, but return when the replay needs approval.
     #[arg(long)]
     wait: bool,
+
+    /// Create nothing, and follow the pipeline's open replay, or the replay with this name.
+    #[arg(long, conflicts_with_all = ["pipelines", "name", "print", "watch", "yes"])]
+    follow: bool,
+
+    /// Show the whole plan, even on a terminal.
+    #[arg(long, conflicts_with = "print")]
+    details: bool,
+
+    /// Skip the confirmation prompt.
+    #[arg(short, long, conflicts_with = "print")]
+    yes: bool,
+
+    #[command(flatten)]
+    direct: DirectArguments,
+
+    #[command(flatten)]
+    broker: BrokerAccess,
 
     #[command(flatten)]
     batch_of: BatchArguments,
@@ -234,15 +266,43 @@ pub(super) struct ReplayArguments {
     ttl: Option<Duration>,
 }
 
+impl ReplayArguments {
+    fn describe_plan(&self) -> fn(&DlqReplay, &ReplayPlan) -> String {
+        if self.details || !stdout().is_terminal() { text::plan } else { text::short_plan }
+    }
+
+    fn screen(&self, replay: &DlqReplay) -> Screen {
+        let mut screen = Screen::new(replay, self.output);
+        screen.describe_plan = self.describe_plan();
+        screen
+    }
+
+    /// Flags that scripts use keep their meaning, because a script inherits the terminal of its user.
+    fn is_interactive(&self) -> bool {
+        let is_scripted = self.watch
+            || self.wait
+            || self.suspend
+            || self.not_before.is_some()
+            || self.output != OutputFormat::Text;
+        let is_preview = self.dry_run && self.justification.is_none();
+        !is_scripted && (is_preview || stdin().is_terminal() && stdout().is_terminal())
+    }
+}
+
 pub(super) fn run(arguments: &ReplayArguments) -> Ending {
     let pipeline = arguments.pipeline.as_deref().unwrap_or_default();
     let manifest = match manifest::manifest(arguments, pipeline, Timestamp::now()) {
         Ok(manifest) => manifest,
         Err(why) => return failed(why),
     };
+    if arguments.is_direct() {
+        return super::block_on(direct::run(arguments, manifest.spec)).unwrap_or_else(failed);
+    }
     if arguments.pipeline.is_none() {
-        let batch = batch::run(&arguments.batch_of, &arguments.cluster, manifest.spec);
-        return super::block_on(batch).unwrap_or_else(failed);
+        return super::block_on(batch::run(arguments, manifest.spec)).unwrap_or_else(failed);
+    }
+    if arguments.follow {
+        return super::block_on(follow_existing(arguments, manifest.spec)).unwrap_or_else(failed);
     }
     if arguments.print {
         return show(&manifest, arguments.output);
@@ -256,6 +316,11 @@ pub(super) fn failed(why: String) -> Ending {
     Ending::Failed
 }
 
+fn refused(why: &str) -> Ending {
+    let _ = fail(text::lines(why));
+    Ending::Refused
+}
+
 /// Prints the manifest without a status; as YAML unless another format is asked for.
 fn show(manifest: &DlqReplay, output: OutputFormat) -> Ending {
     let output = if output == OutputFormat::Text { OutputFormat::Yaml } else { output };
@@ -267,6 +332,15 @@ fn show(manifest: &DlqReplay, output: OutputFormat) -> Ending {
 
 async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Ending, String> {
     let cluster = arguments.cluster.connect().await?;
+    // A script that asks for the resource reads the refusal from its status.
+    if arguments.output == OutputFormat::Text
+        && let Some(error) = actions::create::why_invalid(&cluster, &manifest).await
+    {
+        return Ok(refused(&format!("InvalidSpec: {error}")));
+    }
+    if arguments.is_interactive() {
+        return interactive::run(arguments, &cluster, manifest).await;
+    }
     let created = actions::create::create(&cluster, manifest, arguments.name.is_none()).await?;
     let name = created.metadata.name.clone().unwrap_or_default();
     let done = format!("dlqreplay/{name} created in namespace {}\n", cluster.namespace);
@@ -279,7 +353,19 @@ async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Endi
         // Standard output is for the result.
         OutputFormat::Json | OutputFormat::Yaml => eprint!("{done}"),
     }
-    follow(&cluster, &created, until, arguments.output).await
+    arguments.screen(&created).follow(&cluster, &created, until).await
+}
+
+async fn follow_existing(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, String> {
+    let (pipeline_ref, justification) = (spec.pipeline_ref.clone(), manifest::NO_JUSTIFICATION.to_owned());
+    if spec != (DlqReplaySpec { pipeline_ref, justification, ..DlqReplaySpec::default() }) {
+        return Err("--follow changes no replay: leave out the flags that describe a new one".to_owned());
+    }
+    let cluster = arguments.cluster.connect().await?;
+    let replay = actions::control::find_replay(&cluster, &spec.pipeline_ref.name).await?;
+    let mut screen = arguments.screen(&replay);
+    screen.shown_plan = None;
+    screen.follow(&cluster, &replay, until(arguments).unwrap_or(Until::Ended)).await
 }
 
 fn until(arguments: &ReplayArguments) -> Option<Until> {

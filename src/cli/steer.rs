@@ -1,16 +1,17 @@
 //! `redrive cancel`, `suspend` and `resume`: control a replay.
 
+use kube::ResourceExt;
+
 use super::cluster::Cluster;
 use super::print;
 use super::replay::{Ending, failed, text};
-use crate::actions::control::{ReplayAction, change};
-use crate::actions::error::ActionError;
+use crate::actions::control::{ReplayAction, change, find_replay};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayOperation};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ReplayControlArguments {
-    /// The replay's name.
+    /// The replay's name, or the name of a pipeline with one open replay.
     #[arg(add = super::completion::replays(), value_parser = super::names::replay)]
     name: String,
 
@@ -22,9 +23,9 @@ pub(super) struct ReplayControlArguments {
 pub(super) fn run(arguments: &ReplayControlArguments, action: ReplayAction) -> Ending {
     let changed = async {
         let cluster = arguments.cluster.connect().await?;
-        let replay = cluster.api().get(&arguments.name).await.map_err(ActionError::from)?;
+        let replay = find_replay(&cluster, &arguments.name).await?;
         change(&cluster, &replay, action).await?;
-        print(&format!("dlqreplay/{} {}\n", arguments.name, describe_effect(&replay, action)));
+        print(&format!("dlqreplay/{} {}\n", replay.name_any(), describe_effect(&replay, action)));
         Ok(Ending::Good)
     };
     super::block_on(changed).unwrap_or_else(failed)

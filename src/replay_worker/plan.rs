@@ -59,20 +59,23 @@ pub(crate) async fn make_plan(
         None => Scanner::open(from, "redrive plan of a replay", LockPolicy::Required).await?,
     };
     let scanner = scanner.for_reader(reader);
-    let plan = plan_with(&scanner, run, stop).await;
+    let plan = plan_with(&scanner, run, false, stop).await;
     scanner.close().await;
     plan
 }
 
-/// Checks all objects that the run touches, and scans the queue unless a finding forbids that.
-async fn plan_with(
+/// Checks all objects that the run touches, and scans the queue unless a finding forbids that. With
+/// `assumes_exchange`, the caller declares the replay exchange before the run starts.
+pub(crate) async fn plan_with(
     scanner: &Scanner,
     run: &ReplayRun,
+    assumes_exchange: bool,
     stop: &CancellationToken,
 ) -> Result<NewPlan, ScanError> {
     let refusals = scanner.refusals();
     let facts = facts(run, &scanner.broker, scanner.read_facts(), scanner.preflight()).await?;
-    let routing_keys = check_routing_keys(run, scanner.preflight()).await?;
+    let routing_keys =
+        if assumes_exchange { None } else { check_routing_keys(run, scanner.preflight()).await? };
     let failure_route = failure_route(run, &facts, scanner.preflight()).await?;
     let now = Timestamp::now();
     // The status keeps whole seconds. Recovery has just found messages that are due by the exact time.

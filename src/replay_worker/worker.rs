@@ -164,7 +164,8 @@ impl Worker<'_> {
         }
         let WorkerPlan { from, broker_id, .. } = &self.task.plan;
         let management = Management::new(&from.endpoint, from.guard.clone())?;
-        if let (Some(recorded), Some(found)) = (broker_id, &management.internal_cluster_id().await?)
+        if let Some(recorded) = broker_id
+            && let Some(found) = &management.internal_cluster_id().await?
             && recorded != found
         {
             let why = format!(

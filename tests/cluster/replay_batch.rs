@@ -1,5 +1,6 @@
-//! `redrive replay --selector` and `--all`.
+//! `redrive replay --selector` and `--all`, and on a terminal: the forms that ask before they start.
 
+use std::io::Write as _;
 use std::process::{Output, Stdio};
 
 use kube::api::ListParams;
@@ -93,5 +94,39 @@ async fn an_interruption_deletes_the_replays_that_wait_for_approval() {
     let (code, text) = finish(child).await;
     assert!(code == 1 && text.contains("redrive approve cards-"), "{text}");
     assert_eq!(phases().await, ["Completed"]);
+    world.leave().await;
+}
+
+/// Runs `redrive` on a pseudo-terminal, and types the answer.
+async fn on_terminal(world: &World, words: &str, answer: &str) -> (i32, String) {
+    let script = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
+    let mut command = std::process::Command::new("python3");
+    command
+        .args(["-c", script, env!("CARGO_BIN_EXE_redrive"), "-n", &world.namespace])
+        .args(words.split(' '));
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    child.stdin.take().unwrap().write_all(answer.as_bytes()).unwrap();
+    finish(child).await
+}
+
+#[tokio::test]
+async fn replay_on_a_terminal_is_kept_only_if_confirmed_and_is_found_by_its_pipeline() {
+    let world = with_pipelines("terminal", &[("cards", "payments", 5)], json!({})).await;
+    let replay = "replay cards -j fixed-in-4.2.1 --without-consumers --limit 2";
+    for (words, answer, wanted_code, wanted, resources) in [
+        ("replay cards --dry-run", "", 0, "replay 5 messages", 0),
+        (&format!("{replay} --rate 5000"), "", 6, "InvalidSpec", 0),
+        (replay, "n\n", 1, "Replay 2 messages? [y/N]", 0),
+        (replay, "y\n", 0, "Moved 2", 1),
+        ("cancel cards", "", 1, "all replays of the pipeline cards have ended", 1),
+        (&format!("{replay} --suspend --name held"), "", 0, "created", 2),
+        ("cancel cards", "", 0, "dlqreplay/held cancelled", 2),
+        ("replay held --follow", "", 4, "Cancelled", 2),
+    ] {
+        let (code, text) = on_terminal(&world, words, answer).await;
+        assert!(code == wanted_code && text.contains(wanted), "{words}: {code} {text}");
+        assert_eq!(replays(&world).await.len(), resources, "{words}");
+    }
+    world.until_messages(&[("cards.queue", 2), ("cards.queue.dlq", 3)]).await;
     world.leave().await;
 }

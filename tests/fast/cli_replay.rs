@@ -79,6 +79,11 @@ fn a_replay_without_a_name_gets_one_with_the_time() {
 #[case::adaptive_breaker(&["replay", "orders", "--justification", WHY[1], "--adaptive", "--sample", "9"], "cannot be used with")]
 #[case::adaptive_discard(&["replay", "--all", "--justification", WHY[1], "--adaptive", "--to", "discard"], "--adaptive needs a target with consumers")]
 #[case::both(&["replay", "orders", "--justification", WHY[1], "--watch", "--wait"], "cannot be used with")]
+#[case::follow(&["replay", "orders", "--follow", "--rate", "5"], "--follow changes no replay")]
+#[case::pipeline_and_broker(&["replay", "orders", "--dry-run", "--username", "ann"], "cannot be used with")]
+#[case::queue_and_resource(&["replay", "--queue", "dead", "--suspend"], "cannot be used with")]
+#[case::queue_and_target(&["replay", "--queue", "dead", "--to", "parking-lot"], "without a pipeline, write")]
+#[case::archive(&["replay", "--queue", "dead", "--archive", "a"], "--archive needs --to discard")]
 #[case::kubeconfig(&["approve", "orders-1", "--kubeconfig", "nowhere"], "nowhere")]
 #[case::most(&["approve", "orders-1", "--max-messages", "0"], "0 is not in 1..")]
 fn a_flag_that_can_not_be_used_is_explained(#[case] arguments: &[&str], #[case] why: &str) {

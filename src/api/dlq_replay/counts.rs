@@ -1,7 +1,7 @@
 //! Numbers of messages that follow from a replay's specification and status.
 
-use super::{DlqReplay, ReplayPlan, ReplayProgress};
-use crate::api::conditions::ReplayReason;
+use super::{DlqReplay, ReplayPlan, ReplayProgress, ReplaySummary, StayReason, StayedMessages};
+use crate::api::conditions::{ReplayReason, now};
 
 impl ReplayProgress {
     /// Messages that the replay has taken out of its queue.
@@ -55,6 +55,43 @@ impl DlqReplay {
     #[must_use]
     pub fn unselected(&self) -> i64 {
         self.plan().map_or(0, ReplayPlan::unselected)
+    }
+
+    /// The summary if it ends now.
+    pub(crate) fn to_summary(&self, result: ReplayReason, message: &str) -> ReplaySummary {
+        let mut progress = self.progress().cloned().unwrap_or_default();
+        let mut stayed = self.stayed(result);
+        let is_exact = self.plan().is_some_and(|plan| plan.exact.is_some());
+        // No worker has read the queue at the end.
+        if let Some(count @ 1..) = stayed.as_mut().filter(|_| is_exact && progress.stayed_because.is_empty())
+        {
+            let uncounted = progress.under_way.min(*count);
+            *count -= uncounted;
+            progress.uncounted = (uncounted > 0).then_some(uncounted);
+            progress.stayed_because.extend(
+                (*count > 0).then_some(StayedMessages { reason: StayReason::Unchecked, count: *count }),
+            );
+        }
+        ReplaySummary {
+            result,
+            message: message.to_owned(),
+            started: progress.started.clone(),
+            finished: progress.outcome.as_ref().map_or_else(now, |outcome| outcome.finished.clone()),
+            selected: stayed.map(|stayed| progress.gone() + stayed),
+            matched: progress.matched,
+            replayed: progress.replayed,
+            quarantined: Some(progress.quarantined).filter(|count| *count > 0),
+            stayed,
+            stayed_because: progress.stayed_because.clone(),
+            failed: progress.failed,
+            skipped: progress.skipped,
+            duplicates_possible: progress.duplicates_possible,
+            disappeared: progress.disappeared,
+            uncounted: progress.uncounted,
+            returned: progress.returned,
+            audited: progress.audited,
+            unaudited: progress.unaudited,
+        }
     }
 
     /// Selected messages that are still in the queue if it ends with this result; `None` if it never began to read.

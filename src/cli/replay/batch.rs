@@ -12,7 +12,7 @@ use kube::{Api, Client, ResourceExt};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::ending::Ending;
-use super::text;
+use super::{ReplayArguments, text};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
 use crate::actions::create::{create, generated_name};
@@ -20,8 +20,7 @@ use crate::actions::error::ActionError;
 use crate::api::annotations::BATCH;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayOperation, RetryPipeline};
-use crate::cli::cluster::Cluster;
-use crate::cli::confirm::{confirm, require_terminal};
+use crate::cli::confirm::{ask, require_terminal};
 use crate::cli::print;
 use crate::cli::table::table;
 
@@ -33,7 +32,7 @@ const PARALLEL_READS: usize = 8;
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Several pipelines")]
-#[command(group(clap::ArgGroup::new("pipelines").conflicts_with_all(["name", "print", "output", "wait", "suspend"])))]
+#[command(group(clap::ArgGroup::new("pipelines").conflicts_with_all(["name", "print", "output", "wait", "suspend", "details"])))]
 pub(super) struct BatchArguments {
     /// Replay each pipeline with these labels, such as team=payments. Shows all plans, asks once, and follows the
     /// replays to their end.
@@ -51,10 +50,12 @@ pub(super) struct BatchArguments {
     /// Number of replays to run in parallel. Each has its own --rate.
     #[arg(long, value_name = "REPLAYS", default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=100))]
     parallel: u16,
+}
 
-    /// Skip the confirmation prompt.
-    #[arg(short, long)]
-    yes: bool,
+impl BatchArguments {
+    pub(super) fn is_given(&self) -> bool {
+        self.all || self.selector.is_some()
+    }
 }
 
 fn selector(text: &str) -> Result<String, &'static str> {
@@ -112,20 +113,17 @@ struct ReplayBatch {
     members: Vec<BatchMember>,
 }
 
-pub(super) async fn run(
-    arguments: &BatchArguments,
-    cluster: &Cluster,
-    spec: DlqReplaySpec,
-) -> Result<Ending, String> {
-    if arguments.all_namespaces && cluster.namespace.is_some() {
+pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, String> {
+    let cluster = &arguments.cluster;
+    if arguments.batch_of.all_namespaces && cluster.namespace.is_some() {
         return Err("--all-namespaces and --namespace are mutually exclusive: keep one".to_owned());
     }
     if !arguments.yes && !spec.dry_run {
         require_terminal()?;
     }
     let cluster = cluster.connect().await?;
-    let pipelines = pipelines(arguments, &cluster).await?;
-    let interruption = interruption().map_err(|error| format!("signals can't be received: {error}"))?;
+    let pipelines = pipelines(&arguments.batch_of, &cluster).await?;
+    let interruption = interruption()?;
     let mut batch = ReplayBatch { client: cluster.client, members: Vec::new() };
     let result = tokio::select! {
         result = batch.run(arguments, &pipelines, spec) => result,
@@ -136,9 +134,10 @@ pub(super) async fn run(
 }
 
 /// Completes on Ctrl-C, on SIGTERM, or when the terminal is closed.
-fn interruption() -> std::io::Result<impl Future<Output = ()>> {
+pub(super) fn interruption() -> Result<impl Future<Output = ()>, String> {
     let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
-    let mut signals = kinds.map(signal).into_iter().collect::<Result<Vec<_>, _>>()?;
+    let signals = kinds.map(signal).into_iter().collect::<Result<Vec<_>, _>>();
+    let mut signals = signals.map_err(|error| format!("signals can't be received: {error}"))?;
     Ok(async move { drop(select_all(signals.iter_mut().map(|one| Box::pin(one.recv()))).await) })
 }
 
@@ -158,7 +157,7 @@ async fn pipelines(arguments: &BatchArguments, cluster: &Connected) -> Result<Ve
 impl ReplayBatch {
     async fn run(
         &mut self,
-        arguments: &BatchArguments,
+        arguments: &ReplayArguments,
         pipelines: &[(String, String)],
         spec: DlqReplaySpec,
     ) -> Result<Ending, String> {
@@ -174,7 +173,7 @@ impl ReplayBatch {
             } else if !ask(format!("{}?", text::capitalize(&action))).await? {
                 return Err(format!("not confirmed; no message was {}", operation.participle()));
             }
-            self.follow(arguments.parallel.into()).await?;
+            self.follow(arguments.batch_of.parallel.into()).await?;
             print(&format!("\n{}", self.results(operation)));
         }
         let ending = |member: &BatchMember| match member.replay.summary() {
@@ -313,11 +312,4 @@ async fn refresh(member: &mut BatchMember, client: &Client) -> Result<(), String
         eprintln!("{}: {}", member.pipeline(), member.state());
     }
     Ok(())
-}
-
-/// Asks on a thread of its own, which the process does not wait for after Ctrl-C.
-async fn ask(question: String) -> Result<bool, String> {
-    let (sender, answer) = tokio::sync::oneshot::channel();
-    std::thread::spawn(move || sender.send(confirm(&question)));
-    answer.await.unwrap_or(Ok(false))
 }

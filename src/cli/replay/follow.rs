@@ -15,13 +15,16 @@ use super::ending::Ending;
 use super::text;
 use crate::actions::cluster::Connected;
 use crate::actions::error::refusal;
-use crate::api::DlqReplay;
 use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, ReplayPlan};
 use crate::cli::output::OutputFormat;
 use crate::cli::print;
 
 /// The shortest time between two lines that only show progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
+
+/// A replay without a status gets a hint after this time.
+const OPERATOR_PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cli) enum Until {
@@ -29,6 +32,8 @@ pub(in crate::cli) enum Until {
     Ended,
     /// The replay has ended or waits for approval.
     EndedOrAwaitsApproval,
+    /// The replay has ended, or has a plan that can start.
+    Planned,
 }
 
 /// Follows a replay. Fails if the replay is deleted before it has ended.
@@ -40,24 +45,7 @@ pub(in crate::cli) async fn follow(
     until: Until,
     output: OutputFormat,
 ) -> Result<Ending, String> {
-    let name = replay.metadata.name.clone().unwrap_or_default();
-    let mut screen = Screen::new(replay, output);
-    let mut seen = pin!(watch_object(cluster.api::<DlqReplay>(), &name).default_backoff());
-    while let Some(event) = seen.next().await {
-        match event {
-            Ok(Some(found)) if found.metadata.uid == replay.metadata.uid => {
-                let ending = ending(&found, until);
-                screen.show(&found, ending.is_some());
-                if let Some(ending) = ending {
-                    screen.end(&found);
-                    return Ok(ending);
-                }
-            }
-            Ok(_) => return Err(format!("the replay {name} was deleted before it had ended")),
-            Err(error) => screen.trouble(&for_good(error)?),
-        }
-    }
-    Err(format!("the API server ended the watch of {name}"))
+    Screen::new(replay, output).follow(cluster, replay, until).await
 }
 
 /// The text of an error after which the watch is retried, or `Err` for a permanent one.
@@ -79,25 +67,82 @@ fn ending(replay: &DlqReplay, until: Until) -> Option<Ending> {
     if let Some(summary) = &status.summary {
         return Some(Ending::of(summary.result));
     }
+    if until == Until::Planned {
+        return (status.plan.is_some() && replay.phase() != Some(ReplayReason::Planning))
+            .then_some(Ending::Good);
+    }
     let is_waiting = replay.spec.approval.is_none() && replay.phase() == Some(ReplayReason::AwaitingApproval);
     (until == Until::EndedOrAwaitsApproval && is_waiting).then_some(Ending::AwaitingApproval)
 }
 
 /// Shows the progress: a bar on a terminal, lines elsewhere.
-struct Screen {
+pub(super) struct Screen {
     bar: Option<ProgressBar>,
     lines: ProgressLines,
     began: Instant,
     /// The hash of the last plan that the user has seen.
-    shown_plan: Option<String>,
+    pub(super) shown_plan: Option<String>,
+    pub(super) describe_plan: fn(&DlqReplay, &ReplayPlan) -> String,
     output: OutputFormat,
 }
 
 impl Screen {
-    fn new(replay: &DlqReplay, output: OutputFormat) -> Self {
+    pub(super) fn new(replay: &DlqReplay, output: OutputFormat) -> Self {
         let shown_plan = replay.plan().map(|plan| plan.hash.clone());
         let bar = std::io::stderr().is_terminal().then(bar);
-        Self { bar, lines: ProgressLines::default(), began: Instant::now(), shown_plan, output }
+        Self {
+            bar,
+            lines: ProgressLines::default(),
+            began: Instant::now(),
+            shown_plan,
+            describe_plan: text::plan,
+            output,
+        }
+    }
+
+    /// See [`follow`].
+    pub(super) async fn follow(
+        mut self,
+        cluster: &Connected,
+        replay: &DlqReplay,
+        until: Until,
+    ) -> Result<Ending, String> {
+        let (last, ending) = self.watch(cluster, replay, until).await?;
+        self.end(&last);
+        Ok(ending)
+    }
+
+    /// Shows the plan and the progress, and returns the last state.
+    pub(super) async fn watch(
+        &mut self,
+        cluster: &Connected,
+        replay: &DlqReplay,
+        until: Until,
+    ) -> Result<(DlqReplay, Ending), String> {
+        let name = replay.metadata.name.clone().unwrap_or_default();
+        let mut seen = pin!(watch_object(cluster.api::<DlqReplay>(), &name).default_backoff());
+        let mut needs_hint = false;
+        loop {
+            let event = tokio::select! {
+                event = seen.next() => event.ok_or_else(|| format!("the API server ended the watch of {name}"))?,
+                () = tokio::time::sleep(OPERATOR_PATIENCE), if std::mem::take(&mut needs_hint) => {
+                    self.without_bar(|| eprintln!("no operator has responded yet: `redrive check` shows whether one is running"));
+                    continue;
+                }
+            };
+            match event {
+                Ok(Some(found)) if found.metadata.uid == replay.metadata.uid => {
+                    needs_hint = found.status.is_none();
+                    let ending = ending(&found, until);
+                    self.show(&found, ending.is_some());
+                    if let Some(ending) = ending {
+                        return Ok((found, ending));
+                    }
+                }
+                Ok(_) => return Err(format!("the replay {name} was deleted before it had ended")),
+                Err(error) => self.trouble(&for_good(error)?),
+            }
+        }
     }
 
     /// The plan as text, unless the user has seen it.
@@ -108,10 +153,10 @@ impl Screen {
             Some(_) => "The plan was made again:\n",
             None => "",
         };
-        Some(format!("{heading}{}\n", text::plan(replay, plan)))
+        Some(format!("{heading}{}\n", (self.describe_plan)(replay, plan)))
     }
 
-    fn show(&mut self, replay: &DlqReplay, is_end: bool) {
+    pub(super) fn show(&mut self, replay: &DlqReplay, is_end: bool) {
         if let Some(plan) = self.next_plan(replay) {
             self.result(&plan);
         }
@@ -125,16 +170,25 @@ impl Screen {
             bar.set_length(text::most(replay, plan).max(0).unsigned_abs());
         }
         let mut message = text::phase(replay);
-        let is_new = std::mem::replace(&mut self.lines.phase, message.clone()) != message;
-        if is_new && replay.phase() == Some(ReplayReason::Paused) {
-            // The bar would cut off the time of the next test.
+        let is_current =
+            replay.succeeded().is_some_and(|phase| phase.observed_generation == replay.metadata.generation);
+        let is_new = is_current && std::mem::replace(&mut self.lines.phase, message.clone()) != message;
+        if is_new
+            && !is_end
+            && matches!(replay.phase(), Some(ReplayReason::Paused | ReplayReason::AwaitingApproval))
+        {
+            // The bar would cut off the next step.
             bar.println(&message);
         }
         if let Some(progress) = replay.progress() {
             bar.set_position(progress.replayed.max(0).unsigned_abs());
             let line = text::progress(replay, progress);
             // The reason for a pause comes first, as the end of a long line is cut off.
-            message = if text::is_moving(replay) { line } else { format!("{message}  {line}") };
+            message = if text::is_moving(replay) {
+                progress.message.as_deref().map_or(line, text::clean)
+            } else {
+                format!("{message}  {line}")
+            };
         }
         bar.set_message(message);
     }
@@ -160,10 +214,13 @@ impl Screen {
 
     /// Prints a part of the result; to standard error if standard output is for a resource.
     fn result(&self, text: &str) {
-        let show = || match self.output {
+        self.without_bar(|| match self.output {
             OutputFormat::Text => drop(print(text)),
             OutputFormat::Json | OutputFormat::Yaml => eprint!("{text}"),
-        };
+        });
+    }
+
+    fn without_bar(&self, show: impl FnOnce()) {
         match &self.bar {
             Some(bar) => bar.suspend(show),
             None => show(),

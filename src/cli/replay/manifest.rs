@@ -13,14 +13,17 @@ use crate::api::{
 /// The shortest justification, in characters.
 const MIN_JUSTIFICATION: usize = 10;
 
+/// For a dry run, and for a replay without a cluster.
+pub(super) const NO_JUSTIFICATION: &str = "no justification given";
+
 /// The manifest for the flags, or an error that names the wrong flag.
 pub(super) fn manifest(
     arguments: &ReplayArguments,
     pipeline: &str,
     now: Timestamp,
 ) -> Result<DlqReplay, String> {
-    let justification = arguments.justification.trim();
-    if justification.chars().count() < MIN_JUSTIFICATION {
+    let justification = arguments.justification.as_deref().unwrap_or(NO_JUSTIFICATION).trim();
+    if !arguments.is_direct() && justification.chars().count() < MIN_JUSTIFICATION {
         return Err(
             "--justification: give the reason for the replay in 10 characters or more, such as the fix that is \
              deployed"

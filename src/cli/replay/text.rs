@@ -7,15 +7,22 @@ use std::fmt::Write as _;
 use jiff::Timestamp;
 
 use super::settings::settings;
-use crate::api::conditions::ReplayReason;
+use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{
     Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayOperation, ReplayPlan,
     ReplayProgress, ReplaySummary, ReplayTo, Severity,
 };
+pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
 use crate::cli::units;
 
 /// Rows of one part of the histogram.
 const SHOWN: usize = 10;
+
+/// Causes in a short plan.
+const SHORT_CAUSES: usize = 3;
+
+/// Findings that need no decision, and that a short plan omits.
+const ROUTINE_CHECKS: [&str; 2] = ["ConsumerTimeout", "NoErrorTypes"];
 
 /// Columns of running text.
 const WIDTH: usize = 96;
@@ -32,7 +39,7 @@ pub(in crate::cli) fn head(replay: &DlqReplay) -> String {
         out,
         ": {} of {} to {}{}",
         source(&spec.from()),
-        spec.pipeline_ref.name,
+        clean(&spec.pipeline_ref.name),
         target(&spec.to()),
         if spec.dry_run { ", a dry run" } else { "" },
     );
@@ -89,7 +96,26 @@ pub fn plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     plan_at(replay, plan, Timestamp::now())
 }
 
-fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp) -> String {
+/// The counts, the top causes and the findings: what a user needs to start their own replay.
+pub(super) fn short_plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
+    let mut out = overview(replay, plan);
+    for (index, cause) in plan.causes.iter().take(SHORT_CAUSES).enumerate() {
+        let line = format!("{}  {}  {}", cause.id, number(cause.count), clean(&cause.summary));
+        row(&mut out, if index == 0 { "Causes" } else { "" }, &cut(&line, WIDTH - 14));
+    }
+    if plan.causes.len() > SHORT_CAUSES {
+        row(&mut out, "", "and more: --details shows the whole plan");
+    }
+    let relevant = plan.findings.iter().filter(|finding| !ROUTINE_CHECKS.contains(&finding.check.as_str()));
+    findings(&mut out, &relevant.cloned().collect::<Vec<_>>(), replay.spec.operation());
+    out
+}
+
+pub(super) fn dry_run(operation: ReplayOperation) -> String {
+    format!("This is a dry run: no message was {}.\n", operation.participle())
+}
+
+fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     let (operation, most) = (replay.spec.operation(), most(replay, plan));
     let mut out = head(replay);
     out.push('\n');
@@ -109,6 +135,11 @@ fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp) -> String {
     if operation != ReplayOperation::Discard {
         row(&mut out, "Reaches", &routes(plan));
     }
+    out
+}
+
+fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp) -> String {
+    let (operation, mut out) = (replay.spec.operation(), overview(replay, plan));
     if plan.colliding_ids > 0 {
         row(&mut out, "Same id", &format!("{}, indistinguishable", number(plan.colliding_ids)));
     }
@@ -156,7 +187,7 @@ fn row(out: &mut String, name: &str, text: &str) {
     let _ = writeln!(out, "{name:<14}{text}");
 }
 
-fn routes(plan: &ReplayPlan) -> String {
+pub(super) fn routes(plan: &ReplayPlan) -> String {
     if plan.routes.is_empty() {
         return match plan.route_count {
             0 => "no known queue".to_owned(),
@@ -213,12 +244,18 @@ fn findings(out: &mut String, found: &[Finding], operation: ReplayOperation) {
             Severity::Warning => "  ! warning: ",
             Severity::Error => &format!("  ! the {} can't start: ", operation.noun()),
         };
-        paragraph(out, mark, &clean(&finding.message));
+        // A wrapped command can't be pasted.
+        let message = clean(&finding.message);
+        let (prose, command) = message.split_at(message.find("rabbitmqctl ").unwrap_or(message.len()));
+        paragraph(out, mark, prose);
+        if !command.is_empty() {
+            let _ = writeln!(out, "    {command}");
+        }
     }
 }
 
 /// Text in lines that are not too long; the first begins with a mark.
-fn paragraph(out: &mut String, mark: &str, text: &str) {
+pub(super) fn paragraph(out: &mut String, mark: &str, text: &str) {
     let mut line = mark.to_owned();
     let mut is_empty = true;
     for word in text.split_whitespace() {
@@ -331,28 +368,6 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary) -> Stri
 pub(in crate::cli) fn number(count: i64) -> String {
     #[expect(clippy::cast_precision_loss, reason = "no queue holds 2^53 messages")]
     units::count(count as f64)
-}
-
-/// Text with control characters and invisible characters escaped.
-pub(in crate::cli) fn clean(text: &str) -> String {
-    text.chars().fold(String::with_capacity(text.len()), |mut out, letter| {
-        if letter.is_control() || is_invisible(letter) {
-            out.extend(letter.escape_default());
-        } else {
-            out.push(letter);
-        }
-        out
-    })
-}
-
-/// Like [`clean`], but keeps line breaks.
-pub(in crate::cli) fn lines(text: &str) -> String {
-    text.lines().map(clean).collect::<Vec<_>>().join("\n")
-}
-
-/// Zero-width characters and direction marks, which can make one value look like another.
-pub(in crate::cli) fn is_invisible(letter: char) -> bool {
-    matches!(letter, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}')
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use super::super::patch_status::{patch_status, steps};
 use super::changes;
 use super::conditions::{self, ReplayConditionUpdate, ReplayPhase};
 use crate::api::conditions::{ReplayReason, now};
-use crate::api::{DlqReplay, DlqReplayStatus, ReplayProgress, ReplaySummary, StayReason, StayedMessages};
+use crate::api::{DlqReplay, DlqReplayStatus};
 
 /// The fields of the status that the worker writes.
 const WORKER_FIELDS: [&str; 1] = ["progress"];
@@ -54,49 +54,14 @@ pub(super) async fn conclude(
     update: &ReplayConditionUpdate,
     context: &Context,
 ) -> Result<(), WriteError> {
-    let mut progress = object.progress().cloned().unwrap_or_default();
-    let mut stayed = object.stayed(update.reason);
-    let is_exact = object.plan().is_some_and(|plan| plan.exact.is_some());
-    // No worker has read the queue at the end.
-    if let Some(count @ 1..) = stayed.as_mut().filter(|_| is_exact && progress.stayed_because.is_empty()) {
-        let uncounted = progress.under_way.min(*count);
-        *count -= uncounted;
-        progress.uncounted = (uncounted > 0).then_some(uncounted);
-        progress
-            .stayed_because
-            .extend((*count > 0).then_some(StayedMessages { reason: StayReason::Unchecked, count: *count }));
-    }
-    let summary = summary(update, &progress, stayed);
+    let summary = object.to_summary(update.reason, &update.message);
     tracing::info!(
         namespace = object.namespace(),
         name = object.name_any(),
         operation = object.spec.operation().as_str(),
         result = update.reason.as_str(),
-        replayed = progress.replayed,
+        replayed = summary.replayed,
         "a replay has ended"
     );
     save(object, update, context, |status| status.summary = Some(summary)).await
-}
-
-fn summary(update: &ReplayConditionUpdate, progress: &ReplayProgress, stayed: Option<i64>) -> ReplaySummary {
-    ReplaySummary {
-        result: update.reason,
-        message: update.message.clone(),
-        started: progress.started.clone(),
-        finished: progress.outcome.as_ref().map_or_else(now, |outcome| outcome.finished.clone()),
-        selected: stayed.map(|stayed| progress.gone() + stayed),
-        matched: progress.matched,
-        replayed: progress.replayed,
-        quarantined: Some(progress.quarantined).filter(|count| *count > 0),
-        stayed,
-        stayed_because: progress.stayed_because.clone(),
-        failed: progress.failed,
-        skipped: progress.skipped,
-        duplicates_possible: progress.duplicates_possible,
-        disappeared: progress.disappeared,
-        uncounted: progress.uncounted,
-        returned: progress.returned,
-        audited: progress.audited,
-        unaudited: progress.unaudited,
-    }
 }

@@ -138,7 +138,7 @@ impl CompiledSelection {
 
     /// A discard deletes no message only because of its earlier cause id, which several causes can share, or because of
     /// bindings, which can change after the plan.
-    pub(super) fn for_discard(self, is_for_discard: bool) -> Self {
+    pub(crate) fn for_discard(self, is_for_discard: bool) -> Self {
         Self { is_for_discard, ..self }
     }
 

@@ -1,6 +1,7 @@
-//! Where records go: to standard output, and to a stream where there is one.
+//! Where records go: to standard output, and to a stream or a file where there is one.
 
-use std::io::Write;
+use std::fs::File;
+use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,6 +46,8 @@ pub(crate) enum AuditError {
     Stream(#[from] AuditStreamError),
     #[error("a record can't be encoded: {0}")]
     Encoding(#[from] serde_json::Error),
+    #[error("the audit file can't be written: {0}")]
+    File(#[from] io::Error),
 }
 
 /// Where the stream of all records is.
@@ -64,6 +67,7 @@ pub(crate) struct AuditTrail {
     /// Whether nothing moves without a record in the stream.
     required: bool,
     print: bool,
+    file: Option<Arc<File>>,
     open: Mutex<Option<StreamConnection>>,
 }
 
@@ -105,7 +109,12 @@ impl AuditTrail {
         required: bool,
         print: bool,
     ) -> Self {
-        Self { about, stream, guard, required, print, open: Mutex::default() }
+        Self { about, stream, guard, required, print, file: None, open: Mutex::default() }
+    }
+
+    /// Requires that each record is synced to this file, which is open for appending.
+    pub(crate) fn with_file(self, file: Arc<File>) -> Self {
+        Self { file: Some(file), ..self }
     }
 
     /// Whether records can be kept as they must be.
@@ -122,6 +131,10 @@ impl AuditTrail {
             entries.iter().map(|entry| AuditRecord::new(&self.about, entry)).collect();
         // The durable copy first: if that fails, a printed line would report a move that never happened.
         let recorded = self.write_to_stream(&records).await?;
+        if let Some(file) = self.file.clone() {
+            let lines = to_lines(&records)?;
+            tokio::task::spawn_blocking(move || append(&file, &lines)).await.map_err(io::Error::other)??;
+        }
         if self.print {
             print(&records)?;
         }
@@ -196,13 +209,25 @@ async fn send(channel: &Channel, record: &AuditRecord) -> lapin::Result<bool> {
 }
 
 /// One JSON object a line.
-fn print(records: &[AuditRecord]) -> Result<(), AuditError> {
+fn to_lines(records: &[AuditRecord]) -> Result<Vec<u8>, AuditError> {
     let mut lines = Vec::new();
     for record in records {
         serde_json::to_writer(&mut lines, record)?;
         lines.push(b'\n');
     }
-    let mut out = std::io::stdout().lock();
+    Ok(lines)
+}
+
+/// A full disk leaves no partial line.
+fn append(mut file: &File, lines: &[u8]) -> io::Result<()> {
+    let length = file.metadata()?.len();
+    file.write_all(lines).inspect_err(|_| drop(file.set_len(length)))?;
+    file.sync_data()
+}
+
+fn print(records: &[AuditRecord]) -> Result<(), AuditError> {
+    let lines = to_lines(records)?;
+    let mut out = io::stdout().lock();
     if let Err(error) = out.write_all(&lines).and_then(|()| out.flush()) {
         // Records on standard output are best effort: a closed output must not stop the replay.
         tracing::warn!(%error, "audit records can't be printed");

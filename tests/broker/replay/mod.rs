@@ -3,6 +3,7 @@
 //! Every test runs in a vhost of its own. `T` with a number is the case of tests/cases/README.md.
 
 mod asked;
+mod command;
 mod guards;
 pub(crate) mod lab;
 mod limits;

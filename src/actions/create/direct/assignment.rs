@@ -1,0 +1,106 @@
+//! Assigns each selected message to its target queue.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+
+use crate::api::ReplayTo;
+use crate::broker::replay::scanner::MessageVisitor;
+use crate::replay::failure::Failure;
+use crate::replay::fingerprint::Fingerprint;
+use crate::replay::message::Message;
+use crate::replay::plan::messages::MAX_EXACT_PLAN;
+use crate::replay::run::RunFence;
+use crate::replay::selection::{CompiledSelection, SelectionAnswer};
+
+/// Messages that the user may expect to move, and that no plan covers.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct UnplannedMessages {
+    /// Their work queue is unknown, or no longer exists.
+    pub(crate) without_queue: u64,
+    /// The selection can't be applied to them.
+    pub(crate) unjudged: u64,
+    /// They exceed the largest exact plan.
+    pub(crate) too_many: u64,
+    /// They are behind the scan limit.
+    pub(crate) unread: u64,
+    pub(crate) missing_fingerprints: u64,
+}
+
+#[derive(Default)]
+pub(super) struct AssignedMessages {
+    pub(super) fingerprints: Vec<Fingerprint>,
+    /// The share of this target in the limit of the whole replay.
+    pub(super) within_limit: usize,
+}
+
+pub(super) struct TargetAssignment {
+    /// The target of a discard has an empty name.
+    pub(super) targets: BTreeMap<String, AssignedMessages>,
+    /// The queues in which selected messages have failed; `None` for an unknown one.
+    pub(super) work_queues: BTreeSet<Option<String>>,
+    selection: CompiledSelection,
+    to: ReplayTo,
+    existing_queues: BTreeSet<String>,
+    fence: RunFence,
+    limit: u64,
+    read: u64,
+    assigned: u64,
+    unplanned: UnplannedMessages,
+}
+
+impl TargetAssignment {
+    pub(super) fn new(
+        selection: CompiledSelection,
+        to: ReplayTo,
+        existing_queues: BTreeSet<String>,
+        limit: Option<u64>,
+    ) -> Self {
+        let (targets, work_queues, read, assigned, unplanned) = Default::default();
+        let selection = selection.for_discard(matches!(to, ReplayTo::Discard {}));
+        let (fence, limit) = (RunFence::at(0, Timestamp::now()), limit.unwrap_or(u64::MAX));
+        Self { targets, work_queues, selection, to, existing_queues, fence, limit, read, assigned, unplanned }
+    }
+
+    pub(super) fn unplanned(&self, in_queue: u64) -> UnplannedMessages {
+        UnplannedMessages {
+            unread: if self.assigned < self.limit { in_queue.saturating_sub(self.read) } else { 0 },
+            too_many: self.assigned.min(self.limit).saturating_sub(MAX_EXACT_PLAN as u64),
+            missing_fingerprints: self.selection.missing_fingerprints(),
+            ..self.unplanned
+        }
+    }
+
+    fn assign(&mut self, message: &Message, fingerprint: Fingerprint) {
+        let failed_in = Failure::of(message, self.selection.queues()).queue;
+        let failed_in = failed_in.filter(|queue| self.existing_queues.contains(queue));
+        self.work_queues.insert(failed_in.clone());
+        let target = match (&self.to, failed_in) {
+            (ReplayTo::WorkQueue {}, None) => {
+                self.unplanned.without_queue += 1;
+                return;
+            }
+            (ReplayTo::WorkQueue {}, Some(queue)) => queue,
+            (ReplayTo::Queue(queue), _) => queue.name.clone(),
+            _ => String::new(),
+        };
+        self.assigned += 1;
+        if self.assigned <= MAX_EXACT_PLAN as u64 {
+            let messages = self.targets.entry(target).or_default();
+            messages.fingerprints.push(fingerprint);
+            messages.within_limit += usize::from(self.assigned <= self.limit);
+        }
+    }
+}
+
+impl MessageVisitor for TargetAssignment {
+    fn visit(&mut self, message: Message) {
+        self.read += 1;
+        let fingerprint = Fingerprint::of(&message);
+        match self.selection.select_next(&message, fingerprint, self.fence) {
+            SelectionAnswer::Yes => self.assign(&message, fingerprint),
+            SelectionAnswer::Unjudged(_) => self.unplanned.unjudged += 1,
+            SelectionAnswer::No | SelectionAnswer::OtherQueue => {}
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! The audit file and the archive of a discard. Only their owner can read them.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{self, Path};
+use std::sync::Arc;
+
+use tokio_util::sync::CancellationToken;
+
+use super::{DirectReplayError, DirectReplayPart};
+use crate::actions::export::MessageExport;
+use crate::actions::port_forward::ReachedBroker;
+use crate::actions::readable_queue::ReadableQueue;
+use crate::api::Selection;
+use crate::replay::export::ExportedMessage;
+
+/// Opens a file for appending, and syncs its directory entry. It fails for a pipe or a device, which can't be synced.
+fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<File>> {
+    let file = OpenOptions::new().append(true).create(true).create_new(must_be_new).mode(0o600).open(path)?;
+    file.sync_all()?;
+    File::open(path::absolute(path)?.parent().unwrap_or(path))?.sync_all()?;
+    Ok(Arc::new(file))
+}
+
+pub(crate) fn open_audit_file(path: &Path) -> Result<Arc<File>, DirectReplayError> {
+    open_durable(path, false).map_err(|error| {
+        DirectReplayError::Unprepared(format!("the audit file {path:?} can't be written: {error}"))
+    })
+}
+
+impl DirectReplayPart {
+    /// Exports every message that the part can touch to a new file, and syncs it. An error leaves no file.
+    pub(crate) async fn write_archive(
+        &self,
+        path: &Path,
+        queue: &ReadableQueue,
+        broker: &ReachedBroker,
+        stop: &CancellationToken,
+    ) -> Result<(), DirectReplayError> {
+        let failed = |why: String| {
+            DirectReplayError::Unprepared(format!("the archive {path:?} can't be written: {why}"))
+        };
+        let file = open_durable(path, true).map_err(|error| failed(error.to_string()))?;
+        let fingerprints = self.run.criteria.fingerprints.iter().map(ToString::to_string).collect();
+        let (select, mut writer) = (Selection { fingerprints, ..Selection::default() }, file.clone());
+        let write = move |message: &ExportedMessage| {
+            writer.write_all((serde_json::to_string(message)? + "\n").as_bytes())
+        };
+        let export = async {
+            let export = MessageExport::new(queue, &select, write).map_err(|error| error.to_string())?;
+            let summary = export
+                .run(queue, self.run.limits.scan, broker, stop)
+                .await
+                .map_err(|error| error.to_string())?;
+            // Another reader may hold such a message, and requeue it before the discard.
+            match (select.fingerprints.len() as u64).saturating_sub(summary.exported) {
+                0 => file.sync_all().map_err(|error| error.to_string()),
+                missing => Err(format!(
+                    "{missing} planned messages are no longer in the queue, so plan the discard again"
+                )),
+            }
+        };
+        export.await.inspect_err(|_| drop(fs::remove_file(path))).map_err(failed)
+    }
+}

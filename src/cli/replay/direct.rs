@@ -1,0 +1,236 @@
+//! `redrive replay --broker --queue`: plans, asks, and moves the messages in this process.
+
+use std::fs::File;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::interactive::confirm_start;
+use super::{Ending, ReplayArguments, refused, text};
+use crate::actions::create::direct::{DirectReplay, DirectReplayError, UnplannedMessages, open_audit_file};
+use crate::actions::readable_queue::ReadableQueue;
+use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, Severity, TargetKind};
+use crate::broker::replay::queue_read::ScanError;
+use crate::cli::controller::stop_on_signals;
+use crate::cli::delivery_limit::offer_to_lift;
+use crate::cli::print;
+use crate::cli::queue_access::ChosenQueue;
+
+/// The flags that need a DlqReplay or a pipeline.
+const CLUSTER_ARGUMENTS: [&str; 18] = [
+    "pipelines",
+    "all_namespaces",
+    "parallel",
+    "name",
+    "print",
+    "output",
+    "follow",
+    "from",
+    "not_before",
+    "suspend",
+    "ttl",
+    "retry_failures",
+    "allow_fanout",
+    "namespace",
+    "context",
+    "kubeconfig",
+    "impersonated",
+    "pipeline",
+];
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Without a cluster")]
+#[command(group(clap::ArgGroup::new("direct").multiple(true).conflicts_with_all(CLUSTER_ARGUMENTS)
+    .args(["broker", "amqp", "username", "password_file", "token_file", "ca"])))]
+pub(super) struct DirectArguments {
+    /// Replay this queue of --broker. Each message returns to the queue in which it failed, unless --to is queue:NAME
+    /// or discard.
+    #[arg(long, value_name = "QUEUE", group = "direct")]
+    queue: Option<String>,
+
+    /// The vhost of --queue. Default: the vhost in the broker's address, or /.
+    #[arg(long, value_name = "VHOST", group = "direct")]
+    vhost: Option<String>,
+
+    /// Append the audit records to this file. Default: QUEUE-TIME.audit.jsonl.
+    #[arg(long, value_name = "FILE", group = "direct")]
+    audit_file: Option<PathBuf>,
+
+    /// The new file in which --to discard first saves the messages. Default: QUEUE-TIME.archive.jsonl.
+    #[arg(long, value_name = "FILE", group = "direct")]
+    archive: Option<PathBuf>,
+
+    /// As for redrive inspect: lift a delivery limit that forbids reading the queue, without asking.
+    #[arg(long, group = "direct")]
+    lift_delivery_limit: bool,
+
+    /// As for redrive inspect: read the queue even if Redrive does not know one of its settings.
+    #[arg(long, group = "direct")]
+    allow_unknown_settings: bool,
+}
+
+impl ReplayArguments {
+    pub(super) fn is_direct(&self) -> bool {
+        self.pipeline.is_none() && !self.batch_of.is_given()
+    }
+}
+
+pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, String> {
+    if !matches!(spec.to().kind(), TargetKind::WorkQueue | TargetKind::Queue | TargetKind::Discard) {
+        return Err("--to: without a pipeline, write work-queue, queue:NAME or discard".to_owned());
+    }
+    if arguments.direct.archive.is_some() && spec.operation() != ReplayOperation::Discard {
+        return Err(
+            "--archive needs --to discard: to save messages before a replay, use redrive export".to_owned()
+        );
+    }
+    let chosen = choose_queue(arguments).await?;
+    let direct = match DirectReplay::plan(&chosen.queue, &chosen.broker, &spec, &chosen.stop).await {
+        Ok(direct) => direct,
+        Err(DirectReplayError::Scan(error)) if !matches!(error, ScanError::Unsafe(_)) => {
+            return Err(text::lines(&chosen.explain(&error, &arguments.broker)));
+        }
+        Err(error) => return Ok(refused(&error.to_string())),
+    };
+    let warnings = describe_unplanned(direct.unplanned);
+    print(&(describe_plans(arguments, &direct) + &warnings));
+    let replays: Vec<&DlqReplay> = direct.parts.iter().map(|part| &part.replay).collect();
+    let untouched = |why: &str| refused(&format!("{why}; no message was {}", spec.operation().participle()));
+    let mut findings = replays.iter().filter_map(|replay| replay.plan()).flat_map(|plan| &plan.findings);
+    if findings.any(|finding| finding.severity == Severity::Error) {
+        return Ok(untouched("the plan has found an error"));
+    }
+    if replays.is_empty() && (direct.in_queue > 0 || !warnings.is_empty()) {
+        return Ok(untouched(
+            "the plan covers no message of the queue: `redrive inspect` shows their causes",
+        ));
+    }
+    if replays.is_empty() || spec.dry_run {
+        print(&if replays.is_empty() {
+            "The queue has no ready messages.\n".to_owned()
+        } else {
+            text::dry_run(spec.operation())
+        });
+        return Ok(Ending::Good);
+    }
+    chosen
+        .stop
+        .run_until_cancelled(confirm_start(arguments, &replays))
+        .await
+        .ok_or("interrupted before the start")??;
+    let audit_file = match prepare(&arguments.direct, &direct, &chosen).await {
+        Ok(file) => file,
+        Err(error) => return Ok(untouched(&error.to_string())),
+    };
+    let ending = run_parts(arguments, &direct, &audit_file, &chosen.stop).await;
+    print(&warnings);
+    Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
+}
+
+async fn choose_queue(arguments: &ReplayArguments) -> Result<ChosenQueue, String> {
+    let ReplayArguments { direct, broker: access, .. } = arguments;
+    let name = direct.queue.clone().or_else(|| access.queue());
+    let name =
+        name.ok_or("--queue is missing: `redrive status --broker URI` lists the dead-letter queues")?;
+    let (broker, vhost) = access.find_queue(direct.vhost.as_deref(), &name).await?;
+    let mut queue = ReadableQueue::without_pipeline(vhost, name);
+    queue.reader.allows_unknown = direct.allow_unknown_settings;
+    queue.on_wait =
+        |timeout| eprintln!("waiting up to {}s until another reader releases the queue", timeout.as_secs());
+    offer_to_lift(&queue, &broker, direct.lift_delivery_limit).await?;
+    let stop = CancellationToken::new();
+    stop_on_signals(stop.clone())?;
+    Ok(ChosenQueue { queue, broker, stop, pipeline: None })
+}
+
+fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String {
+    let describe = if arguments.details { text::plan } else { text::short_plan };
+    let mut out = String::new();
+    for part in &direct.parts {
+        out.extend(part.replay.plan().map(|plan| describe(&part.replay, plan) + "\n"));
+        if let Some(exchange) = part.new_exchange() {
+            text::paragraph(
+                &mut out,
+                "",
+                &format!(
+                    "The replay adds the exchange {exchange:?}, so that messages keep their routing key."
+                ),
+            );
+            out.push('\n');
+        }
+    }
+    out
+}
+
+fn describe_unplanned(unplanned: UnplannedMessages) -> String {
+    let UnplannedMessages { without_queue, unjudged, too_many, unread, missing_fingerprints } = unplanned;
+    let mut out = String::new();
+    for (count, why) in [
+        (without_queue, "stay, because their work queue is unknown or deleted: use --to queue:NAME"),
+        (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
+        (too_many, "stay, because they don't fit into one plan: run the command again"),
+        (unread, "were not read: raise --scan-limit"),
+        (missing_fingerprints, "with the listed fingerprints are not in the queue"),
+    ] {
+        if count > 0 {
+            text::paragraph(&mut out, "warning: ", &format!("some messages {why} ({count} in all)"));
+        }
+    }
+    out
+}
+
+/// Does everything that must succeed before the first message moves, and returns the audit file.
+async fn prepare(
+    arguments: &DirectArguments,
+    direct: &DirectReplay,
+    chosen: &ChosenQueue,
+) -> Result<Arc<File>, DirectReplayError> {
+    let path_of = |given: &Option<PathBuf>, kind: &str| {
+        given.clone().unwrap_or_else(|| format!("{}.{kind}.jsonl", direct.name).into())
+    };
+    let (audit, archive) = (path_of(&arguments.audit_file, "audit"), path_of(&arguments.archive, "archive"));
+    // The archive must be new, so it can't be the audit file under another name.
+    let audit_file = open_audit_file(&audit)?;
+    direct.declare_exchanges().await?;
+    for part in direct.parts.iter().filter(|part| part.replay.spec.operation() == ReplayOperation::Discard) {
+        part.write_archive(&archive, &chosen.queue, &chosen.broker, &chosen.stop).await?;
+        print(&format!("Archive       {}, for `redrive restore`\n", text::clean(&archive.to_string_lossy())));
+    }
+    print(&format!("Audit records {}\n", text::clean(&audit.to_string_lossy())));
+    Ok(audit_file)
+}
+
+/// Runs the parts in turn, until one ends early.
+async fn run_parts(
+    arguments: &ReplayArguments,
+    direct: &DirectReplay,
+    audit_file: &Arc<File>,
+    cancel: &CancellationToken,
+) -> Ending {
+    let mut worst = Ending::Good;
+    for part in &direct.parts {
+        if let Some(plan) = part.replay.plan().filter(|_| direct.parts.len() > 1) {
+            print(&format!("\nTo {}\n", text::routes(plan)));
+        }
+        if worst >= Ending::Stopped {
+            print("Not started: its messages stay in the queue\n");
+            continue;
+        }
+        let (state, mut states) = watch::channel(part.replay.clone());
+        let show = async {
+            let mut screen = arguments.screen(&part.replay);
+            while states.changed().await.is_ok() {
+                let replay = states.borrow_and_update().clone();
+                screen.show(&replay, replay.progress().is_some_and(|progress| progress.outcome.is_some()));
+            }
+        };
+        let (summary, ()) = tokio::join!(direct.run(part, audit_file, state, cancel), show);
+        print(&text::summary(&states.borrow(), &summary));
+        // Its exit code promises that no message was moved, but an earlier part may have moved some.
+        let ending = Ending::of(summary.result);
+        worst = worst.max(if ending == Ending::Refused { Ending::Stopped } else { ending });
+    }
+    worst
+}

@@ -1,0 +1,91 @@
+//! `redrive replay PIPELINE` on a terminal: creates the replay suspended, shows its plan, asks, and follows it.
+
+use kube::ResourceExt;
+use kube::api::DeleteParams;
+
+use super::batch::interruption;
+use super::follow::Until;
+use super::{Ending, ReplayArguments, text};
+use crate::actions::cluster::Connected;
+use crate::actions::control::{ReplayAction, control};
+use crate::actions::create::create;
+use crate::actions::error::ActionError;
+use crate::api::{DlqReplay, Duration};
+use crate::cli::confirm::ask;
+use crate::cli::print;
+use crate::cli::suggested_command::SuggestedCommand;
+
+/// After this time the operator ends the suspended replay of a killed command.
+const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);
+
+pub(super) async fn run(
+    arguments: &ReplayArguments,
+    cluster: &Connected,
+    mut manifest: DlqReplay,
+) -> Result<Ending, String> {
+    manifest.spec.suspend = true;
+    // The console takes an expiring plan with fingerprints for its own.
+    if manifest.spec.select.as_ref().is_none_or(|select| select.fingerprints.is_empty()) {
+        manifest.spec.plan_expires_after = Some(PLAN_LIFETIME);
+    }
+    let mut interrupted = Box::pin(interruption()?);
+    let mut replay = create(cluster, manifest, arguments.name.is_none()).await?;
+    let name = replay.name_any();
+    let reviewed = tokio::select! {
+        reviewed = review(arguments, cluster, &mut replay) => reviewed,
+        () = &mut interrupted => Err("interrupted before the start".to_owned()),
+    };
+    if let Some(ended) = reviewed.transpose() {
+        if let Err(error) = delete_unstarted(cluster, &name).await {
+            eprintln!("warning: dlqreplay/{name} was not deleted: {}", String::from(error));
+        }
+        return ended;
+    }
+    control(cluster, &name, ReplayAction::Resume).await?;
+    tokio::select! {
+        ended = arguments.screen(&replay).follow(cluster, &replay, Until::Ended) => ended,
+        () = interrupted => {
+            let [follow, cancel] = [&["replay", "--follow", &name][..], &["cancel", &name]]
+                .map(|words| SuggestedCommand::new(words).with(arguments.cluster.flags()));
+            Err(format!("interrupted, but the replay continues. To follow or end it:\n  {follow}\n  {cancel}"))
+        }
+    }
+}
+
+/// Updates `replay` with its plan. Returns `None` if it is to start.
+async fn review(
+    arguments: &ReplayArguments,
+    cluster: &Connected,
+    replay: &mut DlqReplay,
+) -> Result<Option<Ending>, String> {
+    let ending;
+    (*replay, ending) = arguments.screen(replay).watch(cluster, replay, Until::Planned).await?;
+    let operation = replay.spec.operation();
+    if let Some(summary) = replay.summary() {
+        let is_preview = replay.spec.dry_run && ending == Ending::Good;
+        print(&if is_preview { text::dry_run(operation) } else { text::summary(replay, summary) });
+        return Ok(Some(ending));
+    }
+    confirm_start(arguments, &[replay]).await.map(|()| None)
+}
+
+/// Fails unless the user or `--yes` confirms the plans, which have the same operation.
+pub(super) async fn confirm_start(arguments: &ReplayArguments, replays: &[&DlqReplay]) -> Result<(), String> {
+    let operation = replays.first().map(|replay| replay.spec.operation()).unwrap_or_default();
+    let messages = replays.iter().filter_map(|replay| Some(text::most(replay, replay.plan()?))).sum();
+    match arguments.yes || ask(format!("{}?", text::capitalize(&text::action(operation, messages)))).await? {
+        true => Ok(()),
+        false => Err(format!("not confirmed; no message was {}", operation.participle())),
+    }
+}
+
+async fn delete_unstarted(cluster: &Connected, name: &str) -> Result<(), ActionError> {
+    let api = cluster.api::<DlqReplay>();
+    match api.get_opt(name).await? {
+        Some(replay) if replay.spec.suspend && replay.admission().is_none() => {
+            Ok(api.delete(name, &DeleteParams::default()).await.map(drop)?)
+        }
+        Some(_) => Err(ActionError::Conflict("another command has resumed it".to_owned())),
+        None => Ok(()),
+    }
+}

@@ -6,21 +6,20 @@ mod part;
 mod worker;
 
 use super::broker_access::BrokerAccess;
-use super::cluster::{Cluster, answered};
+use super::cluster::{Cluster, answered, get_pipeline};
 use super::output::OutputFormat;
 use super::{CommandOutcome, fail};
-use crate::api::RetryPipeline;
 
 const AFTER_HELP: &str = "\
 With a pipeline the command checks that it is Ready, that its dead letters can be
 read, and the settings of its consumers. It lists what it can't see.
 
 Without a pipeline it checks the installation: CRDs, admission policies, your
-rights, the operator, its audit stream, and the brokers of the pipelines in the
-namespace. It connects to brokers from this machine, with the Secrets that you
-may read, and forwards the ports of a broker that only pods can reach. If you
-may create Jobs in the operator's namespace, it starts a replay worker's pod
-there, which reads no queue, and deletes it again.
+rights, the operator, its audit stream, that the pipelines in the namespace are
+Ready, and their brokers. It connects to brokers from this machine, with the
+Secrets that you may read, and forwards the ports of a broker that only pods can
+reach. If you may create Jobs in the operator's namespace, it starts a replay
+worker's pod there, which reads no queue, and deletes it again.
 
 Exit codes:
   0  no problem was found
@@ -64,7 +63,7 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, String> {
         let printed = arguments.output.print(&parts, &part::text(&parts));
         return Ok(part::outcome(&parts).max(printed));
     };
-    let pipeline = answered(cluster.api::<RetryPipeline>().get(name)).await?;
+    let pipeline = get_pipeline(&cluster, name).await?;
     let broker = arguments.broker.reach(&cluster, &pipeline).await?;
     let report = consumers::check(&broker, &pipeline).await;
     let report = report.map_err(|error| arguments.broker.explain(&pipeline, broker.explain(error)))?;

@@ -91,6 +91,8 @@ async fn a_pipeline_that_is_not_ready_fails_the_check() {
         code == 2 && out.starts_with("The pipeline is not Ready: ArgumentMismatch: queue orders.queue"),
         "{code}: {out}"
     );
+    let (state, message) = &installation(&world).await["pipeline orders"];
+    assert!(state == "Problem" && message.starts_with("ArgumentMismatch: "), "{state}: {message}");
     world.leave().await;
 }
 
@@ -159,7 +161,7 @@ async fn the_check_of_an_installation_names_a_closed_amqp_port_and_the_key_that_
     world.start();
     world.create_ready("orders", json!({})).await;
     let parts = installation(&world).await;
-    for part in ["CRDs", "your rights", "broker of orders"] {
+    for part in ["CRDs", "your rights", "pipelines", "broker of orders"] {
         assert_eq!(parts[part].0, "Works", "{parts:#?}");
     }
     let mut secret = world.secret();

@@ -162,13 +162,13 @@ impl ConsumersReport {
 }
 
 /// Why the current spec of a pipeline is not known to work.
-fn not_ready(pipeline: &RetryPipeline) -> Option<String> {
+pub(super) fn not_ready(pipeline: &RetryPipeline) -> Option<String> {
     let ready = condition(pipeline, PipelineCondition::Ready);
     match ready.filter(|ready| ready.observed_generation == pipeline.metadata.generation) {
         Some(ready) if ready.status == "True" => None,
         Some(ready) => Some(clean(&format!("{}: {}", ready.reason, ready.message))),
         None if pipeline.spec.suspend => Some("it is suspended, and its current spec was not applied".to_owned()),
-        None => Some("the operator has not applied its current spec yet. `redrive check` without a pipeline checks the operator".to_owned()),
+        None => Some("the operator has not applied its current spec yet: check that it runs and watches this namespace".to_owned()),
     }
 }
 
@@ -233,7 +233,7 @@ fn declaration(pipeline: &RetryPipeline, default_type: Option<QueueType>) -> Str
         default_type.filter(|default| *default != kind && source.ownership() != Ownership::Managed)
     {
         let advice = default_type_advice(kind, pipeline.spec.vhost());
-        let _ = write!(text, " Without x-queue-type it asks for a {default} queue: {advice}.");
+        let _ = write!(text, " Without x-queue-type it asks for a {default} queue: {advice}");
     }
     clean(&text)
 }

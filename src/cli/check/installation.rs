@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::api::{ListParams, PostParams};
 use kube::{Api, ResourceExt as _};
 
+use super::consumers::not_ready;
 use super::part::{CheckedPart, PartState};
 use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
@@ -29,6 +30,9 @@ use crate::replay_worker::audit::Stream;
 /// More connections than this are not checked.
 const MAX_BROKERS: usize = 20;
 
+/// Further pipelines that are not Ready are only counted.
+const MAX_LISTED_PIPELINES: usize = 10;
+
 /// What each role allows.
 const RIGHTS: [(&str, &str, &str); 4] = [
     ("get", "retrypipelines", "redrive-viewer"),
@@ -38,14 +42,14 @@ const RIGHTS: [(&str, &str, &str); 4] = [
 ];
 
 pub(super) async fn check(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPart> {
-    let (crds, policies, rights, operators, brokers) = futures::join!(
+    let (crds, policies, rights, operators, pipelines) = futures::join!(
         crds(cluster),
         admission_policies(cluster),
         rights(cluster),
         operators(cluster),
-        brokers(cluster, access)
+        pipelines(cluster, access)
     );
-    [crds, policies, rights].into_iter().chain(operators).chain(brokers).collect()
+    [crds, policies, rights].into_iter().chain(operators).chain(pipelines).collect()
 }
 
 async fn crds(cluster: &Connected) -> CheckedPart {
@@ -183,17 +187,37 @@ async fn audit_stream(cluster: &Connected, deployment: &Deployment) -> CheckedPa
         .unwrap_or_else(|why: String| CheckedPart::of(part, Err(format!("Secret {namespace}/{name}: {why}"))))
 }
 
-/// The brokers of the namespace's pipelines, each with each of its vhosts.
-async fn brokers(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPart> {
+/// The number of Ready pipelines, and why the others are not Ready.
+fn readiness(pipelines: &[RetryPipeline], namespace: &str) -> Vec<CheckedPart> {
+    let problems = Vec::from_iter(pipelines.iter().filter_map(|pipeline| {
+        Some(CheckedPart::of(&format!("pipeline {}", pipeline.name_any()), Err(not_ready(pipeline)?)))
+    }));
+    let total = pipelines.len();
+    let ready = format!("{} of {total} in the namespace {namespace} are Ready", total - problems.len());
+    let (state, message) = match (total, problems.len()) {
+        (0, _) => (PartState::NotChecked, format!("the namespace {namespace} has none")),
+        (_, 0) => (PartState::Works, ready),
+        _ => (PartState::Problem, ready),
+    };
+    let listed = problems.into_iter().take(MAX_LISTED_PIPELINES);
+    std::iter::once(CheckedPart::new("pipelines", state, message)).chain(listed).collect()
+}
+
+/// The namespace's pipelines, and their brokers with each vhost.
+async fn pipelines(cluster: &Connected, access: &BrokerAccess) -> Vec<CheckedPart> {
     let pipelines = match answered(cluster.api::<RetryPipeline>().list(&ListParams::default())).await {
         Ok(pipelines) => pipelines.items,
-        Err(why) => return vec![CheckedPart::new("brokers", PartState::NotChecked, why)],
+        Err(why) => {
+            return ["pipelines", "brokers"]
+                .map(|part| CheckedPart::new(part, PartState::NotChecked, &why))
+                .into();
+        }
     };
     let distinct: BTreeMap<(String, String), &RetryPipeline> = pipelines
         .iter()
         .map(|pipeline| ((format!("{:?}", pipeline.spec.broker), pipeline.spec.vhost().to_owned()), pipeline))
         .collect();
-    let mut parts = Vec::new();
+    let mut parts = readiness(&pipelines, &cluster.namespace);
     for pipeline in distinct.values().take(MAX_BROKERS) {
         let part = format!("broker of {}", pipeline.name_any());
         parts.push(broker(cluster, access, pipeline, &part).await);

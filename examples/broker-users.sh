@@ -14,6 +14,7 @@ broker-users.sh [OPTIONS] operator|replay|audit USER
   --vhost VHOST      the vhost (default /)
   --prefix PREFIX    allow only names with this prefix; can be repeated (default: every name).
                      End it with a separator: "orders" also covers "orders-of-others"
+  --queue NAME       like --prefix NAME. (with the dot), but also allows the queue NAME itself
   --exchange NAME    also allow this exchange, which feeds a work queue or is a replay's target;
                      can be repeated
   --application      the operator may declare pipelines of mode Application, which needs the permission
@@ -50,11 +51,12 @@ either() {
 vhost=/ prefixes='' exchanges='' default='' lock='' monitoring='' counted='' print='' broker=''
 while [ $# -gt 0 ]; do
     case $1 in
-        --vhost | --prefix | --exchange | --broker) [ $# -ge 2 ] || fail "$1 needs a value" ;;
+        --vhost | --prefix | --queue | --exchange | --broker) [ $# -ge 2 ] || fail "$1 needs a value" ;;
     esac
     case $1 in
         --vhost) vhost=$2 && shift 2 ;;
         --prefix) prefixes=$(either "$prefixes" "$(escaped "$2")") && shift 2 ;;
+        --queue) prefixes=$(either "$prefixes" "$(escaped "$2")(\$|\\.)") && shift 2 ;;
         --exchange) exchanges=$(either "$exchanges" "$(escaped "$2")\$") && shift 2 ;;
         --application) default='|amq\.default$' && shift ;;
         --replays) default='|amq\.default$' lock='|redrive\.lock\.' && shift ;;

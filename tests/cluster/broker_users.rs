@@ -262,9 +262,13 @@ async fn the_script_run_again_sets_everything_again() {
     assert_eq!(world.broker.get(&["users", &user]).await["tags"], json!(["policymaker", "monitoring"]));
     let permissions = async || world.broker.get(&["permissions", &world.vhost, &user]).await;
     assert_eq!(permissions().await["read"], "^(redrive\\.owner$|.*)");
-    make_user("43", &[&vhost[..], &["--prefix", "a+b.", "--prefix", "c-", "operator", &user]].concat()).await;
+    make_user(
+        "43",
+        &[&vhost[..], &["--prefix", "a+b.", "--prefix", "c-", "--queue", "d", "operator", &user]].concat(),
+    )
+    .await;
     assert_eq!(world.broker.get(&["users", &user]).await["tags"], json!(["policymaker"]));
-    assert_eq!(permissions().await["configure"], "^(redrive\\.owner$|a\\+b\\.|c\\-)");
+    assert_eq!(permissions().await["configure"], "^(redrive\\.owner$|a\\+b\\.|c\\-|d($|\\.))");
     leave(world, &[&user]).await;
 }
 

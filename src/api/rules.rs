@@ -99,7 +99,7 @@ const PIPELINE_IMMUTABLE: [(&str, &str); 6] = [
     ),
     (
         unchanged!("source.queue.type", "'quorum'"),
-        "source.queue.type is immutable: create a new RetryPipeline with another queue name",
+        "source.queue.type is immutable: create a new RetryPipeline with another queue name. If the queue already has the new type, keep its name: delete this RetryPipeline with deletionPolicy Retain (the default), and apply it again",
     ),
     (
         unchanged!("source.queue.singleActiveConsumer", "false"),

@@ -82,15 +82,22 @@ async fn application_and_operator_declare_the_queue_in_any_order_on_4_0() {
 }
 
 #[tokio::test]
-async fn a_classic_queue_is_refused_with_the_way_to_a_quorum_queue() {
+async fn advice_for_an_existing_classic_queue_leads_to_ready_and_keeps_its_messages() {
     let mut world = World::new("shared-classic").await;
     // A vhost's default type is classic unless somebody has changed it.
     world.broker.put(&["queues", &world.vhost, QUEUE], json!({"durable": true})).await;
     world.start();
-    world.create(world.manifest("orders", shared(json!({})))).await;
+    world.broker.fill(&world.vhost, QUEUE, 3).await;
+    let mut spec = shared(json!({"deletionPolicy": "Retain"}));
+    world.create(world.manifest("orders", spec.clone())).await;
     let refused = world.until_reason("orders", "ArgumentMismatch").await;
     let text = message(&refused, "Ready");
-    assert!(text.contains("rabbitmqctl update_vhost_metadata"), "{}", describe(&refused));
+    assert!(text.contains("set source.queue.type: classic."), "{}", describe(&refused));
+    world.delete("orders").await;
+    world.until_gone("orders").await;
+    spec["source"]["queue"] = json!({"type": "classic"});
+    world.create_ready("orders", spec).await;
+    world.until_messages(&[(QUEUE, 3)]).await;
     world.leave().await;
 }
 

@@ -77,14 +77,14 @@ manifest: {spec: {source: {queue: {type: quorum}}}}
 updates:
   - {spec: {source: {queue: {type: classic}}}}
 refused:
-  - 'spec: source.queue.type is immutable: create a new RetryPipeline with another queue name'
+  - 'spec: source.queue.type is immutable: create a new RetryPipeline with another queue name. If the queue already has the new type, keep its name: delete this RetryPipeline with deletionPolicy Retain (the default), and apply it again'
 ---
 case: a kind is added
 base: pipeline
 updates:
   - {spec: {source: {queue: {type: classic}}}}
 refused:
-  - 'spec: source.queue.type is immutable: create a new RetryPipeline with another queue name'
+  - 'spec: source.queue.type is immutable: create a new RetryPipeline with another queue name. If the queue already has the new type, keep its name: delete this RetryPipeline with deletionPolicy Retain (the default), and apply it again'
 ---
 case: a kind is removed
 base: pipeline
@@ -92,7 +92,7 @@ manifest: {spec: {source: {queue: {type: classic}}}}
 updates:
   - {spec: {source: {queue: {type: null}}}}
 refused:
-  - 'spec: source.queue.type is immutable: create a new RetryPipeline with another queue name'
+  - 'spec: source.queue.type is immutable: create a new RetryPipeline with another queue name. If the queue already has the new type, keep its name: delete this RetryPipeline with deletionPolicy Retain (the default), and apply it again'
 ---
 case: the default kind is written out
 base: pipeline

@@ -7,7 +7,7 @@ use super::super::mismatch::{
 };
 use super::super::model::PRIORITIES;
 use super::super::model::{Arg, Args, Destination, ObjectKey, Queue, QueueType};
-use super::super::names::{OWNER_EXCHANGE, replaced_queue};
+use super::super::names::{OWNER_EXCHANGE, replaced_queue, shell_word};
 use super::super::observed::ObservedQueue;
 use super::super::ownership::{self, MarkerOwnership, RecordState, describe, marker_ownership, markers_of};
 use super::super::plan::{BlockedBy, Stage, Step};
@@ -117,6 +117,7 @@ impl DiffBuilder<'_> {
             self.usable.insert(object);
             return;
         };
+        let was_in_use = matches!(self.known(&key), Some(RecordState::Created | RecordState::Adopted));
         let mismatches = match desired.policy_of(&queue.name) {
             Some(policy) if wanted.is_shared() => shared_mismatches(queue, &policy.definition, found),
             _ => mismatches_in_role(wanted, found),
@@ -130,7 +131,11 @@ impl DiffBuilder<'_> {
             responds: !self.context.observed.unavailable.contains(&queue.name),
             generation: wanted.generation,
             role: Some(&wanted.role),
-            advice: if wanted.role == QueuePurpose::Source { advice(wanted, found) } else { String::new() },
+            advice: if wanted.role == QueuePurpose::Source {
+                advice(wanted, found, was_in_use)
+            } else {
+                String::new()
+            },
         });
     }
 
@@ -253,13 +258,26 @@ impl DiffBuilder<'_> {
 }
 
 /// The advice for a work queue that its application has declared with other settings.
-fn advice(wanted: &DesiredQueue, found: &ObservedQueue) -> String {
+fn advice(wanted: &DesiredQueue, found: &ObservedQueue, was_in_use: bool) -> String {
     let queue = &wanted.queue;
+    // If the queue was in use, another user has replaced it, and the spec is right.
+    if !was_in_use && queue.kind != found.kind && found.kind != QueueType::Stream {
+        if found.arguments.contains_key("x-dead-letter-exchange") {
+            return "; it has its own dead-letter exchange: `redrive import --external` prints a pipeline that keeps it".to_owned();
+        }
+        if shared_mismatches(&Queue { kind: found.kind, ..queue.clone() }, &Args::new(), found).is_empty() {
+            let ownership = if wanted.is_shared() { "" } else { " and source.ownership: Shared" };
+            return format!(
+                "; to use this queue, set source.queue.type: {}{ownership}. The type is immutable, so if the \
+                 RetryPipeline exists, delete it and apply it again. With deletionPolicy Retain (the default), all \
+                 queues and messages are kept",
+                found.kind
+            );
+        }
+    }
     if queue.kind == QueueType::Quorum && found.kind == QueueType::Classic {
-        let cure = default_type_advice(queue.kind, "VHOST");
-        return format!(
-            "; an application that names no x-queue-type gets the vhost's default: {cure}. Delete the queue once it is empty"
-        );
+        return "; an application that names no x-queue-type gets the vhost's default: let it name x-queue-type: \
+                quorum, and delete the queue once it is empty".to_owned();
     }
     if !wanted.is_shared() && shared_mismatches(queue, &Args::new(), found).is_empty() {
         return "; set source.ownership: Shared to use it as its application declared it".to_owned();
@@ -267,12 +285,13 @@ fn advice(wanted: &DesiredQueue, found: &ObservedQueue) -> String {
     String::new()
 }
 
-/// Advice on how an application declares a queue of a type that is not the vhost's default.
+/// Advice on how an application declares a queue of a type that is not the vhost's default. It ends with a command.
 #[must_use]
 pub fn default_type_advice(kind: QueueType, vhost: &str) -> String {
     format!(
-        "let it name x-queue-type: {kind}, or change the default for all applications of the vhost (rabbitmqctl \
-         update_vhost_metadata {vhost} --default-queue-type {kind})"
+        "let it name x-queue-type: {kind}, or change the default for all applications of the vhost: rabbitmqctl \
+         update_vhost_metadata {} --default-queue-type {kind}",
+        shell_word(vhost)
     )
 }
 

@@ -6,12 +6,13 @@ use std::io::Write as _;
 
 use clap::builder::PossibleValuesParser;
 
-use super::cluster::{Cluster, DefaultNamespace, answered};
+use super::cluster::{Cluster, DefaultNamespace, get_pipeline};
 use super::input_files::InputFiles;
 use super::manifest::Manifests;
 use super::output::OutputFormat;
 use super::{CommandOutcome, fail};
-use crate::api::{Ownership, RetryMode, RetryPipeline, RetryPipelineSpec};
+use crate::api::{Ownership, RetryMode, RetryPipelineSpec};
+use crate::topology::names;
 use template::TemplateSyntax::{
     self, Amqp10Python, Java, Json, Php, Quarkus, Ruby, Rust, SpringCloudStream, Symfony,
 };
@@ -21,19 +22,22 @@ const AFTER_HELP: &str = "\
 The code declares the work queue as the pipeline requires, and rejects messages
 that failed, so that the broker retries them. After the last attempt a message
 reaches the dead-letter queue with the error's type, message and stack trace.
-For an External dead-letter queue, it prints only the code that reports errors.
+With --dlq, or for an External dead-letter queue, the command prints only the
+code that reports errors.
 Where to insert the code:
 https://github.com/redrive/redrive/blob/main/docs/reference/frameworks.md
 
 Examples:
   redrive client orders --for celery
-  redrive client orders -f orders.yaml --for spring-boot
+  redrive client -f orders.yaml --for spring-boot
+  redrive client --work-queue emails --dlq emails.dead --for pika
   redrive client orders --for pika --without-cause
   redrive client orders --for generic";
 
 const EXTERNAL_NOTE: &str = "\
-note: the dead-letter queue is External, so keep your declarations and retries. Report the failure after the last
-attempt. If the report succeeds, acknowledge the message; otherwise handle the failure as before.
+note: Redrive does not manage this dead-letter queue, so keep your declarations and retries. Report
+the failure after the last attempt. If the report succeeds, acknowledge the message; otherwise
+handle the failure as before.
 ";
 
 /// The name, syntax and template of each framework.
@@ -66,12 +70,15 @@ const FRAMEWORKS: [(&str, TemplateSyntax, &str); 22] = [
     ("watermill", Json, include_str!("client/frameworks/watermill.go")),
 ];
 
+const PIPELINE_ARGUMENTS: [&str; 7] =
+    ["pipeline", "file", "without_cause", "namespace", "context", "kubeconfig", "impersonated"];
+
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct ClientArguments {
-    /// The pipeline's name.
+    /// The pipeline's name. Default: the only pipeline in --file.
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
-    pipeline: String,
+    pipeline: Option<String>,
 
     /// The client framework; generic prints the requirements for any other.
     #[arg(long = "for", value_name = "FRAMEWORK", value_parser = PossibleValuesParser::new(FRAMEWORKS.map(|(name, ..)| name)))]
@@ -85,6 +92,14 @@ pub(super) struct ClientArguments {
     #[arg(short = 'f', long = "file", visible_alias = "filename", value_name = "FILE")]
     file: Option<String>,
 
+    /// Without a pipeline: the existing dead-letter queue.
+    #[arg(long, value_name = "QUEUE", requires = "work_queue", conflicts_with_all = PIPELINE_ARGUMENTS)]
+    dlq: Option<String>,
+
+    /// Without a pipeline: the queue that the consumer reads.
+    #[arg(long, value_name = "QUEUE", requires = "dlq", conflicts_with_all = PIPELINE_ARGUMENTS)]
+    work_queue: Option<String>,
+
     /// Output format.
     #[arg(short, long, value_name = "FORMAT", value_enum, default_value_t)]
     output: OutputFormat,
@@ -94,9 +109,14 @@ pub(super) struct ClientArguments {
 }
 
 pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
-    let spec = match &arguments.file {
-        Some(file) => from_file(file, &arguments.pipeline),
-        None => super::block_on(from_cluster(arguments)),
+    let pipeline = arguments.pipeline.as_deref();
+    let spec = match (&arguments.file, &arguments.work_queue, &arguments.dlq) {
+        (Some(file), ..) => from_file(file, pipeline),
+        (_, Some(work_queue), Some(dlq)) => from_queues(work_queue, dlq),
+        _ => match pipeline {
+            Some(pipeline) => super::block_on(from_cluster(&arguments.cluster, pipeline)),
+            None => Err("name a pipeline, or use --file FILE, or --work-queue QUEUE --dlq QUEUE".to_owned()),
+        },
     };
     let spec = match spec {
         Ok(spec) => spec,
@@ -136,13 +156,33 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
     arguments.output.print(&fields, &code)
 }
 
-fn from_file(file: &str, pipeline: &str) -> Result<RetryPipelineSpec, String> {
+fn from_queues(work_queue: &str, dlq: &str) -> Result<RetryPipelineSpec, String> {
+    if let Some(why) = names::problem("--work-queue", work_queue).or_else(|| names::problem("--dlq", dlq)) {
+        return Err(why);
+    }
+    if work_queue == dlq {
+        return Err("--dlq is the work queue: name the queue that receives its failed messages".to_owned());
+    }
+    let spec = serde_json::json!({
+        "broker": {"secretRef": {"name": "unused"}},
+        "source": {"ownership": "External", "queue": {"name": work_queue}},
+        "deadLetter": {"ownership": "External", "name": dlq},
+    });
+    serde_json::from_value(spec).map_err(|error| error.to_string())
+}
+
+fn from_file(file: &str, pipeline: Option<&str>) -> Result<RetryPipelineSpec, String> {
     let Manifests { pipelines, problems, .. } =
         Manifests::read(&InputFiles::one(file), &DefaultNamespace::default());
     if let Some(problem) = problems.first() {
         return Err(problem.to_string());
     }
     let known: Vec<String> = pipelines.iter().map(|manifest| manifest.name.clone()).collect();
+    let pipeline = match (pipeline, known.as_slice()) {
+        (Some(name), _) => name,
+        (None, [only]) => only,
+        (None, _) => return Err(format!("{file} has several pipelines: name one of {}", known.join(", "))),
+    };
     let found = pipelines.into_iter().find(|manifest| manifest.name == pipeline);
     found.map(|manifest| manifest.spec).ok_or_else(|| match known.as_slice() {
         [] => format!("{file} has no RetryPipeline"),
@@ -150,9 +190,9 @@ fn from_file(file: &str, pipeline: &str) -> Result<RetryPipelineSpec, String> {
     })
 }
 
-async fn from_cluster(arguments: &ClientArguments) -> Result<RetryPipelineSpec, String> {
-    let cluster = arguments.cluster.connect().await?;
-    Ok(answered(cluster.api::<RetryPipeline>().get(&arguments.pipeline)).await?.spec)
+async fn from_cluster(cluster: &Cluster, pipeline: &str) -> Result<RetryPipelineSpec, String> {
+    let cluster = cluster.connect().await?;
+    Ok(get_pipeline(&cluster, pipeline).await?.spec)
 }
 
 #[cfg(test)]
@@ -163,10 +203,7 @@ mod tests {
 
     #[test]
     fn code_for_an_external_dlq_names_it_and_changes_neither_declarations_nor_retries() {
-        let spec = serde_json::from_value(serde_json::json!({
-            "broker": {"secretRef": {"name": "s"}}, "source": {"ownership": "External", "queue": {"name": "jobs"}},
-            "deadLetter": {"ownership": "External", "name": "errors"},
-        })).unwrap();
+        let spec = from_queues("jobs", "errors").unwrap();
         for (name, syntax, template) in FRAMEWORKS {
             let code = render_template(template, syntax, &spec, ClientCode::ReportCause);
             assert!(code.contains("\"errors\"") || name == "amqp10-python", "{name}: {code}");

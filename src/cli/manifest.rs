@@ -2,6 +2,7 @@
 //! with them, each with file, document, line and field.
 
 mod metadata;
+mod typos;
 
 use std::collections::HashMap;
 use std::fmt;
@@ -139,6 +140,7 @@ impl Manifests {
     }
 
     fn file(&mut self, file: &str, text: &str, namespace: &DefaultNamespace) {
+        let known = self.problems.len();
         for YamlDocument { number, content } in yaml::documents(text) {
             match content {
                 Ok((value, lines)) => {
@@ -146,6 +148,11 @@ impl Manifests {
                 }
                 Err(error) => self.problems.push(problem(file, Some(number), error.line, error.message)),
             }
+        }
+        if self.problems.len() > known
+            && let Some((line, message)) = typos::find_unusual_space(text)
+        {
+            self.problems.insert(known, problem(file, None, Some(line), message));
         }
     }
 
@@ -176,6 +183,9 @@ impl Manifests {
             text("apiVersion").and_then(|version| version.split_once('/')).map_or("", |(group, _)| group);
         let ours = group == GROUP || text("apiVersion").is_none();
         if kind != "RetryPipeline" || !ours {
+            if let Some((field, message)) = typos::find_misspelt_type(kind, group, &document) {
+                return self.problems.push(place.at(field, &message));
+            }
             let name =
                 document.get("metadata").and_then(|metadata| metadata["name"].as_str()).unwrap_or_default();
             self.skipped.push(Skipped {

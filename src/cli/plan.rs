@@ -12,7 +12,10 @@ mod local;
 mod notes;
 mod ownership;
 mod report;
+mod summary;
 mod text;
+
+use std::io::IsTerminal as _;
 
 use clap::ValueEnum;
 
@@ -37,9 +40,9 @@ Exit codes:
 With several files the worst result counts: an error, then changes, then
 nothing to do.
 
-The command plans only RetryPipelines; it lists and skips other kinds. It never
-writes to a broker. REDRIVE_BROKER_URI and REDRIVE_BROKER_CA replace --broker
-and --ca.
+The command plans only RetryPipelines; it skips other kinds, but a misspelt kind
+or API group is an error. It never writes to a broker. REDRIVE_BROKER_URI and
+REDRIVE_BROKER_CA replace --broker and --ca.
 
 Examples:
   redrive plan -f orders.yaml
@@ -92,6 +95,10 @@ pub(super) struct PlanArguments {
     /// Days for which dead letters are kept. Default: the retention of the dead-letter queue.
     #[arg(long, value_name = "D", requires = "capacity")]
     dlq_days: Option<Days>,
+
+    /// List all steps and notes. This is the default if the output is not a terminal.
+    #[arg(long)]
+    details: bool,
 
     /// Output format.
     #[arg(short = 'o', long, value_enum, default_value_t = PlanOutput::Text)]
@@ -165,6 +172,10 @@ impl PlanSettings {
 }
 
 pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
+    if arguments.details && arguments.output != PlanOutput::Text {
+        return fail("--details applies only to text: remove it, or remove --output");
+    }
+    let is_summary = !arguments.details && std::io::stdout().is_terminal();
     let settings = match PlanSettings::new(arguments) {
         Ok(settings) => settings,
         Err(why) => return fail(why),
@@ -176,7 +187,7 @@ pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
             for problem in &report.errors {
                 fail(problem);
             }
-            OutputFormat::Text.print(&report, &text::render(&report))
+            super::print(&if is_summary { summary::render(&report) } else { text::render(&report) })
         }
         PlanOutput::Json => print_json(&report),
         PlanOutput::Yaml => OutputFormat::Yaml.print(&report, ""),

@@ -173,28 +173,12 @@ fn union_rule(schema: &Value) -> Option<&str> {
 fn unknown(field: &str, known: Option<&Map<String, Value>>) -> String {
     let plain = |name: &str| name.to_lowercase().replace(['_', '-'], "");
     let names: Vec<&str> = known.into_iter().flatten().map(|(name, _)| name.as_str()).collect();
-    match names.iter().min_by_key(|name| distance(&plain(name), &plain(field))) {
-        Some(near) if distance(&plain(near), &plain(field)) <= 2 => {
+    match names.iter().min_by_key(|name| strsim::levenshtein(&plain(name), &plain(field))) {
+        Some(near) if strsim::levenshtein(&plain(near), &plain(field)) <= 2 => {
             format!("is not a known field: did you mean {near}?")
         }
         _ => format!("is not a known field: the fields are {}", names.join(", ")),
     }
-}
-
-/// How many letters must be changed, added or removed to get from one to the other.
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, left) in a.chars().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, right) in b.iter().enumerate() {
-            let replaced = diagonal + usize::from(left != *right);
-            diagonal = row[j + 1];
-            row[j + 1] = replaced.min(diagonal + 1).min(row[j] + 1);
-        }
-    }
-    row[b.len()]
 }
 
 fn describe(value: &Value) -> String {

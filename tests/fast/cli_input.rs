@@ -1,5 +1,7 @@
 //! What `redrive plan -f` reads, and how it names what is wrong in it.
 
+mod summary;
+
 use std::fs;
 use std::path::Path;
 
@@ -237,4 +239,44 @@ fn the_plan_warns_of_what_a_setting_does_not_do(#[case] setting: &str, #[case] n
         ended.out,
         ended.err
     );
+}
+
+#[rstest]
+#[case("redrive.dev", "redrive.io", "apiVersion: \"redrive.io/v1alpha1\" is not known: write redrive.dev/")]
+#[case("redrive.dev", "rabbitmq.com", "write redrive.dev/v1alpha1")]
+#[case("redrive.dev/", "", "write redrive.dev/v1alpha1")]
+#[case(
+    "RetryPipeline",
+    "Retrypipeline",
+    "line 9: kind: \"Retrypipeline\" is not known: write RetryPipeline\n"
+)]
+#[case("RetryPipeline", "Pipeline", "write RetryPipeline or DlqReplay")]
+#[case("  source", "\u{a0} source", "line 13: column 1 has a non-breaking")]
+#[case("kind: ", "kind:\u{a0}", "line 9: column 6 has a non-breaking")]
+fn typo_in_the_second_document_fails_the_plan(#[case] right: &str, #[case] typo: &str, #[case] error: &str) {
+    let ended = plan(format!("{}---\n{}", with(""), with("").replace(right, typo)));
+    assert!(ended.code == 1 && ended.err.contains(error), "{}", ended.err);
+}
+
+#[test]
+fn kind_of_another_project_is_skipped_whatever_its_spaces() {
+    let ended = plan(with("---\napiVersion: example.com/v1\nkind: RetryPipeline\ntext: \u{a0}a\n"));
+    assert_eq!((ended.code, ended.err.as_str()), (0, ""));
+}
+
+#[rstest]
+#[case("-f examples/orders.yaml", 0, "orders.queue.dlx.failed")]
+#[case("-f -", 1, "several pipelines: name one of a, b")]
+#[case("--work-queue emails --dlq emails.dead", 0, r#"basic_publish("", "emails.dead""#)]
+#[case("--work-queue a --dlq a", 1, "--dlq is the work queue")]
+#[case("--work-queue a\nb --dlq c", 1, "--work-queue")]
+#[case("-o text", 1, "name a pipeline, or")]
+#[case("--dlq a", 1, "--work-queue")]
+#[case("orders --work-queue a", 1, "cannot be used with")]
+fn client_needs_no_pipeline_name(#[case] flags: &str, #[case] code: i32, #[case] expected: &str) {
+    let arguments = Vec::from_iter(["client", "--for", "pika"].into_iter().chain(flags.split(' ')));
+    let input = with("---\n") + &with("").replace("name: a", "name: b");
+    let ended = redrive_with(&arguments, input.as_bytes(), &[]);
+    let text = ended.out + &ended.err;
+    assert!(ended.code == code && text.contains(expected), "{text}");
 }

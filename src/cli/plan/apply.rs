@@ -9,7 +9,6 @@ use super::{broker, local};
 use crate::broker::{BrokerError, Endpoint};
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandOutcome, fail, print};
-use crate::controller::PROOF_INTERVAL;
 use crate::controller::vhost::{VhostError, write_plan};
 use crate::topology::model::Binding;
 use crate::topology::observed::Observed;
@@ -86,7 +85,7 @@ async fn apply_one(endpoint: &Endpoint, manifest: &Manifest) -> Result<String, S
                     return limit.filter(|_| !planned.plan.steps.is_empty()).map_or(Ok(report), Err);
                 }
                 empty = still_empty;
-                tokio::time::sleep(PROOF_INTERVAL).await;
+                local::wait_for_second_count().await;
                 continue;
             }
         }

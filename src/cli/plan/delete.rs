@@ -8,7 +8,6 @@ use super::{broker, local, ownership};
 use crate::broker::Endpoint;
 use crate::cli::manifest::Manifest;
 use crate::cli::{CommandOutcome, fail, print};
-use crate::controller::PROOF_INTERVAL;
 use crate::controller::vhost::write_plan;
 use crate::topology::model::ObjectKey;
 use crate::topology::observed::Observed;
@@ -96,7 +95,7 @@ async fn cut_off(
 ) -> Result<(), String> {
     write(endpoint, declared, |removal| removal.unbind()).await?;
     // The totals lag, and a message may still be on its way between two queues.
-    tokio::time::sleep(PROOF_INTERVAL).await;
+    local::wait_for_second_count().await;
     refuse_messages(endpoint, &read(endpoint, manifests).await?, declared).await.map(drop)
 }
 

@@ -1,6 +1,7 @@
 //! What `redrive apply` and `redrive delete` share: they work on a broker that no operator manages.
 
 use std::collections::BTreeSet;
+use std::io::{IsTerminal as _, Write as _};
 
 use super::compare::PlanBroker;
 use crate::broker::{AddressGuard, Endpoint, amqp};
@@ -8,6 +9,7 @@ use crate::cli::broker_access::BrokerAccess;
 use crate::cli::cluster::Cluster;
 use crate::cli::input_files::InputFiles;
 use crate::cli::manifest::{Manifest, Manifests};
+use crate::controller::PROOF_INTERVAL;
 use crate::topology::model::{Binding, Destination};
 use crate::topology::names::OWNER_EXCHANGE;
 use crate::topology::observed::Observed;
@@ -44,10 +46,12 @@ impl LocalArguments {
             // A manifest from a cluster has both, and they are for its operator.
             (manifest.uid, manifest.consent) = (None, None);
         }
-        match problems.is_empty() {
-            true => Ok((endpoint, pipelines)),
-            false => Err(problems.iter().map(ToString::to_string).collect()),
+        if !problems.is_empty() {
+            return Err(problems.iter().map(ToString::to_string).collect());
         }
+        pipelines.iter().try_for_each(|manifest| broker.require_vhost(manifest.spec.vhost())).map_err(one)?;
+        let endpoint = crate::cli::block_on(async { Ok(broker.with_amqp_port(endpoint).await) });
+        Ok((endpoint.map_err(one)?, pipelines))
     }
 }
 
@@ -61,6 +65,16 @@ pub(super) fn source_bindings<'a>(
     let is_owned = move |name: &str| PipelineNames::new(queue, "").is_return(name) || is_internal(name);
     let bindings = observed.bindings_to(&Destination::Queue(queue.to_owned()));
     bindings.filter(move |binding| binding.source != OWNER_EXCHANGE && !is_owned(&binding.source))
+}
+
+/// Waits between the two counts that prove a queue empty, and explains the pause on a terminal.
+pub(super) async fn wait_for_second_count() {
+    let mut error = std::io::stderr();
+    if error.is_terminal() {
+        let seconds = PROOF_INTERVAL.as_secs();
+        let _ = writeln!(error, "waiting {seconds}s to verify that the queues to delete stay empty");
+    }
+    tokio::time::sleep(PROOF_INTERVAL).await;
 }
 
 /// Those of some queues that hold no message, by the totals of the management API and over AMQP. The totals may lag:

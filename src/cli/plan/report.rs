@@ -105,7 +105,7 @@ pub(super) struct BrokerReport {
 
 impl PlannedPipeline {
     /// Without `--broker` no changes are known: the outcome only reports whether the file is valid.
-    fn outcome(&self) -> CommandOutcome {
+    pub(super) fn outcome(&self) -> CommandOutcome {
         if !self.plan.blocked.is_empty() {
             CommandOutcome::Failed
         } else if self.broker.address.is_some() && !self.plan.is_empty() {

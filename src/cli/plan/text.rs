@@ -102,7 +102,7 @@ fn notes(out: &mut String, notes: &[Note]) {
     }
 }
 
-fn capacity(out: &mut String, capacity: &Capacity) {
+pub(super) fn capacity(out: &mut String, capacity: &Capacity) {
     out.push_str("\nCapacity (an estimate)\n");
     let head = ["queue", "arrivals", "held for", "messages", "memory", "disk", "members"];
     let mut rows = vec![head.map(str::to_owned)];
@@ -145,9 +145,16 @@ fn held(seconds: f64) -> String {
     span(if milliseconds > 5_000 { milliseconds / 1000 * 1000 } else { milliseconds })
 }
 
-/// Text in lines that are not too long; the first begins with a mark.
-fn paragraph(out: &mut String, mark: &str, text: &str) {
+/// Text in lines that are not too long; the first begins with a mark. A command at the end of the text gets one
+/// line of its own, so that it can be pasted.
+pub(super) fn paragraph(out: &mut String, mark: &str, text: &str) {
     let indent = " ".repeat(mark.chars().count());
+    // Of several matches, one is part of a name.
+    if let [prose, arguments] = text.split(": rabbitmqctl ").collect::<Vec<_>>()[..] {
+        paragraph(out, mark, &format!("{prose}:"));
+        let _ = writeln!(out, "{indent}  rabbitmqctl {arguments}");
+        return;
+    }
     let mut line = mark.to_owned();
     let mut empty = true;
     for word in text.split_whitespace() {
@@ -165,4 +172,18 @@ fn paragraph(out: &mut String, mark: &str, text: &str) {
     }
     out.push_str(&line);
     out.push('\n');
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::topology::diff::default_type_advice;
+    use crate::topology::model::QueueType;
+
+    #[test]
+    fn command_is_quoted_and_not_wrapped() {
+        let (mut out, vhost) = (String::new(), "a  $b".repeat(20));
+        super::paragraph(&mut out, "", &default_type_advice(QueueType::Quorum, &vhost));
+        let command = format!("  rabbitmqctl update_vhost_metadata '{vhost}' --default-queue-type quorum");
+        assert_eq!(out.lines().last(), Some(command.as_str()));
+    }
 }

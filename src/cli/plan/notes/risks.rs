@@ -218,7 +218,7 @@ impl Notes<'_> {
         }
         let default = self.circumstances.observed.and_then(|observed| observed.default_queue_type);
         let (level, bare) = match default {
-            Some(default) if default == kind => (Level::Info, "or with none".to_owned()),
+            Some(default) if default == kind => (Level::Info, "or with none.".to_owned()),
             Some(default) => (
                 Level::Warning,
                 format!(
@@ -227,11 +227,11 @@ impl Notes<'_> {
                     default_type_advice(kind, self.circumstances.spec.vhost())
                 ),
             ),
-            None => (Level::Info, format!("or with none where the vhost's default type is {kind}")),
+            None => (Level::Info, format!("or with none where the vhost's default type is {kind}.")),
         };
         let verb = if source.ownership == SourceOwnership::Shared { "may declare" } else { "must declare" };
         let text = format!(
-            "An application {verb} {name} itself: durable, with the argument x-queue-type: {kind}, {bare}."
+            "An application {verb} {name} itself: durable, with the argument x-queue-type: {kind}, {bare}"
         );
         self.found.push(Note { level, topic: "declaration", text });
     }

@@ -1,0 +1,131 @@
+//! The report for a terminal: the result first, then only what the user has to review.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::notes::Level;
+use super::report::{PlanReport, PlannedPipeline};
+use super::text::{capacity, paragraph};
+use crate::cli::CommandOutcome;
+use crate::cli::replay::text::clean;
+use crate::topology::model::{Binding, Destination};
+use crate::topology::plan::Step;
+
+/// The maximum number of steps, or of names in one group of steps, that are listed.
+const MAX_LISTED: usize = 6;
+
+/// Topics of the notes that are shown in addition to warnings.
+const MAIN_TOPICS: [&str; 4] = ["failure", "retention", "external", "assumed"];
+
+/// The report without its errors, which go to standard error.
+pub(super) fn render(report: &PlanReport) -> String {
+    let mut out = String::new();
+    let mut pipelines = Vec::from_iter(&report.pipelines);
+    pipelines.sort_by_key(|planned| Reverse(planned.outcome()));
+    for planned in &pipelines {
+        write_pipeline(&mut out, planned, pipelines.len() == 1);
+    }
+    let Some(PlannedPipeline { broker, .. }) = pipelines.first() else { return out };
+    let version = &broker.version;
+    let basis = match &broker.address {
+        Some(address) => format!("Compared with RabbitMQ {version} at {address}."),
+        None => {
+            format!("Planned for an empty vhost of RabbitMQ {version}; --broker compares with your broker.")
+        }
+    };
+    out.push('\n');
+    paragraph(&mut out, "", &clean(&basis));
+    if !report.skipped.is_empty() {
+        paragraph(
+            &mut out,
+            "",
+            &format!("Skipped {}.", format_count(report.skipped.len(), "other resource")),
+        );
+    }
+    out + "Nothing was written. --details lists all steps and notes.\n"
+}
+
+fn write_pipeline(out: &mut String, planned: &PlannedPipeline, is_only: bool) {
+    let PlannedPipeline { namespace, name, vhost, plan, .. } = planned;
+    let mut write = |mark: &str, text: &str| paragraph(out, mark, &clean(text));
+    let changes = format_count(plan.steps.len() + plan.draining.len(), "change");
+    let result = match planned.outcome() {
+        CommandOutcome::Failed => "blocked".to_owned(),
+        CommandOutcome::Changes => changes,
+        CommandOutcome::Nothing if plan.is_empty() => "nothing to do".to_owned(),
+        CommandOutcome::Nothing => format!("valid, {changes}"),
+    };
+    write("", &format!("{namespace}/{name}: {result} in vhost {vhost:?}"));
+    plan.blocked.iter().for_each(|blocked| write("  ! ", &blocked.to_string()));
+    plan.pending.iter().for_each(|pending| write("  ? ", &pending.why));
+    for change in describe_steps(planned) {
+        if let Some((sign, text)) = change.split_once(' ').filter(|(sign, _)| is_only || *sign == "-") {
+            write(&format!("  {sign} "), text);
+        }
+    }
+    if !plan.draining.is_empty() {
+        write("  … ", &format!("deleted once empty: {}", list_names(&plan.draining)));
+    }
+    // The notes of a blocked pipeline describe a spec that can't be applied.
+    for note in planned.notes.iter().filter(|_| plan.blocked.is_empty()) {
+        if note.level == Level::Warning {
+            write("  warning: ", &note.text);
+        } else if is_only && !plan.is_empty() && MAIN_TOPICS.contains(&note.topic) {
+            write("  note: ", &note.text);
+        }
+    }
+    planned.capacity.iter().for_each(|estimate| capacity(out, estimate));
+}
+
+/// Each step of a short plan, or else groups of steps. Each string starts with a sign and a space.
+fn describe_steps(planned: &PlannedPipeline) -> Vec<String> {
+    let steps = planned.plan.steps.iter().map(|planned| &planned.step);
+    if steps.len() <= MAX_LISTED {
+        return steps.map(ToString::to_string).collect();
+    }
+    let source = Destination::Queue(planned.pipeline.spec.source.queue.clone());
+    let binding_group = |sign, binding: &Binding| match binding.destination == source
+        && !planned.pipeline.names().is_return(&binding.source)
+    {
+        true => (sign, "work queue binding", Some(binding.to_string())),
+        false => (sign, "other binding", None),
+    };
+    let mut groups = BTreeMap::<_, (usize, Vec<String>)>::new();
+    for step in steps {
+        let (sign, noun, name) = match step {
+            Step::CreateQueue { queue, .. } => ('+', "queue", Some(queue.name.clone())),
+            Step::DeleteQueue(name) => ('-', "queue", Some(name.clone())),
+            Step::CreateExchange { .. } => ('+', "exchange", None),
+            Step::DeleteExchange(name) => ('-', "exchange", Some(name.clone())),
+            Step::Bind(binding) => binding_group('+', binding),
+            Step::Unbind(binding) => binding_group('-', binding),
+            Step::Mark(_) => ('+', "ownership marker", None),
+            Step::Unmark(_) => ('-', "ownership marker", None),
+            Step::SetPolicy(_) => ('~', "policy", None),
+            Step::ClearPolicy(_) => ('-', "policy", None),
+        };
+        let (count, names) = groups.entry((sign, name.is_none(), noun)).or_default();
+        *count += 1;
+        names.extend(name);
+    }
+    let lines = groups.into_iter().map(|((sign, is_unnamed, noun), (count, names))| match is_unnamed {
+        true => format!("{sign} {}", format_count(count, noun)),
+        false => format!("{sign} {}: {}", format_count(count, noun), list_names(&names)),
+    });
+    lines.collect()
+}
+
+fn list_names(names: &[String]) -> String {
+    match names.split_at(names.len().min(MAX_LISTED)) {
+        (listed, []) => listed.join(", "),
+        (listed, rest) => format!("{} and {} more", listed.join(", "), rest.len()),
+    }
+}
+
+fn format_count(count: usize, noun: &str) -> String {
+    match (count, noun) {
+        (1, _) => format!("1 {noun}"),
+        (_, "policy") => format!("{count} policies"),
+        _ => format!("{count} {noun}s"),
+    }
+}

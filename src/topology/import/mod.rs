@@ -171,6 +171,8 @@ impl ImportState<'_> {
             let guesses = match queue.as_deref() {
                 // Only a definitions file has markers without their exchange.
                 _ if !self.input.observed.exchanges.contains_key(OWNER_EXCHANGE) => {
+                    // An External work queue has no marker.
+                    self.taken.described.insert(known.to_owned());
                     Err("the file lacks its internal exchanges".to_owned())
                 }
                 Some(queue) => own::read(self.input, &owner, &objects, queue),

@@ -47,7 +47,7 @@ const TWO_VHOSTS: &str = r#"{"queues": [{"name": "q", "vhost": "a"}, {"name": "q
 #[case::unnamed_vhost(r#"{"queues": [{"name": "q"}]}"#, &[], 1, "add --vhost")]
 #[case::manifest(r#"{"kind": "RetryPipeline"}"#, &[], 1, "is not a definitions export")]
 #[case::internal_exchanges(
-    include_str!("../../released/f263f3a/rabbitmq-43/definitions.json"), &["--queue", "full.queue"], 2,
+    include_str!("../../released/f263f3a/rabbitmq-43/definitions.json"), &["--queue", "external.queue"], 2,
     "the file lacks its internal exchanges"
 )]
 fn unusable_file_gives_a_reason_and_no_manifest(

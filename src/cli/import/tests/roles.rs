@@ -18,7 +18,7 @@ fn jobs(arguments: &[(&str, crate::topology::model::Arg)]) -> TestVhost {
 fn a_retry_queue_whose_messages_bring_their_own_time_is_no_work_queue() {
     let (out, err, _) = imported(jobs(&[]).leading("jobs.retry", "jobs").classic("jobs.dlq"), None);
     assert!(out.contains("# jobs and its dead-letter queue jobs.dlq, as they are.\n"), "{out}{err}");
-    assert!(out.contains("jobs: its retry queues (jobs.retry) have no x-message-ttl"), "{out}");
+    assert!(out.contains("jobs: its retry queues (jobs.retry) have no\n# x-message-ttl"), "{out}");
     assert!(out.contains("for managed retries: if jobs has no x-dead-letter arguments"), "{out}");
 }
 

@@ -407,6 +407,11 @@ spec:
                   othersSucceed:
                     description: Whether consumers succeeded with other messages when the replay was created. Only then does a failure suggest poison.
                     type: boolean
+                  recentSuccesses:
+                    description: The successes of the last replays. The replay continues with up to so many messages without a reported error, even if their tests fail.
+                    format: int64
+                    minimum: 1.0
+                    type: integer
                   searchesAll:
                     description: Whether the replay continues with a cause whose test messages fail, to find the good messages among them.
                     type: boolean

@@ -337,7 +337,7 @@ spec:
                     description: Also replay messages without a time of failure or a timestamp, which may be of any age. Default false.
                     type: boolean
                   pace:
-                    description: 'The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: twice the usual traffic of the work queue, at least 10 messages per second, and at most replayPolicy.maxRate.'
+                    description: 'The upper limit of the adaptive pace, with the fields of a DlqReplay. Default: about twice the usual traffic of the work queue, at least 10 messages per second, and at most replayPolicy.maxRate.'
                     properties:
                       batch:
                         description: Messages between two pauses, 1 to 100000. Default 50.
@@ -1019,7 +1019,7 @@ spec:
               rule: '(has(self.vhost) ? self.vhost : ''/'') == (has(oldSelf.vhost) ? oldSelf.vhost : ''/'')'
             - message: 'source.queue.name is immutable: create a new RetryPipeline for another queue'
               rule: self.source.queue.name == oldSelf.source.queue.name
-            - message: 'source.queue.type is immutable: create a new RetryPipeline with another queue name'
+            - message: 'source.queue.type is immutable: create a new RetryPipeline with another queue name. If the queue already has the new type, keep its name: delete this RetryPipeline with deletionPolicy Retain (the default), and apply it again'
               rule: '(has(self.source.queue.type) ? self.source.queue.type : ''quorum'') == (has(oldSelf.source.queue.type) ? oldSelf.source.queue.type : ''quorum'')'
             - message: 'source.queue.singleActiveConsumer is fixed once declared: create a new RetryPipeline with another queue name'
               rule: '(has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)'

@@ -168,7 +168,10 @@ fn describe_unplanned(unplanned: UnplannedMessages) -> String {
     let UnplannedMessages { without_queue, unjudged, too_many, unread, missing_fingerprints } = unplanned;
     let mut out = String::new();
     for (count, why) in [
-        (without_queue, "stay, because their work queue is unknown or deleted: use --to queue:NAME"),
+        (
+            without_queue,
+            "stay, because their work queue is unknown or deleted: replay the others first, or select these with --cause, and then use --to queue:NAME",
+        ),
         (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
         (too_many, "stay, because they don't fit into one plan: run the command again"),
         (unread, "were not read: raise --scan-limit"),

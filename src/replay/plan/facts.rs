@@ -55,12 +55,13 @@ pub struct QueueFacts {
 }
 
 impl QueueFacts {
-    /// The depth up to which a run fills this queue, if it drops its oldest messages. A fifth of the limit is left to
+    /// The depth up to which a run fills this queue, if it may drop or copy messages. A fifth of the limit is left to
     /// other publishers. `mean_size` converts a limit in bytes.
     pub(crate) fn capacity(&self, mean_size: u64) -> Option<u64> {
         let by_bytes = self.max_length_bytes.and_then(|bytes| bytes.unsigned_abs().checked_div(mean_size));
         let limit = self.max_length.map(i64::unsigned_abs).into_iter().chain(by_bytes).min()?;
-        (!self.rejects).then_some(limit - limit / 5)
+        // With reject-publish-dlx, a classic queue dead-letters a copy of each message that it refuses.
+        (!self.rejects || self.kind == QueueKind::Classic).then_some(limit - limit / 5)
     }
 
     /// Lists of queues show an unknown type as a stream, so that Redrive declares nothing on it. A reader treats it as

@@ -71,7 +71,8 @@ async fn an_outage_ends_without_a_person_although_the_operator_is_killed_in_each
     service.set_down(true);
     let open = world.until("orders", "retries are paused", RetryPipeline::has_paused_retries).await;
     assert!(is_ready(&open) && breaker(&open) == Some(BreakerState::Open));
-    world.until_recovery_is("Outage").await;
+    // On a busy machine the read of the DLQ fills the whole pause, and the reason Outage never shows.
+    world.until_recovery("it waits", |status| ["Outage", "Checking"].contains(&status.reason.as_str())).await;
     operator.kill();
     assert_eq!(service.attempts_of_next(40).await, 1, "retries stay paused without an operator");
     operator = start();

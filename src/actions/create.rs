@@ -52,8 +52,8 @@ pub(crate) async fn create(
     }
 }
 
-/// Why the operator would end the replay as `InvalidSpec`. `None` also if the user may not read the pipeline, or if
-/// the pipeline has no status yet.
+/// Why the operator would end the replay as `InvalidSpec`. Returns `None` if the replay is valid, if the user
+/// may not read the pipeline, or if the pipeline has no status yet.
 pub(crate) async fn why_invalid(cluster: &Connected, replay: &DlqReplay) -> Option<InvalidRun> {
     let pipeline = cluster.api::<RetryPipeline>().get(&replay.spec.pipeline_ref.name).await.ok()?;
     let is_current = pipeline.status.as_ref()?.observed_generation == pipeline.metadata.generation;

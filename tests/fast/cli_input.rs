@@ -259,7 +259,7 @@ fn typo_in_the_second_document_fails_the_plan(#[case] right: &str, #[case] typo:
 }
 
 #[test]
-fn kind_of_another_project_is_skipped_whatever_its_spaces() {
+fn kind_of_another_project_with_a_non_breaking_space_is_skipped() {
     let ended = plan(with("---\napiVersion: example.com/v1\nkind: RetryPipeline\ntext: \u{a0}a\n"));
     assert_eq!((ended.code, ended.err.as_str()), (0, ""));
 }

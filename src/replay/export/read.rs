@@ -16,7 +16,7 @@ pub(crate) enum ExportLineError {
     #[error("this is not a message as `redrive export` writes it: {0}")]
     Invalid(String),
     #[error("the export has no body: export again with --broker and --queue, or with replayPolicy.allowBody")]
-    NoBody,
+    MissingBody,
     #[error(
         "the export lacks the headers {0}: export again with --broker and --queue, or list them in replayPolicy.auditHeaders"
     )]
@@ -82,7 +82,8 @@ pub(crate) fn read_line(line: &[u8]) -> Result<(Message, bool), ExportLineError>
         false => ExportLineError::Invalid(error.to_string().replace(" at line 1 column ", " at column ")),
     })?;
     let ExportLine { exchange, routing_key, mut properties, headers, header_types, .. } = line;
-    let body = read_bytes(line.body.ok_or(ExportLineError::NoBody)?).ok_or(ExportLineError::InvalidBody)?;
+    let body =
+        read_bytes(line.body.ok_or(ExportLineError::MissingBody)?).ok_or(ExportLineError::InvalidBody)?;
     if !line.omitted_headers.is_empty() {
         return Err(ExportLineError::OmittedHeaders(line.omitted_headers.join(", ")));
     }

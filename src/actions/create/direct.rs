@@ -21,7 +21,7 @@ use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{
     DlqReplay, DlqReplaySpec, DlqReplayStatus, InvalidRun, ReplayOperation, ReplayPlan, ReplayPolicy,
-    ReplayRun, ReplayTo, RetryPipeline, RunName,
+    ReplayRun, ReplayTo, RetryPipeline, RunName, Severity,
 };
 use crate::broker::BrokerError;
 use crate::broker::replay::ReplayedQueue;
@@ -34,7 +34,6 @@ use crate::replay_worker::plan::{NewPlan, plan_with};
 use crate::topology::read_safety::ReaderOptions;
 
 pub(crate) use assignment::UnplannedMessages;
-pub(crate) use files::open_audit_file;
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
 const NAMESPACE: &str = "redrive.cli";
@@ -110,6 +109,12 @@ impl DirectReplay {
         let planned = Box::pin(direct.plan_parts(&scanner, spec, whole, stop)).await;
         scanner.close().await;
         planned.map(|()| direct)
+    }
+
+    /// Whether a finding of a plan forbids the start.
+    pub(crate) fn has_error(&self) -> bool {
+        let plans = self.parts.iter().filter_map(|part| part.replay.plan());
+        plans.flat_map(|plan| &plan.findings).any(|finding| finding.severity == Severity::Error)
     }
 
     async fn plan_parts(

@@ -9,9 +9,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::interactive::confirm_start;
 use super::{Ending, ReplayArguments, refused, text};
-use crate::actions::create::direct::{DirectReplay, DirectReplayError, UnplannedMessages, open_audit_file};
+use crate::actions::create::direct::{DirectReplay, DirectReplayError, UnplannedMessages};
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, Severity, TargetKind};
+use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, TargetKind};
 use crate::broker::replay::queue_read::ScanError;
 use crate::cli::controller::stop_on_signals;
 use crate::cli::delivery_limit::offer_to_lift;
@@ -98,8 +98,7 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
     print(&(describe_plans(arguments, &direct) + &warnings));
     let replays: Vec<&DlqReplay> = direct.parts.iter().map(|part| &part.replay).collect();
     let untouched = |why: &str| refused(&format!("{why}; no message was {}", spec.operation().participle()));
-    let mut findings = replays.iter().filter_map(|replay| replay.plan()).flat_map(|plan| &plan.findings);
-    if findings.any(|finding| finding.severity == Severity::Error) {
+    if direct.has_error() {
         return Ok(untouched("the plan has found an error"));
     }
     if replays.is_empty() && (direct.in_queue > 0 || !warnings.is_empty()) {
@@ -165,40 +164,21 @@ fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String 
 }
 
 fn describe_unplanned(unplanned: UnplannedMessages) -> String {
-    let UnplannedMessages { without_queue, unjudged, too_many, unread, missing_fingerprints } = unplanned;
     let mut out = String::new();
-    for (count, why) in [
-        (
-            without_queue,
-            "stay, because their work queue is unknown or deleted: replay the others first, or select these with --cause, and then use --to queue:NAME",
-        ),
-        (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
-        (too_many, "stay, because they don't fit into one plan: run the command again"),
-        (unread, "were not read: raise --scan-limit"),
-        (missing_fingerprints, "with the listed fingerprints are not in the queue"),
-    ] {
-        if count > 0 {
-            text::paragraph(&mut out, "warning: ", &format!("some messages {why} ({count} in all)"));
-        }
-    }
+    unplanned.warnings().for_each(|warning| text::paragraph(&mut out, "warning: ", &warning));
     out
 }
 
-/// Does everything that must succeed before the first message moves, and returns the audit file.
+/// Prepares the replay, and prints the names of its files.
 async fn prepare(
     arguments: &DirectArguments,
     direct: &DirectReplay,
     chosen: &ChosenQueue,
 ) -> Result<Arc<File>, DirectReplayError> {
-    let path_of = |given: &Option<PathBuf>, kind: &str| {
-        given.clone().unwrap_or_else(|| format!("{}.{kind}.jsonl", direct.name).into())
-    };
-    let (audit, archive) = (path_of(&arguments.audit_file, "audit"), path_of(&arguments.archive, "archive"));
-    // The archive must be new, so it can't be the audit file under another name.
-    let audit_file = open_audit_file(&audit)?;
-    direct.declare_exchanges().await?;
-    for part in direct.parts.iter().filter(|part| part.replay.spec.operation() == ReplayOperation::Discard) {
-        part.write_archive(&archive, &chosen.queue, &chosen.broker, &chosen.stop).await?;
+    let audit = arguments.audit_file.clone().unwrap_or_else(|| direct.default_file("audit"));
+    let archive = arguments.archive.clone().unwrap_or_else(|| direct.default_file("archive"));
+    let audit_file = direct.prepare(&audit, &archive, &chosen.queue, &chosen.broker, &chosen.stop).await?;
+    if direct.parts.iter().any(|part| part.replay.spec.operation() == ReplayOperation::Discard) {
         print(&format!("Archive       {}, for `redrive restore`\n", text::clean(&archive.to_string_lossy())));
     }
     print(&format!("Audit records {}\n", text::clean(&audit.to_string_lossy())));

@@ -27,6 +27,24 @@ pub(crate) struct UnplannedMessages {
     pub(crate) missing_fingerprints: u64,
 }
 
+impl UnplannedMessages {
+    pub(crate) fn warnings(self) -> impl Iterator<Item = String> {
+        let Self { without_queue, unjudged, too_many, unread, missing_fingerprints } = self;
+        let reasons = [
+            (
+                without_queue,
+                "stay, because their work queue is unknown or deleted: replay the others first, or select these with --cause, and then use --to queue:NAME",
+            ),
+            (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
+            (too_many, "stay, because they don't fit into one plan: run the command again"),
+            (unread, "were not read: raise --scan-limit"),
+            (missing_fingerprints, "with the listed fingerprints are not in the queue"),
+        ];
+        let reasons = reasons.into_iter().filter(|(count, _)| *count > 0);
+        reasons.map(|(count, why)| format!("some messages {why} ({count} in all)"))
+    }
+}
+
 #[derive(Default)]
 pub(super) struct AssignedMessages {
     pub(super) fingerprints: Vec<Fingerprint>,

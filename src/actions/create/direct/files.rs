@@ -3,16 +3,16 @@
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::{self, Path};
+use std::path::{self, Path, PathBuf};
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use super::{DirectReplayError, DirectReplayPart};
+use super::{DirectReplay, DirectReplayError, DirectReplayPart};
 use crate::actions::export::MessageExport;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::Selection;
+use crate::api::{ReplayOperation, Selection};
 use crate::replay::export::ExportedMessage;
 
 /// Opens a file for appending, and syncs its directory entry. It fails for a pipe or a device, which can't be synced.
@@ -23,15 +23,37 @@ fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<File>> {
     Ok(Arc::new(file))
 }
 
-pub(crate) fn open_audit_file(path: &Path) -> Result<Arc<File>, DirectReplayError> {
-    open_durable(path, false).map_err(|error| {
-        DirectReplayError::Unprepared(format!("the audit file {path:?} can't be written: {error}"))
-    })
+impl DirectReplay {
+    /// `kind` is `audit` or `archive`.
+    pub(crate) fn default_file(&self, kind: &str) -> PathBuf {
+        format!("{}.{kind}.jsonl", self.name).into()
+    }
+
+    /// Does everything that must succeed before the first message moves, and returns the audit file.
+    pub(crate) async fn prepare(
+        &self,
+        audit: &Path,
+        archive: &Path,
+        queue: &ReadableQueue,
+        broker: &ReachedBroker,
+        stop: &CancellationToken,
+    ) -> Result<Arc<File>, DirectReplayError> {
+        // The archive must be new, so it can't be the audit file under another name.
+        let audit_file = open_durable(audit, false).map_err(|error| {
+            DirectReplayError::Unprepared(format!("the audit file {audit:?} can't be written: {error}"))
+        })?;
+        self.declare_exchanges().await?;
+        for part in self.parts.iter().filter(|part| part.replay.spec.operation() == ReplayOperation::Discard)
+        {
+            part.write_archive(archive, queue, broker, stop).await?;
+        }
+        Ok(audit_file)
+    }
 }
 
 impl DirectReplayPart {
     /// Exports every message that the part can touch to a new file, and syncs it. An error leaves no file.
-    pub(crate) async fn write_archive(
+    async fn write_archive(
         &self,
         path: &Path,
         queue: &ReadableQueue,

@@ -2,7 +2,6 @@
 //! `eval "$(hack/dev env)"`.
 
 mod definitions;
-mod restore;
 
 use crate::command;
 

@@ -22,6 +22,7 @@ mod patience;
 mod read_safety;
 mod replay;
 mod replay_plan;
+mod restore;
 #[path = "../support/broker.rs"]
 mod support;
 #[path = "../support/tls_listener.rs"]

@@ -31,7 +31,7 @@ test-full: ## run the tests with all combinations, whole series and the newest K
 test-kubernetes: ## run the tests of admission, approvals and the chart on another Kubernetes (VERSION=1.33)
 	@hack/test kubernetes $(VERSION)
 
-dev-up: ## start the development cluster: Kubernetes with a node, RabbitMQ 4.3 and 4.0
+dev-up: ## start the development cluster: Kubernetes and two versions of RabbitMQ
 	@hack/dev up
 
 dev-down: ## stop the development cluster, and keep its data

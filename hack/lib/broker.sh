@@ -38,7 +38,7 @@ broker_system() {
 
 broker_cache() {
     if is_conda_version "$1"; then
-        with_cache_lock "broker-$1" conda_cache_fill "$1"
+        with_cache_lock "rabbitmq-$(conda_release "$1")" conda_cache_fill "$1"
     elif [ ! -d "$(broker_system "$1")" ]; then
         with_cache_lock "broker-$1" broker_cache_fill "$1"
     fi
@@ -108,6 +108,7 @@ rabbit_command() {
     if is_conda_version "$version"; then
         home=$(rabbit_home "$node")
         programs=$(conda_prefix "$version")/lib/rabbitmq/sbin:$(conda_prefix "$version")/bin
+        programs+=:$(conda_prefix "$version")/lib/erlang/bin
     else
         printf '%s\n' unshare --mount "$HACK/lib/in-chroot" "$(broker_system "$version")" "$(rabbit_home "$node")" \
             rabbitmq:rabbitmq
@@ -239,7 +240,7 @@ rabbit_start() {
     fi
     daemon_ready "$(rabbit_daemon "$node")" 120 rabbit_is_ready "$node"
     # Few tests share the brokers of the other versions.
-    ! is_conda_version "$(rabbit_version "$node")" || return 0
+    ! is_on_demand "$(rabbit_version "$node")" || return 0
     rabbit_guard_dead_lettering "$node"
     rabbit_guard_events "$node"
 }
@@ -302,7 +303,7 @@ rabbit_eval() {
 broker_up() {
     local version=$1
     broker_cache "$version"
-    step "RabbitMQ ${version:0:1}.${version:1} is ready at 127.0.0.1:$(broker_port "$version" amqp)" rabbit_start "$version"
+    step "RabbitMQ $(broker_series "$version") is ready at 127.0.0.1:$(broker_port "$version" amqp)" rabbit_start "$version"
 }
 
 uri_without_password() {
@@ -337,7 +338,7 @@ cmd_broker() {
         ctl)
             # Another checkout may have started it from another system.
             broker_cache "$version"
-            if [ $# -eq 2 ] && [ "$1" = eval ] && ! is_conda_version "$version"; then
+            if [ $# -eq 2 ] && [ "$1" = eval ] && ! is_on_demand "$version"; then
                 rabbit_eval "$version" "$2"
             else
                 rabbit_ctl "$version" "$@"

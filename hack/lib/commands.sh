@@ -7,10 +7,16 @@ cmd_up() {
         case $what in
             control-plane) parts+=(control_plane) ;;
             kube) parts+=(kubernetes) ;;
-            node) parts+=(node) ;;
+            node)
+                ! is_rootless || external_kube || die "a node needs root on Debian; hack/dev up starts all other parts"
+                parts+=(node)
+                ;;
             broker-43 | broker-40) parts+=("${what/-/_}") ;;
             brokers) parts+=(broker_43 broker_40) ;;
-            all) parts+=(node broker_43 broker_40) ;;
+            all)
+                if is_rootless; then parts+=(kubernetes); else parts+=(node); fi
+                parts+=(broker_43 broker_40)
+                ;;
             *) die "usage: hack/dev up [control-plane|kube|node] [broker-43|broker-40|brokers], or hack/dev up all" ;;
         esac
     done
@@ -182,11 +188,13 @@ cmd_status() {
         status_external kubernetes "$REDRIVE_KUBECONFIG"
     else
         status_line etcd "" "127.0.0.1:$ETCD_PORT" etcd port_open 127.0.0.1 "$ETCD_PORT"
-        status_line kube-apiserver "$(kube_version)" "$API_ADDRESS:443" kube-apiserver kube_is_ready
+        status_line kube-apiserver "$(kube_version)" "$API_ADDRESS:$API_PORT" kube-apiserver kube_is_ready
         status_line kube-controller-manager "$(kube_version)" "127.0.0.1:$CONTROLLERS_PORT" kube-controller-manager \
             port_open 127.0.0.1 "$CONTROLLERS_PORT"
         status_line kube-scheduler "$(kube_version)" "127.0.0.1:$SCHEDULER_PORT" kube-scheduler \
             port_open 127.0.0.1 "$SCHEDULER_PORT"
+    fi
+    if ! external_kube && ! is_rootless; then
         status_line containerd "" - containerd test -S "$(containerd_socket)"
         status_line kubelet "$(kube_version)" "$NODE_NAME:$KUBELET_PORT" kubelet node_is_ready
     fi
@@ -194,13 +202,13 @@ cmd_status() {
         if external_broker "$version"; then
             status_external "broker $version" "$(uri_without_password "REDRIVE_BROKER_${version}_URI")"
         else
-            status_line "broker $version" "${version:0:1}.${version:1}" "127.0.0.1:$(broker_port "$version" amqp)" \
+            status_line "broker $version" "$(broker_series "$version")" "127.0.0.1:$(broker_port "$version" amqp)" \
                 "broker-$version" rabbit_is_ready "$version"
         fi
     done
     if [ -n "$SLOT" ] && version=$(trio_version); then
         for node in $TRIO; do
-            status_line "$node" "${version:0:1}.${version:1}" "127.0.0.1:$(broker_port "$node" amqp)" \
+            status_line "$node" "$(broker_series "$version")" "127.0.0.1:$(broker_port "$node" amqp)" \
                 "$node" rabbit_is_ready "$node"
         done
     fi

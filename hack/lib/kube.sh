@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The programs of Kubernetes, and the control plane that they run as.
 #
-# A release of conda-forge where micromamba can install it, which takes seconds; else, and for
+# A release of conda-forge where it can be installed, which takes seconds; else, and for
 # REDRIVE_DEV_KUBERNETES=source, the newest one, built (hack/kube).
 
 kube_is_released() {
@@ -82,7 +82,7 @@ kube_install() {
     local version=$1 directory=$CACHE/kube-$1
     rm -rf "$directory" "$directory.part"
     long_step "installing Kubernetes $version" "$LOGS/kube-install.log" \
-        micromamba create --yes --prefix "$directory.part" --channel conda-forge --override-channels \
+        conda_create "$directory.part" \
         "kubernetes-server=$version" "kubernetes-node=$version" "kubernetes-client=$version" \
         "etcd=$KUBE_RELEASED_ETCD"
     mv "$directory.part" "$directory"
@@ -165,7 +165,7 @@ kube_start_apiserver() {
         --etcd-servers "http://127.0.0.1:$ETCD_PORT" \
         --bind-address "$API_ADDRESS" \
         --advertise-address "$API_ADDRESS" \
-        --secure-port 443 \
+        --secure-port "$API_PORT" \
         --service-cluster-ip-range "$SERVICE_RANGE" \
         --endpoint-reconciler-type none \
         --cert-dir "$pki" \
@@ -192,7 +192,7 @@ kube_start_apiserver() {
 # curl rather than kubectl: a tenth of the time.
 kube_is_ready() {
     curl -fsS -m 5 -o /dev/null --cacert "$(pki)/ca.crt" --cert "$(pki)/admin.crt" --key "$(pki)/admin.key" \
-        "https://$API_ADDRESS/readyz" 2>/dev/null
+        "https://$API_ADDRESS:$API_PORT/readyz" 2>/dev/null
 }
 
 kube_start_controllers() {
@@ -229,7 +229,7 @@ kube_start_scheduler() {
 # Pods can be made once the controllers have made the service account.
 kube_has_service_account() {
     curl -fsS -m 5 -o /dev/null --cacert "$(pki)/ca.crt" --cert "$(pki)/admin.crt" --key "$(pki)/admin.key" \
-        "https://$API_ADDRESS/api/v1/namespaces/default/serviceaccounts/default" 2>/dev/null
+        "https://$API_ADDRESS:$API_PORT/api/v1/namespaces/default/serviceaccounts/default" 2>/dev/null
 }
 
 kube_up() {
@@ -238,7 +238,7 @@ kube_up() {
     mkdir -p "$STATE/kube"
     pki_all
     step "etcd is ready at 127.0.0.1:$ETCD_PORT" kube_start_etcd
-    step "Kubernetes $(kube_version) is ready at $API_ADDRESS:443" kube_start_apiserver
+    step "Kubernetes $(kube_version) is ready at $API_ADDRESS:$API_PORT" kube_start_apiserver
     step "controllers and scheduler are ready" kube_start_rest
 }
 

@@ -1,43 +1,55 @@
 # shellcheck shell=bash
-# What this needs from the machine: root on Debian, and a few packages.
+# Where services and tools come from. Root on Debian installs Debian's packages. Every other user and system is in
+# rootless mode: it takes them from conda-forge, and has no node.
+
+# Ubuntu has /etc/debian_version too, but its mirrors lack Debian's suites. Tests replace the file.
+ROOTLESS=1
+if [ "$(id -u)" = 0 ] && grep -qsxE 'ID="?debian"?' "${REDRIVE_TEST_OS_RELEASE:-/etc/os-release}"; then
+    ROOTLESS=0
+fi
+
+is_rootless() {
+    [ "$ROOTLESS" = 1 ]
+}
 
 machine_require() {
-    local missing=()
-    [ "$(uname -s)" = Linux ] || missing+=("Linux")
-    [ "$(id -u)" = 0 ] || missing+=("root (namespaces, mounts, port 443 on a loopback address)")
-    [ -e /etc/debian_version ] && command -v apt-get >/dev/null || missing+=("Debian with apt-get")
-    if [ ${#missing[@]} -eq 0 ]; then
-        return 0
-    fi
-    {
-        echo "error: hack/dev runs brokers and a node of its own, and misses here:"
-        printf '  - %s\n' "${missing[@]}"
-        cat <<'TEXT'
+    "$HACK/check-machine" cluster
+}
 
-With Docker and kind, demo and tests run against containers:
+# The shell hooks of these clients define a function and a variable, and may leave the binary off the PATH.
+conda_client() {
+    local client
+    for client in micromamba "${MAMBA_EXE:-mamba}" "${CONDA_EXE:-conda}"; do
+        ! type -P "$client" || return 0
+    done
+    return 1
+}
 
-  docker run -d --name redrive-43 -p 5673:5672 -p 15673:15672 \
-      -e RABBITMQ_DEFAULT_USER=redrive -e RABBITMQ_DEFAULT_PASS=redrive rabbitmq:4.3-management
-  docker run -d --name redrive-40 -p 5674:5672 -p 15674:15672 \
-      -e RABBITMQ_DEFAULT_USER=redrive -e RABBITMQ_DEFAULT_PASS=redrive rabbitmq:4.0-management
-  for b in redrive-43 redrive-40; do
-      docker exec $b rabbitmq-plugins enable rabbitmq_event_exchange \
-          rabbitmq_shovel rabbitmq_shovel_management rabbitmq_random_exchange
-  done
-  kind create cluster --name redrive
-  kind get kubeconfig --name redrive > redrive.kubeconfig
+conda_is_usable() {
+    [ "$(uname -m)" = x86_64 ] && conda_client >/dev/null
+}
 
-  export REDRIVE_KUBECONFIG=$PWD/redrive.kubeconfig KUBECONFIG=$PWD/redrive.kubeconfig
-  export REDRIVE_BROKER_43_URI=http://redrive:redrive@127.0.0.1:15673
-  export REDRIVE_BROKER_43_AMQP_URI=amqp://redrive:redrive@127.0.0.1:5673
-  export REDRIVE_BROKER_40_URI=http://redrive:redrive@127.0.0.1:15674
-  export REDRIVE_BROKER_40_AMQP_URI=amqp://redrive:redrive@127.0.0.1:5674
+# conda_create PREFIX PACKAGE...: one installation at a time, because they share the client's package cache.
+conda_create() {
+    local client
+    client=$(conda_client) || die "install micromamba, mamba or conda, to get ${*:2} from conda-forge"
+    flock "${1%/*}/.conda.lock" "$client" create --yes --prefix "$1" --channel conda-forge --override-channels "${@:2}"
+}
 
-Then the same command again, in the same shell. (make test leaves out what kills nodes of a
-cluster of three there: only nodes of hack/dev can be killed.)
-TEXT
-    } >&2
-    exit 1
+machine_chromium() {
+    local name
+    for name in chromium chromium-browser google-chrome; do
+        # Ubuntu's chromium-browser may be only a script that asks to install a snap.
+        if "$name" --version >/dev/null 2>&1; then
+            type -P "$name"
+            return 0
+        fi
+    done
+    return 1
+}
+
+machine_has_python_headers() {
+    [ -e "$(python3 -c 'import sysconfig; print(sysconfig.get_paths()["include"])')/Python.h" ]
 }
 
 # machine_packages COMMAND=PACKAGE... installs the packages whose command is
@@ -45,6 +57,7 @@ TEXT
 # commands live in sbin, which is not on every PATH.
 machine_packages() {
     local pair packages=()
+    ! is_rootless || return 0
     PATH=$PATH:/usr/sbin:/sbin
     for pair in "$@"; do
         command -v "${pair%%=*}" >/dev/null || packages+=("${pair#*=}")

@@ -60,7 +60,7 @@ current-context: redrive
 clusters:
   - name: redrive
     cluster:
-      server: https://$API_ADDRESS:443
+      server: https://$API_ADDRESS:$API_PORT
       certificate-authority-data: $(base64 -w 0 <"$dir/ca.crt")
 users:
   - name: redrive

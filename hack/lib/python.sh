@@ -4,10 +4,9 @@
 # The AMQP 1.0 client is compiled here; without the headers of OpenSSL it would
 # come out without TLS.
 python_packages() {
-    local include missing=()
-    include=$(python3 -c 'import sysconfig; print(sysconfig.get_paths()["include"])')
+    local missing=()
     python3 -c 'import ensurepip' 2>/dev/null || missing+=(venv=python3-venv)
-    [ -e "$include/Python.h" ] || missing+=(headers=python3-dev)
+    machine_has_python_headers || missing+=(headers=python3-dev)
     [ -e /usr/include/openssl/ssl.h ] || missing+=(headers=libssl-dev)
     machine_packages gcc=gcc pkg-config=pkg-config "${missing[@]}"
 }
@@ -15,9 +14,7 @@ python_packages() {
 cmd_python() {
     local venv
     command -v python3 >/dev/null || die "python3 is missing"
-    if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-        python_packages
-    fi
+    is_rootless || python_packages
     venv=$("$HACK/lib/venv" clients <"$HACK/python/requirements.txt")
     echo "$venv/bin/python"
 }

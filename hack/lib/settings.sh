@@ -50,6 +50,8 @@ settings_addresses() {
     # network reach it by loopback and no kube-proxy is needed.
     SERVICE_RANGE=127.96.$SLOT.0/24
     API_ADDRESS=127.96.$SLOT.1
+    API_PORT=443
+    ! is_rootless || API_PORT=$(port 6)
     NODE_NAME=redrive-$NAME
     KUBECONFIG_ADMIN=$STATE/kube/admin.kubeconfig
 }

@@ -41,7 +41,7 @@ trio_up() {
     fi
     broker_cache "$version"
     echo "$version" >"$STATE/trio.version"
-    step "trio of RabbitMQ ${version:0:1}.${version:1} is ready" trio_start
+    step "trio of RabbitMQ $(broker_series "$version") is ready" trio_start
 }
 
 trio_start() {

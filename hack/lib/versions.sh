@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # Brokers of the versions that Debian lacks, from conda-forge, which has no 3.11. They start on demand.
 #
+# conda-forge has neither 4.3 nor 4.0. In rootless mode, the brokers called 43 and 40 run the nearest versions.
+#
 # One more node, `upgraded`, changes its version and keeps its data.
 
 conda_release() {
@@ -12,7 +14,24 @@ conda_release() {
         313) echo 3.13.7 ;;
         41) echo 4.1.3 ;;
         42) echo 4.2.5 ;;
+        40) ! is_rootless || conda_release 41 ;;
+        43) ! is_rootless || conda_release 42 ;;
     esac
+}
+
+# The series that a broker really runs, such as 4.2.
+broker_series() {
+    local release
+    release=$(conda_release "$1")
+    if [ -n "$release" ] && ! external_broker "$1"; then
+        echo "${release%.*}"
+    else
+        echo "${1:0:1}.${1:1}"
+    fi
+}
+
+is_on_demand() {
+    [[ " $CONDA_VERSIONS " == *" $1 "* ]]
 }
 
 is_conda_version() {
@@ -29,15 +48,11 @@ conda_cache_fill() {
     prefix=$(conda_prefix "$1")
     release=$(conda_release "$1")
     [ ! -e "$prefix/complete" ] || return 0
-    conda_is_usable || die "RabbitMQ $release needs micromamba on amd64"
+    conda_is_usable || die "RabbitMQ $release needs micromamba, mamba or conda on amd64"
     rm -rf "$prefix"
     long_step "installing RabbitMQ $release" "$LOGS/broker-$1-system.log" \
-        micromamba create --yes --prefix "$prefix" --channel conda-forge --override-channels "rabbitmq-server=$release"
+        conda_create "$prefix" "rabbitmq-server=$release"
     touch "$prefix/complete"
-}
-
-conda_is_usable() {
-    [ "$(uname -m)" = x86_64 ] && command -v micromamba >/dev/null
 }
 
 # The versions that were started since the last `down`.
@@ -49,7 +64,7 @@ conda_started() {
 }
 
 upgraded_up() {
-    is_conda_version "$1" || die "the upgraded broker can't run $1, only: $CONDA_VERSIONS"
+    is_on_demand "$1" || die "the upgraded broker can't run $1, only: $CONDA_VERSIONS"
     broker_cache "$1"
     broker_down upgraded
     echo "$1" >"$STATE/upgraded.version"

@@ -20,7 +20,7 @@ impl OnlyTokens {
         let broker = Self(version);
         broker.eval(&format!(
             r#"code:add_pathsz([Path || Name <- ["jose", "base64url", "oauth2_client", "rabbitmq_auth_backend_oauth2"],
-                Path <- filelib:wildcard("/usr/lib/rabbitmq/lib/*/plugins/" ++ Name ++ "-*/ebin")]),
+                Path <- filelib:wildcard(filename:dirname(code:lib_dir(rabbit)) ++ "/" ++ Name ++ "-*/ebin")]),
             {{ok, _}} = application:ensure_all_started(rabbitmq_auth_backend_oauth2),
             application:set_env(rabbitmq_auth_backend_oauth2, resource_server_id, <<"rabbitmq">>),
             application:set_env(rabbitmq_auth_backend_oauth2, key_config, [{{signing_keys, #{{<<"key">> => {{map, {KEY}}}}}}}]),

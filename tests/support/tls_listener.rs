@@ -50,7 +50,7 @@ impl Listener {
         let port = port.unwrap_or_else(free_port);
         // Erlang remembers what it read of a path, and the API lists the options of listeners.
         let (process, count) = (std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-        let files = format!("/var/lib/rabbitmq/tls-{port}-{process}-{count}");
+        let files = format!("/tmp/redrive-tls-{port}-{process}-{count}");
         let (certificate, key) = shows.identity;
         let authority = shows.clients.map(Authority::pem).unwrap_or_default();
         let clients = match shows.clients {

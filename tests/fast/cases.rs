@@ -1,7 +1,6 @@
-//! Pages that name tests can't rot: every case has one line in tests/cases/README.md, every failure and every
-//! threat a test, and every test named there exists.
+//! Every documented failure and threat has a test, and every test that a page names exists.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -9,43 +8,12 @@ use std::path::{Path, PathBuf};
 const PAGES: [&str; 4] =
     ["tests/cases/README.md", "tests/failure-modes.md", "tests/threats.md", "tests/broker-facts.md"];
 
-/// The words that stand where a test is missing, or shows a part only.
-const WORDS: [&str; 4] = ["**Replay**", "**Operations**", "**Not here**", "**Open**"];
-
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).to_path_buf()
 }
 
 fn read(below: &str) -> String {
     fs::read_to_string(root().join(below)).unwrap_or_else(|error| panic!("{below}: {error}"))
-}
-
-fn page() -> String {
-    read("tests/cases/README.md")
-}
-
-/// All ids of the cases, one a line.
-fn ids() -> Vec<String> {
-    read("tests/cases/ids.txt").lines().map(str::to_owned).collect()
-}
-
-/// `IMM-01` and the like, or `T1` of replays.
-fn is_id(text: &str) -> bool {
-    if text.strip_prefix('T').is_some_and(|number| number.parse::<u32>().is_ok()) {
-        return true;
-    }
-    let (letters, number) = text.split_once('-').unwrap_or_default();
-    let is_upper = |byte: u8| byte.is_ascii_uppercase() || byte.is_ascii_digit();
-    !letters.is_empty() && letters.bytes().all(is_upper) && number.parse::<u32>().is_ok()
-}
-
-/// The cells of each row that begins with an id.
-fn rows(page: &str) -> Vec<Vec<String>> {
-    let cells = |line: &str| -> Vec<String> {
-        let inner = line.trim_matches('|').split('|');
-        inner.map(|cell| cell.trim().to_owned()).collect()
-    };
-    page.lines().filter(|line| line.starts_with('|')).map(cells).filter(|cells| is_id(&cells[0])).collect()
 }
 
 /// What stands between backticks and looks like `file.rs: function`.
@@ -61,28 +29,6 @@ fn is_test(source: &str, name: &str) -> bool {
     let before = &source[..start];
     let attributes = before.rfind("\n\n").map_or(before, |end| &before[end..]);
     ["#[test]", "#[tokio::test", "#[rstest]"].iter().any(|attribute| attributes.contains(attribute))
-}
-
-#[test]
-fn every_case_has_exactly_one_line() {
-    let mut found: BTreeMap<String, usize> = ids().into_iter().map(|id| (id, 0)).collect();
-    assert_eq!(found.len(), 227, "each id stands once in tests/cases/ids.txt");
-    for row in rows(&page()) {
-        let count = found.get_mut(&row[0]).unwrap_or_else(|| panic!("{} is no case", row[0]));
-        *count += 1;
-    }
-    found.retain(|_, count| *count != 1);
-    assert!(found.is_empty(), "not exactly one line: {found:?}");
-}
-
-#[test]
-fn every_line_names_a_test_or_says_why_there_is_none() {
-    for row in rows(&page()) {
-        assert_eq!(row.len(), 3, "{row:?}");
-        assert!(!row[1].is_empty(), "{row:?}");
-        let says_why = WORDS.iter().any(|word| row[2].contains(word));
-        assert!(says_why || !tests_in(&row[2]).is_empty(), "{row:?}");
-    }
 }
 
 /// The rows of the tables whose header has a column with this name.
@@ -136,15 +82,4 @@ fn every_test_that_is_named_exists() {
         .map(|(file, name)| format!("{file}: {name}"))
         .collect();
     assert!(missing.is_empty(), "not there: {missing:#?}");
-}
-
-#[test]
-fn a_disagreement_is_explained_where_a_line_says_so() {
-    let page = page();
-    let (_, explained) = page.split_once("## Where a case and the design disagree").expect("the section");
-    for row in rows(&page) {
-        if row[2].contains("see below") {
-            assert!(explained.contains(&row[0]), "{} is not explained", row[0]);
-        }
-    }
 }

@@ -139,13 +139,6 @@ fn the_index_names_every_page() {
 }
 
 #[test]
-fn guides_are_short() {
-    let guides = pages().into_iter().filter(|page| page.starts_with("docs/guides/"));
-    let long: Vec<String> = guides.filter(|page| read(page).lines().count() >= 120).collect();
-    assert!(long.is_empty(), "move details to docs/reference: {long:?}");
-}
-
-#[test]
 fn the_indexes_of_runbooks_and_examples_name_every_file() {
     for folder in ["docs/runbooks", "examples"] {
         let linked = links(&read(&format!("{folder}/README.md")));

@@ -29,7 +29,7 @@ mod helm;
 mod imports;
 #[path = "../support/lab.rs"]
 mod lab;
-mod linters;
+mod machine_check;
 #[path = "../support/promtool.rs"]
 mod promtool;
 mod recovery;

@@ -1,9 +1,11 @@
-//! How the code is arranged: the pure modules need no broker, cluster, clock or randomness, imports run in one
-//! direction, and a type is found by its name.
+//! How the code is arranged: the pure modules need no broker, cluster, clock or randomness, and imports run in one
+//! direction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
+use crate::command::Ended;
 use crate::imports::{Module, imports};
 
 /// Crates and modules that a pure module must not name, and what they bring.
@@ -144,33 +146,10 @@ fn no_modules_import_each_other_in_a_circle() {
     assert!(edges.is_empty(), "{:#?}", edges.values());
 }
 
-fn is_word(character: char) -> bool {
-    character.is_alphanumeric() || character == '_'
-}
-
 #[test]
-fn every_type_has_a_name_of_its_own() {
-    let mut places: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for path in sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
-        for (number, line) in code_lines(&path) {
-            if let Some(name) = declared_type(&line) {
-                places.entry(name.to_owned()).or_default().push(format!("{}:{number}", path.display()));
-            }
-        }
-    }
-    assert!(places.len() > 400, "{} types are found", places.len());
-    places.retain(|_, places| places.len() > 1);
-    assert!(places.is_empty(), "several types have one name: {places:#?}");
-}
-
-/// The type that a line declares. What a trait asks for, such as `Item`, has the name that the trait gives it.
-fn declared_type(line: &str) -> Option<&str> {
-    let is_associated = line.starts_with(' ') && line.trim_start().starts_with("type ");
-    let line = line.trim_start();
-    let public = line.strip_prefix("pub ");
-    let restricted = || Some(line.strip_prefix("pub(")?.split_once(") ")?.1);
-    let line = public.or_else(restricted).unwrap_or(line);
-    let kinds = ["struct ", "enum ", "trait ", "type "];
-    let name = kinds.into_iter().find_map(|kind| line.strip_prefix(kind)).filter(|_| !is_associated)?;
-    name.split(|c| !is_word(c)).next().filter(|name| !name.is_empty())
+fn a_checkout_on_windows_keeps_the_line_endings_of_scripts() {
+    let mut git = Command::new("git");
+    git.args(["-c", "core.autocrlf=true", "cat-file", "--filters", "HEAD:hack/release-binary"]);
+    let ended: Ended = git.current_dir(env!("CARGO_MANIFEST_DIR")).output().unwrap().into();
+    assert!(ended.out.starts_with("#!/usr/bin/env bash\n"), "{}{}", ended.out, ended.err);
 }

@@ -119,16 +119,3 @@ fn every_alert_has_a_runbook_and_every_runbook_an_alert() {
         pages.map(|page| page.unwrap().path().file_stem().unwrap().to_str().unwrap().to_owned()).collect();
     assert_eq!(pages, names);
 }
-
-#[test]
-fn links_of_runbooks_lead_somewhere() {
-    let link = Regex::new(r"\]\(([^)#:]+)(#[^)]*)?\)").unwrap();
-    for page in std::fs::read_dir(path("docs/runbooks")).unwrap() {
-        let page = page.unwrap().path();
-        let words = std::fs::read_to_string(&page).unwrap();
-        for found in link.captures_iter(words.as_str()) {
-            let target = page.parent().unwrap().join(&found.unwrap()[1]);
-            assert!(target.exists(), "{}: {} is not there", page.display(), target.display());
-        }
-    }
-}

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
 use std::process::Command;
-use std::sync::OnceLock;
 
 use serde_json::Value;
 
 use crate::chart::check_fresh;
 use crate::command::tool;
+use crate::full::sample;
 use crate::helm::{CHART, HELMS, Helm, name_of, objects, text, value_files};
 
 /// The oldest Kubernetes that the chart is for, and a recent one.
@@ -21,29 +21,21 @@ const ELSEWHERE: [&str; 2] = ["PrometheusRule", "ServiceMonitor"];
 /// Kinds that are younger than the oldest Kubernetes.
 const YOUNGER: [&str; 2] = ["MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding"];
 
-/// What every file of values renders to, by each Helm; once for all tests.
-fn rendered(helm: Helm) -> &'static BTreeMap<String, String> {
-    static RENDERED: [OnceLock<BTreeMap<String, String>>; 2] = [const { OnceLock::new() }; 2];
-    RENDERED[helm as usize].get_or_init(|| {
-        let render = |(name, file): (String, String)| (name, helm.template(&["--values", &file]));
-        value_files().into_iter().map(render).collect()
-    })
+/// What every file of values renders to.
+fn rendered() -> BTreeMap<String, String> {
+    let render = |(name, file): (String, String)| (name, Helm::Four.template(&["--values", &file]));
+    value_files().into_iter().map(render).collect()
 }
 
 #[test]
-fn both_helms_find_no_fault_with_it() {
-    for (name, file) in value_files() {
+fn both_helms_accept_the_chart_and_render_the_same() {
+    for (name, file) in sample("files of values for both versions of Helm", value_files(), 5) {
         for helm in HELMS {
             let output = helm.run(&["lint", "--strict", CHART, "--values", &file]);
             assert!(output.status.success(), "{helm:?} {name}: {}", text(&output.stdout));
         }
-    }
-}
-
-#[test]
-fn both_helms_render_the_same() {
-    for (name, text) in rendered(Helm::Three) {
-        assert!(*text == rendered(Helm::Four)[name], "{name}");
+        let [three, four] = HELMS.map(|helm| helm.template(&["--values", &file]));
+        assert!(three == four, "{name}");
     }
 }
 
@@ -61,7 +53,7 @@ fn documents(rendered: &str) -> BTreeMap<String, &str> {
 /// they change.
 #[test]
 fn each_file_of_values_gives_what_it_gave_before() {
-    let files = rendered(Helm::Four);
+    let files = &rendered();
     assert!(files.len() >= 15, "{:?}", files.keys());
     let by_default = documents(&files["defaults"]);
     for (name, text) in files {
@@ -81,8 +73,18 @@ fn each_file_of_values_gives_what_it_gave_before() {
     }
 }
 
-/// Without a specification that is a copy of another file, or that is the same by default.
+/// Without a dashboard or specification that is a copy of another file, or that is the same by default.
 fn without_copy(document: &str, by_default: Option<String>) -> String {
+    if let Some((head, data)) =
+        document.split_once("\ndata:\n").filter(|(head, _)| head.contains("-dashboard-"))
+    {
+        let data: BTreeMap<String, String> = serde_yaml::from_str(data).unwrap();
+        for (name, dashboard) in &data {
+            let source = fs::read_to_string(format!("{CHART}/dashboards/{name}")).unwrap();
+            assert!(dashboard == source.trim_end(), "{name} differs from its file");
+        }
+        return format!("{head}\n# data: the files {:?}", data.keys());
+    }
     let copied = ["CustomResourceDefinition\n", "ValidatingAdmissionPolicy\n"];
     let is_copy = copied.iter().any(|kind| document.contains(&format!("\nkind: {kind}")));
     let Some((head, spec)) = document.split_once("\nspec:\n").filter(|_| is_copy) else {
@@ -106,13 +108,13 @@ fn all_of_it_is_valid_by_the_schemas_of_kubernetes() {
     fs::create_dir_all(&directory).unwrap();
     // Most files of values change little, so each document is judged where it is seen first.
     let mut seen = BTreeSet::new();
-    for (name, text) in rendered(Helm::Four) {
+    for (name, text) in &rendered() {
         let fresh = documents(text).into_values().filter(|document| seen.insert(without_source(document)));
         let fresh = fresh.collect::<Vec<_>>().join("\n---\n");
         fs::write(directory.join(name), fresh).unwrap();
     }
     let validate = tool("kubernetes-validate");
-    for version in crate::full::sample("schemas of Kubernetes for the chart", VERSIONS.to_vec(), 2) {
+    for version in sample("schemas of Kubernetes for the chart", VERSIONS.to_vec(), 2) {
         let files = fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().path());
         let output = Command::new(&validate)
             .args(["--strict", "--quiet", "--kubernetes-version", version])
@@ -152,7 +154,7 @@ fn every_setting_is_one_that_the_operator_knows() {
     // A line may end within `[env: NAME=]`.
     let help = text(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
     let mut seen = Vec::new();
-    for text in rendered(Helm::Four).values() {
+    for text in rendered().values() {
         for object in objects(text) {
             let variables = object["spec"]["template"]["spec"]["containers"][0]["env"].as_array().cloned();
             seen.extend(variables.into_iter().flatten().map(|one| one["name"].as_str().unwrap().to_owned()));

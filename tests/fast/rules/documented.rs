@@ -2,8 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fancy_regex::Regex;
-
 use crate::rules::expression::{metrics, series};
 use crate::rules::{array, dashboards, read, rules, text, yaml};
 
@@ -31,8 +29,7 @@ fn rows() -> Vec<Vec<String>> {
 
 /// What is in backticks.
 fn quoted(cell: &str) -> Vec<String> {
-    let code = Regex::new("`([^`]*)`").unwrap();
-    code.captures_iter(cell).map(|found| found.unwrap()[1].to_owned()).collect()
+    cell.split('`').skip(1).step_by(2).map(str::to_owned).collect()
 }
 
 /// Our series and their labels.

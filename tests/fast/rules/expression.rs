@@ -1,6 +1,7 @@
 //! What an expression of Prometheus names, as far as these tests need it.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use fancy_regex::Regex;
 
@@ -9,22 +10,25 @@ const KEYWORDS: [&str; 4] = ["and", "or", "unless", "bool"];
 
 /// The metrics in an expression.
 pub(crate) fn metrics(expression: &str) -> BTreeSet<String> {
-    let mut rest = expression.to_owned();
     // Texts first, since they may hold brackets; then matchers and ranges, lists of labels, offsets.
-    let labels = r"\b(by|on|ignoring|without|group_left|group_right)\s*\([^)]*\)";
-    for part in [r#""[^"]*""#, r"\{[^}]*\}", r"\[[^\]]*\]", labels, r"\boffset\s+\w+"] {
-        rest = Regex::new(part).unwrap().replace_all(&rest, " ").into_owned();
-    }
-    let word = Regex::new(r"(?<![\w:.])[A-Za-z_:][\w:]*+(?!\s*\()").unwrap();
-    let words = word.find_iter(&rest).map(|found| found.unwrap().as_str().to_owned());
+    static IGNORED: LazyLock<[Regex; 5]> = LazyLock::new(|| {
+        let labels = r"\b(by|on|ignoring|without|group_left|group_right)\s*\([^)]*\)";
+        [r#""[^"]*""#, r"\{[^}]*\}", r"\[[^\]]*\]", labels, r"\boffset\s+\w+"]
+            .map(|part| Regex::new(part).unwrap())
+    });
+    static WORD: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"(?<![\w:.])[A-Za-z_:][\w:]*+(?!\s*\()").unwrap());
+    let rest =
+        IGNORED.iter().fold(expression.to_owned(), |rest, part| part.replace_all(&rest, " ").into_owned());
+    let words = WORD.find_iter(&rest).map(|found| found.unwrap().as_str().to_owned());
     words.filter(|word| !KEYWORDS.contains(&word.as_str())).collect()
 }
 
 /// Name and labels of a series or a sample, such as `up{job="a"}`; the name may be missing.
 pub(crate) fn series(notation: &str) -> (String, BTreeSet<String>) {
+    static LABEL: LazyLock<Regex> = LazyLock::new(|| Regex::new(r#"(\w+)="[^"]*""#).unwrap());
     let (name, labels) = notation.split_once('{').unwrap_or((notation, ""));
-    let label = Regex::new(r#"(\w+)="[^"]*""#).unwrap();
-    let names = label.captures_iter(labels).map(|found| found.unwrap()[1].to_owned()).collect();
+    let names = LABEL.captures_iter(labels).map(|found| found.unwrap()[1].to_owned()).collect();
     (name.to_owned(), names)
 }
 

@@ -9,6 +9,7 @@ use redrive::topology::spec::{BindingSpec, Delays, ExchangeSpec, Mode, PipelineS
 use redrive::topology::validate::Pipeline;
 
 use super::bench::{Bench, ROUNDS};
+use crate::full::sample;
 use crate::lab::{Lab, checked, orders};
 use crate::routing::Router;
 use crate::topology_edits::{Change, application, arguments, lab_with, native, poison, policies, with};
@@ -101,12 +102,16 @@ fn assert_as_new(lab: &Lab, pipeline: &Pipeline, name: &str) {
     assert!(!lab.inventory.keys().any(|key| key.name().contains(".moving")), "{name}");
 }
 
+fn seeds() -> Vec<u64> {
+    sample("series of kills during each recreation of the model", (0..12).collect(), 4)
+}
+
 #[test]
 fn an_operator_that_dies_at_any_write_goes_on_with_one_way_for_each_message() {
     for (name, before, edit) in EDITS {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
-        for seed in 0..12 {
+        for seed in seeds() {
             let mut bench = Bench::new(&before, seed);
             bench.lab.consent = Some(asked(&bench.lab, &after, name));
             for turn in 0..40 {
@@ -123,7 +128,7 @@ fn queues_that_end_the_line_are_recreated_whenever_the_operator_dies() {
     for (name, before, edit) in TEMPORARY_QUEUES {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
-        for seed in 0..12 {
+        for seed in seeds() {
             let mut bench = Bench::new(&before, seed);
             assert_eq!(bench.lab.diff(&after).plan.blocked, [], "{name}");
             for turn in 0..40 {

@@ -59,6 +59,21 @@ impl Failure {
     }
 }
 
+/// The queue to which a replay without a pipeline returns a message. That is [`Failure::queue`], unless the message
+/// has only expired there, on the dead-letter route of the queue in which it failed.
+pub(crate) fn return_queue(message: &Message, queues: &PipelineQueues) -> Option<String> {
+    let (last, entries) = (Failure::of(message, queues).queue, death::deaths(message).entries);
+    let before_delays = || {
+        let routes =
+            queues.routes.as_ref().filter(|_| entries.first().is_some_and(|newest| newest.queue == last))?;
+        let failure = entries.iter().position(|death| !is_expiry(death))?;
+        // Consumers copy `x-death` to follow-up messages, which can expire in their own work queue.
+        let is_one_route = entries[..=failure].windows(2).all(|pair| routes.may_lead_to(&pair[1], &pair[0]));
+        entries[failure].queue.clone().filter(|_| is_one_route)
+    };
+    before_delays().or(last)
+}
+
 /// Whether inspections and surveys leave out a message, because it belongs to another user of an External queue.
 #[must_use]
 pub fn is_hidden(message: &Message, queues: &PipelineQueues) -> bool {
@@ -178,4 +193,59 @@ pub(super) fn delivery_key(message: &Message, queues: &PipelineQueues) -> Option
         .or_else(by_route)
         .or_else(|| delay.routing_keys.first().filter(|key| Some(*key) != delay.queue.as_ref()).cloned())
         .or_else(|| queues.work_queue.clone())
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+    use crate::replay::message::HeaderValue;
+    use crate::replay::vhost_routes::VhostRoutes;
+    use crate::topology::model::QueueType;
+    use crate::topology::observed::{Observed, ObservedQueue};
+
+    #[rstest]
+    #[case::delay("wait:expired orders:rejected", "orders")]
+    #[case::two_delays("wait:expired pause:expired mails:delivery_limit", "mails")]
+    #[case::deleted_work_queue("wait:expired gone:rejected", "gone")]
+    #[case::copied_headers("wait:expired mails:rejected", "wait")]
+    #[case::second_consumer("wait:rejected orders:rejected", "wait")]
+    #[case::no_failure("wait:expired pause:expired", "wait")]
+    fn message_returns_to_the_queue_before_its_delays(#[case] deaths: &str, #[case] wanted: &str) {
+        let mut observed = Observed::default();
+        for (name, next) in [("orders", "wait"), ("mails", "pause"), ("pause", "wait"), ("wait", "dead")] {
+            let arguments = [
+                ("x-dead-letter-exchange".into(), "".into()),
+                ("x-dead-letter-routing-key".into(), next.into()),
+            ]
+            .into();
+            let (durable, auto_delete, exclusive, totals) = Default::default();
+            let queue = ObservedQueue {
+                kind: QueueType::Classic,
+                durable,
+                auto_delete,
+                exclusive,
+                arguments,
+                totals,
+            };
+            observed.queues.insert(name.to_owned(), queue);
+        }
+        let entries = deaths.split(' ').filter_map(|death| death.split_once(':')).map(|(queue, reason)| {
+            let keys = HeaderValue::Array(vec![queue.into()]);
+            let fields = [
+                ("queue", queue.into()),
+                ("reason", reason.into()),
+                ("exchange", "".into()),
+                ("routing-keys", keys),
+            ];
+            HeaderValue::Table(fields.map(|(name, value)| (name.to_owned(), value)).into())
+        });
+        let mut message = Message::default();
+        message.properties.headers =
+            Some([("x-death".to_owned(), HeaderValue::Array(entries.collect()))].into());
+        let routes = Some(VhostRoutes::new(observed, "dead").into());
+        let queues = PipelineQueues { routes, ..PipelineQueues::default() };
+        assert_eq!(return_queue(&message, &queues).as_deref(), Some(wanted));
+    }
 }

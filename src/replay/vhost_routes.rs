@@ -82,6 +82,17 @@ impl VhostRoutes {
         Some((key.clone(), self.work_queues_behind(exchange, key)?))
     }
 
+    /// Whether the broker may have dead-lettered a message from the queue of `earlier` to the queue of `later`.
+    pub(super) fn may_lead_to(&self, earlier: &Death, later: &Death) -> bool {
+        let Some(from) = &earlier.queue else { return false };
+        let Some((exchange, key)) = self.dead_letter_routes.get(from) else {
+            // The route of a deleted queue is unknown.
+            return !self.observed.queues.contains_key(from);
+        };
+        let key = key.as_ref().or(earlier.routing_keys.first());
+        later.exchange.as_ref() == Some(exchange) && later.routing_keys.first() == key
+    }
+
     /// The queues in which a message can have failed that a consumer has published to the DLQ. `delay` is its last
     /// death. `None` if nothing is known.
     pub(super) fn possible_work_queues(

@@ -22,7 +22,7 @@ use crate::replay::plan::counts::SelectionCounter;
 use crate::replay::plan::facts::PreflightFacts;
 use crate::replay::plan::failure_route::{FailureDestination, FailureRoute};
 use crate::replay::plan::messages::PlannedMessages;
-use crate::replay::plan::preflight::{self, NO_CONSUMER_CHECK, findings_with};
+use crate::replay::plan::preflight::{self, COLLIDING_IDS_CHECK, NO_CONSUMER_CHECK, findings_with};
 use crate::replay::plan::{self, PlannedReplay};
 use crate::replay::rewrite::Wire;
 use crate::replay::run::{ReplayTarget, RunFence, to_epoch_millis};
@@ -103,6 +103,11 @@ pub(crate) async fn plan_with(
     };
     // Recovery does not wait for a consumer.
     shown.findings.retain(|finding| run.criteria.recovery.is_none() || finding.check != NO_CONSUMER_CHECK);
+    // A discard writes no ids. The hash includes the finding, so that approvals stay valid across an upgrade.
+    if run.target == ReplayTarget::Discard {
+        shown.findings.retain(|finding| finding.check != COLLIDING_IDS_CHECK);
+        shown.colliding_ids = 0;
+    }
     shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
     shown.findings.extend(routing_keys);
     let Some(counter) = counter else { return Ok(NewPlan { shown, messages: None }) };

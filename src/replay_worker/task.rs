@@ -118,7 +118,13 @@ impl ReplayTask {
 
     /// The queues in which moved messages can be dead letters again.
     pub(super) fn failure_queues(&self) -> impl Iterator<Item = ReplayedQueue> {
-        let queues = self.plan.run.failure_queues.iter().filter(|queue| !self.draining.contains(*queue));
+        let can_fail = self.plan.run.target != ReplayTarget::Discard;
+        let queues = self
+            .plan
+            .run
+            .failure_queues
+            .iter()
+            .filter(move |queue| can_fail && !self.draining.contains(*queue));
         queues.map(|queue| ReplayedQueue { queue: queue.clone(), ..self.plan.from.clone() })
     }
 

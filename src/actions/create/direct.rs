@@ -3,12 +3,14 @@
 //! A worker has one target, so a queue that several work queues share gets one part for each of them. A first read
 //! assigns each selected message to exactly one part, by its fingerprint.
 
+mod archive;
 mod assignment;
 mod files;
 mod routes;
 mod run;
 
-use std::sync::Arc;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
 
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -20,14 +22,15 @@ use super::generated_name;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{
-    DlqReplay, DlqReplaySpec, DlqReplayStatus, InvalidRun, ReplayOperation, ReplayPlan, ReplayPolicy,
-    ReplayRun, ReplayTo, RetryPipeline, RunName, Severity,
+    DlqReplay, DlqReplaySpec, DlqReplayStatus, InvalidRun, ReplayPlan, ReplayPolicy, ReplayRun, ReplayTo,
+    RetryPipeline, RunName, Severity,
 };
 use crate::broker::BrokerError;
 use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, Scanner};
 use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
 use crate::replay::selection::{CompiledSelection, Criteria};
 use crate::replay::vhost_routes::VhostRoutes;
 use crate::replay_worker::plan::{NewPlan, plan_with};
@@ -75,6 +78,8 @@ pub(crate) struct DirectReplayPart {
     plan: NewPlan,
     /// Whether the target lacks the exchange through which messages keep their routing key.
     needs_exchange: bool,
+    /// The archive of a discard, once it is complete.
+    archive: OnceLock<PathBuf>,
 }
 
 impl DirectReplayPart {
@@ -140,15 +145,20 @@ impl DirectReplay {
         self.unplanned = assignment.unplanned(self.in_queue);
         let spec = DlqReplaySpec { requested_by: Some(management.whoami().await?.name), ..spec.clone() };
         for (target, messages) in assignment.targets.into_iter().filter(|(_, all)| all.within_limit > 0) {
+            let (causes, work_queues) = (messages.causes(), messages.work_queues_finding(&target));
             let (mut replay, run) = self.part(&spec, &target, messages)?;
-            let needs_exchange = !routes::has_replay_exchange(&observed, &target);
-            let plan = plan_with(scanner, &run, needs_exchange, stop).await?;
-            replay.status = Some(DlqReplayStatus {
-                plan: Some(ReplayPlan { for_review: true, ..plan.shown.clone() }),
-                ..DlqReplayStatus::default()
-            });
-            self.parts.push(DirectReplayPart { replay, run, plan, needs_exchange });
+            let lacks_exchange = !routes::has_replay_exchange(&observed, &target);
+            let plan = plan_with(scanner, &run, lacks_exchange, stop).await?;
+            let mut shown = ReplayPlan { for_review: true, causes, ..plan.shown.clone() };
+            shown
+                .findings
+                .extend(work_queues.into_iter().chain(routes::check_temporary_target(&observed, &target)));
+            replay.status = Some(DlqReplayStatus { plan: Some(shown), ..DlqReplayStatus::default() });
+            let needs_exchange = lacks_exchange && observed.queues.contains_key(&target);
+            self.parts.push(DirectReplayPart { replay, run, plan, needs_exchange, archive: OnceLock::new() });
         }
+        // A part that waits for a consumer would delay the parts after it.
+        self.parts.sort_by_key(|part| part.plan.shown.finding(NO_CONSUMER_CHECK).is_some());
         Ok(())
     }
 
@@ -156,7 +166,7 @@ impl DirectReplay {
         &self,
         spec: &DlqReplaySpec,
         target: &str,
-        AssignedMessages { mut fingerprints, within_limit }: AssignedMessages,
+        AssignedMessages { fingerprints, within_limit, .. }: AssignedMessages,
     ) -> Result<(DlqReplay, ReplayRun), DirectReplayError> {
         // A worker recognises the messages that have failed again by the name of their replay.
         let suffix = if self.parts.is_empty() { String::new() } else { format!("-{}", self.parts.len() + 1) };
@@ -166,9 +176,6 @@ impl DirectReplay {
         replay.spec.pipeline_ref.name.clone_from(&self.from.queue);
         if let Some(limit) = replay.spec.select.as_mut().and_then(|select| select.limit.as_mut()) {
             *limit = i64::try_from(within_limit).unwrap_or(*limit);
-        }
-        if spec.operation() == ReplayOperation::Discard {
-            fingerprints.truncate(within_limit);
         }
         let mut run = self.to_run(&replay, target)?;
         let queues = if spec.to() == (ReplayTo::WorkQueue {}) {

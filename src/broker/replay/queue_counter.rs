@@ -133,29 +133,30 @@ impl QueueCounter {
     pub(super) async fn count_queues(&self) -> Result<(u64, Option<TargetQueueState>), BrokerError> {
         let ready = self.ready().await?;
         let Some(target) = &self.target else { return Ok((ready, None)) };
-        let (ready_there, consumers) = self.count_target(target).await?;
-        Ok((ready, Some(TargetQueueState { ready: ready_there, consumers })))
+        let state =
+            self.count_target(target).await?.map(|(ready, consumers)| TargetQueueState { ready, consumers });
+        Ok((ready, Some(state.unwrap_or(TargetQueueState::MISSING))))
     }
 
-    async fn count_target(&self, target: &str) -> Result<(u64, u64), BrokerError> {
+    async fn count_target(&self, target: &str) -> Result<Option<(u64, u64)>, BrokerError> {
         let management = match self.management.get() {
             Some(management) => management,
             None => match self.count(target).await {
                 // Its node is down.
                 Err(error @ BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }) => {
                     tracing::warn!(%error, "the target counts as empty and without consumers");
-                    return Ok((0, 0));
+                    return Ok(Some((0, 0)));
                 }
                 Err(error @ BrokerError::Forbidden { .. }) => {
                     tracing::info!(%error, "counting the target through the management API");
                     let management = Management::new(&self.from.endpoint, self.from.guard.clone())?;
                     self.management.get_or_init(|| management)
                 }
-                counted => return Ok(counted?.unwrap_or_default()),
+                counted => return counted,
             },
         };
         let counted = management.listed_counts(&self.from.vhost, target).await?;
-        Ok(counted.map_or((0, 0), |counted| (counted.ready.into(), counted.consumers.into())))
+        Ok(Some(counted.map_or((0, 0), |counted| (counted.ready.into(), counted.consumers.into()))))
     }
 
     async fn ready(&self) -> Result<u64, BrokerError> {
@@ -191,7 +192,7 @@ impl QueueCounter {
 }
 
 /// A classic queue whose node is down has the same code and another text (`rabbit_amqqueue:absent/2`).
-fn is_missing(error: &lapin::Error) -> bool {
+pub(super) fn is_missing(error: &lapin::Error) -> bool {
     amqp::reply(error)
         .is_some_and(|(code, text)| code == amqp::code::NOT_FOUND && text.starts_with("NOT_FOUND - no queue"))
 }

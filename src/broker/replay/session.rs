@@ -13,7 +13,7 @@ use tracing::Instrument;
 
 use super::lock;
 use super::publisher::Publisher;
-use super::queue_counter::QueueCounter;
+use super::queue_counter::{QueueCounter, is_missing};
 use super::read_check::HighestDeliveryCount;
 use super::reader::{Channels, ReaderCommand, ReaderTask, ReadingEnd, UNCLASSIFIED_BYTES};
 use super::replay_exchange::ReplayExchange;
@@ -210,9 +210,11 @@ async fn listen(
                 SessionSignal::Blocked
             }
             ConnectionEvent::ConnectionUnblocked if publishes => SessionSignal::Unblocked,
-            // Closes one channel, whose user handles it: the counter turns to the management API.
+            // Closes one channel, whose user handles it: the counter reports a missing queue, or turns to the
+            // management API.
             ConnectionEvent::Error(error)
-                if !publishes && matches!(amqp::reply(&error), Some((ACCESS_REFUSED, _))) =>
+                if !publishes
+                    && (is_missing(&error) || matches!(amqp::reply(&error), Some((ACCESS_REFUSED, _)))) =>
             {
                 continue;
             }

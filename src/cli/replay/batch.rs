@@ -257,6 +257,7 @@ impl ReplayBatch {
         let mut out =
             table(&[head].into_iter().chain(self.members.iter().map(row)).collect::<Vec<_>>(), 1..2);
         for member in self.members.iter().filter(|member| member.has_work()) {
+            out.extend(text::error_text_hint(&member.replay));
             out.extend(
                 text::warnings(&member.replay).map(|warning| format!("! {}: {warning}\n", member.pipeline())),
             );

@@ -1,5 +1,7 @@
 //! `redrive replay --broker --queue`: plans, asks, and moves the messages in this process.
 
+mod flag_names;
+
 use std::fs::File;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -7,6 +9,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use self::flag_names::{name_flags, with_flag_names};
 use super::interactive::confirm_start;
 use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::create::direct::{DirectReplay, DirectReplayError, UnplannedMessages};
@@ -77,7 +80,7 @@ impl ReplayArguments {
     }
 }
 
-pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, String> {
+fn check_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Result<(), String> {
     if !matches!(spec.to().kind(), TargetKind::WorkQueue | TargetKind::Queue | TargetKind::Discard) {
         return Err("--to: without a pipeline, write work-queue, queue:NAME or discard".to_owned());
     }
@@ -86,12 +89,26 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
             "--archive needs --to discard: to save messages before a replay, use redrive export".to_owned()
         );
     }
+    if spec.guard.is_some() && spec.operation() == ReplayOperation::Discard {
+        return Err(
+            "--to discard reaches no consumer: leave out --wait-for-returns and the other flags that --help lists under Guard".to_owned()
+        );
+    }
+    Ok(())
+}
+
+pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, String> {
+    check_flags(arguments, &spec)?;
+    if let Some(path) = arguments.direct.archive.as_ref().filter(|path| path.symlink_metadata().is_ok()) {
+        return Ok(refused(&format!("--archive: {path:?} exists already: name a new file")));
+    }
     let chosen = choose_queue(arguments).await?;
     let direct = match DirectReplay::plan(&chosen.queue, &chosen.broker, &spec, &chosen.stop).await {
         Ok(direct) => direct,
         Err(DirectReplayError::Scan(error)) if !matches!(error, ScanError::Unsafe(_)) => {
             return Err(text::lines(&chosen.explain(&error, &arguments.broker)));
         }
+        Err(DirectReplayError::Invalid(error)) => return Ok(refused(&name_flags(&error.to_string()))),
         Err(error) => return Ok(refused(&error.to_string())),
     };
     let warnings = describe_unplanned(direct.unplanned);
@@ -148,7 +165,8 @@ fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String 
     let describe = if arguments.details { text::plan } else { text::short_plan };
     let mut out = String::new();
     for part in &direct.parts {
-        out.extend(part.replay.plan().map(|plan| describe(&part.replay, plan) + "\n"));
+        let replay = with_flag_names(&part.replay);
+        out.extend(replay.plan().map(|plan| describe(&replay, plan) + "\n"));
         if let Some(exchange) = part.new_exchange() {
             text::paragraph(
                 &mut out,
@@ -185,7 +203,7 @@ async fn prepare(
     Ok(audit_file)
 }
 
-/// Runs the parts in turn, until one ends early.
+/// Runs the parts in turn. A part that ends early does not affect the other work queues.
 async fn run_parts(
     arguments: &ReplayArguments,
     direct: &DirectReplay,
@@ -197,7 +215,8 @@ async fn run_parts(
         if let Some(plan) = part.replay.plan().filter(|_| direct.parts.len() > 1) {
             print(&format!("\nTo {}\n", text::routes(plan)));
         }
-        if worst >= Ending::Stopped {
+        if cancel.is_cancelled() {
+            worst = worst.max(Ending::Stopped);
             print("Not started: its messages stay in the queue\n");
             continue;
         }
@@ -205,11 +224,12 @@ async fn run_parts(
         let show = async {
             let mut screen = arguments.screen(&part.replay);
             while states.changed().await.is_ok() {
-                let replay = states.borrow_and_update().clone();
+                let replay = with_flag_names(&states.borrow_and_update());
                 screen.show(&replay, replay.progress().is_some_and(|progress| progress.outcome.is_some()));
             }
         };
-        let (summary, ()) = tokio::join!(direct.run(part, audit_file, state, cancel), show);
+        let (mut summary, ()) = tokio::join!(direct.run(part, audit_file, state, cancel), show);
+        summary.message = name_flags(&summary.message);
         print(&text::summary(&states.borrow(), &summary));
         // Its exit code promises that no message was moved, but an earlier part may have moved some.
         let ending = Ending::of(summary.result);

@@ -13,7 +13,9 @@ use crate::api::{
     ReplayProgress, ReplaySummary, ReplayTo, Severity,
 };
 pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
+use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::units;
+use crate::replay::cause::UNTYPED_ERROR;
 
 /// Rows of one part of the histogram.
 const SHOWN: usize = 10;
@@ -106,9 +108,18 @@ pub(super) fn short_plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     if plan.causes.len() > SHORT_CAUSES {
         row(&mut out, "", "and more: --details shows the whole plan");
     }
+    out.extend(error_text_hint(replay));
     let relevant = plan.findings.iter().filter(|finding| !ROUTINE_CHECKS.contains(&finding.check.as_str()));
     findings(&mut out, &relevant.cloned().collect::<Vec<_>>(), replay.spec.operation());
     out
+}
+
+/// A status has no error texts, because they can contain personal data.
+pub(super) fn error_text_hint(replay: &DlqReplay) -> Option<String> {
+    replay.plan()?.causes.iter().find(|cause| cause.summary == UNTYPED_ERROR)?;
+    let command = SuggestedCommand::new(&["inspect", &replay.spec.pipeline_ref.name])
+        .with([("-n", replay.metadata.namespace.as_ref()?)]);
+    (replay.spec.from() == ReplayFrom::DeadLetter {}).then(|| format!("See the error texts: {command}\n"))
 }
 
 pub(super) fn dry_run(operation: ReplayOperation) -> String {
@@ -154,6 +165,7 @@ fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp) -> String {
     let cause =
         |cause: &CauseCount| Bucket { value: format!("{}  {}", cause.id, cause.summary), count: cause.count };
     buckets(&mut out, "cause", &plan.causes.iter().map(cause).collect::<Vec<_>>());
+    out.extend(error_text_hint(replay));
     if let Some(found) = &plan.histogram {
         histogram(&mut out, found);
     }

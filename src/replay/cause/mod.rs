@@ -20,6 +20,8 @@ const ID_LETTERS: &[u8; 20] = b"bcdfghjklmnpqrstvwxz";
 const ID_LENGTH: usize = 10;
 /// A regular expression for ids.
 pub const ID_PATTERN: &str = "^[bcdfghjklmnpqrstvwxz]{10}$";
+/// The summary of an error that has only a text.
+pub(crate) const UNTYPED_ERROR: &str = "error without a type";
 /// The longest type, in characters.
 const MAX_TYPE: usize = 255;
 
@@ -92,7 +94,7 @@ impl Cause {
     #[must_use]
     pub fn summary(&self) -> &str {
         match self {
-            Self::Error { error_type, .. } => error_type.as_deref().unwrap_or("error without a type"),
+            Self::Error { error_type, .. } => error_type.as_deref().unwrap_or(UNTYPED_ERROR),
             Self::Unreported { reason, .. } => reason.as_deref().unwrap_or("published by a client"),
         }
     }

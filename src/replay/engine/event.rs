@@ -137,6 +137,11 @@ pub struct TargetQueueState {
     pub consumers: u64,
 }
 
+impl TargetQueueState {
+    /// A queue that does not exist has no room and no consumers.
+    pub(crate) const MISSING: Self = Self { ready: u64::MAX, consumers: 0 };
+}
+
 /// What the driver must do. It carries out commands in their order.
 #[derive(Clone, Debug, PartialEq)]
 pub enum EngineCommand {

@@ -112,9 +112,8 @@ impl QueueChecks {
             capacity.zip(target).map_or(u64::MAX, |(capacity, target)| capacity.saturating_sub(target.ready));
         self.full_at = moved.saturating_add(room);
         let unconsumed = wakes_consumers.then(|| (moved / 2).clamp(MIN_UNCONSUMED, MAX_UNCONSUMED));
-        let full = || {
-            (room == 0).then(|| "the target is nearly full, and would drop its oldest messages".to_owned())
-        };
+        let full =
+            || (room == 0).then(|| "the target is nearly full, and would drop or refuse messages".to_owned());
         self.target_problem = target
             .and_then(|target| target_problem(target, guard, unconsumed))
             .or_else(full)
@@ -131,6 +130,9 @@ impl QueueChecks {
 }
 
 fn target_problem(target: TargetQueueState, guard: &RunGuard, unconsumed: Option<u64>) -> Option<String> {
+    if target == TargetQueueState::MISSING {
+        return Some("the target queue was deleted: declare it again, or cancel the replay".to_owned());
+    }
     if let Some(limit) = unconsumed.filter(|_| target.consumers == 0) {
         let why =
             "messages wait in the target, which has no consumer: the replay continues when they are taken";

@@ -1,5 +1,6 @@
 //! Where records go: to standard output, and to a stream or a file where there is one.
 
+use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -59,6 +60,9 @@ pub(crate) struct Stream {
     pub(crate) vhost: String,
 }
 
+/// The number of records in the audit file for each fingerprint of one run.
+type RecordedFingerprints = Arc<Mutex<HashMap<String, u64>>>;
+
 /// The trail of one run.
 pub(crate) struct AuditTrail {
     about: AuditSubject,
@@ -67,7 +71,7 @@ pub(crate) struct AuditTrail {
     /// Whether nothing moves without a record in the stream.
     required: bool,
     print: bool,
-    file: Option<Arc<File>>,
+    file: Option<(Arc<File>, RecordedFingerprints)>,
     open: Mutex<Option<StreamConnection>>,
 }
 
@@ -113,8 +117,8 @@ impl AuditTrail {
     }
 
     /// Requires that each record is synced to this file, which is open for appending.
-    pub(crate) fn with_file(self, file: Arc<File>) -> Self {
-        Self { file: Some(file), ..self }
+    pub(crate) fn with_file(self, file: Arc<File>, counts: RecordedFingerprints) -> Self {
+        Self { file: Some((file, counts)), ..self }
     }
 
     /// Whether records can be kept as they must be.
@@ -131,9 +135,13 @@ impl AuditTrail {
             entries.iter().map(|entry| AuditRecord::new(&self.about, entry)).collect();
         // The durable copy first: if that fails, a printed line would report a move that never happened.
         let recorded = self.write_to_stream(&records).await?;
-        if let Some(file) = self.file.clone() {
+        if let Some((file, counts)) = self.file.clone() {
             let lines = to_lines(&records)?;
             tokio::task::spawn_blocking(move || append(&file, &lines)).await.map_err(io::Error::other)??;
+            let mut counts = counts.lock().await;
+            for fingerprint in records.iter().filter_map(|record| record.fingerprint.clone()) {
+                *counts.entry(fingerprint).or_default() += 1;
+            }
         }
         if self.print {
             print(&records)?;

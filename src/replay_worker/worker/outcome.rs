@@ -4,6 +4,7 @@ use crate::api::conditions::{ReplayReason, now, shortened};
 use crate::api::{ProgressOutcome, ReplayProgress, StayReason};
 use crate::replay::outcome::ReplayOutcome;
 use crate::replay::plan::preflight::{COLLIDING_IDS_CHECK, STAYING_CHECKS};
+use crate::replay::run::ReplayTarget;
 use crate::replay_worker::store::RequestedEnd;
 use crate::replay_worker::task::WorkerPlan;
 
@@ -45,6 +46,10 @@ pub(super) fn outcome_of(
             |end| outcome(end.reason, &end.why),
         ),
         ReplayOutcome::Stopped(why) => outcome(ReplayReason::Stopped, &why),
+        ReplayOutcome::Unroutable if matches!(plan.run.target, ReplayTarget::Queue(_)) => outcome(
+            ReplayReason::Unroutable,
+            "a target queue or its binding was deleted: declare it again, then create a new replay",
+        ),
         ReplayOutcome::Unroutable => outcome(
             ReplayReason::Unroutable,
             "the target routed messages to no queue, so they stayed: bind a queue for them, or choose another target in a new replay",

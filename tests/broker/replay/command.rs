@@ -2,17 +2,23 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 
+use lapin::BasicProperties;
+use lapin::options::QueueDeclareOptions;
+use lapin::types::{AMQPValue, FieldTable};
 use redrive::topology::model::QueueType::Classic;
 use rstest::rstest;
 use serde_json::Value;
 
 use super::lab::{DLQ, WORK, deliveries, empty, fill, queues};
+use crate::authority::Authority;
 use crate::command::{Ended, redrive};
-use crate::support::Version::V43;
+use crate::support::Version::{self, V40, V43};
 use crate::support::{Vhost, eventually, in_vhost};
+use crate::tls_listener::{Listener, Protocol, Shows};
 
 fn directory(v: &Vhost) -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join(&v.name)
@@ -39,6 +45,10 @@ fn command(v: &Vhost, words: &str) -> Command {
 fn assert_ends(v: &Vhost, words: &str, wanted_code: i32, text: &str) {
     let Ended { code, out, err } = command(v, words).output().unwrap().into();
     assert!(code == wanted_code && (out.contains(text) || err.contains(text)), "{code}: {out}{err}");
+}
+
+fn send_signal(child: &Child, signal: &str) {
+    assert!(Command::new("kill").args([signal, &child.id().to_string()]).status().unwrap().success());
 }
 
 /// Removes the test's files.
@@ -69,6 +79,9 @@ async fn messages_of_a_shared_dlq_return_to_their_own_queues_with_their_routing_
     in_vhost(V43, "direct-shared", async |v| {
         shared_dlq(&v).await;
         assert_ends(&v, "replay --dry-run", 0, "--to queue:NAME");
+        let origins = r#"failed in "mail" (2), "{queue}" (2), an unknown queue"#;
+        assert_ends(&v, "replay --dry-run --to queue:mail", 0, origins);
+        assert_ends(&v, "replay --dry-run --to queue:nope", 6, "correct --to,");
         assert_ends(&v, "replay", 1, "add --yes");
         assert_ends(&v, "replay --yes --cause bbbbbbbbbb", 6, "covers no message");
         assert!(
@@ -103,7 +116,7 @@ async fn interrupted_replay_loses_nothing_and_the_next_one_moves_the_rest(
         let replay = "replay --yes --without-consumers --to queue:orders --audit-file audit --window 5";
         let mut child = command(&v, &format!("{replay} --pause 10m")).stdout(Stdio::null()).spawn().unwrap();
         eventually("messages move", async || v.ready(WORK).await > 2).await;
-        assert!(Command::new("kill").args([signal, &child.id().to_string()]).status().unwrap().success());
+        send_signal(&child, signal);
         assert_eq!(child.wait().unwrap().code(), code);
         assert_ends(&v, &format!("{replay} --rate 1000"), 0, "every selected message was moved");
         let (moved, all) = (empty(&v, WORK).await, BTreeSet::from_iter(0..100));
@@ -119,8 +132,11 @@ async fn discard_deletes_only_messages_that_its_new_archive_restores() {
         queues(&v, Classic).await;
         fill(&v, DLQ, 5).await;
         let discard = "replay --yes --to discard --limit 3 --audit-file audit --archive archive";
-        assert_ends(&v, discard, 0, "delete 3 messages");
-        assert_ends(&v, discard, 6, "File exists");
+        assert_ends(&v, &format!("{discard} --wait-for-returns 1s"), 1, "reaches no consumer");
+        assert_ends(&v, &format!("{discard}/file"), 6, "can't be written");
+        assert!(!directory(&v).join("audit").exists());
+        assert_ends(&v, discard, 0, "every selected message was deleted\n");
+        assert_ends(&v, discard, 6, "name a new file");
         assert_ends(&v, "restore archive", 0, "");
         assert_eq!((empty(&v, DLQ).await, audited_ids(&v)), (vec![3, 4, 0, 1, 2], [0, 1, 2].into()));
     })
@@ -140,6 +156,133 @@ async fn dead_letters_of_a_pipeline_are_refused() {
         v.bind("redrive.owner", DLQ, "", owner.map(|(key, value)| (key, value.into()))).await;
         assert_ends(&v, "replay --yes", 6, "redrive replay mail -n shop");
         assert_eq!(v.ready(DLQ).await, 5);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restore_after_an_interrupted_discard_of_identical_messages_duplicates_none() {
+    in_vhost(V43, "direct-archive", async |v| {
+        queues(&v, Classic).await;
+        for _ in 0..5 {
+            let properties = BasicProperties::default().with_message_id("0".into());
+            v.channel
+                .basic_publish("".into(), DLQ.into(), Default::default(), b"", properties)
+                .await
+                .unwrap();
+        }
+        v.wait_ready(DLQ, 5).await;
+        let discard = "replay --yes --to discard --audit-file audit --archive archive --batch 2 --pause 10m";
+        let child = command(&v, discard).stdout(Stdio::piped()).spawn().unwrap();
+        let audit = directory(&v).join("audit");
+        eventually("a record", async || audit.metadata().is_ok_and(|file| file.len() > 0)).await;
+        send_signal(&child, "-INT");
+        let Ended { code, out, .. } = child.wait_with_output().unwrap().into();
+        assert!(
+            code == 4 && out.contains("only the deleted messages") && !out.contains("replay id"),
+            "{out}"
+        );
+        assert_ends(&v, "restore archive", 0, "");
+        assert_eq!((empty(&v, DLQ).await, audited_ids(&v)), (vec![0; 5], [0].into()));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn full_target_gets_no_surplus_and_its_deletion_is_reported() {
+    in_vhost(V43, "direct-full", async |v| {
+        v.queue(DLQ, Classic, []).await;
+        let limited = [
+            ("x-max-length", 5.into()),
+            ("x-overflow", "reject-publish-dlx".into()),
+            ("x-dead-letter-exchange", "".into()),
+            ("x-dead-letter-routing-key", DLQ.into()),
+        ];
+        v.queue(WORK, Classic, limited).await;
+        fill(&v, DLQ, 10).await;
+        let replay =
+            "replay --yes --without-consumers --to queue:orders --audit-file audit --rate 200 --deadline 4m";
+        let mut child = command(&v, replay).stderr(Stdio::piped()).spawn().unwrap();
+        let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+        assert!(lines.any(|line| line.contains("nearly full")));
+        v.channel.queue_delete(WORK.into(), Default::default()).await.unwrap();
+        assert!(lines.any(|line| line.contains("the target queue was deleted")));
+        send_signal(&child, "-INT");
+        assert_eq!(child.wait().unwrap().code(), Some(4));
+        assert_eq!((empty(&v, DLQ).await, audited_ids(&v)), ((4..10).collect(), (0..4).collect()));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn delayed_message_returns_to_its_work_queue_after_another_part_has_stopped() {
+    in_vhost(V43, "direct-parts", async |v| {
+        v.queue(DLQ, Classic, []).await;
+        for (queue, next, setting, value) in [
+            ("full", DLQ, "x-max-length", 0),
+            ("wait", DLQ, "x-message-ttl", 0),
+            (WORK, "wait", "x-max-length", 9),
+        ] {
+            let exchange = ("x-dead-letter-exchange", "".into());
+            v.queue(
+                queue,
+                Classic,
+                [exchange, ("x-dead-letter-routing-key", next.into()), (setting, value.into())],
+            )
+            .await;
+        }
+        v.publish("", "full").await;
+        v.publish("", WORK).await;
+        v.reject(WORK).await;
+        v.wait_ready(DLQ, 2).await;
+        assert_ends(&v, "replay --yes --without-consumers --deadline 15s", 4, "--deadline has passed");
+        assert_eq!((v.ready(WORK).await, v.ready(DLQ).await), (1, 1));
+        fs::remove_dir_all(directory(&v)).unwrap();
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn plan_shows_the_text_of_an_error_and_warns_about_a_temporary_target() {
+    in_vhost(V43, "direct-plan", async |v| {
+        queues(&v, Classic).await;
+        let (channel, mut headers) = (&v.channel, FieldTable::default());
+        let options = QueueDeclareOptions { auto_delete: true, durable: true, ..Default::default() };
+        channel.queue_declare("brief".into(), options, FieldTable::default()).await.unwrap();
+        headers.insert("x-exception-message".into(), AMQPValue::LongString("db down".into()));
+        let properties = BasicProperties::default().with_headers(headers);
+        channel.basic_publish("".into(), DLQ.into(), Default::default(), b"", properties).await.unwrap();
+        v.wait_ready(DLQ, 1).await;
+        for text in ["1  db down", "when its last consumer stops"] {
+            assert_ends(&v, "replay --dry-run --to queue:brief", 0, text);
+        }
+    })
+    .await;
+}
+
+#[rstest]
+#[tokio::test(flavor = "multi_thread")]
+async fn replay_moves_messages_over_tls(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "direct-tls", async |v| {
+        queues(&v, Classic).await;
+        fill(&v, DLQ, 3).await;
+        let (authority, plain) = (Authority::new(), v.version.endpoint());
+        let shows = Shows { identity: &authority.sign("localhost"), clients: None };
+        let listen = |protocol, port| Listener::start(v.version.series(), port, protocol, None, &shows);
+        let (https, amqps) =
+            (listen(Protocol::Management, plain.management.port), listen(Protocol::Amqp, plain.amqp.port));
+        fs::create_dir_all(directory(&v)).unwrap();
+        fs::write(directory(&v).join("ca"), authority.pem()).unwrap();
+        let words = format!(
+            "replay --yes --without-consumers --to queue:{WORK} --audit-file audit --ca ca --queue {DLQ} \
+             --broker https://{}@localhost:{} --amqp amqps://localhost:{} --vhost {}",
+            plain.credentials.username, https.port, amqps.port, v.name
+        );
+        let mut replay = redrive(&Vec::from_iter(words.split(' ')));
+        replay.env("REDRIVE_BROKER_PASSWORD", &plain.credentials.password).current_dir(directory(&v));
+        let Ended { code, out, err } = replay.output().unwrap().into();
+        assert_eq!(code, 0, "{out}{err}");
+        assert_eq!((empty(&v, WORK).await, audited_ids(&v)), (vec![0, 1, 2], [0, 1, 2].into()));
     })
     .await;
 }

@@ -1,17 +1,23 @@
 //! Assigns each selected message to its target queue.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use crate::api::ReplayTo;
+use crate::api::conditions::cut;
+use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity};
 use crate::broker::replay::scanner::MessageVisitor;
-use crate::replay::failure::Failure;
+use crate::replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
+use crate::replay::failure::{Failure, return_queue};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::plan::messages::MAX_EXACT_PLAN;
 use crate::replay::run::RunFence;
 use crate::replay::selection::{CompiledSelection, SelectionAnswer};
+
+/// The work queues that a finding names.
+const MAX_NAMED_QUEUES: usize = 5;
 
 /// Messages that the user may expect to move, and that no plan covers.
 #[derive(Clone, Copy, Debug, Default)]
@@ -50,6 +56,39 @@ pub(super) struct AssignedMessages {
     pub(super) fingerprints: Vec<Fingerprint>,
     /// The share of this target in the limit of the whole replay.
     pub(super) within_limit: usize,
+    causes: CauseStatistics,
+    by_work_queue: BTreeMap<Option<String>, u64>,
+}
+
+impl AssignedMessages {
+    /// The causes with the ids of `redrive inspect --queue`, and with their error text, as no cluster stores this plan.
+    pub(super) fn causes(&self) -> Vec<CauseCount> {
+        let with_text = |found: &CauseSummary| {
+            let mut count = CauseCount::from(found);
+            if let Cause::Error { error_type, pattern: Some(text) } = &found.cause {
+                count.summary =
+                    error_type.as_ref().map_or_else(|| text.clone(), |name| format!("{name}: {text}"));
+            }
+            count
+        };
+        self.causes.largest(MAX_PLAN_ITEMS, &[]).0.iter().map(with_text).collect()
+    }
+
+    /// Names the queues in which the messages have failed, unless all have failed in `target`.
+    pub(super) fn work_queues_finding(&self, target: &str) -> Option<Finding> {
+        self.by_work_queue.keys().find(|queue| queue.as_deref() != Some(target))?;
+        let mut queues = Vec::from_iter(&self.by_work_queue);
+        queues.sort_by_key(|(_, count)| Reverse(**count));
+        let named = queues.iter().take(MAX_NAMED_QUEUES).map(|(queue, count)| match queue {
+            Some(queue) => format!("{queue:?} ({count})"),
+            None => format!("an unknown queue ({count})"),
+        });
+        let more = (queues.len() > MAX_NAMED_QUEUES).then(|| "and other queues".to_owned());
+        let message =
+            format!("the selected messages have failed in {}", Vec::from_iter(named.chain(more)).join(", "));
+        let severity = if queues.len() > 1 { Severity::Warning } else { Severity::Info };
+        Some(Finding { severity, check: "WorkQueues".to_owned(), message })
+    }
 }
 
 pub(super) struct TargetAssignment {
@@ -90,9 +129,12 @@ impl TargetAssignment {
     }
 
     fn assign(&mut self, message: &Message, fingerprint: Fingerprint) {
-        let failed_in = Failure::of(message, self.selection.queues()).queue;
-        let failed_in = failed_in.filter(|queue| self.existing_queues.contains(queue));
+        let recorded = return_queue(message, self.selection.queues());
+        let failed_in = recorded.clone().filter(|queue| self.existing_queues.contains(queue));
         self.work_queues.insert(failed_in.clone());
+        // A queue in which the message has only expired can belong to a pipeline too.
+        let last = Failure::of(message, self.selection.queues()).queue;
+        self.work_queues.extend(last.filter(|queue| self.existing_queues.contains(queue)).map(Some));
         let target = match (&self.to, failed_in) {
             (ReplayTo::WorkQueue {}, None) => {
                 self.unplanned.without_queue += 1;
@@ -103,9 +145,14 @@ impl TargetAssignment {
             _ => String::new(),
         };
         self.assigned += 1;
-        if self.assigned <= MAX_EXACT_PLAN as u64 {
+        // A discard archives all of its messages.
+        let is_surplus = self.assigned > self.limit && matches!(self.to, ReplayTo::Discard {});
+        if self.assigned <= MAX_EXACT_PLAN as u64 && !is_surplus {
             let messages = self.targets.entry(target).or_default();
             messages.fingerprints.push(fingerprint);
+            messages.causes.add(CauseValues::of(message, self.selection.queues()), &[]);
+            *messages.by_work_queue.entry(recorded.map(|queue| cut(&queue, MAX_PLAN_VALUE))).or_default() +=
+                1;
             messages.within_limit += usize::from(self.assigned <= self.limit);
         }
     }

@@ -16,7 +16,7 @@ use crate::api::{ReplayOperation, Selection};
 use crate::replay::export::ExportedMessage;
 
 /// Opens a file for appending, and syncs its directory entry. It fails for a pipe or a device, which can't be synced.
-fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<File>> {
+pub(super) fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<File>> {
     let file = OpenOptions::new().append(true).create(true).create_new(must_be_new).mode(0o600).open(path)?;
     file.sync_all()?;
     File::open(path::absolute(path)?.parent().unwrap_or(path))?.sync_all()?;
@@ -38,16 +38,25 @@ impl DirectReplay {
         broker: &ReachedBroker,
         stop: &CancellationToken,
     ) -> Result<Arc<File>, DirectReplayError> {
+        let is_new = audit.symlink_metadata().is_err();
         // The archive must be new, so it can't be the audit file under another name.
         let audit_file = open_durable(audit, false).map_err(|error| {
             DirectReplayError::Unprepared(format!("the audit file {audit:?} can't be written: {error}"))
         })?;
-        self.declare_exchanges().await?;
-        for part in self.parts.iter().filter(|part| part.replay.spec.operation() == ReplayOperation::Discard)
-        {
-            part.write_archive(archive, queue, broker, stop).await?;
+        let prepare = async {
+            for part in
+                self.parts.iter().filter(|part| part.replay.spec.operation() == ReplayOperation::Discard)
+            {
+                part.write_archive(archive, queue, broker, stop).await?;
+                part.archive.get_or_init(|| archive.to_owned());
+            }
+            self.declare_exchanges().await
+        };
+        let prepared = prepare.await;
+        if prepared.is_err() && is_new && audit_file.metadata().is_ok_and(|file| file.len() == 0) {
+            drop(fs::remove_file(audit));
         }
-        Ok(audit_file)
+        prepared.map(|()| audit_file)
     }
 }
 

@@ -8,9 +8,11 @@ use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, StreamExt};
 use jiff::Timestamp;
 use kube::ResourceExt;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
+use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
+use super::archive::reduce_archive;
 use super::{DirectReplay, DirectReplayPart, NAMESPACE};
 use crate::api::conditions::{ReplayCondition, ReplayReason, put};
 use crate::api::{DlqReplay, ProgressState, ReplayProgress, ReplaySummary};
@@ -75,7 +77,7 @@ impl DirectReplay {
         let controls =
             ReplayControls { pace: run.pace.clone(), guard: run.guard.clone(), pause: None, cancel: false };
         let store = Arc::new(MemoryStore { state, controls, cancel: cancel.clone() });
-        let admitted = Timestamp::now();
+        let (admitted, recorded) = (Timestamp::now(), Arc::new(Mutex::default()));
         // A worker that has lost its connection ends without an outcome.
         let (result, message) = loop {
             let plan = WorkerPlan {
@@ -90,7 +92,7 @@ impl DirectReplay {
                 may_drop_headers: true,
                 admitted,
             };
-            let trail = self.audit_trail(part).with_file(audit_file.clone());
+            let trail = self.audit_trail(part).with_file(audit_file.clone(), recorded.clone());
             if let Err(error) = Box::pin(work(plan, store.clone(), trail, &CancellationToken::new())).await {
                 break (ReplayReason::Failed, error.to_string());
             }
@@ -98,7 +100,22 @@ impl DirectReplay {
                 break (outcome.result, outcome.message);
             }
         };
-        store.state.borrow().to_summary(result, &message)
+        let mut summary = store.state.borrow().to_summary(result, &message);
+        let deleted = summary.replayed.unsigned_abs();
+        if let Some(path) = part.archive.get().filter(|_| deleted < run.criteria.fingerprints.len() as u64) {
+            let (path, recorded) = (path.clone(), recorded.lock().await.clone());
+            let reduced = spawn_blocking(move || reduce_archive(&path, recorded, deleted)).await;
+            summary.message += &match reduced.unwrap_or_else(|error| Err(error.into())) {
+                Ok(kept) if kept == deleted => "; the archive now has only the deleted messages".to_owned(),
+                Ok(kept) => {
+                    format!("; the archive now has only the messages that may have been deleted ({kept})")
+                }
+                Err(error) => format!(
+                    "; the archive can't be reduced to the deleted messages ({error}), so a restore duplicates the others"
+                ),
+            };
+        }
+        summary
     }
 
     fn audit_trail(&self, DirectReplayPart { replay, run, .. }: &DirectReplayPart) -> AuditTrail {

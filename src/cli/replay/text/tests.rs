@@ -234,3 +234,10 @@ fn operation_has_its_own_words_from_plan_to_summary(
     ];
     assert_golden(golden, &parts.join("\n"));
 }
+
+#[test]
+fn plan_with_an_untyped_error_names_the_command_that_shows_its_text() {
+    let mut plan = made();
+    plan["causes"] = json!([{"id": "bbbbbbbbbb", "summary": UNTYPED_ERROR, "count": 1}]);
+    assert!(plan_of(&replay(json!({}), json!({"plan": plan}))).contains("redrive inspect orders -n shop\n"));
+}

@@ -267,7 +267,7 @@ fn uri(endpoint: &Endpoint, vhost: &str, query: AMQPQueryString) -> AMQPUri {
         authority: AMQPAuthority {
             userinfo: AMQPUserInfo {
                 username: endpoint.credentials.username.clone(),
-                password: endpoint.credentials.password.clone(),
+                password: endpoint.credentials.current().password,
             },
             host: address.host.clone(),
             port: address.port,

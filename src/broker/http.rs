@@ -309,7 +309,7 @@ impl ManagementHttp {
             .request(call.method.clone(), url)
             .timeout(self.timeout * timeouts)
             .header(header::ACCEPT, "application/json");
-        let request = match self.credentials.token() {
+        let request = match self.credentials.current().token() {
             Some(token) => request.bearer_auth(token),
             None => request.basic_auth(&self.credentials.username, Some(&self.credentials.password)),
         };

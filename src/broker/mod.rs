@@ -45,6 +45,7 @@ mod rows;
 mod snapshot;
 pub(crate) mod stream;
 mod tls;
+mod token_file;
 mod topology_client;
 mod traffic;
 mod vhost_consumers;

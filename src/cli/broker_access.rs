@@ -271,7 +271,9 @@ impl BrokerAccess {
             ca: ca.as_deref(),
             ..EndpointParts::default()
         };
-        Endpoint::with_token(parts, token.as_deref()).map_err(|error| explained(&error))
+        let endpoint = Endpoint::with_token(parts, token.as_deref()).map_err(|error| explained(&error))?;
+        self.token_file.iter().for_each(|file| endpoint.credentials.renew_from(file));
+        Ok(endpoint)
     }
 
     fn user_and_password(&self, in_address: Option<String>) -> Result<(String, String), String> {

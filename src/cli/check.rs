@@ -5,9 +5,12 @@ mod installation;
 mod part;
 mod worker;
 
+use std::io::{IsTerminal as _, stdout};
+
 use super::broker_access::BrokerAccess;
 use super::cluster::{Cluster, answered, get_pipeline};
 use super::output::OutputFormat;
+use super::plan::text::paragraph;
 use super::{CommandOutcome, fail};
 
 const AFTER_HELP: &str = "\
@@ -68,4 +71,12 @@ async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, String> {
     let report = consumers::check(&broker, &pipeline).await;
     let report = report.map_err(|error| arguments.broker.explain(&pipeline, broker.explain(error)))?;
     Ok(report.outcome().max(arguments.output.print(&report, &report.text())))
+}
+
+/// Wraps the text on a terminal. Scripts get one line for each finding.
+fn write_finding(out: &mut String, mark: &str, text: &str) {
+    match stdout().is_terminal() {
+        true => paragraph(out, mark, text),
+        false => out.extend([mark, text, "\n"]),
+    }
 }

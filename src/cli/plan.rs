@@ -13,7 +13,7 @@ mod notes;
 mod ownership;
 mod report;
 mod summary;
-mod text;
+pub(super) mod text;
 
 use std::io::IsTerminal as _;
 

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use serde::Serialize;
 use serde_json::json;
 
+use super::write_finding;
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::conditions::PipelineCondition;
 use crate::api::{Condition, Ownership, RetryPipeline};
@@ -134,10 +135,12 @@ impl ConsumersReport {
             reported,
             not_checked,
         } = self;
-        let mut out =
-            not_ready.iter().map(|why| format!("The pipeline is not Ready: {why}\n")).collect::<String>();
+        let mut out = String::new();
+        if let Some(why) = not_ready {
+            write_finding(&mut out, "", &format!("The pipeline is not Ready: {why}"));
+        }
         for why in unreadable {
-            let _ = writeln!(out, "Dead letters can't be inspected or replayed: {why}");
+            write_finding(&mut out, "", &format!("Dead letters can't be inspected or replayed: {why}"));
         }
         let _ = match consumers.as_ref().map(Vec::len) {
             None => writeln!(out, "{queue} does not exist."),
@@ -146,16 +149,16 @@ impl ConsumersReport {
         };
         for CheckedConsumer { id, user, description, .. } in consumers.iter().flatten() {
             let user = if user.is_empty() { String::new() } else { format!(" ({user})") };
-            let _ = writeln!(out, "  {id}{user}: {description}");
+            write_finding(&mut out, "  ", &format!("{id}{user}: {description}"));
         }
         for advice in why_no_consumer.iter().chain(declaration) {
-            let _ = writeln!(out, "  {advice}");
+            write_finding(&mut out, "  ", advice);
         }
         if let Some(condition) = reported {
-            let _ = writeln!(out, "{}: {}", condition.reason, clean(&condition.message));
+            write_finding(&mut out, "", &format!("{}: {}", condition.reason, clean(&condition.message)));
         }
         for text in not_checked {
-            let _ = writeln!(out, "Not checked: {text}.");
+            write_finding(&mut out, "Not checked: ", &format!("{text}."));
         }
         out
     }

@@ -1,9 +1,8 @@
 //! The result of checking one part of an installation.
 
-use std::fmt::Write as _;
-
 use serde::Serialize;
 
+use super::write_finding;
 use crate::cli::CommandOutcome;
 use crate::cli::replay::text::clean;
 
@@ -45,7 +44,7 @@ pub(super) fn text(parts: &[CheckedPart]) -> String {
             PartState::Problem => "problem",
             PartState::NotChecked => "-",
         };
-        let _ = writeln!(out, "{state:<8} {}: {}", clean(part), clean(message));
+        write_finding(&mut out, &format!("{state:<8} "), &clean(&format!("{part}: {message}")));
     }
     out
 }

@@ -147,13 +147,15 @@ fn held(seconds: f64) -> String {
 
 /// Text in lines that are not too long; the first begins with a mark. A command at the end of the text gets one
 /// line of its own, so that it can be pasted.
-pub(super) fn paragraph(out: &mut String, mark: &str, text: &str) {
+pub(in crate::cli) fn paragraph(out: &mut String, mark: &str, text: &str) {
     let indent = " ".repeat(mark.chars().count());
-    // Of several matches, one is part of a name.
-    if let [prose, arguments] = text.split(": rabbitmqctl ").collect::<Vec<_>>()[..] {
-        paragraph(out, mark, &format!("{prose}:"));
-        let _ = writeln!(out, "{indent}  rabbitmqctl {arguments}");
-        return;
+    for program in ["rabbitmqctl", "kubectl"] {
+        // Of several matches, one is part of a name.
+        if let [prose, arguments] = text.split(&format!(": {program} ")).collect::<Vec<_>>()[..] {
+            paragraph(out, mark, &format!("{prose}:"));
+            let _ = writeln!(out, "{indent}  {program} {arguments}");
+            return;
+        }
     }
     let mut line = mark.to_owned();
     let mut empty = true;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 
 use k8s_openapi::jiff::Timestamp;
+use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::error::ActionError;
@@ -53,6 +54,8 @@ pub(crate) struct MessageExport<W> {
     fence: RunFence,
     limit: u64,
     write: W,
+    /// The newest message. It is written when it is known whether it is the last.
+    pending: Option<ExportedMessage>,
     written: io::Result<()>,
     summary: ExportSummary,
 }
@@ -71,6 +74,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
             fence: RunFence { count: 0, time: Timestamp::now().as_millisecond().unsigned_abs() },
             limit: select.limit.map_or(u64::MAX, i64::unsigned_abs),
             write,
+            pending: None,
             written: Ok(()),
             summary: ExportSummary::default(),
         })
@@ -94,7 +98,11 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
             .is_some_and(|queue| queue.kind != QueueKind::Stream && queue.consumers > Some(0));
         let export = scanner.scan(scan_limit, stop, self).await;
         scanner.close().await;
-        let Self { selection, written, summary, .. } = export?;
+        let Self { selection, mut write, pending, mut written, summary, .. } = export?;
+        if let Some(mut message) = pending.filter(|_| written.is_ok()) {
+            message.last = true;
+            written = spawn_blocking(move || write(&message)).await.unwrap_or_else(|error| Err(error.into()));
+        }
         written.map_err(|error| ScanError::Failed(format!("the export is incomplete: {error}")))?;
         Ok(ExportSummary {
             unread: ready.unwrap_or_default().saturating_sub(summary.read),
@@ -125,16 +133,17 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
             _ if is_full => {}
             SelectionAnswer::Yes => {
                 let cause = Cause::of(&selected, self.selection.queues());
-                let exported =
+                let mut exported =
                     ExportedMessage::new(message, &cause, &self.rules).with_fingerprint(fingerprint);
-                self.written = (self.write)(&exported);
                 summary.exported += 1;
+                exported.sequence = Some(summary.exported);
                 let room = MAX_OMITTED.saturating_sub(summary.omitted_headers.len());
-                let unnamed = exported
-                    .omitted_headers
-                    .into_iter()
-                    .filter(|name| !summary.omitted_headers.contains(name));
-                summary.omitted_headers.extend(unnamed.take(room).collect::<Vec<_>>());
+                let unnamed =
+                    exported.omitted_headers.iter().filter(|name| !summary.omitted_headers.contains(*name));
+                summary.omitted_headers.extend(unnamed.take(room).cloned().collect::<Vec<_>>());
+                if let Some(previous) = self.pending.replace(exported) {
+                    self.written = (self.write)(&previous);
+                }
             }
             SelectionAnswer::No => {}
             SelectionAnswer::OtherQueue => summary.of_other_queues += 1,

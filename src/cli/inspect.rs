@@ -99,7 +99,7 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
     let check = |queue: &mut ReadableQueue| {
         queue.headers.get_or_insert_with(|| arguments.headers.clone());
         match arguments.show_bodies && !queue.allows_bodies {
-            true => Err("--show-bodies: the pipeline's replayPolicy.allowBody is false: leave out the flag, or set the field to true".to_owned()),
+            true => Err("--show-bodies: the pipeline's replayPolicy.allowBody is false: set the field to true, or read the queue as your own broker user, with --broker and --queue instead of the pipeline".to_owned()),
             false => Ok(()),
         }
     };
@@ -135,7 +135,8 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
     }
     // JSON doesn't escape all characters that change a terminal.
     report.strings_mut().for_each(|text| *text = clean(text));
-    let mut text = text::report(&report, is_short);
+    let client = arguments.queue.client_command(&chosen.queue, &arguments.cluster);
+    let mut text = text::report(&report, &client, is_short);
     if let Some(largest) = report.causes.first().filter(|_| is_short) {
         text += "\n--details shows more. Once you have fixed the first cause, replay it:\n";
         text += &replay(&largest.id).to_block();

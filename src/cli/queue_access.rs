@@ -1,4 +1,4 @@
-//! The flags that choose the queue which `redrive inspect` and `redrive export` read.
+//! The flags that choose the queue of `redrive inspect`, `export` and `restore`.
 
 use tokio_util::sync::CancellationToken;
 
@@ -16,20 +16,20 @@ use crate::broker::replay::queue_read::ScanError;
 const NO_QUEUE: &str = "name a pipeline, or a queue with --broker and --queue: `redrive status` lists them";
 
 #[derive(Debug, clap::Args)]
-pub(super) struct QueueAccess {
+pub(super) struct QueueArguments {
     /// The pipeline's name.
     #[arg(add = super::completion::pipelines(), value_parser = super::names::pipeline)]
     pipeline: Option<String>,
 
-    /// Read the quarantine queue of this category instead of the dead-letter queue.
+    /// Use the quarantine queue of this category instead of the dead-letter queue.
     #[arg(long, value_name = "CATEGORY", requires = "pipeline", conflicts_with = "parking_lot")]
     quarantine: Option<String>,
 
-    /// Read the parking lot instead of the dead-letter queue.
+    /// Use the parking lot instead of the dead-letter queue.
     #[arg(long, requires = "pipeline")]
     parking_lot: bool,
 
-    /// Read this queue of --broker, without a cluster and a pipeline. With a pipeline, read this queue of its
+    /// Use this queue of --broker, without a cluster and a pipeline. With a pipeline, use this queue of its
     /// deadLetter.additionalQueues.
     #[arg(long, value_name = "QUEUE", conflicts_with_all = ["quarantine", "parking_lot"])]
     queue: Option<String>,
@@ -37,6 +37,12 @@ pub(super) struct QueueAccess {
     /// The vhost of --queue. Default: the vhost in the broker's address, or /.
     #[arg(long, value_name = "VHOST")]
     vhost: Option<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct QueueAccess {
+    #[command(flatten)]
+    source: QueueArguments,
 
     /// If a delivery limit forbids reading the queue, lift it permanently with a policy for this queue. On a terminal
     /// the command otherwise asks.
@@ -58,18 +64,18 @@ pub(super) struct ChosenQueue {
     pub(super) pipeline: Option<RetryPipeline>,
 }
 
-impl QueueAccess {
+impl QueueArguments {
     /// Finds the queue, reaches its broker, and lets `check` refuse it.
-    pub(super) async fn choose(
+    pub(super) async fn find(
         &self,
         access: &BrokerAccess,
         cluster: &Cluster,
         check: impl FnOnce(&mut ReadableQueue) -> Result<(), String>,
-    ) -> Result<ChosenQueue, String> {
-        let (mut queue, broker, pipeline) = if let Some(name) = &self.pipeline {
+    ) -> Result<(ReadableQueue, ReachedBroker, Option<RetryPipeline>), String> {
+        if let Some(name) = &self.pipeline {
             // With --broker, the name is often meant as that of a queue.
             let or_queue = |why: String| match access.is_given() || self.vhost.is_some() {
-                true => format!("{why}\nTo read a queue without a pipeline, write --queue {}", clean(name)),
+                true => format!("{why}\nFor a queue without a pipeline, write --queue {}", clean(name)),
                 false => why,
             };
             if self.vhost.is_some() {
@@ -94,14 +100,27 @@ impl QueueAccess {
                 },
             )?;
             check(&mut queue)?;
-            (queue, access.reach(&cluster, &pipeline).await?, Some(pipeline))
+            Ok((queue, access.reach(&cluster, &pipeline).await?, Some(pipeline)))
         } else {
-            let name = self.queue.clone().or_else(|| access.queue()).ok_or(NO_QUEUE)?;
+            let name = self.queue.clone().or_else(|| access.queue());
+            let name = name.filter(|name| !name.is_empty()).ok_or(NO_QUEUE)?;
             let (broker, vhost) = access.find_queue(self.vhost.as_deref(), &name).await?;
             let mut queue = ReadableQueue::without_pipeline(vhost, name);
             check(&mut queue)?;
-            (queue, broker, None)
-        };
+            Ok((queue, broker, None))
+        }
+    }
+}
+
+impl QueueAccess {
+    /// As [`QueueArguments::find`], and prepares the queue for reading.
+    pub(super) async fn choose(
+        &self,
+        access: &BrokerAccess,
+        cluster: &Cluster,
+        check: impl FnOnce(&mut ReadableQueue) -> Result<(), String>,
+    ) -> Result<ChosenQueue, String> {
+        let (mut queue, broker, pipeline) = self.source.find(access, cluster, check).await?;
         queue.reader.allows_unknown |= self.allow_unknown_settings;
         queue.on_wait = |timeout| {
             eprintln!(
@@ -115,6 +134,16 @@ impl QueueAccess {
         Ok(ChosenQueue { queue, broker, stop, pipeline })
     }
 
+    /// The command that prints the code with which consumers report their errors to this queue.
+    pub(super) fn client_command(&self, queue: &ReadableQueue, cluster: &Cluster) -> SuggestedCommand {
+        let command = match &self.source.pipeline {
+            Some(pipeline) => SuggestedCommand::new(&["client", pipeline]).with(cluster.flags()),
+            None => SuggestedCommand::new(&["client"])
+                .with([("--work-queue", "QUEUE"), ("--dlq", queue.name.as_str())]),
+        };
+        command.with([("--for", "FRAMEWORK")])
+    }
+
     /// The start of a command that replays messages of this queue.
     pub(super) fn replay_command(
         &self,
@@ -122,13 +151,13 @@ impl QueueAccess {
         access: &BrokerAccess,
         cluster: &Cluster,
     ) -> SuggestedCommand {
-        let Some(pipeline) = &self.pipeline else {
+        let Some(pipeline) = &self.source.pipeline else {
             let command = access.command("replay", &queue.vhost, &queue.name);
             return command.with_switch("--allow-unknown-settings", self.allow_unknown_settings);
         };
-        let quarantine = self.quarantine.as_ref().map(|category| format!("quarantine:{category}"));
-        let from = quarantine.or_else(|| self.parking_lot.then(|| "parking-lot".to_owned()));
-        let from = from.or_else(|| self.queue.as_ref().map(|name| format!("queue:{name}")));
+        let quarantine = self.source.quarantine.as_ref().map(|category| format!("quarantine:{category}"));
+        let from = quarantine.or_else(|| self.source.parking_lot.then(|| "parking-lot".to_owned()));
+        let from = from.or_else(|| self.source.queue.as_ref().map(|name| format!("queue:{name}")));
         SuggestedCommand::new(&["replay", pipeline])
             .with(cluster.flags())
             .with(from.map(|from| ("--from", from)))

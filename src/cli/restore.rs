@@ -10,26 +10,31 @@ use tokio_util::sync::CancellationToken;
 
 use self::file::ExportFile;
 use super::broker_access::BrokerAccess;
+use super::cluster::Cluster;
 use super::controller::stop_on_signals;
+use super::queue_access::{ChosenQueue, QueueArguments};
 use super::replay::text::clean;
 use super::{CommandOutcome, fail, print};
+use crate::broker::convert;
 use crate::broker::queue_writer::{QueueWriteError, QueueWriter};
 use crate::broker::replay::ReplayedQueue;
-use crate::broker::{BrokerError, convert};
-use crate::replay::export::read_line;
+use crate::broker::replay::queue_read::ScanError;
+use crate::replay::export::ExportReader;
 use crate::replay::{relocate, size};
 use crate::topology::read_safety::ReadFacts;
 
 const AFTER_HELP: &str = "\
-The command checks the whole file, and then adds its messages to the end of the
-queue, in order. It refuses an export that lacks bodies or headers. If you run
-it twice, the queue has each message twice.
+The command checks the whole file, and then adds its messages, in order, to the
+end of the pipeline's dead-letter queue or of --queue. The queue must exist. The
+command refuses an export that lacks lines, bodies or headers. If you run it
+twice, the queue has each message twice.
 
 Exit codes:
   0  the broker has confirmed all messages
   1  an error; it names the line from which to continue, if any was published
 
-Example:
+Examples:
+  redrive restore orders.jsonl orders
   redrive restore orders.jsonl --broker http://ann@localhost:15672 \\
     --vhost shop --queue orders.dead";
 
@@ -43,13 +48,12 @@ pub(super) struct RestoreArguments {
     /// The output of redrive export, or - for standard input.
     file: String,
 
-    /// The queue of --broker that gets the messages. It must exist.
-    #[arg(long, value_name = "QUEUE")]
-    queue: Option<String>,
+    #[command(flatten)]
+    queue: QueueArguments,
 
-    /// The vhost of --queue. Default: the vhost in the broker's address, or /.
-    #[arg(long, value_name = "VHOST")]
-    vhost: Option<String>,
+    /// Restore the file even if lines are missing or reordered, for example because you have filtered it.
+    #[arg(long)]
+    allow_partial: bool,
 
     /// Start at this line of the file, to continue an interrupted restore.
     #[arg(long, value_name = "NUMBER", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
@@ -57,6 +61,9 @@ pub(super) struct RestoreArguments {
 
     #[command(flatten)]
     broker: BrokerAccess,
+
+    #[command(flatten)]
+    cluster: Cluster,
 }
 
 /// What the check of a file has found.
@@ -76,6 +83,8 @@ struct RestoredMessage {
 
 struct QueueRestore<'a> {
     file: ExportFile,
+    reader: ExportReader,
+    allows_partial: bool,
     from_line: u64,
     target: &'a ReplayedQueue,
     writer: QueueWriter<'a>,
@@ -88,35 +97,30 @@ pub(super) fn run(arguments: &RestoreArguments) -> CommandOutcome {
 async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String> {
     let name = if arguments.file == "-" { "standard input" } else { &arguments.file };
     let file = ExportFile::open(&arguments.file).map_err(|why| clean(&format!("{name} {why}")))?;
-    let (target, facts) = find_queue(arguments).await?;
-    let writer = QueueWriter::open(&target, "redrive restore").await.map_err(|error| match error {
-        BrokerError::Unreachable { .. } | BrokerError::Timeout { .. } => {
-            format!("{error}: if AMQP has another address, use --amqp")
-        }
-        error => error.to_string(),
-    })?;
-    let mut restore = QueueRestore { file, from_line: arguments.from_line, target: &target, writer };
+    let RestoreArguments { from_line, allow_partial: allows_partial, .. } = *arguments;
+    let (queue, broker, pipeline) =
+        arguments.queue.find(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
+    let (endpoint, guard) = (broker.endpoint.clone(), broker.guard.clone());
+    let target = ReplayedQueue { endpoint, guard, vhost: queue.vhost.clone(), queue: queue.name.clone() };
+    let chosen = ChosenQueue { queue, broker, stop: CancellationToken::new(), pipeline };
+    let explain = |error| chosen.explain(&ScanError::Broker(error), &arguments.broker);
+    let ReplayedQueue { vhost, queue, .. } = &target;
+    let management = chosen.broker.management().map_err(explain)?;
+    let facts = management.current_read_facts(vhost, queue).await.map_err(explain)?;
+    let facts = facts.ok_or_else(|| format!("the vhost {vhost:?} has no queue {queue:?}"))?;
+    let writer = QueueWriter::open(&target, "redrive restore").await.map_err(explain)?;
+    let reader = ExportReader::new(from_line, allows_partial);
+    let mut restore = QueueRestore { file, reader, allows_partial, from_line, target: &target, writer };
     let restored = match restore.check(&facts).await {
-        Ok(totals) => restore.publish(&totals).await.map(|()| totals.messages),
+        Ok(totals) => restore.publish(&totals, &chosen.stop).await.map(|()| totals.messages),
         Err(why) => Err(format!("{}\nNo message was restored.", clean(&why))),
     };
     restore.writer.close().await;
     restored.map(|count| print(&format!("{}: {count} of {count} messages restored\n", clean(&target.queue))))
 }
 
-async fn find_queue(arguments: &RestoreArguments) -> Result<(ReplayedQueue, ReadFacts), String> {
-    let queue = arguments.queue.clone().or_else(|| arguments.broker.queue()).filter(|name| !name.is_empty());
-    let queue = queue.ok_or("name the queue that gets the messages, with --broker and --queue")?;
-    let (broker, vhost) = arguments.broker.find_queue(arguments.vhost.as_deref(), &queue).await?;
-    let (endpoint, guard) = (broker.endpoint.clone(), broker.guard.clone());
-    let facts = async { broker.management()?.current_read_facts(&vhost, &queue).await };
-    let facts = facts.await.map_err(|error| error.to_string())?;
-    let facts = facts.ok_or_else(|| format!("the vhost {vhost:?} has no queue {queue:?}"))?;
-    Ok((ReplayedQueue { endpoint, guard, vhost, queue }, facts))
-}
-
 impl QueueRestore<'_> {
-    /// Refuses a file with an invalid line, and a queue that would drop messages to make room.
+    /// Refuses a file with an invalid or missing line, and a queue that would drop messages to make room.
     async fn check(&mut self, queue: &ReadFacts) -> Result<RestoreTotals, String> {
         let mut totals = RestoreTotals::default();
         self.file.seek_line(self.from_line).map_err(unreadable)?;
@@ -125,6 +129,7 @@ impl QueueRestore<'_> {
             totals.body_bytes += body.len() as u64;
             warnings.into_iter().for_each(|warning| *totals.warnings.entry(warning).or_default() += 1);
         }
+        self.reader.check_end().map_err(|error| error.to_string())?;
         if totals.messages == 0 {
             return Err(format!("the export has no message at or after line {}", self.from_line));
         }
@@ -146,22 +151,25 @@ impl QueueRestore<'_> {
             }
         }
         self.file.seek_line(self.from_line).map_err(unreadable)?;
+        self.reader = ExportReader::new(self.from_line, self.allows_partial);
         Ok(totals)
     }
 
     fn next_message(&mut self) -> Result<Option<RestoredMessage>, String> {
         let line = self.file.next_line().map_err(unreadable)?;
-        line.map(|line| self.to_message(&line))
+        line.map(|line| self.read_message(&line))
             .transpose()
             .map_err(|why| format!("line {}: {why}", self.file.line))
     }
 
-    fn to_message(&self, line: &[u8]) -> Result<RestoredMessage, String> {
-        let (message, has_types) = read_line(line).map_err(|error| error.to_string())?;
+    fn read_message(&mut self, line: &[u8]) -> Result<RestoredMessage, String> {
+        let line = self.reader.read_line(line).map_err(|error| error.to_string())?;
+        let message = line.message;
         let old = &message.properties;
         let new = relocate::restore(&message, &self.target.queue, &self.target.endpoint.credentials.username);
         let warnings = [
-            (!has_types, "the export has no headerTypes, so whole numbers become 64-bit integers"),
+            (!line.has_sequence, "the export has no sequence numbers, so missing lines can't be detected"),
+            (!line.has_types, "the export has no headerTypes, so whole numbers become 64-bit integers"),
             (
                 old.user_id != new.user_id,
                 "the userId of another user moves to the header x-redrive-origin-user-id",
@@ -187,13 +195,13 @@ impl QueueRestore<'_> {
     }
 
     /// The first Ctrl-C takes effect between two batches, when no message is in doubt.
-    async fn publish(&mut self, totals: &RestoreTotals) -> Result<(), String> {
+    async fn publish(&mut self, totals: &RestoreTotals, stop: &CancellationToken) -> Result<(), String> {
         let total = totals.messages;
         totals
             .warnings
             .iter()
             .for_each(|(text, count)| eprintln!("warning: {count} of {total} messages: {text}"));
-        let (stop, progress) = (CancellationToken::new(), ProgressBar::new(total));
+        let progress = ProgressBar::new(total);
         stop_on_signals(stop.clone())?;
         let mut result = Ok(());
         while result.is_ok() && progress.position() < total {

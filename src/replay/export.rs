@@ -8,7 +8,7 @@ mod tests;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
-pub(crate) use self::read::read_line;
+pub(crate) use self::read::ExportReader;
 use super::cause::Cause;
 use super::error_text::is_error_text;
 use super::fingerprint::Fingerprint;
@@ -57,6 +57,11 @@ pub struct ExportedMessage {
     /// A string, or `{"base64": …}` if it is not UTF-8. Missing if the pipeline does not permit it.
     #[serde(skip_serializing_if = "Option::is_none")]
     body: Option<Value>,
+    /// The position in its export, from 1. Together with `last` it reveals missing lines.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) sequence: Option<u64>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) last: bool,
 }
 
 impl ExportedMessage {
@@ -81,6 +86,8 @@ impl ExportedMessage {
             omitted_headers: omitted.into_keys().collect(),
             body_bytes: body.len(),
             body: rules.with_bodies.then(|| text_to_json(&body)),
+            sequence: None,
+            last: false,
         }
     }
 
@@ -133,11 +140,10 @@ fn value_to_json(value: &HeaderValue) -> Value {
         HeaderValue::Table(table) => table_to_json(table).into(),
         HeaderValue::Timestamp(seconds) => json!({"timestamp": seconds}),
         HeaderValue::Decimal { .. } => json!({"decimal": value.printed()}),
-        // Parsing could change the last digit. Small whole numbers are written without a point.
-        HeaderValue::F64(number) if number.is_finite() && (number.fract() != 0.0 || number.abs() >= 1e18) => {
-            json!(number)
-        }
-        // Booleans, numbers and void. NaN and infinity are strings.
+        HeaderValue::F64(number) if number.is_finite() => json!(number),
+        // A cast would add digits: 0.1 would become 0.10000000149011612.
+        HeaderValue::F32(number) if number.is_finite() => json!(number.to_string().parse::<f64>().ok()),
+        // Booleans, integers and void. NaN and infinity are strings.
         other => other.printed().map_or(Value::Null, |text| text.parse().unwrap_or(Value::String(text))),
     }
 }

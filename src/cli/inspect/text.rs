@@ -4,7 +4,7 @@ use std::fmt::{Display, Write as _};
 
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
 use crate::cli::replay::text::{buckets, number};
-use crate::cli::suggested_command::TERMINAL_COLUMNS;
+use crate::cli::suggested_command::{SuggestedCommand, TERMINAL_COLUMNS};
 
 /// The causes that are shown one by one.
 const MAX_CAUSES: usize = 10;
@@ -12,7 +12,7 @@ const MAX_CAUSES: usize = 10;
 const MAX_SHORT_CAUSES: usize = 6;
 const MAX_DETAILED_SHORT_CAUSES: usize = 2;
 
-pub(super) fn report(report: &InspectReport, is_short: bool) -> String {
+pub(super) fn report(report: &InspectReport, client: &SuggestedCommand, is_short: bool) -> String {
     let (queue, read) = (&report.queue, count(report.read));
     let mut out = match report.messages {
         Some(1) => format!("{queue}: 1 message, {read} read\n"),
@@ -33,7 +33,13 @@ pub(super) fn report(report: &InspectReport, is_short: bool) -> String {
             "{unknown} with work queue unknown: a replay moves them only with --routing-key, --message-id or --fingerprint"
         );
     }
-    causes(&mut out, report, is_short);
+    if let Some(largest) = report.causes.first() {
+        causes(&mut out, report, is_short);
+        if largest.routing_key.is_some() {
+            out += "\nConsumers can report why a message has failed. To print the code:\n";
+            out += &client.to_block();
+        }
+    }
     for CountsBy { by, at_least, values } in &report.counts {
         buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
     }
@@ -54,7 +60,6 @@ pub(super) fn report(report: &InspectReport, is_short: bool) -> String {
 }
 
 fn causes(out: &mut String, report: &InspectReport, is_short: bool) {
-    let Some(largest) = report.causes.first() else { return };
     out.push_str(if report.causes_at_least { "\nCauses (at least)\n" } else { "\nCauses\n" });
     let shown =
         &report.causes[..report.causes.len().min(if is_short { MAX_SHORT_CAUSES } else { MAX_CAUSES })];
@@ -75,11 +80,6 @@ fn causes(out: &mut String, report: &InspectReport, is_short: bool) {
     let rest = report.counted() - shown.iter().map(|one| one.count).sum::<u64>();
     if rest > 0 {
         let _ = writeln!(out, "\n  {} more with other causes", count(rest));
-    }
-    if largest.routing_key.is_some() {
-        out.push_str(
-            "\n  Consumers can report why a message has failed: `redrive client` prints the code.\n",
-        );
     }
 }
 

@@ -1,4 +1,4 @@
-//! Reads a line of an export back into its message.
+//! Reads the lines of an export back into messages.
 
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
@@ -6,7 +6,9 @@ use serde_json::value::RawValue;
 use super::header_types::{RawFields, read_bytes, read_table};
 use crate::replay::message::{HeaderTable, Message, Properties};
 
-/// Why a line is not a whole message.
+const ALLOW_PARTIAL: &str = "To restore the lines that it has, add --allow-partial";
+
+/// Why a line is not the next whole message.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ExportLineError {
     #[error(
@@ -29,6 +31,14 @@ pub(crate) enum ExportLineError {
     InvalidBody,
     #[error("the header {0:?} does not fit its entry in headerTypes: correct the value, or remove the entry")]
     HeaderType(String),
+    #[error(
+        "the export is incomplete or reordered: expected message {expected}, found message {found}. {ALLOW_PARTIAL}"
+    )]
+    OutOfSequence { expected: u64, found: u64 },
+    #[error(
+        "the export is incomplete: it was interrupted, cut off or filtered after message {0}. {ALLOW_PARTIAL}"
+    )]
+    MissingEnd(u64),
 }
 
 #[derive(Deserialize)]
@@ -48,6 +58,10 @@ struct ExportLine<'a> {
     body_bytes: Option<usize>,
     #[serde(borrow)]
     body: Option<&'a RawValue>,
+    /// Missing in the first version of the format.
+    sequence: Option<u64>,
+    #[serde(default)]
+    last: bool,
 }
 
 #[derive(Deserialize)]
@@ -75,12 +89,51 @@ fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> R
     T::deserialize(deserializer).map(Some)
 }
 
-/// The message of a line, and whether the line records the types of its headers.
-pub(crate) fn read_line(line: &[u8]) -> Result<(Message, bool), ExportLineError> {
-    let line: ExportLine<'_> = serde_json::from_slice(line).map_err(|error| match error.is_eof() {
-        true => ExportLineError::CutOff,
-        false => ExportLineError::Invalid(error.to_string().replace(" at line 1 column ", " at column ")),
-    })?;
+/// The message of a line, and which optional fields the line has.
+#[derive(Debug)]
+pub(crate) struct ParsedExportLine {
+    pub(crate) message: Message,
+    pub(crate) has_types: bool,
+    pub(crate) has_sequence: bool,
+}
+
+/// Reads one export or several concatenated exports, and detects missing lines.
+pub(crate) struct ExportReader {
+    /// The sequence number of the previous line: 0 between exports, and `None` if that line was skipped.
+    previous: Option<u64>,
+    allows_partial: bool,
+}
+
+impl ExportReader {
+    pub(crate) fn new(first_line: u64, allows_partial: bool) -> Self {
+        Self { previous: (first_line == 1).then_some(0), allows_partial }
+    }
+
+    pub(crate) fn read_line(&mut self, line: &[u8]) -> Result<ParsedExportLine, ExportLineError> {
+        let line: ExportLine<'_> = serde_json::from_slice(line).map_err(|error| match error.is_eof() {
+            true => ExportLineError::CutOff,
+            false => ExportLineError::Invalid(error.to_string().replace(" at line 1 column ", " at column ")),
+        })?;
+        if let Some(found) = line.sequence.filter(|_| !self.allows_partial) {
+            let expected = self.previous.map_or(found, |previous| previous.saturating_add(1));
+            if found != expected {
+                return Err(ExportLineError::OutOfSequence { expected, found });
+            }
+            self.previous = Some(if line.last { 0 } else { found });
+        }
+        parse_message(line)
+    }
+
+    /// Fails if the last export lacks its end.
+    pub(crate) fn check_end(&self) -> Result<(), ExportLineError> {
+        match self.previous {
+            Some(previous @ 1..) => Err(ExportLineError::MissingEnd(previous)),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn parse_message(line: ExportLine<'_>) -> Result<ParsedExportLine, ExportLineError> {
     let ExportLine { exchange, routing_key, mut properties, headers, header_types, .. } = line;
     let body =
         read_bytes(line.body.ok_or(ExportLineError::MissingBody)?).ok_or(ExportLineError::InvalidBody)?;
@@ -96,5 +149,6 @@ pub(crate) fn read_line(line: &[u8]) -> Result<(Message, bool), ExportLineError>
         let table = read_table(headers, &types.unwrap_or_default(), 0);
         properties.headers = Some(table.map_err(ExportLineError::HeaderType)?);
     }
-    Ok((Message { exchange, routing_key, redelivered: false, properties, body }, has_types))
+    let message = Message { exchange, routing_key, redelivered: false, properties, body };
+    Ok(ParsedExportLine { message, has_types, has_sequence: line.sequence.is_some() })
 }

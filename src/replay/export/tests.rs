@@ -11,6 +11,10 @@ fn to_line(message: &Message) -> String {
     serde_json::to_string(&ExportedMessage::new(message.clone(), &cause, &rules)).expect("JSON")
 }
 
+fn read_line(line: &[u8]) -> Result<(Message, bool), read::ExportLineError> {
+    ExportReader::new(1, false).read_line(line).map(|line| (line.message, line.has_types))
+}
+
 fn any_value() -> impl Strategy<Value = HeaderValue> {
     let scalar = prop_oneof![
         any::<bool>().prop_map(HeaderValue::Bool),
@@ -83,4 +87,32 @@ fn incomplete_line_is_refused(#[case] from: &str, #[case] to: &str, #[case] reas
     message.properties.headers = Some([("n".to_owned(), HeaderValue::I8(1))].into());
     let error = read_line(to_line(&message).replace(from, to).as_bytes()).expect_err("a refusal");
     assert!(error.to_string().contains(reason), "{error}");
+}
+
+#[test]
+fn floats_keep_their_point_and_their_digits() {
+    let floats = vec![HeaderValue::F64(1.0), HeaderValue::F32(1.0), HeaderValue::F32(0.1)];
+    assert_eq!(value_to_json(&HeaderValue::Array(floats)).to_string(), "[1.0,1.0,0.1]");
+}
+
+/// The lines are from an export of three messages.
+#[rstest]
+#[case::concatenated(1, &[1, 2, 3, 1, 2, 3], "Ok(())")]
+#[case::continued(2, &[2, 3], "Ok(())")]
+#[case::no_end(1, &[1, 2], "MissingEnd(2)")]
+#[case::continued_without_end(2, &[2], "MissingEnd(2)")]
+#[case::no_start(1, &[2, 3], "expected: 1, found: 2")]
+#[case::gap(1, &[1, 3], "expected: 2, found: 3")]
+#[case::appended_after_a_kill(1, &[1, 1, 2, 3], "expected: 2, found: 1")]
+fn missing_lines_are_refused_unless_allowed(#[case] first: u64, #[case] lines: &[u64], #[case] result: &str) {
+    let read = |allows_partial| {
+        let mut reader = ExportReader::new(first, allows_partial);
+        for number in lines {
+            let fields = format!(r#"{{"sequence":{number},"last":{},"#, *number == 3);
+            reader.read_line(to_line(&Message::default()).replacen('{', &fields, 1).as_bytes())?;
+        }
+        reader.check_end()
+    };
+    assert!(format!("{:?}", read(false)).contains(result), "{:?}", read(false));
+    assert!(read(true).is_ok());
 }

@@ -86,6 +86,7 @@ async fn inspect_needs_only_the_page_of_a_queue_and_fits_one_screen() {
         terminal.args(["inspect", "--broker", &page(&v, &format!("queues/{}/dlq", encode(&v.name)))]);
         let out = Ended::from(feed(terminal.env_remove("REDRIVE_BROKER_PASSWORD"), "")).out;
         assert!(out.contains(": \r\ndlq: 12 messages") && out.contains("redrive replay --broker"), "{out}");
+        assert!(out.contains("redrive client --work-queue QUEUE --dlq dlq --for FRAMEWORK"), "{out}");
         assert!(out.lines().count() <= 30 && out.lines().all(|line| line.chars().count() <= 100), "{out}");
 
         let out = run(&v, &["inspect", "--queue", "dlq", "--message-id", "k", "--show-bodies"]).out;

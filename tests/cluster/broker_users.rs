@@ -11,7 +11,9 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::support::amqp::Wire;
+use crate::support::broker::Broker;
 use crate::support::eventually;
+use crate::support::full::full;
 use crate::support::replays::{DLQ, moved, text_of};
 use crate::support::world::{World, inventory, message};
 
@@ -23,11 +25,20 @@ async fn script(version: &str, arguments: &[&str], password: Option<&str>) -> Ou
     let mut command = Command::new("sh");
     command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/broker-users.sh")).args(arguments);
     command.env("RABBITMQCTL", format!("{dev} broker ctl {version}")).env_remove("REDRIVE_PASSWORD");
+    command.env("REDRIVE_BROKER_PASSWORD", Broker::of(version).password);
     command.envs(password.map(|password| ("REDRIVE_PASSWORD", password)));
     tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap()
 }
 
+/// Uses the management API, except in the full series: each call of `rabbitmqctl` starts an Erlang VM.
 async fn make_user(version: &str, arguments: &[&str]) {
+    let broker = Broker::of(version);
+    let api = ["--broker", &format!("http://{}@{}/", broker.user, broker.address)];
+    let flags = if full("all broker users created with rabbitmqctl") { &[][..] } else { &api };
+    assert_script_succeeds(version, &[flags, arguments].concat()).await;
+}
+
+async fn assert_script_succeeds(version: &str, arguments: &[&str]) {
     let output = script(version, arguments, Some(PASSWORD)).await;
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let said = [output.stdout, output.stderr].concat();
@@ -279,7 +290,7 @@ async fn the_management_api_creates_the_same_user_as_rabbitmqctl() {
     broker.create_vhost(&vhost).await;
     let users = ["ctl", "api"].map(|way| format!("{}-{way}", world.vhost));
     let options = ["--vhost", &vhost, "--prefix", "a+\"b.", "--monitoring"];
-    make_user("43", &[&options[..], &["operator", &users[0]]].concat()).await;
+    assert_script_succeeds("43", &[&options[..], &["operator", &users[0]]].concat()).await;
     let by_api = async |password: &str| {
         let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/broker-users.sh"));
         command

@@ -1,4 +1,5 @@
 //! Changes of a specification that can't be carried out yet: refused whole, and by their field.
+//! One case for each reason: `fast/topology_edits/refused.rs` has all edits.
 
 use serde_json::{Value, json};
 
@@ -97,49 +98,13 @@ async fn check_refused(
 }
 
 #[tokio::test]
-async fn the_broker_can_not_hand_the_ladder_to_the_application() {
-    let (edit, back) = (json!({"retry": {"mode": "Application"}}), json!({"retry": {"mode": "Broker"}}));
-    let names = ["spec.retry.mode: from Broker to Application", "create another RetryPipeline"];
-    check_refused(("toapp", "Blocked"), json!({"retry": {"delays": ["1s"]}}), edit, back, &names).await;
-}
-
-#[tokio::test]
-async fn the_application_can_not_hand_the_ladder_to_the_broker() {
-    let (edit, back) = (json!({"retry": {"mode": "Broker"}}), json!({"retry": {"mode": "Application"}}));
-    let before = json!({"retry": {"mode": "Application", "delays": ["1s"]}});
-    let names = ["spec.retry.mode: from Application to Broker", "create another RetryPipeline"];
-    check_refused(("tobroker", "Blocked"), before, edit, back, &names).await;
-}
-
-#[tokio::test]
-async fn an_application_keeps_the_names_that_it_publishes_to() {
-    let before = json!({"retry": {"mode": "Application", "delays": ["1s", "2s"]}});
-    let (edit, back) = (
-        json!({"retry": {"naming": {"template": "{queue}.wait.{attempt}"}}}),
-        json!({"retry": {"naming": null}}),
-    );
-    let names = [
-        "spec.retry.naming.template: from names like orders.queue.retry.0 to names like orders.queue.wait.0",
-    ];
-    check_refused(("rename", "Blocked"), before, edit, back, &names).await;
-}
-
-#[tokio::test]
 async fn numbers_in_arguments_can_not_change() {
     let before = json!({"settings": {"arguments": {}}, "source": {"queue": {"maxLength": 500}}, "retry": {"delays": ["1s"]}});
     let (edit, back) =
         (json!({"source": {"queue": {"maxLength": 9}}}), json!({"source": {"queue": {"maxLength": 500}}}));
-    let names = ["spec.source.queue.maxLength: from 500 to 9", "queue orders.queue"];
+    let names =
+        ["spec.source.queue.maxLength: from 500 to 9", "queue orders.queue", "create another RetryPipeline"];
     check_refused(("arguments", "Blocked"), before, edit, back, &names).await;
-}
-
-#[tokio::test]
-async fn numbers_can_not_move_from_policies_to_arguments() {
-    let before = json!({"deadLetter": {"retention": "14d"}, "retry": {"delays": ["1s"]}});
-    let (edit, back) =
-        (json!({"settings": {"arguments": {}}}), json!({"settings": {"arguments": null, "policy": {}}}));
-    let names = ["spec.settings: from policy to arguments"];
-    check_refused(("settings", "Blocked"), before, edit, back, &names).await;
 }
 
 #[tokio::test]

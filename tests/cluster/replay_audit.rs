@@ -23,7 +23,7 @@ async fn audited(purpose: &str, messages: usize) -> World {
         let body = json!({
             "properties": {
                 "delivery_mode": 2, "message_id": format!("m-{number}"),
-                "headers": {"x-tenant-id": "42", "x-card": "4111"},
+                "headers": {"x-tenant-id": "42", "x-card": "card 4111"},
             },
             "routing_key": DLQ, "payload": "a secret body", "payload_encoding": "string",
         });
@@ -70,7 +70,7 @@ async fn each_moved_message_has_a_record_without_body_and_foreign_headers() {
         assert_eq!(record["headers"], json!({"x-tenant-id": "42"}));
         assert!(record["replayId"].as_str().is_some_and(|id| !id.is_empty()), "{record}");
         let text = record.to_string();
-        assert!(!text.contains("a secret body") && !text.contains("4111"), "{text}");
+        assert!(!text.contains("a secret body") && !text.contains("card 4111"), "{text}");
     }
     let (success, _, errors) = records(&world, "never");
     assert!(!success && errors.contains("no records of the replay \"never\""), "{errors}");

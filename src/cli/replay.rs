@@ -70,7 +70,7 @@ pub(super) struct ReplayArguments {
     #[arg(required_unless_present_any = ["pipelines", "queue", "broker"], conflicts_with_all = ["pipelines", "all_namespaces", "parallel"])]
     pipeline: Option<String>,
 
-    /// Reason for the replay, 10 characters or more, such as the fix that is deployed. Optional with --dry-run
+    /// Reason for the replay, 5 characters or more, such as a ticket or the deployed fix. Optional with --dry-run
     /// and --queue.
     #[arg(short, long, value_name = "TEXT", required_unless_present_any = ["dry_run", "queue", "broker", "follow"])]
     justification: Option<String>,

@@ -81,23 +81,14 @@ async fn a_cause_is_surveyed_shown_and_replayed_and_its_text_is_stored_nowhere()
     );
     assert!(out.starts_with(&expected), "{out}");
 
-    let command = [
-        "replay",
-        "orders",
-        "-n",
-        &world.namespace,
-        "--cause",
-        id,
-        "-j",
-        "addresses are optional",
-        "--name",
-        "r",
-    ];
+    let command = ["replay", "orders", "-n", &world.namespace, "--cause", id, "-j", "PAY-311", "--name", "r"];
     let (code, out, err) = run(&[&command[..], &["--without-consumers", "--wait"]].concat(), &[]).await;
     assert!(code == 0 && out.contains(&format!("By cause\n  6  {id}  InvalidOrder\n")), "{out}{err}");
     until_survey(&world, |survey| survey.top_cause.as_deref() == Some("Timeout (100%)") && survey.depth == 3)
         .await;
     assert_eq!(ids(&world, DLQ).await, ["m-0", "m-3", "m-6"]);
+    let (code, out, err) = run(&[&command[..6], &["--without-consumers", "--dry-run"]].concat(), &[]).await;
+    assert!(code == 6 && err.contains("--cause selects no message"), "{out}{err}");
     let (_, audit, _) = run(&["audit", "r", "-n", &world.namespace, "-o", "json"], &[]).await;
     let stored = kubectl::say(&["get", "rp,dr,events", "-o", "json", "-n", &world.namespace])
         + &audit
@@ -200,6 +191,16 @@ async fn an_export_follows_the_rules_of_the_pipeline_and_leaves_all_messages() {
     assert_eq!((code, whole.len(), &whole[0]["body"]), (0, 2, &json!("x".repeat(1_024))), "{err}");
     assert_eq!(whole[0]["headers"]["x-error-time"], 1_767_348_000);
     assert_eq!(ids(&world, DLQ).await, ["m-0", "m-1", "m-2", "m-3"]);
+
+    let file = format!("{}/{}.jsonl", env!("CARGO_TARGET_TMPDIR"), world.namespace);
+    std::fs::write(&file, format!("{}\n", whole[0])).unwrap();
+    let restore = ["restore", &file, "orders", "-n", &world.namespace];
+    let (code, _, err) = run(&restore, &[]).await;
+    assert!(code == 1 && err.contains("the export is incomplete"), "{err}");
+    let (code, _, err) = run(&[&restore[..], &["--allow-partial"]].concat(), &[]).await;
+    assert_eq!(code, 0, "{err}");
+    assert_eq!(ids(&world, DLQ).await, ["m-0", "m-1", "m-2", "m-3", "m-0"]);
+    std::fs::remove_file(file).unwrap();
 
     let wire = Wire::open(&world).await;
     let _consumer = wire.keep(DLQ).await;

@@ -59,7 +59,7 @@ fn a_replay_without_a_name_gets_one_with_the_time() {
 }
 
 #[rstest]
-#[case::short(&["replay", "orders", "--justification", "because"], "--justification: give the reason for the replay in 10 characters or more")]
+#[case::short(&["replay", "orders", "--justification", "fix"], "--justification: give the reason for the replay in 5 characters or more")]
 #[case::no_reason(&["replay", "orders"], "--justification <TEXT>")]
 #[case::from(&["replay", "orders", "--justification", WHY[1], "--from", "work-queue"], "--from: a replay reads from dead-letter, quarantine:CATEGORY, parking-lot or queue:NAME")]
 #[case::to(&["replay", "orders", "--justification", WHY[1], "--to", "dlq"], "--to: a replay moves to work-queue, origin")]

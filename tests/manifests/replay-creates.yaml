@@ -174,7 +174,7 @@ case: a reason of blanks
 base: replay
 manifest: {spec: {justification: "fix          "}}
 refused:
-  - 'spec.justification: give the reason for the replay in 10 characters or more, such as which fix is deployed'
+  - 'spec.justification: give the reason for the replay in 5 characters or more, such as a ticket or the deployed fix'
 ---
 case: an approval at creation
 base: replay

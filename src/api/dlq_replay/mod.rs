@@ -49,7 +49,8 @@ use super::{Duration, Guard, Pace, ReplayOperation, TargetKind, Time, is_false, 
     printcolumn(name = "Approved-By", type_ = "string", json_path = ".spec.approval.approvedBy", priority = 1),
     printcolumn(name = "Rate", type_ = "string", json_path = ".status.progress.rate", priority = 1, description = "Messages per second"),
     printcolumn(name = "Justification", type_ = "string", json_path = ".spec.justification", priority = 1),
-    printcolumn(name = "Plan-Age", type_ = "date", json_path = ".status.plan.made", priority = 1)
+    printcolumn(name = "Plan-Age", type_ = "date", json_path = ".status.plan.made", priority = 1),
+    printcolumn(name = "Dry-Run", type_ = "boolean", json_path = ".spec.dryRun", priority = 1)
 )]
 #[serde(rename_all = "camelCase")]
 #[schemars(
@@ -118,7 +119,7 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "is_false")]
     pub dry_run: bool,
 
-    /// The reason for this replay, at least 10 characters.
+    /// The reason for this replay, at least 5 characters.
     #[schemars(schema_with = "justification")]
     pub justification: String,
 
@@ -278,8 +279,8 @@ fn justification(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
         "type": "string",
         "maxLength": 1024,
         "x-kubernetes-validations": schema::rules(&[(
-            "self.trim().size() >= 10",
-            "give the reason for the replay in 10 characters or more, such as which fix is deployed",
+            "self.trim().size() >= 5",
+            "give the reason for the replay in 5 characters or more, such as a ticket or the deployed fix",
         )]),
     })
 }

@@ -5,7 +5,7 @@ use kube::api::DeleteParams;
 
 use super::batch::interruption;
 use super::follow::Until;
-use super::{Ending, ReplayArguments, text};
+use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
 use crate::actions::create::create;
@@ -14,6 +14,7 @@ use crate::api::{DlqReplay, Duration};
 use crate::cli::confirm::ask;
 use crate::cli::print;
 use crate::cli::suggested_command::SuggestedCommand;
+use crate::replay::plan::preflight::NO_SUCH_CAUSE_CHECK;
 
 /// After this time the operator ends the suspended replay of a killed command.
 const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);
@@ -61,6 +62,11 @@ async fn review(
     let ending;
     (*replay, ending) = arguments.screen(replay).watch(cluster, replay, Until::Planned).await?;
     let operation = replay.spec.operation();
+    if ending == Ending::Good && replay.finding(NO_SUCH_CAUSE_CHECK).is_some() {
+        return Ok(Some(refused(
+            "--cause selects no message: `redrive inspect` shows the causes in the queue",
+        )));
+    }
     if let Some(summary) = replay.summary() {
         let is_preview = replay.spec.dry_run && ending == Ending::Good;
         print(&if is_preview { text::dry_run(operation) } else { text::summary(replay, summary) });

@@ -11,7 +11,7 @@ use crate::api::{
 };
 
 /// The shortest justification, in characters.
-const MIN_JUSTIFICATION: usize = 10;
+const MIN_JUSTIFICATION: usize = 5;
 
 /// For a dry run, and for a replay without a cluster.
 pub(super) const NO_JUSTIFICATION: &str = "no justification given";
@@ -25,8 +25,8 @@ pub(super) fn manifest(
     let justification = arguments.justification.as_deref().unwrap_or(NO_JUSTIFICATION).trim();
     if !arguments.is_direct() && justification.chars().count() < MIN_JUSTIFICATION {
         return Err(
-            "--justification: give the reason for the replay in 10 characters or more, such as the fix that is \
-             deployed"
+            "--justification: give the reason for the replay in 5 characters or more, such as a ticket or the \
+             deployed fix"
                 .to_owned(),
         );
     }

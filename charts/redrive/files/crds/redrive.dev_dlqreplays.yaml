@@ -70,6 +70,10 @@ spec:
       name: Plan-Age
       priority: 1
       type: date
+    - jsonPath: .spec.dryRun
+      name: Dry-Run
+      priority: 1
+      type: boolean
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -272,12 +276,12 @@ spec:
                 - header
                 type: object
               justification:
-                description: The reason for this replay, at least 10 characters.
+                description: The reason for this replay, at least 5 characters.
                 maxLength: 1024
                 type: string
                 x-kubernetes-validations:
-                - message: give the reason for the replay in 10 characters or more, such as which fix is deployed
-                  rule: self.trim().size() >= 10
+                - message: give the reason for the replay in 5 characters or more, such as a ticket or the deployed fix
+                  rule: self.trim().size() >= 5
               maxReplaysPerMessage:
                 description: How many times a message may be replayed, 1 to 100. After that it goes to the quarantine queue replay-limit if the pipeline has quarantine queues, otherwise it stays. Setting aside and discarding have no such limit. Default 3.
                 format: int32

@@ -84,10 +84,11 @@ fn check_allowed(to: &ReplayTo, policy: &ReplayPolicy, problems: &mut Vec<Proble
     if allowed.contains(&kind) {
         return;
     }
+    let extended = [&allowed[..], &[kind]].concat();
     let names: Vec<String> = allowed.iter().map(|kind| format!("{kind:?}")).collect();
     let allowed = if names.is_empty() { "no target at all".to_owned() } else { names.join(", ") };
     let message = format!(
-        "the pipeline allows {allowed} and not {kind:?}: choose what it allows, or add {kind:?} to replayPolicy.allowedTargets in the RetryPipeline"
+        "the pipeline allows {allowed} and not {kind:?}: choose what it allows, or set replayPolicy.allowedTargets to {extended:?} in the RetryPipeline"
     );
     add(problems, "to", message);
 }

@@ -27,7 +27,7 @@ pub const OTHER_QUEUES_CHECK: &str = "OtherQueues";
 pub(crate) const NO_CONSUMER_CHECK: &str = "TargetNoConsumers";
 const INCOMPATIBLE_CHECK: &str = "Incompatible";
 const UNKNOWN_QUEUE_CHECK: &str = "UnknownQueue";
-const NO_SUCH_CAUSE_CHECK: &str = "NoSuchCause";
+pub(crate) const NO_SUCH_CAUSE_CHECK: &str = "NoSuchCause";
 pub(crate) const NO_SUCH_MESSAGE_CHECK: &str = "NoSuchMessage";
 
 /// The finding for identical messages.

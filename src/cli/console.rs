@@ -13,17 +13,17 @@ use super::controller::stop_on_signals;
 use super::{CommandOutcome, fail, print};
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
-use crate::console::{self, ConsoleSource};
+use crate::console::{self, ConsoleReplays, ConsoleSource};
 use crate::topology::names::shell_word;
 
 const AFTER_HELP: &str = "\
 The console runs on this machine, and only this machine can reach it. It acts
 with your kubeconfig, and has no rights of its own. Each printed address works
-once. Ctrl-C stops the console; replays continue.
+once. Ctrl-C stops the console; the replays of a cluster continue.
 
 It shows the pipelines of all namespaces that you may read, or those of
 --namespace. With --broker it needs no cluster, and shows the queues of that
-broker, read-only.
+broker, read-only unless you add --allow-writes.
 
 Examples:
   redrive console
@@ -40,6 +40,11 @@ pub(super) struct ConsoleArguments {
     /// of their policy. A setting that is known to lose messages still forbids reading.
     #[arg(long)]
     allow_unknown_settings: bool,
+
+    /// With --broker: allow replays and discards. They run in this process, and Ctrl-C cancels them. Their audit
+    /// records and archives are written to the current directory.
+    #[arg(long)]
+    allow_writes: bool,
 
     #[command(flatten)]
     broker: BrokerAccess,
@@ -62,11 +67,13 @@ async fn serve(arguments: &ConsoleArguments) -> Result<(), String> {
     let mut hangup =
         signal(SignalKind::hangup()).map_err(|error| format!("signals can't be received: {error}"))?;
     let stopping = stop.clone();
+    let replays = if arguments.allow_writes { ", and cancelling any open replay" } else { "" };
     tokio::spawn(async move {
         stopping.run_until_cancelled(hangup.recv()).await;
         stopping.cancel();
         // The terminal may be gone.
-        let _ = writeln!(stderr(), "Stopping. A second Ctrl-C can reorder a queue that is being read.");
+        let _ =
+            writeln!(stderr(), "Stopping{replays}. A second Ctrl-C can reorder a queue that is being read.");
     });
     let announce = |address: &str, is_first: bool| {
         let purpose = if is_first { "Open the console" } else { "For another browser" };
@@ -78,7 +85,7 @@ async fn serve(arguments: &ConsoleArguments) -> Result<(), String> {
 }
 
 async fn source(
-    ConsoleArguments { broker, cluster, allow_unknown_settings, .. }: &ConsoleArguments,
+    ConsoleArguments { broker, cluster, allow_unknown_settings, allow_writes, .. }: &ConsoleArguments,
 ) -> Result<ConsoleSource, String> {
     let flags = cluster.flags();
     if let Some(endpoint) = broker.endpoint()? {
@@ -92,9 +99,17 @@ async fn source(
                         .map(ReachedBroker::direct)
                         .map_err(ActionError::Unavailable)
                 });
-                Ok(ConsoleSource::Broker { reach, allows_unknown: *allow_unknown_settings })
+                let directory = allow_writes.then(std::env::current_dir).transpose().map_err(|error| {
+                    format!("the current directory can't take audit files: {error}: change to another one")
+                })?;
+                let replays = directory.map(ConsoleReplays::new);
+                Ok(ConsoleSource::Broker { reach, allows_unknown: *allow_unknown_settings, replays })
             }
         };
+    }
+    if *allow_writes {
+        return Err("--allow-writes needs --broker: in a cluster, your roles decide whether you may replay"
+            .to_owned());
     }
     if *allow_unknown_settings {
         return Err("--allow-unknown-settings needs --broker: set deadLetter.allowUnknownSettings in a pipeline instead".to_owned());

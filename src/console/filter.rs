@@ -63,7 +63,7 @@ pub(super) struct MessageFilter {
     /// For a new replay or an export: the time from which the page has counted ages.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) at: Option<Timestamp>,
-    /// For a new replay: `parking-lot` instead of the work queue.
+    /// For a new replay: `parking-lot`, or without a cluster `discard`, instead of the work queue.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) to: String,
     /// For a new replay: the test replay whose selection it continues.

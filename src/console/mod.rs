@@ -1,8 +1,9 @@
 //! The web console: pages that the server renders, and forms that call `actions` as the user.
 //!
-//! It stores nothing, apart from the last scan of a few queues in memory.
+//! It stores nothing, apart from the last scan of a few queues in memory. Without a cluster it can run replays itself.
 
 mod access;
+mod direct;
 mod error;
 mod filter;
 mod index;
@@ -20,14 +21,15 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use self::access::BrowserAccess;
+pub(crate) use self::direct::ConsoleReplays;
 use self::error::PageError;
-use self::pages::{cause, export, history, message, new_replay, overview, queue, replay};
+use self::pages::{cause, direct_replay, export, history, message, new_replay, overview, queue, replay};
 use self::state::Console;
 pub(crate) use self::state::ConsoleSource;
 use crate::actions::error::ActionError;
 
-/// Serves until `stop`, and returns when all scans have requeued their messages. `announce` gets each address with a
-/// new key, and whether it is the first.
+/// Serves until `stop`, and returns when its scans and replays have requeued their messages. `announce` gets each
+/// address with a new key, and whether it is the first.
 pub(crate) async fn serve(
     listener: TcpListener,
     source: ConsoleSource,
@@ -57,6 +59,7 @@ fn router(console: &Arc<Console>) -> Router {
         .route(&format!("{queue}/replay"), get(new_replay::show).post(new_replay::create))
         .route("/replays/{namespace}/{name}", get(replay::show))
         .route("/replays/{namespace}/{name}/{action}", post(replay::change))
+        .route("/runs/{id}", get(direct_replay::show).post(direct_replay::change))
         .route("/history", get(history::show))
         .route("/history.csv", get(history::csv))
         .route("/history.json", get(history::json))

@@ -340,6 +340,11 @@ impl Scans {
         scan
     }
 
+    /// Makes the next page read the queue again.
+    pub(super) fn forget(&self, source: &QueueSource) {
+        self.lock().retain(|scan| !scan.source.is_same(source));
+    }
+
     /// The pages of a dropped index don't read their queue again, or two of them would take turns for ever.
     fn free_memory(&self) {
         let mut bytes = 0;

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio_util::sync::CancellationToken;
 
+use super::direct::ConsoleReplays;
 use super::error::PageError;
 use super::filter::{MessageFilter, ShownSelection};
 use super::scans::{QueueSource, Scans};
@@ -15,6 +16,8 @@ use crate::actions::list::{self, Listable};
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::RetryPipeline;
 
+pub(super) const READ_ONLY: &str =
+    "To replay or discard messages, start the console with --broker and --allow-writes.";
 const PATH_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 
 /// What the console shows.
@@ -26,8 +29,13 @@ pub(crate) enum ConsoleSource {
         /// The flags that choose the cluster in a command, each after a space.
         flags: String,
     },
-    /// The queues of a broker, read-only. Each page calls the function, because tokens expire.
-    Broker { reach: Box<dyn Fn() -> Result<ReachedBroker, ActionError> + Send + Sync>, allows_unknown: bool },
+    /// The queues of a broker. Each page calls the function, because tokens expire.
+    Broker {
+        reach: Box<dyn Fn() -> Result<ReachedBroker, ActionError> + Send + Sync>,
+        allows_unknown: bool,
+        /// `None` for a read-only console.
+        replays: Option<ConsoleReplays>,
+    },
 }
 
 pub(super) struct Console {
@@ -52,6 +60,13 @@ impl Console {
 
     pub(super) fn has_cluster(&self) -> bool {
         matches!(self.source, ConsoleSource::Cluster { .. })
+    }
+
+    pub(super) fn own_replays(&self) -> Result<&ConsoleReplays, PageError> {
+        match &self.source {
+            ConsoleSource::Broker { replays: Some(replays), .. } => Ok(replays),
+            _ => Err(ActionError::Conflict(READ_ONLY.to_owned()).into()),
+        }
     }
 
     pub(super) fn queue_prefix(&self) -> &'static str {
@@ -118,7 +133,7 @@ impl Console {
         name: String,
         filter: &MessageFilter,
     ) -> Result<ShownQueue, PageError> {
-        let source = if let ConsoleSource::Broker { reach, allows_unknown } = &self.source {
+        let source = if let ConsoleSource::Broker { reach, allows_unknown, .. } = &self.source {
             QueueSource::Broker {
                 broker: Arc::new(reach()?),
                 vhost: scope.clone(),
@@ -135,5 +150,7 @@ impl Console {
 }
 
 fn no_cluster() -> PageError {
-    PageError(ActionError::NotFound("replays need a cluster: start the console without --broker".to_owned()))
+    PageError(ActionError::NotFound(
+        "this page needs a cluster: start the console without --broker".to_owned(),
+    ))
 }

@@ -1,5 +1,6 @@
 //! The console in Chromium, on a real cluster and broker. `tests/console/scenarios.mjs` has what the users do.
 
+use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 
@@ -7,7 +8,7 @@ use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
 use serde_json::json;
 
-use crate::support::amqp::{Wire, header};
+use crate::support::amqp::{Wire, header, id};
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::world::World;
 use crate::support::{eventually, kubectl, variable};
@@ -64,6 +65,13 @@ async fn console(world: &World, user: &str, verbs: &[&str]) -> Started {
         Command::new(env!("CARGO_BIN_EXE_redrive")).args(["console", "-n", namespace, "--as", &name]),
     )
     .await
+}
+
+fn without_cluster(world: &World) -> Command {
+    let (mut command, secret) = (Command::new(env!("CARGO_BIN_EXE_redrive")), world.secret());
+    command.args(["console", "--broker", &secret["uri"], "--amqp", &secret["amqpUri"]]);
+    command.args(["--username", &secret["username"]]).env("REDRIVE_BROKER_PASSWORD", &secret["password"]);
+    command
 }
 
 async fn browse(scenario: &str, arguments: &[&str]) {
@@ -124,18 +132,7 @@ async fn markup_stays_text_and_only_the_user_with_rights_changes_a_replay() {
     let _application = wire.succeed(SOURCE).await;
     let owner = console(&world, "owner", &["get", "list", "create", "patch"]).await;
     let viewer = console(&world, "viewer", &["get", "list"]).await;
-    let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
-    let secret = world.secret();
-    command.args([
-        "console",
-        "--broker",
-        &secret["uri"],
-        "--amqp",
-        &secret["amqpUri"],
-        "--username",
-        &secret["username"],
-    ]);
-    let standalone = Started::new(command.env("REDRIVE_BROKER_PASSWORD", &secret["password"])).await;
+    let standalone = Started::new(&mut without_cluster(&world)).await;
 
     browse("markup", &[&owner.word, &viewer.word, &standalone.word]).await;
     world.until_messages(&[(DLQ, 0), ("orders.queue.dlq.parking", 2), (SOURCE, 0)]).await;
@@ -150,6 +147,42 @@ async fn paused_retries_show_on_the_overview_and_on_the_pipelines_page() {
     let viewer = console(&world, "viewer", &["get", "list"]).await;
 
     browse("outage", &[&viewer.word]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn console_without_a_cluster_replays_and_discards_and_its_stop_loses_nothing() {
+    let mut world = World::with_dead_letters("console-direct", json!({}), 1).await;
+    world.stop().await;
+    for queue in ["mail", "bills", "dead"] {
+        world.broker.put(&["queues", &world.vhost, queue], json!({"durable": true})).await;
+    }
+    let wire = Wire::open(&world).await;
+    for (kind, queue, count) in
+        [("fixed", "mail", 4), ("fixed", "bills", 2), ("fixed", "deleted", 1), ("other", "bills", 300)]
+    {
+        let (mut death, mut headers) = (FieldTable::default(), FieldTable::default());
+        for (name, value) in [("queue", queue), ("reason", "rejected")] {
+            death.insert(name.into(), AMQPValue::LongString(value.into()));
+        }
+        headers.insert("x-death".into(), AMQPValue::FieldArray(vec![AMQPValue::FieldTable(death)].into()));
+        let message = BasicProperties::default().with_headers(headers);
+        let numbered = |number| message.clone().with_message_id(format!("{kind}-{queue}-{number}").into());
+        wire.publish("", "dead", (0..count).map(numbered).collect()).await;
+    }
+    let directory = format!("{}/{}", env!("CARGO_TARGET_TMPDIR"), world.namespace);
+    std::fs::create_dir_all(&directory).unwrap();
+    let mut console =
+        Started::new(without_cluster(&world).arg("--allow-writes").current_dir(&directory)).await;
+
+    browse("direct", &[&console.word, &world.vhost]).await;
+    assert!(Command::new("kill").args(["-INT", &console.child.id().to_string()]).status().unwrap().success());
+    assert!(tokio::task::spawn_blocking(move || console.child.wait()).await.unwrap().unwrap().success());
+    let moved = wire.drain("mail").await;
+    world.until_messages(&[(DLQ, 1), ("bills", 2), ("dead", (304 - moved.len()).try_into().unwrap())]).await;
+    let ids: BTreeSet<_> = moved.iter().chain(&wire.drain("dead").await).map(id).collect();
+    assert!(ids.len() == 304 && moved.len() < 304, "{} ids, {} moved", ids.len(), moved.len());
+    std::fs::remove_dir_all(directory).unwrap();
     world.leave().await;
 }
 

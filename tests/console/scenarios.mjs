@@ -13,6 +13,16 @@ async function download(page, name) {
   return readFile(await file.path(), "utf8");
 }
 
+/** Both requests of a double click reach the server. */
+async function submitTwice(target) {
+  await target.evaluate(async (submitter) => {
+    const body = new URLSearchParams(new FormData(submitter.form, submitter));
+    const address = submitter.form.getAttribute("action") ?? "";
+    const [answer] = await Promise.all([1, 2].map(() => fetch(address, { method: "POST", body })));
+    setTimeout(() => window.location.assign(answer.url));
+  });
+}
+
 /** The incident of hack/python/incident.py, in a pipeline that requires approval. */
 async function incident(requesterAddress, approverAddress) {
   const page = await open(requesterAddress);
@@ -103,12 +113,7 @@ async function markup(ownerAddress, viewerAddress, brokerAddress) {
   await link(page, "Replay 7 messages…").click();
   await page.getByLabel("5 test messages first").check();
   await page.getByLabel("Justification").fill(`=1+1 ${MARKUP}`);
-  // Both requests of a double click reach the server.
-  await page.evaluate(() => {
-    const form = document.querySelector("form");
-    return fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) }).then(() => {});
-  });
-  await button(page, "Make the plan").click();
+  await submitTwice(button(page, "Make the plan"));
   await see(page, "no message was moved");
   await isText("replay");
 
@@ -131,6 +136,10 @@ async function markup(ownerAddress, viewerAddress, brokerAddress) {
   await link(standalone, "orders.queue.dlq").click();
   await see(standalone, "2 messages read");
   assert.ok(await button(standalone, "Replay 2 messages…").isDisabled());
+  await see(standalone, "--allow-writes");
+  const form = { name: "all", select: "{}", rate: 10, justification: "the fix is deployed" };
+  const refusal = await standalone.request.post(`${standalone.url()}/replay`, { headers: { origin: new URL(brokerAddress).origin }, form });
+  assert.match(await refusal.text(), /--allow-writes/);
   await standalone.locator("#messages a.row").first().click();
   await see(standalone, "hidden-value");
 
@@ -272,6 +281,52 @@ async function fromOtherSites(page, usedAddress) {
   assert.deepEqual(await Promise.all(statuses), [200, 403, 401]);
 }
 
+/** A console with --allow-writes. The queues `mail` and `bills` share the DLQ `dead`. It leaves a replay running. */
+async function direct(address, vhost) {
+  const page = await open(address);
+  const visit = (queue) => page.goto(new URL(`/queues/${vhost}/${queue}`, address).href);
+  const reaches = (state) => page.locator(".badge", { hasText: new RegExp(`^${state}$`) }).waitFor();
+  const countLines = async (file, text) => (await readFile(await page.innerText(file), "utf8")).split("\n").filter((line) => line.includes(text)).length;
+  await visit("orders.queue.dlq");
+  await link(page, "Discard…").click();
+  await makePlan(page);
+  await see(page, /redrive replay orders -n \S+/);
+
+  await visit("dead?text=fixed");
+  await link(page, "Replay 7 messages…").click();
+  await page.getByLabel("Without consumers").check();
+  await page.getByLabel("Justification").fill(MARKUP);
+  await submitTwice(button(page, "Make the plan"));
+  await see(page, "enter a target queue");
+  await submitTwice(button(page, "Start: replay 6 messages"));
+  await reaches("Completed");
+  await check(page, "direct");
+  assert.equal(await countLines("#audit", "fixed-"), 6);
+
+  await visit("dead?text=fixed");
+  await link(page, "Discard…").click();
+  await makePlan(page);
+  await button(page, "Start: delete 1 message").click();
+  await reaches("Completed");
+  assert.equal(await countLines("#archive", "fixed-"), 1);
+
+  for (const isCancelled of [true, false]) {
+    await link(page, "Back to the queue").click();
+    await link(page, /^Replay \d+ messages…/).click();
+    await page.getByLabel("Messages per second").fill("1");
+    await page.getByLabel("Without consumers").check();
+    await page.getByLabel("Target queue").fill("mail");
+    await makePlan(page);
+    await button(page, /^Start/).click();
+    await page.locator("progress:not([value='0'])").waitFor();
+    if (isCancelled) await button(page, "Cancel the replay").click();
+    await reaches(isCancelled ? "Cancelled" : "Running");
+  }
+  await link(page, "Redrive").click();
+  await see(page, "Replays of this console");
+  assert.deepEqual(await page.locator(".badge").allInnerTexts(), ["Running", "Cancelled", "Completed", "Completed", "Refused"]);
+}
+
 /** A pipeline whose circuit breaker is forced open. */
 async function outage(address) {
   const page = await open(address);
@@ -283,7 +338,7 @@ async function outage(address) {
 
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { arrivals, incident, markup, operations, outage }[scenario](...addresses);
+  await { arrivals, direct, incident, markup, operations, outage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

@@ -2,6 +2,7 @@
 
 pub(super) mod cause;
 mod diagram;
+pub(super) mod direct_replay;
 pub(super) mod export;
 pub(super) mod history;
 mod layout;

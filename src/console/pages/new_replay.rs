@@ -17,7 +17,7 @@ use super::{ConsoleState, PageResult, replay, rest};
 use crate::actions::create::{self, generated_name};
 use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
-use crate::api::{DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayTo, Selection};
+use crate::api::{DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayTo, Selection, TargetQueue};
 use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, ShownSelection};
 use crate::console::state::{Console, ShownQueue};
@@ -43,6 +43,11 @@ pub(in crate::console) struct ReplayForm {
     #[serde(default)]
     is_adaptive: bool,
     justification: String,
+    /// Without a cluster: a queue that gets all messages.
+    #[serde(default)]
+    target_queue: String,
+    #[serde(default)]
+    without_consumers: bool,
 }
 
 pub(in crate::console) async fn show(
@@ -50,19 +55,27 @@ pub(in crate::console) async fn show(
     Path((namespace, name)): Path<(String, String)>,
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
-    let cluster = console.cluster_for(&namespace, &name)?;
+    let is_direct = !console.has_cluster();
+    let may_create = if is_direct {
+        console.own_replays().map(|_| true)?
+    } else {
+        is_permitted(&console.cluster_for(&namespace, &name)?, "create", None).await?
+    };
     let queue = console.queue(namespace, name, &filter).await?;
     let ShownSelection { select, count, example } = selected(&console, &queue, &filter).await?;
     let status = queue.source.pipeline().and_then(|pipeline| pipeline.status.as_ref());
     let policy = status.and_then(|status| Some(&status.effective.as_ref()?.replay_policy));
     let rate = policy.map_or(DEFAULT_RATE, |policy| policy.max_rate.min(DEFAULT_RATE));
-    let is_aside = target(&filter)?.is_some();
-    let (title, to) =
-        if is_aside { ("Set messages aside", " --to parking-lot") } else { ("Replay messages", "") };
+    let is_aside = target(&console, &filter, "")?.is_some();
+    let (title, to, destination) = match (is_aside, is_direct) {
+        (true, true) => ("Discard messages", "", "an archive on this machine"),
+        (true, false) => ("Set messages aside", " --to parking-lot", "its parking lot"),
+        (false, true) => ("Replay messages", "", "the queue in which each message has failed"),
+        (false, false) => ("Replay messages", "", "its work queue"),
+    };
     let flags = filter
         .flags(&select)
         .map(|select| format!("{}{}{to}{select}", console.flags(&queue.scope), from_flag(&filter.from)));
-    let may_create = is_permitted(&cluster, "create", None).await?;
     let form_address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
         .address(&format!("{}/replay", queue.path));
     let content = html! {
@@ -78,22 +91,22 @@ pub(in crate::console) async fn show(
                 })),
                 ("Selection", Some(selection(Some(&select)))),
                 ("First message", example.map(|error| html! { span.error { (error) } })),
-                ("From", Some(html! { @if filter.from.is_empty() { "the dead-letter queue" } @else { (filter.from) } " of " (queue.name) })),
-                ("To", Some(html! { @if is_aside { "its parking lot" } @else { "its work queue" } })),
+                ("From", Some(html! { @if !is_direct { @if filter.from.is_empty() { "the dead-letter queue" } @else { (filter.from) } " of " } (queue.name) })),
+                ("To", Some(html! { (destination) })),
                 ("Approval", policy.and_then(approval)),
             ]))
-            (fields(is_aside, count, rate, policy))
+            (fields(is_aside, is_direct, count, rate, policy))
             div.actions {
                 button.button.primary disabled[!may_create] { "Make the plan" }
                 span.muted { @if may_create { "No message moves until you have seen the plan and start it." } @else { (NO_REQUESTER) } }
             }
-            @if let Some(flags) = flags {
+            @if let Some(flags) = flags.filter(|_| !is_direct) {
                 div { h2.label { "Command with the same filter" } (command(&format!("redrive replay {}{flags} --rate {rate} --watch -j JUSTIFICATION", queue.name))) }
             }
         }
     };
     let parents = &[(&*queue.name, &*filter.cleared().address(&queue.path))];
-    Ok(PageLayout { title, parents, has_history: true, ..PageLayout::default() }.render(&content))
+    Ok(PageLayout { title, parents, has_history: !is_direct, ..PageLayout::default() }.render(&content))
 }
 
 async fn selected(
@@ -113,11 +126,13 @@ async fn selected(
     })
 }
 
-fn target(filter: &MessageFilter) -> Result<Option<ReplayTo>, PageError> {
-    match filter.to.as_str() {
-        "" => Ok(None),
-        "parking-lot" => Ok(Some(ReplayTo::ParkingLot {})),
-        other => Err(PageError::invalid(format!(
+fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Option<ReplayTo>, PageError> {
+    match (filter.to.as_str(), queue, console.has_cluster()) {
+        ("", "", _) => Ok(None),
+        ("", name, false) => Ok(Some(ReplayTo::Queue(TargetQueue { name: name.to_owned() }))),
+        ("parking-lot", "", true) => Ok(Some(ReplayTo::ParkingLot {})),
+        ("discard", "", false) => Ok(Some(ReplayTo::Discard {})),
+        (other, "", _) | (_, other, _) => Err(PageError::invalid(format!(
             "the console can't move messages to {other:?}: use redrive replay --to"
         ))),
     }
@@ -131,7 +146,13 @@ fn approval(policy: &EffectiveReplayPolicy) -> Option<Markup> {
     }
 }
 
-fn fields(is_aside: bool, count: Option<usize>, rate: i32, policy: Option<&EffectiveReplayPolicy>) -> Markup {
+fn fields(
+    is_aside: bool,
+    is_direct: bool,
+    count: Option<usize>,
+    rate: i32,
+    policy: Option<&EffectiveReplayPolicy>,
+) -> Markup {
     let offers_test = !is_aside && count.is_none_or(|count| count as u64 > TEST_MESSAGES.unsigned_abs());
     let max_rate = policy.map(|policy| policy.max_rate);
     html! {
@@ -142,7 +163,7 @@ fn fields(is_aside: bool, count: Option<usize>, rate: i32, policy: Option<&Effec
                 small { "The replay pauses if they fail again, unless its pace is adaptive." }
             } }
             label.choice { input type="radio" name="is_test" value="true"; span {
-                (TEST_MESSAGES) " test messages first" small { "The result offers to replay the rest." }
+                (TEST_MESSAGES) " test messages first" small { @if is_direct { "The rest stays in the queue." } @else { "The result offers to replay the rest." } }
             } }
         } }
         label { "Messages per second" input.short type="number" name="rate" value=(rate) min="1" max=[max_rate] required;
@@ -152,8 +173,16 @@ fn fields(is_aside: bool, count: Option<usize>, rate: i32, policy: Option<&Effec
             "Adaptive pace"
             small { "Tests each cause first, and speeds up to this rate while messages succeed. A cause that still fails stays in the queue." }
         } } }
+        @if is_direct && !is_aside {
+            label.choice { input type="checkbox" name="without_consumers" value="true"; span {
+                "Without consumers" small { "Moves messages even if their target has no consumer. Otherwise the replay waits for one." }
+            } }
+            label { "Target queue, optional" input name="target_queue" autocomplete="off";
+                small { "Sends all selected messages to this queue instead, even if their work queue is unknown." }
+            }
+        }
         label { "Justification" input name="justification" minlength="10" required autofocus autocomplete="off";
-            small { "For the approver and the audit records, such as the fix that is deployed. At least 10 characters." }
+            small { "For " @if !is_direct { "the approver and " } "the audit records, such as the fix that is deployed. At least 10 characters." }
         }
     }
 }
@@ -164,24 +193,32 @@ pub(in crate::console) async fn create(
     Query(filter): Query<MessageFilter>,
     Form(form): Form<ReplayForm>,
 ) -> PageResult {
-    let cluster = console.cluster_for(&namespace, &pipeline)?;
-    console.cluster_for(&namespace, &form.name)?;
+    let has_cluster = console.has_cluster();
     let invalid = |error: serde_json::Error| PageError::invalid(format!("the form is invalid: {error}"));
     let select: Selection = serde_json::from_str(&form.select).map_err(invalid)?;
     let select = Selection { limit: form.is_test.then_some(TEST_MESSAGES), ..select };
     let spec: DlqReplaySpec = serde_json::from_value(json!({
         "pipelineRef": {"name": pipeline},
-        "from": (!filter.from.is_empty()).then_some(filter.queue()?),
-        "to": target(&filter)?,
+        "from": (has_cluster && !filter.from.is_empty()).then_some(filter.queue()?),
+        "to": target(&console, &filter, &form.target_queue)?,
         "select": (select != Selection::default()).then_some(select),
         "pace": {"messagesPerSecond": form.rate},
+        "guard": form.without_consumers.then(|| json!({"requireConsumers": false})),
         "adaptivePace": form.is_adaptive,
         "justification": form.justification,
-        "suspend": true,
-        "planExpiresAfter": PLAN_LIFETIME,
+        "suspend": has_cluster,
+        "planExpiresAfter": has_cluster.then_some(PLAN_LIFETIME),
     }))
     .map_err(invalid)?;
     let wanted = DlqReplay::new(&form.name, spec);
+    let query = form.shown.map(|count| format!("?shown={count}")).unwrap_or_default();
+    if !has_cluster {
+        let ShownQueue { source, scope, .. } = console.queue(namespace, pipeline, &filter).await?;
+        let path = console.own_replays()?.plan(console.scans.clone(), source, scope, wanted)?;
+        return Ok(Redirect::to(&(path + &query)).into_response());
+    }
+    let cluster = console.cluster_for(&namespace, &pipeline)?;
+    console.cluster_for(&namespace, &form.name)?;
     let created = match create::create(&cluster, wanted.clone(), false).await {
         Err(ActionError::Conflict(_)) => {
             let existing = cluster.api::<DlqReplay>().get(&wanted.name_any()).await?;
@@ -192,6 +229,5 @@ pub(in crate::console) async fn create(
         }
         created => created?,
     };
-    let query = form.shown.map(|count| format!("?shown={count}")).unwrap_or_default();
     Ok(Redirect::to(&(replay::path(&created) + &query)).into_response())
 }

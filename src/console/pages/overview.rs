@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use super::layout::{PageLayout, PageRefresh};
 use super::parts::{ago, command, figure, number, operation_badge, readiness, replay_phase, seconds};
 use super::replay_sections::expected;
-use super::{ConsoleState, PageResult, recovery, replay};
+use super::{ConsoleState, PageResult, direct_replay, recovery, replay};
 use crate::actions::error::ActionError;
 use crate::actions::overview::{
     dead_letter_queue, dead_letters, is_awaiting_approval, own_share, retain_open, shared_queue,
@@ -124,6 +124,7 @@ async fn queues(console: &Console, broker: &ReachedBroker) -> PageResult {
     let content = html! {
         h1 { "Queues" }
         p.muted { "Open a dead-letter queue to see why its messages have failed. They stay in the queue." }
+        div #replays data-live { (direct_replay::list(console)) }
         section.card #queues data-live {
             @if queues.is_empty() { p.empty { "The broker user sees no queue. Give it read permission in a vhost." } } @else { table {
                 thead { tr { th { "Queue" } th { "Vhost" } th.number { "Messages" } } }

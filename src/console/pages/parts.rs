@@ -84,12 +84,18 @@ pub(super) fn capitalized(text: &str) -> String {
     letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
 }
 
-/// The message of a condition, without the fields that it names for users of kubectl.
+/// A message without the fields and flags that it names for users of the command line.
 pub(super) fn plain_text(message: &str) -> String {
     let phrases = [
         ("spec.suspend is true", "paused on request"),
         ("spec.cancel is true", "cancelled on request"),
         ("status.plan shows", "the plan shows"),
+        (
+            "select these with --cause, and then use --to queue:NAME",
+            "select only these, and then enter a target queue",
+        ),
+        ("run the command again", "make another plan afterwards"),
+        ("raise --scan-limit", "use redrive replay --scan-limit"),
     ];
     phrases.into_iter().fold(message.to_owned(), |text, (field, plain)| text.replace(field, plain))
 }

@@ -33,7 +33,7 @@ pub(super) fn path_of(namespace: &str, name: &str) -> String {
 #[derive(Deserialize)]
 pub(in crate::console) struct ReplayPageQuery {
     /// The number of messages that the form for this replay has shown.
-    shown: Option<usize>,
+    pub(super) shown: Option<usize>,
 }
 
 pub(in crate::console) async fn show(

@@ -37,7 +37,10 @@ pub(super) fn next_test(replay: &DlqReplay) -> Option<&Time> {
 pub(super) fn difference(replay: &DlqReplay, shown: Option<usize>) -> Markup {
     let listed =
         replay.spec.select.as_ref().map(|select| select.fingerprints.len()).filter(|count| *count > 0);
-    let counts = shown.or(listed).zip(replay.plan().and_then(|plan| usize::try_from(plan.matching).ok()));
+    count_difference(shown.or(listed).zip(replay.plan().and_then(|plan| usize::try_from(plan.matching).ok())))
+}
+
+pub(super) fn count_difference(counts: Option<(usize, usize)>) -> Markup {
     html! { @if let Some((chosen, planned)) = counts.filter(|(chosen, planned)| chosen != planned) {
         p.notice.warn {
             b { "The plan has " (counted(planned, "message")) " instead of the chosen " (number(chosen)) ". " }
@@ -90,13 +93,17 @@ pub(super) fn progress(replay: &DlqReplay) -> Markup {
             @if let Some(time) = next_test(replay) {
                 p.notice.warn { b { "Next test at " (date(Some(seconds(time)))) ". " } "If the consumer is fixed, choose Test now." }
             }
-            @if let Some(progress) = progress { progress value=(progress.replayed) max=(total.max(1)) aria-label={ "Messages " (operation.participle()) } {} }
+            @if let Some(progress) = progress { (bar(replay, progress, total)) }
         }
         @if let Some(progress) = progress { (figures(replay, progress, total)) }
     }
 }
 
-fn figures(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
+pub(super) fn bar(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
+    html! { progress value=(progress.replayed) max=(total.max(1)) aria-label={ "Messages " (replay.spec.operation().participle()) } {} }
+}
+
+pub(super) fn figures(replay: &DlqReplay, progress: &ReplayProgress, total: i64) -> Markup {
     let (operation, unknown) = (replay.spec.operation(), || "–".to_owned());
     let if_any = |label: &str, count: Option<i64>| html! { @if let Some(count @ 1..) = count { (figure(label, number(count))) } };
     html! { div.figures {

@@ -12,10 +12,9 @@ use crate::actions::rights::is_permitted;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::{QueueChange, QueueScan, QueueSource, ScanProgress};
-use crate::console::state::{Console, ShownQueue};
+use crate::console::state::{Console, READ_ONLY, ShownQueue};
 use crate::topology::names::shell_word;
 
-const NO_PIPELINE: &str = "A replay needs a pipeline for this queue. `redrive import --external` writes it.";
 const NO_PARKING_LOT: &str = "To set messages aside, the pipeline needs deadLetter.parkingLot: true.";
 const STILL_READING: &str = "Wait until the queue is read.";
 const AGES: [&str; 5] = ["15m", "1h", "6h", "1d", "7d"];
@@ -48,7 +47,7 @@ impl QueueSearch {
             QueueSource::Pipeline { cluster, .. } => {
                 is_permitted(cluster, "create", None).await?.then_some(()).ok_or(NO_REQUESTER)
             }
-            QueueSource::Broker { .. } => Err(NO_PIPELINE),
+            QueueSource::Broker { .. } => console.own_replays().map(drop).map_err(|_| READ_ONLY),
         };
         Ok(Self {
             flags: console.flags(&queue.scope),
@@ -172,8 +171,11 @@ impl QueueSearch {
         let dead_letter =
             self.queue.source.pipeline().and_then(|pipeline| pipeline.spec.dead_letter.as_ref());
         let has_parking_lot = dead_letter.is_some_and(|dead_letter| dead_letter.parking_lot);
-        let aside = MessageFilter { to: "parking-lot".to_owned(), ..self.filter.clone() };
-        let aside = replay.clone().and(if has_parking_lot {
+        let is_direct = self.queue.source.pipeline().is_none();
+        let (to, aside_label) =
+            if is_direct { ("discard", "Discard…") } else { ("parking-lot", "Set aside…") };
+        let aside = MessageFilter { to: to.to_owned(), ..self.filter.clone() };
+        let aside = replay.clone().and(if has_parking_lot || is_direct {
             self.action("/replay", &aside, progress)
         } else {
             Err(NO_PARKING_LOT)
@@ -183,7 +185,7 @@ impl QueueSearch {
         html! {
             div.actions {
                 (link_button("primary replay", &label, replay.clone()))
-                @if self.filter.from != "parking-lot" { (link_button("", "Set aside…", aside.clone())) }
+                @if self.filter.from != "parking-lot" { (link_button("", aside_label, aside.clone())) }
                 @if rules.is_some() { (link_button("", "Export", export)) }
                 @if let Err(why) = replay.and(aside) { span.muted { (why) } }
                 @if has_unknown { span.muted { "A message whose work queue is unknown is selected only by its id, or on its own page." } }

@@ -1,0 +1,184 @@
+//! Replays without a cluster. One task plans, waits for the user and runs, so no request can start a replay twice.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use jiff::Timestamp;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::scans::{QueueSource, Scans};
+use crate::actions::create::direct::DirectReplay;
+use crate::actions::error::ActionError;
+use crate::api::conditions::ReplayReason::{
+    self, Cancelled, Completed, CompletedWithFailures, MessagesReturned, PreflightFailed,
+};
+use crate::api::{DlqReplay, Time};
+
+const MAX_REPLAYS: usize = 32;
+const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum ConsoleReplayStage {
+    #[default]
+    Planning,
+    Planned,
+    Preparing,
+    Running,
+    Ended(ReplayReason),
+}
+
+#[derive(Clone, Default)]
+pub(super) struct ConsoleReplayState {
+    pub(super) stage: ConsoleReplayStage,
+    /// Why it has ended before it touched a message.
+    pub(super) refusal: Option<String>,
+    /// One replay for each target.
+    pub(super) parts: Vec<watch::Sender<DlqReplay>>,
+    pub(super) warnings: Vec<String>,
+    pub(super) new_exchanges: Vec<String>,
+    /// The audit file and the archive, which only a discard writes.
+    pub(super) files: Option<[PathBuf; 2]>,
+}
+
+pub(super) struct ConsoleReplay {
+    /// The address of its page. A restarted console never uses it for another replay.
+    pub(super) path: String,
+    pub(super) vhost: String,
+    /// `pipelineRef` names the queue.
+    pub(super) request: DlqReplay,
+    pub(super) cancel: CancellationToken,
+    confirmed: CancellationToken,
+    state: Mutex<ConsoleReplayState>,
+}
+
+impl ConsoleReplay {
+    pub(super) fn state(&self) -> MutexGuard<'_, ConsoleReplayState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        matches!(self.state().stage, ConsoleReplayStage::Ended(_))
+    }
+
+    /// Does nothing unless the plan is waiting for its start.
+    pub(super) fn start(&self) {
+        let mut state = self.state();
+        if state.stage == ConsoleReplayStage::Planned {
+            state.stage = ConsoleReplayStage::Preparing;
+            self.confirmed.cancel();
+        }
+    }
+
+    /// An error means that no message was touched.
+    async fn run(&self, source: &QueueSource, directory: &Path) -> Result<ReplayReason, String> {
+        let (queue, broker) = source.open().await?;
+        let direct = Box::pin(DirectReplay::plan(&queue, &broker, &self.request.spec, &self.cancel)).await;
+        let direct = direct.map_err(|error| error.to_string())?;
+        let [audit, archive] = ["audit", "archive"].map(|kind| directory.join(direct.default_file(kind)));
+        let states: Vec<_> =
+            direct.parts.iter().map(|part| watch::Sender::new(part.replay.clone())).collect();
+        *self.state() = ConsoleReplayState {
+            parts: states.clone(),
+            warnings: direct.unplanned.warnings().collect(),
+            new_exchanges: direct
+                .parts
+                .iter()
+                .filter_map(|part| part.new_exchange())
+                .map(str::to_owned)
+                .collect(),
+            files: Some([audit.clone(), archive.clone()]),
+            ..ConsoleReplayState::default()
+        };
+        if direct.has_error() {
+            return Err("the plan has found an error".to_owned());
+        }
+        if direct.parts.is_empty() {
+            return Err("the plan covers no message of the queue".to_owned());
+        }
+        self.state().stage = ConsoleReplayStage::Planned;
+        let confirmed = tokio::time::timeout(PLAN_LIFETIME, self.confirmed.cancelled());
+        let Some(Ok(())) = self.cancel.run_until_cancelled(confirmed).await else {
+            return Err("the plan has expired after one hour: make a new plan".to_owned());
+        };
+        let audit_file = Box::pin(direct.prepare(&audit, &archive, &queue, &broker, &self.cancel)).await;
+        let audit_file = audit_file.map_err(|error| error.to_string())?;
+        self.state().stage = ConsoleReplayStage::Running;
+        let mut worst = Completed;
+        for (part, state) in direct.parts.iter().zip(states) {
+            if self.cancel.is_cancelled() {
+                return Ok(Cancelled);
+            }
+            let summary = Box::pin(direct.run(part, &audit_file, state.clone(), &self.cancel)).await;
+            // An early end outweighs failed messages.
+            if summary.result != Completed
+                && matches!(worst, Completed | CompletedWithFailures | MessagesReturned)
+            {
+                worst = summary.result;
+            }
+            state.send_modify(|replay| replay.status.get_or_insert_default().summary = Some(summary));
+        }
+        Ok(worst)
+    }
+}
+
+/// Exists only in a console that may write to its broker.
+pub(crate) struct ConsoleReplays {
+    directory: PathBuf,
+    /// The newest is the first.
+    recent: Mutex<Vec<Arc<ConsoleReplay>>>,
+}
+
+impl ConsoleReplays {
+    /// `directory` gets the audit files and the archives.
+    pub(crate) fn new(directory: PathBuf) -> Self {
+        Self { directory, recent: Mutex::default() }
+    }
+
+    pub(super) fn recent(&self) -> MutexGuard<'_, Vec<Arc<ConsoleReplay>>> {
+        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Starts the plan, and returns the address of its page. A form that is sent again gets the same address.
+    pub(super) fn plan(
+        &self,
+        scans: Arc<Scans>,
+        source: QueueSource,
+        vhost: String,
+        mut request: DlqReplay,
+    ) -> Result<String, ActionError> {
+        let (mut recent, now) = (self.recent(), Timestamp::now());
+        let key = (&vhost, &request.metadata.name, &request.spec);
+        if let Some(same) =
+            recent.iter().find(|one| (&one.vhost, &one.request.metadata.name, &one.request.spec) == key)
+        {
+            return Ok(same.path.clone());
+        }
+        if recent.len() >= MAX_REPLAYS {
+            let why = format!("{MAX_REPLAYS} replays are open: cancel one of those in the overview");
+            let oldest = recent.iter().rposition(|one| one.has_ended()).ok_or(ActionError::Conflict(why))?;
+            recent.remove(oldest);
+        }
+        request.metadata.creation_timestamp = Some(Time(now));
+        let (path, cancel) = (format!("/runs/{}", now.as_microsecond()), scans.stop.child_token());
+        let (directory, (confirmed, state)) = (self.directory.clone(), Default::default());
+        let replay = Arc::new(ConsoleReplay { path: path.clone(), vhost, request, cancel, confirmed, state });
+        recent.insert(0, replay.clone());
+        scans.reads.clone().spawn(async move {
+            let (result, refusal) = match replay.run(&source, &directory).await {
+                Ok(result) => {
+                    scans.forget(&source);
+                    (result, None)
+                }
+                Err(_) if replay.cancel.is_cancelled() => {
+                    (Cancelled, Some("cancelled on request".to_owned()))
+                }
+                Err(why) => (PreflightFailed, Some(why)),
+            };
+            let state = &mut *replay.state();
+            (state.stage, state.refusal) = (ConsoleReplayStage::Ended(result), refusal);
+        });
+        Ok(path)
+    }
+}

@@ -1,0 +1,165 @@
+//! The page of a replay without a cluster. It shows a plan and a result for each target.
+
+use std::sync::Arc;
+
+use axum::Form;
+use axum::extract::{Query, State};
+use axum::http::Uri;
+use axum::response::{IntoResponse, Redirect};
+use maud::{Markup, html};
+use serde::Deserialize;
+
+use super::layout::{PageLayout, PageRefresh};
+use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge, plain_text, seconds};
+use super::replay::ReplayPageQuery;
+use super::{ConsoleState, PageResult, replay_sections as sections};
+use crate::actions::error::ActionError;
+use crate::api::conditions::ReplayReason;
+use crate::api::{DlqReplay, ReplayOperation};
+use crate::console::direct::ConsoleReplayStage::{Ended, Planned, Planning, Preparing, Running};
+use crate::console::direct::{ConsoleReplay, ConsoleReplayState};
+use crate::console::error::PageError;
+use crate::console::state::Console;
+use crate::topology::names::shell_word;
+
+fn find(console: &Console, page: &Uri) -> Result<Arc<ConsoleReplay>, PageError> {
+    let replay = console.own_replays()?.recent().iter().find(|replay| replay.path == page.path()).cloned();
+    let why = "the console no longer has this replay: if it was started, its audit file lists the messages";
+    Ok(replay.ok_or_else(|| ActionError::NotFound(why.to_owned()))?)
+}
+
+pub(in crate::console) async fn show(
+    State(console): ConsoleState,
+    page: Uri,
+    Query(query): Query<ReplayPageQuery>,
+) -> PageResult {
+    let replay = find(&console, &page)?;
+    let (state, spec) = (replay.state().clone(), &replay.request.spec);
+    let parts: Vec<DlqReplay> = state.parts.iter().map(|part| part.borrow().clone()).collect();
+    let total: i64 = parts.iter().filter_map(|part| Some(sections::expected(part, part.plan()?))).sum();
+    let counts = query.shown.zip(usize::try_from(total).ok()).filter(|(chosen, planned)| planned > chosen);
+    let (operation, queue, title) = (spec.operation(), &spec.pipeline_ref.name, title(&replay));
+    let queue_path = console.queue_path(&replay.vhost, queue);
+    let (class, verb) =
+        if operation == ReplayOperation::Discard { ("destructive", "delete") } else { ("primary", "replay") };
+    let content = html! {
+        div #state .stack data-live {
+            div { div.title { h1 { (title) } (stage_badge(&state)) } p.lead { (spec.justification) } }
+            (stage(&replay, &state))
+            (sections::count_difference(counts))
+            @for warning in &state.warnings { p.notice.warn { (capitalized(&plain_text(warning))) "." } }
+        }
+        div #controls data-live { form.actions method="post" {
+            @if state.stage == Planned { button class={ "button " (class) } name="action" value="Start" { "Start: " (verb) " " (counted(total, "message")) } }
+            @if let Ended(_) = state.stage { a.button href=(queue_path) { "Back to the queue" } }
+            @else { button.button.danger name="action" value="Cancel" disabled[replay.cancel.is_cancelled()] { "Cancel the " (operation.noun()) } }
+        } }
+        div #progress .stack data-live {
+            @if matches!(state.stage, Running | Ended(_)) && state.refusal.is_none() { @for part in &parts { (progress(part)) } }
+        }
+        div #plan .columns data-live { @for part in &parts { (sections::plan(part)) } (sections::request(&replay.request)) }
+    };
+    let refresh = match state.stage {
+        Ended(_) => PageRefresh::Never,
+        Planned if !replay.cancel.is_cancelled() => PageRefresh::Normal,
+        _ => PageRefresh::Fast,
+    };
+    Ok(PageLayout { title: &title, parents: &[(queue, &queue_path)], has_history: false, refresh }
+        .render(&content))
+}
+
+fn title(ConsoleReplay { request, .. }: &ConsoleReplay) -> String {
+    format!("{} from {}", capitalized(request.spec.operation().noun()), request.spec.pipeline_ref.name)
+}
+
+fn stage_badge(state: &ConsoleReplayState) -> Markup {
+    let current = state.parts.iter().find(|part| part.borrow().summary().is_none());
+    match state.stage {
+        Planning => phase_badge(ReplayReason::Planning),
+        Planned => badge("warn", "Not started"),
+        Preparing | Running => {
+            phase_badge(current.and_then(|part| part.borrow().phase()).unwrap_or(ReplayReason::Running))
+        }
+        Ended(ReplayReason::PreflightFailed) if state.refusal.is_some() => badge("bad", "Refused"),
+        Ended(result) => phase_badge(result),
+    }
+}
+
+/// What happens now, and the files.
+fn stage(replay: &ConsoleReplay, state: &ConsoleReplayState) -> Markup {
+    let (operation, queue) = (replay.request.spec.operation(), &replay.request.spec.pipeline_ref.name);
+    let is_discard = operation == ReplayOperation::Discard;
+    let has_deleted = is_discard
+        && state.parts.iter().any(|part| part.borrow().summary().is_some_and(|summary| summary.replayed > 0));
+    html! { section.card {
+        @match state.stage {
+            Planning => { p { "The console reads the queue and checks the targets. It waits while another reader has the queue." } }
+            Planned => {
+                p { "The plan is ready, and no message was " (operation.participle()) ". Read the plan, then start the " (operation.noun()) " within an hour." }
+                @if is_discard { p.notice.bad { b { "No consumer gets these messages." } " The discard saves them in the archive, and then deletes them from the queue." } }
+                @for exchange in &state.new_exchanges { p.muted { "The replay adds the exchange " code { (exchange) } ", so that messages keep their routing key." } }
+            }
+            Preparing if is_discard => { p { "The console writes the archive. No message is deleted until the archive is complete." } }
+            Preparing | Running => { p { "You can close this page. If you stop the console, the remaining messages stay in the queue." } }
+            Ended(_) => {}
+        }
+        @if let Some(why) = &state.refusal {
+            p { b { "No message was " (operation.participle()) "." } }
+            @for line in why.lines() { @if let Some(line) = line.strip_prefix("  ") { (command(line)) } @else { p { (capitalized(line)) } } }
+        } @else if let Some([audit, archive]) = &state.files {
+            @let [file, vhost, queue] = [&*archive.to_string_lossy(), replay.vhost.as_str(), queue.as_str()].map(|word| shell_word(word).to_string());
+            (facts([
+                ("Vhost", Some(html! { (replay.vhost) })),
+                ("Audit records", Some(html! { code #audit { (audit.display()) } })),
+                ("Archive", is_discard.then(|| html! { code #archive { (archive.display()) } })),
+                ("To undo", has_deleted.then(|| command(&format!("redrive restore {file} --broker URI --vhost {vhost} --queue {queue}")))),
+            ]))
+        }
+    } }
+}
+
+fn progress(part: &DlqReplay) -> Markup {
+    let Some(plan) = part.plan() else { return html! {} };
+    let (total, message) =
+        (sections::expected(part, plan), part.succeeded().map(|condition| &condition.message));
+    let message = part.summary().map(|summary| &summary.message).or(message);
+    html! { section.card {
+        h2 { (counted(total, "message")) @if !plan.routes.is_empty() { " to " (plan.routes.join(", ")) } }
+        p { (capitalized(message.map_or("Not started.", String::as_str))) }
+        @if let Some(progress) = part.progress() { (sections::bar(part, progress, total)) (sections::figures(part, progress, total)) }
+    } }
+}
+
+/// The replays of this console, for the overview.
+pub(super) fn list(console: &Console) -> Markup {
+    let replays = console.own_replays().map(|replays| replays.recent().clone()).unwrap_or_default();
+    html! { @if !replays.is_empty() { section.card { h2 { "Replays of this console" } table {
+        thead { tr { th { "Replay" } th.wide { "Justification" } th.wide { "Created" } th { "State" } } }
+        tbody { @for replay in &replays { tr {
+            td { a.row href=(replay.path) { (title(replay)) } small { (replay.vhost) } }
+            td.wide { (replay.request.spec.justification) }
+            td.wide { (ago(replay.request.metadata.creation_timestamp.as_ref().map(seconds))) }
+            td { (stage_badge(&replay.state())) }
+        } } }
+    } } } }
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "action")]
+pub(in crate::console) enum ConsoleReplayForm {
+    Start,
+    Cancel,
+}
+
+pub(in crate::console) async fn change(
+    State(console): ConsoleState,
+    page: Uri,
+    Form(form): Form<ConsoleReplayForm>,
+) -> PageResult {
+    let replay = find(&console, &page)?;
+    match form {
+        ConsoleReplayForm::Start => replay.start(),
+        ConsoleReplayForm::Cancel => replay.cancel.cancel(),
+    }
+    Ok(Redirect::to(&replay.path).into_response())
+}

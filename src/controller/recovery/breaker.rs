@@ -1,5 +1,6 @@
 //! The next state of a pipeline's circuit breaker. Pure.
 
+use crate::api::conditions::ReplayReason;
 use crate::api::{
     BreakerMode, BreakerState, BreakerStatus, DlqReplay, RecoveryState, RecoveryStatus, RetryPipeline, Time,
 };
@@ -28,7 +29,9 @@ pub(super) fn prevents_draining(
     let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
     let is_reconciled = conditions.any(|one| one.observed_generation == pipeline.metadata.generation);
     (status.state == RecoveryState::Blocked && is_reconciled)
-        || started.any(|replay| !replay.is_automatic() || replay.spec.suspend)
+        || started.any(|replay| {
+            !replay.is_automatic() || replay.spec.suspend || replay.phase() == Some(ReplayReason::Paused)
+        })
 }
 
 /// `None` without a circuit breaker. Without new `traffic` it neither opens nor closes. While recovery `is_blocked` it
@@ -55,9 +58,10 @@ pub(super) fn next(
     };
     let (state, message) = match (spec.mode.unwrap_or_default(), outage, blind_spot(pipeline)) {
         (BreakerMode::ForceOpen, ..) => (BreakerState::ForcedOpen, "the mode is ForceOpen".to_owned()),
-        _ if is_blocked => {
-            (BreakerState::Closed, "recovery is blocked, and could not replay skipped retries".to_owned())
-        }
+        _ if is_blocked => (
+            BreakerState::Closed,
+            "recovery is blocked or paused, and could not replay skipped retries".to_owned(),
+        ),
         (BreakerMode::Enforce, Some(why), _) => (BreakerState::Open, why),
         (BreakerMode::Report, Some(why), _) => (BreakerState::WouldOpen, why),
         (_, None, Some(why)) => (BreakerState::Unavailable, why.to_owned()),

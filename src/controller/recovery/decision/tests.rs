@@ -72,6 +72,11 @@ fn admitted() -> Value {
     json!({"status": {"admission": {"by": "Recovery", "time": TIME}}})
 }
 
+fn automatic_in_phase(phase: &str) -> DlqReplay {
+    let condition = json!({"type": "Succeeded", "status": "Unknown", "reason": phase, "message": "", "lastTransitionTime": TIME});
+    recovering(&patched(admitted(), &json!({"status": {"conditions": [condition]}})), &json!({})).0
+}
+
 fn ended() -> Value {
     json!({"status": {"summary": {
         "result": "Completed", "message": "", "finished": TIME, "matched": 0, "replayed": 0, "failed": 0, "skipped": 0,
@@ -197,6 +202,9 @@ fn only_the_announced_replay_needs_no_approval(#[case] change: Value, #[case] is
 #[case::invalid(json!({"spec": {"recovery": {"select": {"causes": []}}}}), vec![], true)]
 #[case::planning(json!({}), vec![of_user(&json!({}))], false)]
 #[case::started(json!({}), vec![of_user(&admitted())], true)]
+#[case::moving(json!({}), vec![automatic_in_phase("Running")], false)]
+#[case::testing(json!({}), vec![automatic_in_phase("Canary")], false)]
+#[case::worker_can_not_start(json!({}), vec![automatic_in_phase("Paused")], true)]
 fn breaker_is_kept_closed_only_by_a_lasting_block(
     #[case] change: Value,
     #[case] replays: Vec<DlqReplay>,

@@ -2,6 +2,7 @@
 //! full drills.
 
 mod service;
+mod shared_dlq;
 
 use kube::ResourceExt;
 use kube::api::ListParams;

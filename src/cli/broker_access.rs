@@ -16,7 +16,7 @@ use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::{credentials, missing};
 use crate::api::{Broker, RetryPipeline};
-use crate::broker::connection::{EndpointParts, parse_token};
+use crate::broker::connection::EndpointParts;
 use crate::broker::{BrokerError, Endpoint, EndpointError};
 
 /// The variable with the password of the broker user.
@@ -91,16 +91,6 @@ impl BrokerAccess {
             };
         };
         self.parse(uri).map(Some)
-    }
-
-    /// `first` with the token that the file has now. A pipe can be read only once.
-    pub(super) fn with_current_token(&self, first: &Endpoint) -> Result<Endpoint, String> {
-        let Some(file) = self.token_file.as_ref().filter(|file| file.is_file()) else {
-            return Ok(first.clone());
-        };
-        let credentials =
-            parse_token(&read_secret("--token-file", file)?).map_err(|error| explained(&error))?;
-        Ok(Endpoint { credentials, ..first.clone() })
     }
 
     /// As [`Self::endpoint`], for commands that need one.

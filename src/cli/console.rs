@@ -11,7 +11,6 @@ use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::controller::stop_on_signals;
 use super::{CommandOutcome, fail, print};
-use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::console::{self, ConsoleReplays, ConsoleSource};
 use crate::topology::names::shell_word;
@@ -92,18 +91,12 @@ async fn source(
         return match flags.first() {
             Some((flag, _)) => Err(format!("with --broker the console uses no cluster: remove {flag}")),
             None => {
-                let (access, endpoint) = (broker.clone(), broker.with_amqp_port(endpoint).await);
-                let reach = Box::new(move || {
-                    access
-                        .with_current_token(&endpoint)
-                        .map(ReachedBroker::direct)
-                        .map_err(ActionError::Unavailable)
-                });
+                let broker = ReachedBroker::direct(broker.with_amqp_port(endpoint).await).into();
                 let directory = allow_writes.then(std::env::current_dir).transpose().map_err(|error| {
                     format!("the current directory can't take audit files: {error}: change to another one")
                 })?;
                 let replays = directory.map(ConsoleReplays::new);
-                Ok(ConsoleSource::Broker { reach, allows_unknown: *allow_unknown_settings, replays })
+                Ok(ConsoleSource::Broker { broker, allows_unknown: *allow_unknown_settings, replays })
             }
         };
     }
@@ -120,31 +113,4 @@ async fn source(
         is_one_namespace: cluster.namespace.is_some(),
         flags: flags.map(|(flag, value)| format!(" {flag} {}", shell_word(&value))).collect(),
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::{Args as _, FromArgMatches as _};
-
-    use super::*;
-
-    #[tokio::test]
-    async fn the_console_uses_the_current_token_of_its_file() {
-        let file = std::env::temp_dir().join(format!("redrive-token-{}", std::process::id()));
-        std::fs::write(&file, "first\n").unwrap();
-        let words = [
-            "console",
-            "--broker=rabbit.invalid",
-            "--amqp=rabbit.invalid",
-            "--token-file",
-            file.to_str().unwrap(),
-        ];
-        let matches = ConsoleArguments::augment_args(clap::Command::new("console")).get_matches_from(words);
-        let source = source(&ConsoleArguments::from_arg_matches(&matches).unwrap()).await;
-        let Ok(ConsoleSource::Broker { reach, .. }) = source else { panic!("no broker") };
-        std::fs::write(&file, "second\n").unwrap();
-        let broker = reach().unwrap();
-        std::fs::remove_file(file).unwrap();
-        assert_eq!(broker.endpoint.credentials.token(), Some("second"));
-    }
 }

@@ -29,9 +29,9 @@ pub(crate) enum ConsoleSource {
         /// The flags that choose the cluster in a command, each after a space.
         flags: String,
     },
-    /// The queues of a broker. Each page calls the function, because tokens expire.
+    /// The queues of a broker.
     Broker {
-        reach: Box<dyn Fn() -> Result<ReachedBroker, ActionError> + Send + Sync>,
+        broker: Arc<ReachedBroker>,
         allows_unknown: bool,
         /// `None` for a read-only console.
         replays: Option<ConsoleReplays>,
@@ -133,9 +133,9 @@ impl Console {
         name: String,
         filter: &MessageFilter,
     ) -> Result<ShownQueue, PageError> {
-        let source = if let ConsoleSource::Broker { reach, allows_unknown, .. } = &self.source {
+        let source = if let ConsoleSource::Broker { broker, allows_unknown, .. } = &self.source {
             QueueSource::Broker {
-                broker: Arc::new(reach()?),
+                broker: broker.clone(),
                 vhost: scope.clone(),
                 queue: name.clone(),
                 allows_unknown: *allows_unknown,

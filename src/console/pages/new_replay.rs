@@ -181,8 +181,8 @@ fn fields(
                 small { "Sends all selected messages to this queue instead, even if their work queue is unknown." }
             }
         }
-        label { "Justification" input name="justification" minlength="10" required autofocus autocomplete="off";
-            small { "For " @if !is_direct { "the approver and " } "the audit records, such as the fix that is deployed. At least 10 characters." }
+        label { "Justification" input name="justification" minlength="5" required autofocus autocomplete="off";
+            small { "For " @if !is_direct { "the approver and " } "the audit records, such as the fix that is deployed. At least 5 characters." }
         }
     }
 }

@@ -22,8 +22,8 @@ use crate::console::state::{Console, ConsoleSource};
 use crate::topology::names::is_replay_lock;
 
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
-    if let ConsoleSource::Broker { reach, .. } = &console.source {
-        return queues(&console, &reach()?).await;
+    if let ConsoleSource::Broker { broker, .. } = &console.source {
+        return queues(&console, broker).await;
     }
     let (mut pipelines, mut replays) =
         tokio::try_join!(console.list::<RetryPipeline>(), console.list::<DlqReplay>())?;

@@ -4,6 +4,16 @@
 //! they are converted to, and the command itself. Only the conversion reads raw
 //! arguments.
 
+/// Replaces the standard macro, whose panic after the terminal has closed would abort a graceful stop.
+macro_rules! eprint {
+    ($($text:tt)+) => { drop(std::io::Write::write_fmt(&mut std::io::stderr(), format_args!($($text)+))) };
+}
+
+/// As `eprint!` above.
+macro_rules! eprintln {
+    ($($text:tt)+) => { eprint!("{}\n", format_args!($($text)+)) };
+}
+
 mod approve;
 mod audit;
 mod broker_access;
@@ -36,6 +46,7 @@ mod replay_worker;
 mod restore;
 mod rules;
 mod schema;
+mod signals;
 mod stack;
 mod status;
 mod steer;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use k8s_openapi::jiff::Timestamp;
 use tokio::task::spawn_blocking;
@@ -47,15 +48,32 @@ pub(crate) struct ExportSummary {
     pub(crate) has_consumers: bool,
 }
 
+struct ExportOutput<W> {
+    write: W,
+    /// The newest message. It is written when it is known whether it is the last.
+    pending: Option<ExportedMessage>,
+}
+
+impl<W: FnMut(&ExportedMessage) -> io::Result<()>> ExportOutput<W> {
+    fn push(&mut self, message: ExportedMessage) -> io::Result<()> {
+        self.flush(false).map(|()| self.pending = Some(message))
+    }
+
+    fn flush(&mut self, is_complete: bool) -> io::Result<()> {
+        let Some(mut message) = self.pending.take() else { return Ok(()) };
+        message.last |= is_complete;
+        (self.write)(&message)
+    }
+}
+
 /// An export whose selection is valid. `W` takes each message, on a thread that may block.
 pub(crate) struct MessageExport<W> {
     selection: CompiledSelection,
     rules: ExportRules,
     fence: RunFence,
     limit: u64,
-    write: W,
-    /// The newest message. It is written when it is known whether it is the last.
-    pending: Option<ExportedMessage>,
+    /// Shared, because a scan that fails drops its visitor.
+    output: Arc<Mutex<ExportOutput<W>>>,
     written: io::Result<()>,
     summary: ExportSummary,
 }
@@ -73,8 +91,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
             rules: ExportRules { headers: readable.headers.clone(), with_bodies: readable.allows_bodies },
             fence: RunFence { count: 0, time: Timestamp::now().as_millisecond().unsigned_abs() },
             limit: select.limit.map_or(u64::MAX, i64::unsigned_abs),
-            write,
-            pending: None,
+            output: Arc::new(Mutex::new(ExportOutput { write, pending: None })),
             written: Ok(()),
             summary: ExportSummary::default(),
         })
@@ -96,14 +113,16 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
             .queue
             .as_ref()
             .is_some_and(|queue| queue.kind != QueueKind::Stream && queue.consumers > Some(0));
+        let output = self.output.clone();
         let export = scanner.scan(scan_limit, stop, self).await;
         scanner.close().await;
-        let Self { selection, mut write, pending, mut written, summary, .. } = export?;
-        if let Some(mut message) = pending.filter(|_| written.is_ok()) {
-            message.last = true;
-            written = spawn_blocking(move || write(&message)).await.unwrap_or_else(|error| Err(error.into()));
-        }
-        written.map_err(|error| ScanError::Failed(format!("the export is incomplete: {error}")))?;
+        let is_complete = export.is_ok();
+        let flush = move || output.lock().unwrap_or_else(PoisonError::into_inner).flush(is_complete);
+        let flushed = spawn_blocking(flush).await.unwrap_or_else(|error| Err(error.into()));
+        let Self { selection, written, summary, .. } = export?;
+        written
+            .and(flushed)
+            .map_err(|error| ScanError::Failed(format!("the export is incomplete: {error}")))?;
         Ok(ExportSummary {
             unread: ready.unwrap_or_default().saturating_sub(summary.read),
             missing_fingerprints: selection.missing_fingerprints(),
@@ -137,18 +156,36 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
                     ExportedMessage::new(message, &cause, &self.rules).with_fingerprint(fingerprint);
                 summary.exported += 1;
                 exported.sequence = Some(summary.exported);
+                exported.last = summary.exported == self.limit;
                 let room = MAX_OMITTED.saturating_sub(summary.omitted_headers.len());
                 let unnamed =
                     exported.omitted_headers.iter().filter(|name| !summary.omitted_headers.contains(*name));
                 summary.omitted_headers.extend(unnamed.take(room).cloned().collect::<Vec<_>>());
-                if let Some(previous) = self.pending.replace(exported) {
-                    self.written = (self.write)(&previous);
-                }
+                self.written = self.output.lock().unwrap_or_else(PoisonError::into_inner).push(exported);
             }
             SelectionAnswer::No => {}
             SelectionAnswer::OtherQueue => summary.of_other_queues += 1,
             SelectionAnswer::Unjudged(UnjudgedBy::Queue) => summary.work_queue_unknown += 1,
             SelectionAnswer::Unjudged(_) => summary.unjudged += 1,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failed_scan_writes_every_message_and_marks_the_end_only_at_the_limit() {
+        for (limit, wanted) in [(None, &[false; 3][..]), (Some(2), &[false, true])] {
+            let (sender, lines) = std::sync::mpsc::channel();
+            let write = move |message: &ExportedMessage| sender.send(message.last).map_err(io::Error::other);
+            let queue = ReadableQueue::without_pipeline("/".to_owned(), "dead".to_owned());
+            let mut export =
+                MessageExport::new(&queue, &Selection { limit, ..Selection::default() }, write).unwrap();
+            (0..3).for_each(|_| export.visit(Message::default()));
+            export.output.lock().unwrap().flush(false).unwrap();
+            assert_eq!(Vec::from_iter(lines.try_iter()), wanted);
         }
     }
 }

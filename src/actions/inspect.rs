@@ -14,12 +14,15 @@ use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::MessageVisitor;
+use crate::replay::cause::Cause;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::facts::QueueKind;
 use crate::replay::statistics::MessageStatistics;
 use crate::replay::{death, failure, framework};
+
+const MAX_CAUSES_WITHOUT_QUEUE: usize = 1_000;
 
 /// What to show.
 pub(crate) struct InspectRequest {
@@ -111,6 +114,13 @@ impl MessageVisitor for InspectionCounter {
             self.report.later += 1;
         } else {
             self.statistics.add(self.statistics.values(&message));
+            if failure::return_queue(&message, &self.queues).is_none() {
+                let (counts, id) =
+                    (&mut self.report.without_return_queue, Cause::of(&message, &self.queues).id());
+                if counts.len() < MAX_CAUSES_WITHOUT_QUEUE || counts.contains_key(&id) {
+                    *counts.entry(id).or_default() += 1;
+                }
+            }
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::broker::{BrokerError, Management};
 const MIN_SIMILARITY: f64 = 0.6;
 
 /// The end of an error; empty if no name is similar.
-fn suggest_nearest(wanted: &str, names: impl IntoIterator<Item = String>) -> String {
+pub(super) fn suggest_nearest(wanted: &str, names: impl IntoIterator<Item = String>) -> String {
     let wanted = wanted.to_lowercase();
     let rated = names
         .into_iter()

@@ -7,6 +7,8 @@ use futures::{StreamExt, stream};
 use kube::ResourceExt;
 use serde::Serialize;
 
+use super::port_forward::ReachedBroker;
+use super::readable_queue::ReadableQueue;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, QueueDepth, QueueRole, RetryPipeline};
 use crate::broker::{BrokerError, Management};
@@ -50,6 +52,14 @@ pub(crate) async fn list_queues<'a>(
         (!queue.is_dead_letter_queue, queue.messages == Some(0), Reverse(queue.messages))
     });
     (queues, errors)
+}
+
+/// The work queue of a DLQ, if the overview lists exactly one. It may be inferred from the names, so it is only advice.
+pub(crate) async fn only_work_queue(broker: &ReachedBroker, dlq: &ReadableQueue) -> Option<String> {
+    let management = broker.management().ok()?;
+    let queues = read_vhost(&management, &management.overview().await.ok()?.facts, &dlq.vhost).await.ok()?;
+    let [only] = queues.into_iter().find(|queue| queue.name == dlq.name)?.work_queues.try_into().ok()?;
+    Some(only)
 }
 
 async fn read_vhost(

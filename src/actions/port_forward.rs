@@ -17,10 +17,14 @@ use tokio_util::task::AbortOnDropHandle;
 use super::cluster::Connected;
 use super::error::ActionError;
 use crate::broker::connection::BrokerAddress;
+use crate::broker::replay::queue_read::ScanError;
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management};
 
 /// How long a direct connection may take before the port is forwarded.
 const DIRECT_TIMEOUT: Duration = Duration::from_secs(3);
+
+const USE_AMQP_FLAG: &str = "use --amqp. Without that flag Redrive assumes the standard port if the broker is behind \
+    a proxy, or if the broker user lacks the tag monitoring";
 
 /// A broker as this machine reaches it. Dropping it ends the forwarding.
 pub(crate) struct ReachedBroker {
@@ -71,6 +75,24 @@ impl ReachedBroker {
     /// Adds to an error why a port could not be forwarded.
     pub(crate) fn explain(&self, error: impl std::fmt::Display) -> String {
         self.failure.borrow().as_ref().map_or_else(|| error.to_string(), |why| format!("{error} ({why})"))
+    }
+
+    /// As [`Self::explain`], with the remedy if the AMQP address may be wrong. Another broker may listen there.
+    pub(crate) fn explain_scan(&self, error: &ScanError, has_pipeline: bool) -> String {
+        let ScanError::Broker(
+            BrokerError::Unreachable { address, .. }
+            | BrokerError::Timeout { address, .. }
+            | BrokerError::Unauthorized { address, .. },
+        ) = error
+        else {
+            return self.explain(error);
+        };
+        if *address != self.endpoint.amqp_address() {
+            return self.explain(error);
+        }
+        let remedy =
+            if has_pipeline { "put it into the Secret's key amqpUri, or use --amqp" } else { USE_AMQP_FLAG };
+        self.explain(format!("{error}: if AMQP has another address, {remedy}"))
     }
 
     /// Forwards all ports of these hosts, because their names then resolve to this machine.

@@ -170,13 +170,18 @@ impl BrokerAccess {
 
     /// A command for a queue of this broker. It contains no password.
     pub(super) fn command(&self, name: &str, vhost: &str, queue: &str) -> SuggestedCommand {
+        self.command_with(&[name], vhost, queue)
+    }
+
+    /// As [`Self::command`], with positional arguments after the name.
+    pub(super) fn command_with(&self, words: &[&str], vhost: &str, queue: &str) -> SuggestedCommand {
         let user = self.username.as_ref().or_else(|| TYPED_USER.get()?.as_ref());
         let files = [
             ("--password-file", &self.password_file),
             ("--token-file", &self.token_file),
             ("--ca", &self.ca),
         ];
-        SuggestedCommand::new(&[name])
+        SuggestedCommand::new(words)
             .with(self.addresses().map(|(flag, given)| (flag, given.to_printable())))
             .with(user.map(|user| ("--username", user)))
             .with(files.into_iter().filter_map(|(flag, file)| Some((flag, file.as_ref()?.to_string_lossy()))))

@@ -1,15 +1,14 @@
 //! `redrive console`: starts the web console, and prints its address.
 
-use std::io::{Write as _, stderr};
 use std::net::Ipv4Addr;
 
 use tokio::net::TcpListener;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
-use super::controller::stop_on_signals;
+use super::escape::clean;
+use super::signals::stop_on_signals;
 use super::{CommandOutcome, fail, print};
 use crate::actions::port_forward::ReachedBroker;
 use crate::console::{self, ConsoleReplays, ConsoleSource};
@@ -63,16 +62,11 @@ async fn serve(arguments: &ConsoleArguments) -> Result<(), String> {
         .map_err(|error| format!("port {port} can't be opened: {error}: choose another --port"))?;
     let stop = CancellationToken::new();
     stop_on_signals(stop.clone())?;
-    let mut hangup =
-        signal(SignalKind::hangup()).map_err(|error| format!("signals can't be received: {error}"))?;
     let stopping = stop.clone();
     let replays = if arguments.allow_writes { ", and cancelling any open replay" } else { "" };
     tokio::spawn(async move {
-        stopping.run_until_cancelled(hangup.recv()).await;
-        stopping.cancel();
-        // The terminal may be gone.
-        let _ =
-            writeln!(stderr(), "Stopping{replays}. A second Ctrl-C can reorder a queue that is being read.");
+        stopping.cancelled().await;
+        eprintln!("Stopping{replays}. A second Ctrl-C can reorder a queue that is being read.");
     });
     let announce = |address: &str, is_first: bool| {
         let purpose = if is_first { "Open the console" } else { "For another browser" };
@@ -91,11 +85,17 @@ async fn source(
         return match flags.first() {
             Some((flag, _)) => Err(format!("with --broker the console uses no cluster: remove {flag}")),
             None => {
+                let access = broker.clone();
+                let restore = move |archive: &str, vhost: &str, queue: &str| {
+                    access.command_with(&["restore", archive], vhost, queue).to_string()
+                };
+                let report = |line: &str| eprintln!("{}", clean(line));
                 let broker = ReachedBroker::direct(broker.with_amqp_port(endpoint).await).into();
                 let directory = allow_writes.then(std::env::current_dir).transpose().map_err(|error| {
                     format!("the current directory can't take audit files: {error}: change to another one")
                 })?;
-                let replays = directory.map(ConsoleReplays::new);
+                let replays =
+                    directory.map(|directory| ConsoleReplays::new(directory, Box::new(restore), report));
                 Ok(ConsoleSource::Broker { broker, allows_unknown: *allow_unknown_settings, replays })
             }
         };

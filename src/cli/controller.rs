@@ -1,4 +1,4 @@
-//! `redrive controller`: the operator's arguments and its signal handling.
+//! `redrive controller`: the operator's arguments.
 
 mod process;
 
@@ -7,8 +7,6 @@ use std::time::Duration as StdDuration;
 
 use clap::ValueEnum;
 use clap::builder::FalseyValueParser;
-use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
 use self::process::ProcessArguments;
@@ -310,30 +308,6 @@ pub(super) fn run(arguments: ControllerArguments) -> CommandOutcome {
         traces.finish();
     }
     outcome
-}
-
-/// Cancels the token on SIGTERM or SIGINT.
-pub(super) fn stop_on_signals(shutdown: CancellationToken) -> Result<(), String> {
-    let listen = |kind| signal(kind).map_err(|error| format!("signals can't be received: {error}"));
-    let (terminate, interrupt) = (listen(SignalKind::terminate())?, listen(SignalKind::interrupt())?);
-    tokio::spawn(stop_on(terminate, interrupt, shutdown));
-    Ok(())
-}
-
-/// Shuts down gracefully on the first signal, and ends the process on the second.
-async fn stop_on(mut terminate: Signal, mut interrupt: Signal, shutdown: CancellationToken) {
-    for last in [false, true] {
-        tokio::select! {
-            _ = terminate.recv() => {}
-            _ = interrupt.recv() => {}
-        }
-        if last {
-            tracing::warn!("received a second signal to stop: exiting without finishing running work");
-            std::process::exit(1);
-        }
-        tracing::info!("received a signal to stop: finishing running work");
-        shutdown.cancel();
-    }
 }
 
 #[cfg(test)]

@@ -11,7 +11,8 @@ use super::escape::clean;
 use super::output::OutputFormat;
 use super::queue_access::QueueAccess;
 use super::replay::{Ending, failed};
-use crate::actions::inspect::{self, InspectReport, InspectRequest};
+use crate::actions::inspect::{self, CauseReport, InspectReport, InspectRequest};
+use crate::actions::overview::only_work_queue;
 use crate::actions::readable_queue::ReadableQueue;
 
 const AFTER_HELP: &str = "\
@@ -119,14 +120,22 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
     if let Some(id) = arguments.message_id.as_ref().filter(|_| report.with_other_ids == report.read) {
         return Err(explain_missing_id(id, &report));
     }
-    let replay = |cause: &str| {
+    let without_queue = std::mem::take(&mut report.without_return_queue);
+    let target = match chosen.pipeline.is_none() && !without_queue.is_empty() {
+        true => only_work_queue(&chosen.broker, &chosen.queue).await.filter(|_| !report.causes_at_least),
+        false => None,
+    };
+    let replay = |cause: &CauseReport| {
+        // --to would also redirect the messages whose work queue is known.
+        let target = target.as_ref().filter(|_| without_queue.get(&cause.id) == Some(&cause.count));
         (arguments.queue.replay_command(&chosen.queue, &arguments.broker, &arguments.cluster))
-            .with([("--cause", cause)])
+            .with([("--cause", &cause.id)])
+            .with(target.map(|queue| ("--to", format!("queue:{queue}"))))
             .with(arguments.message_id.as_ref().map(|id| ("--message-id", id)))
             .with(chosen.pipeline.as_ref().map(|_| ("-j", "REASON")))
     };
     for cause in &mut report.causes {
-        cause.replay_command = Some(replay(&cause.id).to_string());
+        cause.replay_command = Some(replay(cause).to_string());
     }
     if is_short {
         report
@@ -139,16 +148,13 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
     let mut text = text::report(&report, &client, is_short);
     if let Some(largest) = report.causes.first().filter(|_| is_short) {
         text += "\n--details shows more. Once you have fixed the first cause, replay it:\n";
-        text += &replay(&largest.id).to_block();
+        text += &replay(largest).to_block();
     }
     let outcome = arguments.output.print(&report, &text);
     if report.is_unlocked {
         eprintln!("{UNLOCKED}");
     }
-    match outcome {
-        CommandOutcome::Failed => Ok(Ending::Failed),
-        _ => Ok(Ending::Good),
-    }
+    Ok(if outcome == CommandOutcome::Failed { Ending::Failed } else { Ending::Good })
 }
 
 fn explain_missing_id(id: &str, report: &InspectReport) -> String {

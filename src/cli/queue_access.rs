@@ -4,13 +4,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::broker_access::BrokerAccess;
 use super::cluster::{Cluster, get_pipeline};
-use super::controller::stop_on_signals;
 use super::escape::clean;
+use super::signals::stop_on_signals;
 use super::suggested_command::SuggestedCommand;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ReadableQueue, ReadableQueueError};
 use crate::api::{Category, ReplayFrom, RetryPipeline, TargetQueue};
-use crate::broker::BrokerError;
 use crate::broker::replay::queue_read::ScanError;
 
 const NO_QUEUE: &str = "name a pipeline, or a queue with --broker and --queue: `redrive status` lists them";
@@ -167,17 +166,7 @@ impl QueueAccess {
 impl ChosenQueue {
     /// The error of a scan, with the place where the user can correct the connection.
     pub(super) fn explain(&self, error: &ScanError, access: &BrokerAccess) -> String {
-        let text = match error {
-            ScanError::Broker(
-                BrokerError::Unreachable { address, .. } | BrokerError::Timeout { address, .. },
-            ) if *address == self.broker.endpoint.amqp_address() => {
-                let in_secret =
-                    if self.pipeline.is_some() { "put it into the Secret's key amqpUri, or " } else { "" };
-                format!("{error}: if AMQP has another address, {in_secret}use --amqp")
-            }
-            error => error.to_string(),
-        };
-        let text = self.broker.explain(text);
+        let text = self.broker.explain_scan(error, self.pipeline.is_some());
         match &self.pipeline {
             Some(pipeline)
                 if !matches!(error, ScanError::Cancelled | ScanError::Unsafe(_) | ScanError::Failed(_)) =>

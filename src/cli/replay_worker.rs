@@ -8,8 +8,8 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
-use super::controller::stop_on_signals;
 use super::log::{self, LOG, LOG_FORMAT, LogFormat};
+use super::signals::stop_on_signals;
 use super::{CommandOutcome, fail};
 use crate::actions::error::chain;
 use crate::broker::AddressGuard;

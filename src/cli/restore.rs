@@ -1,19 +1,21 @@
 //! `redrive restore`: publishes the messages of an export to a queue.
 
 mod file;
+mod unfinished;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use indicatif::ProgressBar;
 use lapin::BasicProperties;
 use tokio_util::sync::CancellationToken;
 
 use self::file::ExportFile;
+use self::unfinished::UnfinishedArchiveArguments;
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
-use super::controller::stop_on_signals;
 use super::queue_access::{ChosenQueue, QueueArguments};
 use super::replay::text::clean;
+use super::signals::stop_on_signals;
 use super::{CommandOutcome, fail, print};
 use crate::broker::convert;
 use crate::broker::queue_writer::{QueueWriteError, QueueWriter};
@@ -27,7 +29,8 @@ const AFTER_HELP: &str = "\
 The command checks the whole file, and then adds its messages, in order, to the
 end of the pipeline's dead-letter queue or of --queue. The queue must exist. The
 command refuses an export that lacks lines, bodies or headers. If you run it
-twice, the queue has each message twice.
+twice, the queue has each message twice. From the archive of a killed discard,
+it restores only the messages that the audit file lists.
 
 Exit codes:
   0  the broker has confirmed all messages
@@ -37,6 +40,10 @@ Examples:
   redrive restore orders.jsonl orders
   redrive restore orders.jsonl --broker http://ann@localhost:15672 \\
     --vhost shop --queue orders.dead";
+
+const WITHOUT_TYPES: &str = "the export has no headerTypes, so headers can change their type: integers and floats get \
+    64 bits, strings that are not UTF-8 become byte arrays, and a table whose only key is base64, timestamp or decimal \
+    can become a value of that type";
 
 /// A batch ends at either limit.
 const BATCH_MESSAGES: usize = 100;
@@ -58,6 +65,9 @@ pub(super) struct RestoreArguments {
     /// Start at this line of the file, to continue an interrupted restore.
     #[arg(long, value_name = "NUMBER", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     from_line: u64,
+
+    #[command(flatten)]
+    unfinished: UnfinishedArchiveArguments,
 
     #[command(flatten)]
     broker: BrokerAccess,
@@ -86,6 +96,8 @@ struct QueueRestore<'a> {
     reader: ExportReader,
     allows_partial: bool,
     from_line: u64,
+    /// For the archive of an unfinished discard, the lines to skip.
+    undeleted_lines: Option<BTreeSet<u64>>,
     target: &'a ReplayedQueue,
     writer: QueueWriter<'a>,
 }
@@ -96,7 +108,9 @@ pub(super) fn run(arguments: &RestoreArguments) -> CommandOutcome {
 
 async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String> {
     let name = if arguments.file == "-" { "standard input" } else { &arguments.file };
-    let file = ExportFile::open(&arguments.file).map_err(|why| clean(&format!("{name} {why}")))?;
+    let mut file = ExportFile::open(&arguments.file).map_err(|why| clean(&format!("{name} {why}")))?;
+    let untouched = |why: String| format!("{}\nNo message was restored.", clean(&why));
+    let undeleted_lines = arguments.unfinished.undeleted_lines(&mut file).map_err(untouched)?;
     let RestoreArguments { from_line, allow_partial: allows_partial, .. } = *arguments;
     let (queue, broker, pipeline) =
         arguments.queue.find(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
@@ -110,10 +124,11 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String>
     let facts = facts.ok_or_else(|| format!("the vhost {vhost:?} has no queue {queue:?}"))?;
     let writer = QueueWriter::open(&target, "redrive restore").await.map_err(explain)?;
     let reader = ExportReader::new(from_line, allows_partial);
-    let mut restore = QueueRestore { file, reader, allows_partial, from_line, target: &target, writer };
+    let mut restore =
+        QueueRestore { file, reader, allows_partial, from_line, undeleted_lines, target: &target, writer };
     let restored = match restore.check(&facts).await {
         Ok(totals) => restore.publish(&totals, &chosen.stop).await.map(|()| totals.messages),
-        Err(why) => Err(format!("{}\nNo message was restored.", clean(&why))),
+        Err(why) => Err(untouched(why)),
     };
     restore.writer.close().await;
     restored.map(|count| print(&format!("{}: {count} of {count} messages restored\n", clean(&target.queue))))
@@ -156,10 +171,14 @@ impl QueueRestore<'_> {
     }
 
     fn next_message(&mut self) -> Result<Option<RestoredMessage>, String> {
-        let line = self.file.next_line().map_err(unreadable)?;
-        line.map(|line| self.read_message(&line))
-            .transpose()
-            .map_err(|why| format!("line {}: {why}", self.file.line))
+        while let Some(line) = self.file.next_line().map_err(unreadable)? {
+            let message =
+                self.read_message(&line).map_err(|why| format!("line {}: {why}", self.file.line))?;
+            if self.undeleted_lines.as_ref().is_none_or(|lines| !lines.contains(&self.file.line)) {
+                return Ok(Some(message));
+            }
+        }
+        Ok(None)
     }
 
     fn read_message(&mut self, line: &[u8]) -> Result<RestoredMessage, String> {
@@ -169,7 +188,7 @@ impl QueueRestore<'_> {
         let new = relocate::restore(&message, &self.target.queue, &self.target.endpoint.credentials.username);
         let warnings = [
             (!line.has_sequence, "the export has no sequence numbers, so missing lines can't be detected"),
-            (!line.has_types, "the export has no headerTypes, so whole numbers become 64-bit integers"),
+            (!line.has_types, WITHOUT_TYPES),
             (
                 old.user_id != new.user_id,
                 "the userId of another user moves to the header x-redrive-origin-user-id",
@@ -201,6 +220,12 @@ impl QueueRestore<'_> {
             .warnings
             .iter()
             .for_each(|(text, count)| eprintln!("warning: {count} of {total} messages: {text}"));
+        if let Some(skipped) = self.undeleted_lines.as_ref().map(BTreeSet::len) {
+            eprintln!(
+                "warning: the discard has not finished: skipping the messages that it has not deleted, according to its \
+                 audit file ({skipped} in all). Messages that were in flight can be duplicated"
+            );
+        }
         let progress = ProgressBar::new(total);
         stop_on_signals(stop.clone())?;
         let mut result = Ok(());

@@ -8,13 +8,15 @@ use jiff::Timestamp;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use super::filter::replay_flags;
 use super::scans::{QueueSource, Scans};
-use crate::actions::create::direct::DirectReplay;
+use crate::actions::create::direct::flag_names::name_form_fields;
+use crate::actions::create::direct::{DirectReplay, DirectReplayError};
 use crate::actions::error::ActionError;
 use crate::api::conditions::ReplayReason::{
     self, Cancelled, Completed, CompletedWithFailures, MessagesReturned, PreflightFailed,
 };
-use crate::api::{DlqReplay, Time};
+use crate::api::{DlqReplay, ReplayOperation, Time};
 
 const MAX_REPLAYS: usize = 32;
 const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);
@@ -71,11 +73,37 @@ impl ConsoleReplay {
         }
     }
 
+    fn explain(&self, error: &DirectReplayError) -> String {
+        let spec = &self.request.spec;
+        match error {
+            DirectReplayError::HasPipeline(refusal) => {
+                refusal.with_advice(spec, replay_flags(spec).as_deref())
+            }
+            DirectReplayError::Invalid(error) => name_form_fields(&error.to_string()),
+            _ => error.to_string(),
+        }
+    }
+
+    /// Reports the counts and the files in the terminal, because a stopped console shows no page.
+    fn report_result(&self, report: fn(&str)) {
+        let (state, spec) = (self.state().clone(), &self.request.spec);
+        let (queue, operation) = (&spec.pipeline_ref.name, spec.operation());
+        for summary in state.parts.iter().filter_map(|part| part.borrow().summary().cloned()) {
+            let (count, message) = (summary.replayed, name_form_fields(&summary.message));
+            report(&format!("{queue}: {count} {}: {message}", operation.participle()));
+        }
+        let Some([audit, archive]) = state.files else { return };
+        if operation == ReplayOperation::Discard {
+            report(&format!("Archive       {}, for `redrive restore`", archive.display()));
+        }
+        report(&format!("Audit records {}", audit.display()));
+    }
+
     /// An error means that no message was touched.
     async fn run(&self, source: &QueueSource, directory: &Path) -> Result<ReplayReason, String> {
         let (queue, broker) = source.open().await?;
         let direct = Box::pin(DirectReplay::plan(&queue, &broker, &self.request.spec, &self.cancel)).await;
-        let direct = direct.map_err(|error| error.to_string())?;
+        let direct = direct.map_err(|error| self.explain(&error))?;
         let [audit, archive] = ["audit", "archive"].map(|kind| directory.join(direct.default_file(kind)));
         let states: Vec<_> =
             direct.parts.iter().map(|part| watch::Sender::new(part.replay.clone())).collect();
@@ -123,24 +151,31 @@ impl ConsoleReplay {
     }
 }
 
+/// The command that restores an archive to a vhost and a queue.
+type RestoreCommand = Box<dyn Fn(&str, &str, &str) -> String + Send + Sync>;
+
 /// Exists only in a console that may write to its broker.
 pub(crate) struct ConsoleReplays {
     directory: PathBuf,
+    pub(super) restore_command: RestoreCommand,
+    /// Prints a line in the terminal.
+    report: fn(&str),
     /// The newest is the first.
     recent: Mutex<Vec<Arc<ConsoleReplay>>>,
 }
 
 impl ConsoleReplays {
     /// `directory` gets the audit files and the archives.
-    pub(crate) fn new(directory: PathBuf) -> Self {
-        Self { directory, recent: Mutex::default() }
+    pub(crate) fn new(directory: PathBuf, restore_command: RestoreCommand, report: fn(&str)) -> Self {
+        Self { directory, restore_command, report, recent: Mutex::default() }
     }
 
     pub(super) fn recent(&self) -> MutexGuard<'_, Vec<Arc<ConsoleReplay>>> {
         self.recent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Starts the plan, and returns the address of its page. A form that is sent again gets the same address.
+    /// Starts the plan, and returns the address of its page. A form that is sent again gets the same address
+    /// while its replay is open.
     pub(super) fn plan(
         &self,
         scans: Arc<Scans>,
@@ -150,8 +185,9 @@ impl ConsoleReplays {
     ) -> Result<String, ActionError> {
         let (mut recent, now) = (self.recent(), Timestamp::now());
         let key = (&vhost, &request.metadata.name, &request.spec);
+        let mut open = recent.iter().filter(|one| !one.has_ended() && !one.cancel.is_cancelled());
         if let Some(same) =
-            recent.iter().find(|one| (&one.vhost, &one.request.metadata.name, &one.request.spec) == key)
+            open.find(|one| (&one.vhost, &one.request.metadata.name, &one.request.spec) == key)
         {
             return Ok(same.path.clone());
         }
@@ -165,10 +201,12 @@ impl ConsoleReplays {
         let (directory, (confirmed, state)) = (self.directory.clone(), Default::default());
         let replay = Arc::new(ConsoleReplay { path: path.clone(), vhost, request, cancel, confirmed, state });
         recent.insert(0, replay.clone());
+        let report = self.report;
         scans.reads.clone().spawn(async move {
             let (result, refusal) = match replay.run(&source, &directory).await {
                 Ok(result) => {
                     scans.forget(&source);
+                    replay.report_result(report);
                     (result, None)
                 }
                 Err(_) if replay.cancel.is_cancelled() => {

@@ -9,7 +9,10 @@ use serde::{Deserialize, Serialize};
 use super::error::PageError;
 use super::index::{MAX_HEADER_BYTES, MessageIndex, MessageRow};
 use crate::api::rules::NO_CAUSE_ID;
-use crate::api::{Category, Duration, MAX_SELECTED_FINGERPRINTS, ReplayFrom, Selection, TargetQueue, Time};
+use crate::api::{
+    Category, DlqReplaySpec, Duration, MAX_SELECTED_FINGERPRINTS, ReplayFrom, ReplayTo, Selection,
+    TargetQueue, Time,
+};
 use crate::replay::cause;
 use crate::replay::export::is_failure_header;
 use crate::replay::fingerprint::Fingerprint;
@@ -237,6 +240,28 @@ fn within_period(select: &Selection, rows: &[&MessageRow]) -> Option<Selection> 
     })
 }
 
+/// The flags of `redrive replay` for the fields that the form can set. `None` if they are too many to read.
+pub(super) fn replay_flags(spec: &DlqReplaySpec) -> Option<String> {
+    let select = Some(spec.select.clone().unwrap_or_default())
+        .filter(|select| select.fingerprints.len() <= MAX_FLAGS)?;
+    let target = match spec.to() {
+        ReplayTo::Queue(queue) => Some(shell_word(&format!("queue:{}", queue.name))),
+        ReplayTo::Discard {} => Some("discard".to_owned()),
+        _ => None,
+    };
+    let needs_consumers = spec.guard.as_ref().and_then(|guard| guard.require_consumers).unwrap_or(true);
+    let flags = [
+        target.map(|target| format!(" --to {target}")),
+        Some(selection_flags(&select)),
+        select.limit.map(|limit| format!(" --limit {limit}")),
+        spec.pace.as_ref().and_then(|pace| pace.messages_per_second).map(|rate| format!(" --rate {rate}")),
+        spec.is_adaptive().then(|| " --adaptive".to_owned()),
+        (!needs_consumers).then(|| " --without-consumers".to_owned()),
+        Some(format!(" --justification={}", shell_word(&spec.justification))),
+    ];
+    Some(flags.into_iter().flatten().collect())
+}
+
 /// The flags of `redrive replay` and `redrive export` for the fields that a filter can set, each after a space.
 fn selection_flags(select: &Selection) -> String {
     let flags = (select.causes.iter().map(|id| ("cause", id.clone())))
@@ -261,6 +286,17 @@ mod tests {
     use crate::actions::readable_queue::ReadableQueue;
 
     const NOW: Timestamp = Timestamp::constant(1_000, 0);
+
+    #[test]
+    fn command_for_a_form_has_its_whole_selection_or_is_left_out() {
+        let flags = |count| {
+            let select = serde_json::json!({"fingerprints": vec!["b"; count], "limit": 5});
+            let spec = serde_json::json!({"pipelineRef": {"name": "q"}, "to": {"discard": {}}, "select": select, "justification": "a b"});
+            replay_flags(&serde_json::from_value(spec).unwrap())
+        };
+        assert_eq!(flags(1).unwrap(), " --to discard --fingerprint b --limit 5 --justification='a b'");
+        assert_eq!(flags(MAX_FLAGS + 1), None);
+    }
 
     /// The fingerprints of the rows consist of the letters b, c, d, f and g.
     fn index() -> MessageIndex {

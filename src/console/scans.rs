@@ -234,10 +234,13 @@ impl QueueScan {
         let (mut queue, broker) =
             scans.stop.run_until_cancelled(self.source.open()).await.ok_or("the console has stopped")??;
         self.progress().broker = Some(broker.clone());
-        let scanner = queue
-            .open(&broker, "redrive console", &scans.stop)
-            .await
-            .map_err(|error| broker.explain(error))?;
+        let scanner =
+            queue.open(&broker, "redrive console", &scans.stop).await.map_err(|error| {
+                match self.source.pipeline() {
+                    Some(_) => broker.explain(error),
+                    None => broker.explain_scan(&error, false),
+                }
+            })?;
         let (scanner, queues) =
             scanner.read_routes(&queue.queues, &queue.name).await.map_err(|error| error.to_string())?;
         queue.queues = queues;

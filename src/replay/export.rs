@@ -5,7 +5,7 @@ mod read;
 #[cfg(test)]
 mod tests;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 pub(crate) use self::read::ExportReader;
@@ -35,6 +35,15 @@ pub struct ExportRules {
     pub headers: Option<Vec<String>>,
     /// Whether bodies are permitted.
     pub with_bodies: bool,
+}
+
+/// The key `unfinishedDiscard`, which each line of an archive has until its discard has ended.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct UnfinishedDiscard {
+    /// `run.uid` in its audit records.
+    pub(crate) uid: String,
+    pub(crate) audit_file: String,
 }
 
 /// The permitted parts of a message, and the names of the others.

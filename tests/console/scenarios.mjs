@@ -290,7 +290,7 @@ async function direct(address, vhost) {
   await visit("orders.queue.dlq");
   await link(page, "Discard…").click();
   await makePlan(page);
-  await see(page, /redrive replay orders -n \S+/);
+  await see(page, /redrive replay orders -n \S+ --from \S+ --to discard --fingerprint/);
 
   await visit("dead?text=fixed");
   await link(page, "Replay 7 messages…").click();
@@ -309,6 +309,7 @@ async function direct(address, vhost) {
   await button(page, "Start: delete 1 message").click();
   await reaches("Completed");
   assert.equal(await countLines("#archive", "fixed-"), 1);
+  await see(page, /redrive restore \S+ --broker '?http/);
 
   for (const isCancelled of [true, false]) {
     await link(page, "Back to the queue").click();

@@ -6,6 +6,7 @@
 mod archive;
 mod assignment;
 mod files;
+pub(crate) mod flag_names;
 mod routes;
 mod run;
 
@@ -19,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::assignment::{AssignedMessages, TargetAssignment};
 use super::generated_name;
+use crate::actions::missing::suggest_nearest;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{
@@ -34,6 +36,7 @@ use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
 use crate::replay::selection::{CompiledSelection, Criteria};
 use crate::replay::vhost_routes::VhostRoutes;
 use crate::replay_worker::plan::{NewPlan, plan_with};
+use crate::topology::names::is_replay_lock;
 use crate::topology::read_safety::ReaderOptions;
 
 pub(crate) use assignment::UnplannedMessages;
@@ -47,9 +50,8 @@ pub(crate) enum DirectReplayError {
     Invalid(#[from] InvalidRun),
     #[error(transparent)]
     Scan(#[from] ScanError),
-    /// The queue belongs to a pipeline, whose policy and approvals must apply.
-    #[error("{0}")]
-    HasPipeline(String),
+    #[error(transparent)]
+    HasPipeline(routes::PipelineRefusal),
     #[error("{0}")]
     Unprepared(String),
 }
@@ -153,6 +155,10 @@ impl DirectReplay {
             shown
                 .findings
                 .extend(work_queues.into_iter().chain(routes::check_temporary_target(&observed, &target)));
+            for finding in shown.findings.iter_mut().filter(|finding| finding.check == "TargetMissing") {
+                let others = observed.queues.keys().filter(|name| *name != dlq && !is_replay_lock(name));
+                finding.message += &suggest_nearest(&target, others.cloned());
+            }
             replay.status = Some(DlqReplayStatus { plan: Some(shown), ..DlqReplayStatus::default() });
             let needs_exchange = lacks_exchange && observed.queues.contains_key(&target);
             self.parts.push(DirectReplayPart { replay, run, plan, needs_exchange, archive: OnceLock::new() });

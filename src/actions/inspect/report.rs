@@ -1,5 +1,7 @@
 //! The result of an inspection. Its JSON form is the output of `redrive inspect -o json`.
 
+use std::collections::HashMap;
+
 use serde::Serialize;
 
 use super::causes::CauseReport;
@@ -40,6 +42,9 @@ pub(crate) struct InspectReport {
     /// Whether the queue was read without its lock, because the user may not take it.
     #[serde(skip)]
     pub(crate) is_unlocked: bool,
+    /// By cause id, the number of messages that don't show in which queue they have failed.
+    #[serde(skip)]
+    pub(crate) without_return_queue: HashMap<String, u64>,
 }
 
 /// How many messages have which value.

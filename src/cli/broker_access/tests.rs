@@ -41,3 +41,14 @@ fn ambiguous_addresses_are_refused_without_their_password(#[case] addresses: &st
     let error = access(addresses).required_endpoint().unwrap_err();
     assert!(error.contains(advice) && !error.contains("secret"), "{error}");
 }
+
+#[test]
+fn error_at_the_assumed_amqp_port_names_the_flag_and_the_missing_tag() {
+    let broker = ReachedBroker::direct(access("http://ann:secret@mq:81").required_endpoint().unwrap());
+    let [amqp, management] = ["mq:5672", "mq:81"].map(|address| {
+        let error = BrokerError::Unreachable { address: address.to_owned(), why: "refused", source: None };
+        broker.explain_scan(&error.into(), false)
+    });
+    assert!(amqp.contains("use --amqp") && amqp.contains("tag monitoring"), "{amqp}");
+    assert!(!management.contains("--amqp"), "{management}");
+}

@@ -7,10 +7,10 @@ use clap::builder::FalseyValueParser;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
 
-use super::stop_on_signals;
 use crate::actions::error::chain;
 use crate::actions::error::explain;
 use crate::cli::cluster::ClusterAccess;
+use crate::cli::signals::stop_on_signals;
 use crate::controller::{self, OperatorProcess, OperatorSettings};
 use crate::ops::admin::{self, Health, ProcessStage};
 use crate::ops::kubernetes;

@@ -64,13 +64,10 @@ async fn delete(endpoint: &Endpoint, manifests: &[Manifest], with_messages: bool
     let declared = manifests.iter().map(|manifest| DeclaredPipeline::new(manifest, &broker_state));
     let declared = declared.collect::<Result<Vec<_>, _>>()?;
     if !with_messages && refuse_messages(endpoint, &broker_state, &declared).await? {
-        let interrupted = async {
-            let _ = tokio::signal::ctrl_c().await;
-            Err("interrupted".to_owned())
-        };
+        let interrupted = crate::cli::signals::interruption()?;
         let emptied = tokio::select! {
             emptied = cut_off(endpoint, manifests, &declared) => emptied,
-            interrupted = interrupted => interrupted,
+            () = interrupted => Err("interrupted".to_owned()),
         };
         if let Err(why) = emptied {
             let restored = write(endpoint, &declared, |removal| removal.rebind()).await;

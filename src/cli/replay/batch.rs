@@ -5,11 +5,10 @@
 
 use std::time::{Duration, Instant};
 
-use futures::future::{join_all, select_all};
+use futures::future::join_all;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{DeleteParams, ListParams};
 use kube::{Api, Client, ResourceExt};
-use tokio::signal::unix::{SignalKind, signal};
 
 use super::ending::Ending;
 use super::{ReplayArguments, text};
@@ -22,6 +21,7 @@ use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayOperation, RetryPipeline};
 use crate::cli::confirm::{ask, require_terminal};
 use crate::cli::print;
+use crate::cli::signals::interruption;
 use crate::cli::table::table;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -131,14 +131,6 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
     };
     let deleted = batch.delete_unstarted().await;
     result.and_then(|ending| deleted.map(|()| ending))
-}
-
-/// Completes on Ctrl-C, on SIGTERM, or when the terminal is closed.
-pub(super) fn interruption() -> Result<impl Future<Output = ()>, String> {
-    let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
-    let signals = kinds.map(signal).into_iter().collect::<Result<Vec<_>, _>>();
-    let mut signals = signals.map_err(|error| format!("signals can't be received: {error}"))?;
-    Ok(async move { drop(select_all(signals.iter_mut().map(|one| Box::pin(one.recv()))).await) })
 }
 
 async fn pipelines(arguments: &BatchArguments, cluster: &Connected) -> Result<Vec<(String, String)>, String> {

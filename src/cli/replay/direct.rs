@@ -1,6 +1,6 @@
 //! `redrive replay --broker --queue`: plans, asks, and moves the messages in this process.
 
-mod flag_names;
+mod given_flags;
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -9,17 +9,19 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use self::flag_names::{name_flags, with_flag_names};
 use super::interactive::confirm_start;
 use super::{Ending, ReplayArguments, refused, text};
+use crate::actions::create::direct::flag_names::{name_flags, with_renamed_fields};
 use crate::actions::create::direct::{DirectReplay, DirectReplayError, UnplannedMessages};
+use crate::actions::overview::only_work_queue;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, TargetKind};
 use crate::broker::replay::queue_read::ScanError;
-use crate::cli::controller::stop_on_signals;
 use crate::cli::delivery_limit::offer_to_lift;
 use crate::cli::print;
 use crate::cli::queue_access::ChosenQueue;
+use crate::cli::signals::stop_on_signals;
+use crate::topology::names::shell_word;
 
 /// The flags that need a DlqReplay or a pipeline.
 const CLUSTER_ARGUMENTS: [&str; 18] = [
@@ -109,9 +111,13 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
             return Err(text::lines(&chosen.explain(&error, &arguments.broker)));
         }
         Err(DirectReplayError::Invalid(error)) => return Ok(refused(&name_flags(&error.to_string()))),
+        Err(DirectReplayError::HasPipeline(refusal)) => {
+            let flags = given_flags::for_pipeline(std::env::args_os().skip(1));
+            return Ok(refused(&refusal.with_advice(&spec, flags.as_deref())));
+        }
         Err(error) => return Ok(refused(&error.to_string())),
     };
-    let warnings = describe_unplanned(direct.unplanned);
+    let warnings = describe_unplanned(direct.unplanned, &chosen).await;
     print(&(describe_plans(arguments, &direct) + &warnings));
     let replays: Vec<&DlqReplay> = direct.parts.iter().map(|part| &part.replay).collect();
     let untouched = |why: &str| refused(&format!("{why}; no message was {}", spec.operation().participle()));
@@ -165,7 +171,7 @@ fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String 
     let describe = if arguments.details { text::plan } else { text::short_plan };
     let mut out = String::new();
     for part in &direct.parts {
-        let replay = with_flag_names(&part.replay);
+        let replay = with_renamed_fields(&part.replay, name_flags);
         out.extend(replay.plan().map(|plan| describe(&replay, plan) + "\n"));
         if let Some(exchange) = part.new_exchange() {
             text::paragraph(
@@ -181,9 +187,17 @@ fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String 
     out
 }
 
-fn describe_unplanned(unplanned: UnplannedMessages) -> String {
+async fn describe_unplanned(unplanned: UnplannedMessages, chosen: &ChosenQueue) -> String {
     let mut out = String::new();
     unplanned.warnings().for_each(|warning| text::paragraph(&mut out, "warning: ", &warning));
+    if unplanned.without_queue > 0
+        && let Some(queue) = only_work_queue(&chosen.broker, &chosen.queue).await
+    {
+        let target = text::clean(&shell_word(&format!("queue:{queue}")));
+        out += &format!(
+            "This is the DLQ of {queue:?}. To move all selected messages there, add --to {target}\n"
+        );
+    }
     out
 }
 
@@ -224,13 +238,13 @@ async fn run_parts(
         let show = async {
             let mut screen = arguments.screen(&part.replay);
             while states.changed().await.is_ok() {
-                let replay = with_flag_names(&states.borrow_and_update());
+                let replay = with_renamed_fields(&states.borrow_and_update(), name_flags);
                 screen.show(&replay, replay.progress().is_some_and(|progress| progress.outcome.is_some()));
             }
         };
         let (mut summary, ()) = tokio::join!(direct.run(part, audit_file, state, cancel), show);
         summary.message = name_flags(&summary.message);
-        print(&text::summary(&states.borrow(), &summary));
+        print(&text::wrap_for(&std::io::stdout(), text::summary(&states.borrow(), &summary)));
         // Its exit code promises that no message was moved, but an earlier part may have moved some.
         let ending = Ending::of(summary.result);
         worst = worst.max(if ending == Ending::Refused { Ending::Stopped } else { ending });

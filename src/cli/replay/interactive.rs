@@ -3,7 +3,6 @@
 use kube::ResourceExt;
 use kube::api::DeleteParams;
 
-use super::batch::interruption;
 use super::follow::Until;
 use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::cluster::Connected;
@@ -13,6 +12,7 @@ use crate::actions::error::ActionError;
 use crate::api::{DlqReplay, Duration};
 use crate::cli::confirm::ask;
 use crate::cli::print;
+use crate::cli::signals::interruption;
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::replay::plan::preflight::NO_SUCH_CAUSE_CHECK;
 
@@ -69,7 +69,8 @@ async fn review(
     }
     if let Some(summary) = replay.summary() {
         let is_preview = replay.spec.dry_run && ending == Ending::Good;
-        print(&if is_preview { text::dry_run(operation) } else { text::summary(replay, summary) });
+        let result = if is_preview { text::dry_run(operation) } else { text::summary(replay, summary) };
+        print(&text::wrap_for(&std::io::stdout(), result));
         return Ok(Some(ending));
     }
     confirm_start(arguments, &[replay]).await.map(|()| None)

@@ -13,14 +13,14 @@ use super::layout::{PageLayout, PageRefresh};
 use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge, plain_text, seconds};
 use super::replay::ReplayPageQuery;
 use super::{ConsoleState, PageResult, replay_sections as sections};
+use crate::actions::create::direct::flag_names::{name_form_fields, with_renamed_fields};
 use crate::actions::error::ActionError;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayOperation};
 use crate::console::direct::ConsoleReplayStage::{Ended, Planned, Planning, Preparing, Running};
-use crate::console::direct::{ConsoleReplay, ConsoleReplayState};
+use crate::console::direct::{ConsoleReplay, ConsoleReplayState, ConsoleReplays};
 use crate::console::error::PageError;
 use crate::console::state::Console;
-use crate::topology::names::shell_word;
 
 fn find(console: &Console, page: &Uri) -> Result<Arc<ConsoleReplay>, PageError> {
     let replay = console.own_replays()?.recent().iter().find(|replay| replay.path == page.path()).cloned();
@@ -35,17 +35,19 @@ pub(in crate::console) async fn show(
 ) -> PageResult {
     let replay = find(&console, &page)?;
     let (state, spec) = (replay.state().clone(), &replay.request.spec);
-    let parts: Vec<DlqReplay> = state.parts.iter().map(|part| part.borrow().clone()).collect();
+    let parts: Vec<DlqReplay> =
+        state.parts.iter().map(|part| with_renamed_fields(&part.borrow(), name_form_fields)).collect();
     let total: i64 = parts.iter().filter_map(|part| Some(sections::expected(part, part.plan()?))).sum();
     let counts = query.shown.zip(usize::try_from(total).ok()).filter(|(chosen, planned)| planned > chosen);
     let (operation, queue, title) = (spec.operation(), &spec.pipeline_ref.name, title(&replay));
+    let stage = stage(console.own_replays()?, &replay, &state);
     let queue_path = console.queue_path(&replay.vhost, queue);
     let (class, verb) =
         if operation == ReplayOperation::Discard { ("destructive", "delete") } else { ("primary", "replay") };
     let content = html! {
         div #state .stack data-live {
             div { div.title { h1 { (title) } (stage_badge(&state)) } p.lead { (spec.justification) } }
-            (stage(&replay, &state))
+            (stage)
             (sections::count_difference(counts))
             @for warning in &state.warnings { p.notice.warn { (capitalized(&plain_text(warning))) "." } }
         }
@@ -86,7 +88,7 @@ fn stage_badge(state: &ConsoleReplayState) -> Markup {
 }
 
 /// What happens now, and the files.
-fn stage(replay: &ConsoleReplay, state: &ConsoleReplayState) -> Markup {
+fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplayState) -> Markup {
     let (operation, queue) = (replay.request.spec.operation(), &replay.request.spec.pipeline_ref.name);
     let is_discard = operation == ReplayOperation::Discard;
     let has_deleted = is_discard
@@ -107,12 +109,11 @@ fn stage(replay: &ConsoleReplay, state: &ConsoleReplayState) -> Markup {
             p { b { "No message was " (operation.participle()) "." } }
             @for line in why.lines() { @if let Some(line) = line.strip_prefix("  ") { (command(line)) } @else { p { (capitalized(line)) } } }
         } @else if let Some([audit, archive]) = &state.files {
-            @let [file, vhost, queue] = [&*archive.to_string_lossy(), replay.vhost.as_str(), queue.as_str()].map(|word| shell_word(word).to_string());
             (facts([
                 ("Vhost", Some(html! { (replay.vhost) })),
                 ("Audit records", Some(html! { code #audit { (audit.display()) } })),
                 ("Archive", is_discard.then(|| html! { code #archive { (archive.display()) } })),
-                ("To undo", has_deleted.then(|| command(&format!("redrive restore {file} --broker URI --vhost {vhost} --queue {queue}")))),
+                ("To undo", has_deleted.then(|| command(&(replays.restore_command)(&archive.to_string_lossy(), &replay.vhost, queue)))),
             ]))
         }
     } }

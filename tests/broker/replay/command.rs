@@ -12,6 +12,7 @@ use lapin::types::{AMQPValue, FieldTable};
 use redrive::topology::model::QueueType::Classic;
 use rstest::rstest;
 use serde_json::Value;
+use tokio::signal::unix;
 
 use super::lab::{DLQ, WORK, deliveries, empty, fill, queues};
 use crate::authority::Authority;
@@ -82,6 +83,7 @@ async fn messages_of_a_shared_dlq_return_to_their_own_queues_with_their_routing_
         let origins = r#"failed in "mail" (2), "{queue}" (2), an unknown queue"#;
         assert_ends(&v, "replay --dry-run --to queue:mail", 0, origins);
         assert_ends(&v, "replay --dry-run --to queue:nope", 6, "correct --to,");
+        assert_ends(&v, "replay --dry-run --to queue:mial", 6, r#""mail"?"#);
         assert_ends(&v, "replay", 1, "add --yes");
         assert_ends(&v, "replay --yes --cause bbbbbbbbbb", 6, "covers no message");
         assert!(
@@ -103,6 +105,7 @@ async fn messages_of_a_shared_dlq_return_to_their_own_queues_with_their_routing_
 
 #[rstest]
 #[case::ctrl_c("-INT", Some(4), 0)]
+#[case::closed_terminal("-HUP", Some(4), 0)]
 #[case::kill("-KILL", None, 5)]
 #[tokio::test(flavor = "multi_thread")]
 async fn interrupted_replay_loses_nothing_and_the_next_one_moves_the_rest(
@@ -114,7 +117,14 @@ async fn interrupted_replay_loses_nothing_and_the_next_one_moves_the_rest(
         queues(&v, Classic).await;
         fill(&v, DLQ, 100).await;
         let replay = "replay --yes --without-consumers --to queue:orders --audit-file audit --window 5";
-        let mut child = command(&v, &format!("{replay} --pause 10m")).stdout(Stdio::null()).spawn().unwrap();
+        // Even under nohup, the child of a process with a handler starts with the default action.
+        let _handler = unix::signal(unix::SignalKind::hangup()).unwrap();
+        let mut child = command(&v, &format!("{replay} --pause 10m"))
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        drop((child.stdout.take(), child.stderr.take()));
         eventually("messages move", async || v.ready(WORK).await > 2).await;
         send_signal(&child, signal);
         assert_eq!(child.wait().unwrap().code(), code);
@@ -154,14 +164,18 @@ async fn dead_letters_of_a_pipeline_are_refused() {
         v.exchange("redrive.owner", "headers", []).await;
         let owner = [("cluster", "c"), ("namespace", "shop"), ("name", "mail"), ("uid", "u")];
         v.bind("redrive.owner", DLQ, "", owner.map(|(key, value)| (key, value.into()))).await;
-        assert_ends(&v, "replay --yes", 6, "redrive replay mail -n shop");
+        assert_ends(&v, "replay --yes", 6, "redrive replay mail -n shop --from");
+        assert_ends(&v, "replay --dry-run --to discard --limit 1", 6, " --dry-run --to discard --limit 1\n");
         assert_eq!(v.ready(DLQ).await, 5);
     })
     .await;
 }
 
+#[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn restore_after_an_interrupted_discard_of_identical_messages_duplicates_none() {
+async fn restore_after_an_interrupted_discard_of_identical_messages_adds_only_the_recorded(
+    #[values("-INT", "-KILL")] signal: &str,
+) {
     in_vhost(V43, "direct-archive", async |v| {
         queues(&v, Classic).await;
         for _ in 0..5 {
@@ -176,14 +190,16 @@ async fn restore_after_an_interrupted_discard_of_identical_messages_duplicates_n
         let child = command(&v, discard).stdout(Stdio::piped()).spawn().unwrap();
         let audit = directory(&v).join("audit");
         eventually("a record", async || audit.metadata().is_ok_and(|file| file.len() > 0)).await;
-        send_signal(&child, "-INT");
-        let Ended { code, out, .. } = child.wait_with_output().unwrap().into();
-        assert!(
-            code == 4 && out.contains("only the deleted messages") && !out.contains("replay id"),
-            "{out}"
-        );
-        assert_ends(&v, "restore archive", 0, "");
-        assert_eq!((empty(&v, DLQ).await, audited_ids(&v)), (vec![0; 5], [0].into()));
+        send_signal(&child, signal);
+        let ended = child.wait_with_output().unwrap();
+        let (is_killed, out) = (signal == "-KILL", String::from_utf8_lossy(&ended.stdout));
+        let is_reduced = out.contains("only the deleted messages") && !out.contains("replay id");
+        assert!(is_killed || ended.status.code() == Some(4) && is_reduced, "{out}");
+        let recorded = fs::read_to_string(&audit).unwrap().lines().count();
+        assert_ends(&v, "restore archive", 0, &format!("{recorded} of {recorded} messages restored"));
+        eventually("the broker has requeued the rest", async || v.ready(DLQ).await >= 5).await;
+        assert!(is_killed || empty(&v, DLQ).await == [0; 5]);
+        assert_eq!(audited_ids(&v), [0].into());
     })
     .await;
 }
@@ -253,6 +269,8 @@ async fn plan_shows_the_text_of_an_error_and_warns_about_a_temporary_target() {
         let properties = BasicProperties::default().with_headers(headers);
         channel.basic_publish("".into(), DLQ.into(), Default::default(), b"", properties).await.unwrap();
         v.wait_ready(DLQ, 1).await;
+        assert_ends(&v, "inspect -o json", 0, "--to queue:orders");
+        assert_ends(&v, "replay --dry-run", 6, "add --to queue:orders");
         for text in ["1  db down", "when its last consumer stops"] {
             assert_ends(&v, "replay --dry-run --to queue:brief", 0, text);
         }

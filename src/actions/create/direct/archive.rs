@@ -1,4 +1,4 @@
-//! Reduces the archive of an incomplete discard to the deleted messages, so that a restore duplicates no others.
+//! Reduces the archive of an ended discard to the deleted messages, so that a restore duplicates no others.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs::{self, File};
@@ -25,6 +25,7 @@ pub(super) fn reduce_archive(
     // A restore refuses an export with gaps in its sequence.
     let write = |line: Option<ArchivedLine>, sequence: u64, is_last: bool| {
         let Some(mut line) = line else { return Ok(()) };
+        line.remove("unfinishedDiscard");
         line.insert("sequence".to_owned(), to_raw_value(&sequence)?);
         line.insert("last".to_owned(), to_raw_value(&is_last)?);
         (&*reduced).write_all((serde_json::to_string(&line)? + "\n").as_bytes())
@@ -57,7 +58,9 @@ mod tests {
     #[test]
     fn archive_keeps_a_line_for_each_record_and_is_unchanged_if_records_are_missing() {
         let path = std::env::temp_dir().join(format!("redrive-archive-{}", std::process::id()));
-        let whole = ["b", "c", "b", "b"].map(|one| format!(r#"{{"fingerprint":{one:?}}}"#)).join("\n");
+        let whole = ["b", "c", "b", "b"]
+            .map(|one| format!(r#"{{"fingerprint":{one:?},"unfinishedDiscard":1}}"#))
+            .join("\n");
         let recorded = HashMap::from([("b".to_owned(), 2)]);
         fs::write(&path, &whole).unwrap();
         assert!(reduce_archive(&path, recorded.clone(), 3).is_err());

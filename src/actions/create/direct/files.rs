@@ -1,11 +1,13 @@
 //! The audit file and the archive of a discard. Only their owner can read them.
 
+use std::fmt::Display;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{self, Path, PathBuf};
 use std::sync::Arc;
 
+use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
 use super::{DirectReplay, DirectReplayError, DirectReplayPart};
@@ -13,7 +15,15 @@ use crate::actions::export::MessageExport;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{ReplayOperation, Selection};
-use crate::replay::export::ExportedMessage;
+use crate::replay::export::{ExportedMessage, UnfinishedDiscard};
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct NewArchiveLine<'a> {
+    #[serde(flatten)]
+    message: &'a ExportedMessage,
+    unfinished_discard: &'a UnfinishedDiscard,
+}
 
 /// Opens a file for appending, and syncs its directory entry. It fails for a pipe or a device, which can't be synced.
 pub(super) fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<File>> {
@@ -47,7 +57,7 @@ impl DirectReplay {
             for part in
                 self.parts.iter().filter(|part| part.replay.spec.operation() == ReplayOperation::Discard)
             {
-                part.write_archive(archive, queue, broker, stop).await?;
+                part.write_archive(archive, audit, queue, broker, stop).await?;
                 part.archive.get_or_init(|| archive.to_owned());
             }
             self.declare_exchanges().await
@@ -65,33 +75,37 @@ impl DirectReplayPart {
     async fn write_archive(
         &self,
         path: &Path,
+        audit: &Path,
         queue: &ReadableQueue,
         broker: &ReachedBroker,
         stop: &CancellationToken,
     ) -> Result<(), DirectReplayError> {
-        let failed = |why: String| {
+        let failed = |why: &dyn Display| {
             DirectReplayError::Unprepared(format!("the archive {path:?} can't be written: {why}"))
         };
-        let file = open_durable(path, true).map_err(|error| failed(error.to_string()))?;
+        let audit_file = path::absolute(audit).map_err(|error| failed(&error))?.display().to_string();
+        let discard = UnfinishedDiscard { uid: self.run.rewriting.run.clone(), audit_file };
+        let file = open_durable(path, true).map_err(|error| failed(&error))?;
         let fingerprints = self.run.criteria.fingerprints.iter().map(ToString::to_string).collect();
         let (select, mut writer) = (Selection { fingerprints, ..Selection::default() }, file.clone());
         let write = move |message: &ExportedMessage| {
-            writer.write_all((serde_json::to_string(message)? + "\n").as_bytes())
+            let line = NewArchiveLine { message, unfinished_discard: &discard };
+            writer.write_all((serde_json::to_string(&line)? + "\n").as_bytes())
         };
         let export = async {
-            let export = MessageExport::new(queue, &select, write).map_err(|error| error.to_string())?;
+            let export = MessageExport::new(queue, &select, write).map_err(|error| failed(&error))?;
             let summary = export
                 .run(queue, self.run.limits.scan, broker, stop)
                 .await
-                .map_err(|error| error.to_string())?;
+                .map_err(|error| failed(&error))?;
             // Another reader may hold such a message, and requeue it before the discard.
             match (select.fingerprints.len() as u64).saturating_sub(summary.exported) {
-                0 => file.sync_all().map_err(|error| error.to_string()),
-                missing => Err(format!(
+                0 => file.sync_all().map_err(|error| failed(&error)),
+                missing => Err(DirectReplayError::Unprepared(format!(
                     "{missing} planned messages are no longer in the queue, so plan the discard again"
-                )),
+                ))),
             }
         };
-        export.await.inspect_err(|_| drop(fs::remove_file(path))).map_err(failed)
+        export.await.inspect_err(|_| drop(fs::remove_file(path)))
     }
 }

@@ -2,7 +2,7 @@
 
 use super::assignment::TargetAssignment;
 use super::{DirectReplay, DirectReplayError};
-use crate::api::{Finding, Severity};
+use crate::api::{DlqReplaySpec, Finding, ReplayOperation, Severity};
 use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::preflight::PreflightReader;
 use crate::broker::{BrokerError, Management, ReadingConnection, amqp};
@@ -20,13 +20,54 @@ const DIRECT_REPLAY_KEY: &str = "redrive.cli";
 /// The cluster id in the ownership markers of `redrive apply`. No operator replays such a pipeline.
 const WITHOUT_OPERATOR: &str = "redrive-apply";
 
+/// Only the cluster knows whether a pipeline exists, so the remedy must need rights in the cluster.
+const IF_DELETED: &str = "If the pipeline was deleted, create it again and wait five minutes. It keeps all messages.\n\
+    If you no longer have its manifest, `redrive import` generates it from the broker.";
+
+/// The messages belong to a pipeline, whose policy and approvals must apply.
+#[derive(Debug, thiserror::Error)]
+#[error("{reason}")]
+pub(crate) struct PipelineRefusal {
+    reason: String,
+    /// The start of the command that reads the same queue through the pipeline.
+    command: String,
+    if_deleted: String,
+}
+
+impl PipelineRefusal {
+    /// `flags` repeat the refused request, each after a space. Without them no command is suggested.
+    pub(crate) fn with_advice(&self, spec: &DlqReplaySpec, flags: Option<&str>) -> String {
+        let Self { reason, command, if_deleted } = self;
+        let advice = match flags {
+            Some(flags) => format!("Run:\n  {command}{flags}"),
+            None => "Select these messages through the pipeline, without --broker.".to_owned(),
+        };
+        let archive = match spec.operation() {
+            ReplayOperation::Discard => {
+                "A pipeline's discard writes no archive: save the messages with `redrive export` first.\n"
+            }
+            _ => "",
+        };
+        format!("{reason} {advice}\n{archive}{if_deleted}")
+    }
+}
+
+fn pipeline_command(name: &str, namespace: &str, queue: &str) -> String {
+    let [name, namespace, from] = [name, namespace, &format!("queue:{queue}")].map(shell_word);
+    format!("redrive replay {name} -n {namespace} --from {from}")
+}
+
 pub(super) fn refuse_managed_queue(observed: &Observed, dlq: &str) -> Result<(), DirectReplayError> {
     let mut owners = observed.bindings_to(&Destination::Queue(dlq.to_owned())).filter_map(owner_of);
     let Some(owner) = owners.find(|owner| owner.cluster != WITHOUT_OPERATOR) else { return Ok(()) };
-    let (name, namespace) = (shell_word(&owner.name), shell_word(&owner.namespace));
-    Err(DirectReplayError::HasPipeline(format!(
-        "{dlq:?} belongs to a pipeline, which has its own rules for replays. Run:\n  redrive replay {name} -n {namespace} -j REASON"
-    )))
+    let (name, namespace) = (&owner.name, &owner.namespace);
+    Err(DirectReplayError::HasPipeline(PipelineRefusal {
+        reason: format!(
+            "{dlq:?} belongs to the pipeline {namespace}/{name}, which has its own rules for replays."
+        ),
+        command: pipeline_command(name, namespace, dlq),
+        if_deleted: IF_DELETED.to_owned(),
+    }))
 }
 
 /// A pipeline with an External DLQ has no ownership markers. Only the binding of its replay exchange shows it.
@@ -51,11 +92,14 @@ pub(super) fn refuse_external_queue(
         let has_messages = assigned.work_queues.contains(&Some(name.clone()))
             || may_use_dlq && assigned.work_queues.contains(&None);
         if has_messages && !is_managed {
-            return Err(DirectReplayError::HasPipeline(format!(
-                "the dead letters of {name:?} belong to a pipeline, which has its own rules for replays.\n\
-                 Find it with `kubectl get retrypipelines -A`, and run:\n  redrive replay PIPELINE -n NAMESPACE -j REASON\n\
-                 If no cluster has that pipeline, delete its exchange {exchange:?}."
-            )));
+            return Err(DirectReplayError::HasPipeline(PipelineRefusal {
+                reason: format!(
+                    "the dead letters of {name:?} belong to a pipeline, which has its own rules for replays.\n\
+                     Find it with `kubectl get retrypipelines -A`."
+                ),
+                command: pipeline_command("PIPELINE", "NAMESPACE", dlq),
+                if_deleted: format!("If no cluster has that pipeline, delete its exchange {exchange:?}."),
+            }));
         }
     }
     Ok(())

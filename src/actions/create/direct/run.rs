@@ -57,9 +57,7 @@ impl ReplayStore for MemoryStore {
 
     fn directives(&self) -> BoxStream<'static, Directive> {
         let first = (!self.cancel.is_cancelled()).then(|| Directive::Go(self.controls.clone()));
-        let end = |()| {
-            Directive::End(RequestedEnd { reason: ReplayReason::Cancelled, why: "interrupted".to_owned() })
-        };
+        let end = |()| Directive::End(RequestedEnd::interruption());
         stream::iter(first).chain(stream::once(self.cancel.clone().cancelled_owned()).map(end)).boxed()
     }
 }
@@ -102,16 +100,17 @@ impl DirectReplay {
         };
         let mut summary = store.state.borrow().to_summary(result, &message);
         let deleted = summary.replayed.unsigned_abs();
-        if let Some(path) = part.archive.get().filter(|_| deleted < run.criteria.fingerprints.len() as u64) {
+        if let Some(path) = part.archive.get() {
             let (path, recorded) = (path.clone(), recorded.lock().await.clone());
             let reduced = spawn_blocking(move || reduce_archive(&path, recorded, deleted)).await;
             summary.message += &match reduced.unwrap_or_else(|error| Err(error.into())) {
+                Ok(_) if deleted == run.criteria.fingerprints.len() as u64 => String::new(),
                 Ok(kept) if kept == deleted => "; the archive now has only the deleted messages".to_owned(),
                 Ok(kept) => {
                     format!("; the archive now has only the messages that may have been deleted ({kept})")
                 }
                 Err(error) => format!(
-                    "; the archive can't be reduced to the deleted messages ({error}), so a restore duplicates the others"
+                    "; the archive can't be reduced to the deleted messages ({error}), so keep the audit file for a restore"
                 ),
             };
         }

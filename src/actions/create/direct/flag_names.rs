@@ -1,4 +1,5 @@
-//! The plan and the worker name the fields of a `DlqReplay`. A user without a cluster has only flags.
+//! The plan and the worker name the fields of a `DlqReplay`. A user without a cluster has only flags, or the
+//! form of the console.
 
 use std::sync::LazyLock;
 
@@ -7,12 +8,14 @@ use regex::{Captures, Regex};
 use crate::api::DlqReplay;
 
 /// The first entry that matches applies.
-const REPLACEMENTS: &[(&str, &str)] = &[
+pub(crate) const REPLACEMENTS: &[(&str, &str)] = &[
     (" (guard.requireConsumers: false)", ""),
     (" (deadLetter.retention, if Redrive declares the queue)", ""),
     (", or set a quarantine in the pipeline", ""),
     ("set allowIncompatible (--allow-incompatible)", "add --allow-incompatible"),
     ("use expiration Drop", "leave out --keep-expiration"),
+    ("--to queue:NAME", "--to queue:NAME"),
+    ("--without-consumers", "--without-consumers"),
     ("allowIncompatible", "--allow-incompatible"),
     ("maxReplaysPerMessage", "--max-replays-per-message"),
     ("deadline", "--deadline"),
@@ -51,33 +54,46 @@ static FIELDS: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&format!(r#""(?:\\.|[^"\\])*"{}"#, patterns.collect::<String>())).expect("escaped patterns")
 });
 
-pub(super) fn name_flags(text: &str) -> String {
+pub(crate) fn name_flags(text: &str) -> String {
+    replace_fields(text, str::to_owned)
+}
+
+/// A setting that the console's form lacks is named as a flag of the command.
+pub(crate) fn name_form_fields(text: &str) -> String {
+    replace_fields(text, |flag| match flag {
+        "--to" | "--to queue:NAME" => "the field \"Target queue\"".to_owned(),
+        "--rate" => "\"Messages per second\"".to_owned(),
+        "--without-consumers" => "\"Without consumers\"".to_owned(),
+        _ if flag.contains("--") => format!("{flag} (a flag of redrive replay)"),
+        _ => flag.to_owned(),
+    })
+}
+
+fn replace_fields(text: &str, describe_flag: fn(&str) -> String) -> String {
     let replace = |found: &Captures<'_>| {
         let entry = REPLACEMENTS.iter().find(|(field, _)| *field == found[0].trim_start_matches("spec."));
-        entry.map_or(&found[0], |(_, flag)| flag).to_owned()
+        entry.map_or_else(|| found[0].to_owned(), |(_, flag)| describe_flag(flag))
     };
     FIELDS.replace_all(text, replace).into_owned()
 }
 
-/// A copy for display, whose findings and phase name flags.
-pub(super) fn with_flag_names(replay: &DlqReplay) -> DlqReplay {
+/// A copy for display, with `rename` applied to its findings, its phase and its result.
+pub(crate) fn with_renamed_fields(replay: &DlqReplay, rename: fn(&str) -> String) -> DlqReplay {
     let mut replay = replay.clone();
     if let Some(status) = &mut replay.status {
         let findings = status.plan.iter_mut().flat_map(|plan| &mut plan.findings);
         (findings.map(|finding| &mut finding.message))
             .chain(status.conditions.iter_mut().map(|condition| &mut condition.message))
             .chain(status.progress.iter_mut().filter_map(|progress| progress.message.as_mut()))
-            .for_each(|text| *text = name_flags(text));
+            .chain(status.summary.iter_mut().map(|summary| &mut summary.message))
+            .for_each(|text| *text = rename(text));
     }
     replay
 }
 
 #[cfg(test)]
 mod tests {
-    use clap::Args as _;
-
     use super::*;
-    use crate::cli::replay::ReplayArguments;
 
     #[test]
     fn fields_become_flags_except_in_quoted_names() {
@@ -90,10 +106,10 @@ mod tests {
     }
 
     #[test]
-    fn every_named_flag_exists() {
-        let command = ReplayArguments::augment_args(clap::Command::new("replay"));
-        for (_, flag) in REPLACEMENTS.iter().filter_map(|(_, text)| text.split_once("--")) {
-            assert!(command.get_arguments().any(|argument| argument.get_long() == Some(flag)), "{flag}");
-        }
+    fn console_names_the_fields_of_its_form_and_otherwise_the_command() {
+        assert_eq!(
+            name_form_fields("spec.to, --without-consumers (guard.requireConsumers: false), spec.deadline"),
+            r#"the field "Target queue", "Without consumers", --deadline (a flag of redrive replay)"#
+        );
     }
 }

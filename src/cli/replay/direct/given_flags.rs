@@ -1,0 +1,59 @@
+//! Repeats the user's flags in a suggested command, so that it selects the same messages and does the same to them.
+
+use std::ffi::OsString;
+
+use clap::Args as _;
+use clap::parser::ValueSource;
+
+use crate::cli::replay::ReplayArguments;
+use crate::topology::names::shell_word;
+
+/// The flags for a pipeline, each after a space. `words` begin with `replay`. `--yes` has confirmed another command.
+pub(super) fn for_pipeline(words: impl IntoIterator<Item = OsString>) -> Option<String> {
+    let command = ReplayArguments::augment_args(clap::Command::new("replay"));
+    let matches = command.clone().try_get_matches_from(words).ok()?;
+    let is_given = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
+    let mut flags = String::new();
+    for argument in command.get_arguments().filter(|argument| is_given(argument.get_id().as_str())) {
+        let name = argument.get_long()?;
+        if name == "yes" || matches!(argument.get_help_heading(), Some("Broker" | "Without a cluster")) {
+            continue;
+        }
+        for value in matches.get_raw(argument.get_id().as_str())? {
+            flags += &format!(" --{name}");
+            if argument.get_action().takes_values() {
+                let value = value.to_str()?;
+                flags.extend([if value.starts_with('-') { "=" } else { " " }, &shell_word(value)]);
+            }
+        }
+    }
+    Some(flags + if is_given("justification") || is_given("dry_run") { "" } else { " -j REASON" })
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+    use crate::actions::create::direct::flag_names::REPLACEMENTS;
+
+    #[rstest]
+    #[case("--dry-run --to discard --archive a --limit 3", " --dry-run --to discard --limit 3")]
+    #[case("-y --message-id=-a --message-id $b", " --message-id=-a --message-id '$b' -j REASON")]
+    #[case("-yj fixed --rate 5", " --justification fixed --rate 5")]
+    fn advice_keeps_the_request_without_the_connection(#[case] given: &str, #[case] wanted: &str) {
+        let words = format!("replay --broker http://ann:secret@mq --vhost v --queue q {given}");
+        assert_eq!(for_pipeline(words.split(' ').map(OsString::from)).unwrap(), wanted);
+    }
+
+    #[test]
+    fn every_named_flag_exists() {
+        let command = ReplayArguments::augment_args(clap::Command::new("replay"));
+        for (_, flag) in REPLACEMENTS.iter().filter_map(|(_, text)| text.split_once("--")) {
+            assert!(
+                command.get_arguments().any(|argument| argument.get_long() == flag.split(' ').next()),
+                "{flag}"
+            );
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Finds the messages in the archive of a killed discard that were never deleted.
+//!
+//! A discard syncs an audit record before it deletes a message, so a message without a record is safe to skip. The
+//! queue is no evidence: it can hold an identical message that the discard has not selected.
+
+use std::collections::{BTreeSet, HashMap};
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader};
+use std::path::Path;
+
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::file::ExportFile;
+use super::unreadable;
+use crate::replay::export::UnfinishedDiscard;
+
+const ONLY_UNFINISHED: &str =
+    "only the archive of an unfinished discard needs --audit-file or --allow-duplicates: remove the flag";
+
+#[derive(Debug, clap::Args)]
+pub(super) struct UnfinishedArchiveArguments {
+    /// For the archive of a killed discard: its audit file, if you have moved it.
+    #[arg(long, value_name = "FILE")]
+    audit_file: Option<String>,
+
+    /// For the archive of a killed discard: also restore the messages that it has not deleted.
+    #[arg(long, conflicts_with = "audit_file")]
+    allow_duplicates: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct UnfinishedArchiveLine {
+    fingerprint: String,
+    unfinished_discard: UnfinishedDiscard,
+}
+
+impl UnfinishedArchiveArguments {
+    /// The numbers of the lines to skip; `None` if no audit file applies. It reads the whole file, so that a continued
+    /// restore skips the same lines.
+    pub(super) fn undeleted_lines(&self, file: &mut ExportFile) -> Result<Option<BTreeSet<u64>>, String> {
+        let (mut current, mut recorded, mut skipped) = (None, HashMap::new(), BTreeSet::new());
+        while let Some(line) = file.next_line().map_err(unreadable)? {
+            let Ok(UnfinishedArchiveLine { fingerprint, unfinished_discard }) = serde_json::from_slice(&line)
+            else {
+                continue;
+            };
+            if self.allow_duplicates {
+                return Ok(None);
+            }
+            if current.as_ref() != Some(&unfinished_discard) {
+                recorded = self.read_records(current.insert(unfinished_discard))?;
+            }
+            match recorded.get_mut(&fingerprint) {
+                Some(left @ 1..) => *left -= 1,
+                _ => skipped.extend([file.line]),
+            }
+        }
+        if current.is_none() && (self.allow_duplicates || self.audit_file.is_some()) {
+            return Err(ONLY_UNFINISHED.to_owned());
+        }
+        Ok(current.map(|_| skipped))
+    }
+
+    fn read_records(&self, discard: &UnfinishedDiscard) -> Result<HashMap<String, u64>, String> {
+        let path = self.audit_file.as_ref().unwrap_or(&discard.audit_file);
+        let problem = match count_records(path.as_ref(), &discard.uid) {
+            Ok(recorded) if !recorded.is_empty() => return Ok(recorded),
+            Ok(_) => "lists no message that it has deleted".to_owned(),
+            Err(error) => format!("can't be read: {error}"),
+        };
+        Err(format!(
+            "the discard of this archive has not finished, and the audit file {path:?} {problem}. If its audit file is \
+             elsewhere, add --audit-file FILE. To restore all messages, even those that are still in the queue, add \
+             --allow-duplicates"
+        ))
+    }
+}
+
+/// The number of records for each fingerprint. Several runs can share an audit file.
+fn count_records(path: &Path, uid: &str) -> io::Result<HashMap<String, u64>> {
+    if !path.metadata()?.is_file() {
+        return Err(io::Error::other("it is not a regular file"));
+    }
+    let mut counts = HashMap::new();
+    for line in BufReader::new(File::open(path)?).lines() {
+        let Some(line) = Some(line?).filter(|line| line.contains(uid)) else { continue };
+        let record: Value = serde_json::from_str(&line).unwrap_or_default();
+        let fingerprint =
+            record["fingerprint"].as_str().ok_or_else(|| io::Error::other("a record is damaged"))?;
+        *counts.entry(fingerprint.to_owned()).or_default() += 1;
+    }
+    Ok(counts)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn lines_are_skipped_only_if_an_intact_audit_file_lacks_their_record() {
+        let archive = format!("{}/redrive-unfinished-{}", std::env::temp_dir().display(), std::process::id());
+        let audit = format!("{archive}.audit");
+        let line = |one| {
+            json!({"fingerprint": one, "unfinishedDiscard": {"uid": "u1", "auditFile": audit}}).to_string()
+        };
+        fs::write(&archive, ["b", "c", "b", "b"].map(line).join("\n")).unwrap();
+        let skipped = |file: &str, allow_duplicates| {
+            let arguments = UnfinishedArchiveArguments { audit_file: None, allow_duplicates };
+            format!("{:?}", arguments.undeleted_lines(&mut ExportFile::open(file).unwrap()))
+        };
+        assert!(skipped(&archive, false).contains("add --audit-file FILE"));
+        assert_eq!(skipped(&archive, true), "Ok(None)");
+        let [own, other] =
+            [("u1", "b"), ("u2", "c")].map(|(uid, one)| json!({"run": {"uid": uid}, "fingerprint": one}));
+        for (records, wanted) in [
+            (format!("{own}\n{other}\n{own}\n"), "Ok(Some({2, 4}))"),
+            (format!("{other}\n"), "lists no message"),
+            (format!("{{{own}\n{own}\n"), "damaged"),
+        ] {
+            fs::write(&audit, records).unwrap();
+            assert!(skipped(&archive, false).contains(wanted), "{wanted}");
+        }
+        assert!(skipped(&audit, true).contains(ONLY_UNFINISHED));
+        fs::remove_file(archive).and_then(|()| fs::remove_file(audit)).unwrap();
+    }
+}

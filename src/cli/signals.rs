@@ -1,0 +1,63 @@
+//! The signals that stop a command: Ctrl-C, SIGTERM, and SIGHUP from a closed terminal.
+
+use std::io::{IsTerminal as _, stdout};
+
+use futures::stream::{self, Stream, StreamExt as _};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio_util::sync::CancellationToken;
+
+/// Cancels the token on the first signal, and ends the process on the second SIGINT or SIGTERM.
+pub(super) fn stop_on_signals(shutdown: CancellationToken) -> Result<(), String> {
+    let mut signals = stop_signals()?;
+    tokio::spawn(async move {
+        let mut is_requested = false;
+        while let Some(kind) = signals.next().await {
+            // Both the shell and the kernel report a closed terminal.
+            if kind != SignalKind::hangup() && std::mem::replace(&mut is_requested, true) {
+                tracing::warn!("received a second signal to stop: exiting without finishing running work");
+                std::process::exit(1);
+            }
+            tracing::info!("received a signal to stop: finishing running work");
+            shutdown.cancel();
+        }
+    });
+    Ok(())
+}
+
+/// Completes on the first signal.
+pub(super) fn interruption() -> Result<impl Future<Output = ()>, String> {
+    Ok(stop_signals()?.take(1).for_each(|_| async {}))
+}
+
+fn stop_signals() -> Result<impl Stream<Item = SignalKind> + Unpin, String> {
+    // A handler would undo `nohup`. Without procfs, only the redirected output indicates it.
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let has_nohup = ignores_hangup(&status).unwrap_or_else(|| !stdout().is_terminal());
+    let kinds = [SignalKind::interrupt(), SignalKind::terminate()];
+    let listen = |kind| {
+        let mut signal = signal(kind).map_err(|error| format!("signals can't be received: {error}"))?;
+        Ok(stream::poll_fn(move |context| signal.poll_recv(context)).map(move |()| kind))
+    };
+    kinds
+        .into_iter()
+        .chain((!has_nohup).then(SignalKind::hangup))
+        .map(listen)
+        .collect::<Result<stream::SelectAll<_>, _>>()
+}
+
+/// SIGHUP is the lowest bit of the hexadecimal mask.
+fn ignores_hangup(process_status: &str) -> Option<bool> {
+    let mask = process_status.lines().find(|line| line.starts_with("SigIgn:"))?;
+    Some(mask.chars().last()?.to_digit(16)? & 1 == 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nohup_is_recognised_by_the_ignored_signals() {
+        let statuses = ["SigBlk:\t0000\nSigIgn:\t1007\n", "SigIgn:\t1006\nSigCgt:\t0001\n", ""];
+        assert_eq!(statuses.map(ignores_hangup), [Some(true), Some(false), None]);
+    }
+}

@@ -7,8 +7,9 @@ use serde_json::json;
 
 use super::cluster::Connected;
 use super::error::ActionError;
-use crate::api::DlqReplay;
+use super::missing::explain_pipeline;
 use crate::api::annotations::{CHANGED_BY, TEST_NOW};
+use crate::api::{DlqReplay, RetryPipeline};
 
 /// A change to a replay that has not ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +38,13 @@ pub(crate) async fn find_replay(cluster: &Connected, name: &str) -> Result<DlqRe
     };
     let mut replays = api.list(&ListParams::default()).await?.items;
     replays.retain(|replay| replay.spec.pipeline_ref.name == name);
-    let last = replays.iter().max_by_key(|replay| replay.creation_timestamp()).ok_or(missing)?.name_any();
+    let Some(last) = replays.iter().max_by_key(|replay| replay.creation_timestamp()).map(DlqReplay::name_any)
+    else {
+        return Err(match cluster.api::<RetryPipeline>().get(name).await {
+            Ok(_) => ActionError::NotFound(format!("the pipeline {name} has no replay")),
+            Err(_) => explain_pipeline(cluster, name, missing).await,
+        });
+    };
     replays.retain(|replay| replay.summary().is_none() && replay.metadata.deletion_timestamp.is_none());
     match &replays[..] {
         [only] => Ok(only.clone()),

@@ -94,8 +94,10 @@ impl SchemaCheck {
                 schema => check.value(value, schema),
             });
         }
+        // An unknown field has its own error, and may be a misspelled member.
+        let members = map.keys().filter(|field| known.is_some_and(|known| known.contains_key(*field)));
         if let Some(message) = union_rule(schema)
-            && map.len() != 1
+            && (map.is_empty() || members.count() > 1)
         {
             self.add(message);
         }
@@ -255,6 +257,16 @@ mod tests {
         assert!(found.iter().any(|line| line.starts_with("spec.retry.delays[2]: \"2w\" is not a duration")));
         assert!(
             found.iter().any(|line| line.starts_with("spec.colour: is not a known field: the fields are"))
+        );
+    }
+
+    #[test]
+    fn unknown_field_is_no_member_of_a_union() {
+        let mut spec = minimal();
+        spec["broker"]["vhost"] = json!("shop");
+        assert_eq!(
+            found(spec),
+            ["spec.broker.vhost: is not a known field: the fields are clusterRef, secretRef"]
         );
     }
 }

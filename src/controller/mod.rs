@@ -345,7 +345,10 @@ async fn forget_deleted(mut deleted: mpsc::Receiver<GuardedPipeline>, context: A
             let context = context.clone();
             farewells.spawn(async move {
                 let cluster = rabbitmq_cluster::resource_of(&pipeline);
-                retry_pipeline::deleted(pipeline.0, &context).await;
+                retry_pipeline::deleted(pipeline.0.clone(), &context).await;
+                if retry_pipeline::has_unused_dlq(&pipeline) {
+                    dlq_replay::finished_replays::remember_unused(&pipeline, &context).await;
+                }
                 if let Some(key) = cluster {
                     context.clusters.forget_unless(&key, || is_referred_to(&key, &context.store));
                 }

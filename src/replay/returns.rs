@@ -23,19 +23,26 @@ pub(crate) struct ReturnKey(pub(crate) u64);
 
 impl ReturnKey {
     pub(crate) fn of(message: &Message) -> Self {
+        Self::identify(message).0
+    }
+
+    /// The key, and whether it is the hash of an id.
+    fn identify(message: &Message) -> (Self, bool) {
         let hasher = BuildHasherDefault::<DefaultHasher>::new();
         let content = envelope::open(message);
         let properties = content.as_ref().map_or(&message.properties, |content| &content.properties);
         let body = content.as_ref().and_then(|content| content.body.as_ref()).unwrap_or(&message.body);
         let by_framework = framework::values(message, |row| row.id).next();
         let id = by_framework.as_ref().and_then(HeaderValue::as_text).or(properties.message_id.as_deref());
-        Self(match id.filter(|id| !id.is_empty()) {
+        let id = id.filter(|id| !id.is_empty());
+        let hash = match id {
             Some(id) => hasher.hash_one(id),
             None => hasher.hash_one((
                 &properties.correlation_id,
                 php::application_message(body).as_ref().unwrap_or(body),
             )),
-        })
+        };
+        (Self(hash), id.is_some())
     }
 }
 
@@ -86,6 +93,11 @@ pub(crate) struct ReturnCounter {
     pub(crate) suspected: u64,
     /// Dead letters that are neither recognised as returns, nor known to be other messages.
     pub(crate) unidentified: u64,
+    /// The unidentified messages that the broker has dead-lettered, with an id that no remembered message has. A client
+    /// that publishes a copy to the queue may give it a new id.
+    with_other_id: u64,
+    /// The number of moved messages that the worker remembers.
+    remembered: u64,
 }
 
 impl ReturnCounter {
@@ -101,7 +113,26 @@ impl ReturnCounter {
             *missing.entry(*return_key).or_default() += 1;
         }
         let repeated = missing.iter().filter(|(_, count)| **count > 1).map(|(key, _)| *key).collect();
-        Self { criteria, fence, earlier, missing, repeated, suspected: 0, returned: 0, unidentified: 0 }
+        let remembered = missing.values().copied().map(u64::from).sum();
+        let (suspected, returned, unidentified, with_other_id) = Default::default();
+        Self {
+            criteria,
+            fence,
+            earlier,
+            missing,
+            repeated,
+            suspected,
+            returned,
+            unidentified,
+            with_other_id,
+            remembered,
+        }
+    }
+
+    /// The dead letters that may be among the `moved` messages of the run. An id rules that out only if the worker
+    /// remembers all moved messages.
+    pub(crate) fn count_possible_returns(&self, moved: u64) -> u64 {
+        self.unidentified - if self.remembered >= moved { self.with_other_id } else { 0 }
     }
 
     pub(crate) fn add(&mut self, mut message: Message) {
@@ -113,7 +144,7 @@ impl ReturnCounter {
         let is_new = self.earlier.count == 0 || (self.earlier.were_read && !message.redelivered);
         self.earlier.count = self.earlier.count.saturating_sub(1);
         let has_own_headers = was_moved_by(message, request, self.fence);
-        let key = ReturnKey::of(message);
+        let (key, has_id) = ReturnKey::identify(message);
         let missing = self.missing.get_mut(&key).filter(|count| **count > 0);
         let is_other = || {
             has_replay_headers
@@ -131,6 +162,8 @@ impl ReturnCounter {
             missing.into_iter().for_each(|count| *count -= 1);
         } else if (may_be_rebuilt || missing.is_some()) && !is_other() {
             self.unidentified += 1;
+            let has_other_id = has_id && !self.missing.contains_key(&key);
+            self.with_other_id += u64::from(has_other_id && Failure::of(message, queues).reason.is_some());
         }
     }
 }
@@ -224,5 +257,19 @@ mod tests {
         let mut counter = counter(&[("a", 5)], 0);
         counter.criteria.may_drop_headers = false;
         assert_eq!(count(counter, &[message("a"), message("b")]), (0, 1));
+    }
+
+    #[test]
+    fn rejected_message_with_another_id_is_no_return_if_all_moved_messages_are_remembered() {
+        let possible = |id: &str, header, moved| {
+            let (mut counter, mut new) = (counter(&[("a", 5)], 0), with_header("b", header, "rejected"));
+            new.properties.message_id = Some(id.to_owned());
+            counter.add(new);
+            counter.count_possible_returns(moved)
+        };
+        assert_eq!(possible("new", "x-last-death-reason", 1), 0);
+        assert_eq!(possible("new", "x-last-death-reason", 2), 1, "after a restart");
+        assert_eq!(possible("", "x-last-death-reason", 1), 1, "a retry may change the body");
+        assert_eq!(possible("new", "note", 1), 1, "a copy may have a new id");
     }
 }

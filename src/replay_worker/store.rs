@@ -40,3 +40,10 @@ pub(crate) struct RequestedEnd {
     pub(crate) reason: ReplayReason,
     pub(crate) why: String,
 }
+
+impl RequestedEnd {
+    /// The end of a replay without a cluster, such as by Ctrl-C.
+    pub(crate) fn interruption() -> Self {
+        Self { reason: ReplayReason::Cancelled, why: "interrupted".to_owned() }
+    }
+}

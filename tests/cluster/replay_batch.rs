@@ -114,6 +114,7 @@ async fn replay_on_a_terminal_is_kept_only_if_confirmed_and_is_found_by_its_pipe
     let world = with_pipelines("terminal", &[("cards", "payments", 5)], json!({})).await;
     let replay = "replay cards -j fixed-in-4.2.1 --without-consumers --limit 2";
     for (words, answer, wanted_code, wanted, resources) in [
+        ("cancel cards", "", 1, "the pipeline cards has no replay", 0),
         ("replay cards --dry-run", "", 0, "replay 5 messages", 0),
         (&format!("{replay} --rate 5000"), "", 6, "InvalidSpec", 0),
         (replay, "n\n", 1, "Replay 2 messages? [y/N]", 0),

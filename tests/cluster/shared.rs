@@ -83,7 +83,7 @@ async fn application_and_operator_declare_the_queue_in_any_order_on_4_0() {
 
 #[tokio::test]
 async fn advice_for_an_existing_classic_queue_leads_to_ready_and_keeps_its_messages() {
-    let mut world = World::new("shared-classic").await;
+    let mut world = World::for_replays("shared-classic").await;
     // A vhost's default type is classic unless somebody has changed it.
     world.broker.put(&["queues", &world.vhost, QUEUE], json!({"durable": true})).await;
     world.start();
@@ -98,6 +98,9 @@ async fn advice_for_an_existing_classic_queue_leads_to_ready_and_keeps_its_messa
     spec["source"]["queue"] = json!({"type": "classic"});
     world.create_ready("orders", spec).await;
     world.until_messages(&[(QUEUE, 3)]).await;
+    world.replay("first", json!({"dryRun": true})).await;
+    let plan = world.until_phase("first", "Completed").await.status.unwrap().plan.unwrap();
+    assert!(plan.findings.iter().all(|finding| finding.check != "MayHaveRun"), "{plan:?}");
     world.leave().await;
 }
 

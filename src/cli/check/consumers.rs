@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::write_finding;
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::conditions::PipelineCondition;
+use crate::api::conditions::{PipelineCondition, PipelineReason};
 use crate::api::{Condition, Ownership, RetryPipeline};
 use crate::broker::{BrokerError, Management};
 use crate::cli::CommandOutcome;
@@ -89,8 +89,7 @@ pub(super) async fn check(
         unreadable: unreadable_queues(broker, pipeline).await.map_err(|error| error.to_string())?,
         consumers: consumers.map(|all| all.iter().map(|one| CheckedConsumer::new(one, queue)).collect()),
         why_no_consumer,
-        declaration: (nothing_consumes && !has_consumed && !pipeline.spec.has_external_dlq())
-            .then(|| declaration(pipeline, default_type)),
+        declaration: declaration(pipeline, default_type).filter(|_| nothing_consumes && !has_consumed),
         reported: consumer_health.filter(|found| found.status == "False").cloned(),
         not_checked: unknown.into_iter().chain([ACKNOWLEDGED_FAILURES.to_owned()]).collect(),
     })
@@ -214,8 +213,16 @@ impl CheckedConsumer {
     }
 }
 
-/// How an application may declare the queue and the exchange.
-fn declaration(pipeline: &RetryPipeline, default_type: Option<QueueType>) -> String {
+/// How an application may declare the queue and the exchange. `None` while an existing object differs from the spec,
+/// because the broker would refuse a declaration that follows the spec.
+fn declaration(pipeline: &RetryPipeline, default_type: Option<QueueType>) -> Option<String> {
+    let reason = condition(pipeline, PipelineCondition::Ready)
+        .and_then(|ready| PipelineReason::from_word(&ready.reason));
+    if pipeline.spec.has_external_dlq()
+        || matches!(reason, Some(PipelineReason::ArgumentMismatch | PipelineReason::Conflict))
+    {
+        return None;
+    }
     let source = &pipeline.spec.source;
     let kind = QueueType::from(source.queue.queue_type());
     let mut contracts = pipeline.status.iter().flat_map(|status| &status.client_contract);
@@ -238,9 +245,31 @@ fn declaration(pipeline: &RetryPipeline, default_type: Option<QueueType>) -> Str
         let advice = default_type_advice(kind, pipeline.spec.vhost());
         let _ = write!(text, " Without x-queue-type it asks for a {default} queue: {advice}");
     }
-    clean(&text)
+    Some(clean(&text))
 }
 
 fn condition(pipeline: &RetryPipeline, kind: PipelineCondition) -> Option<&Condition> {
     pipeline.status.iter().flat_map(|status| &status.conditions).find(|found| found.type_ == kind.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn declaration_is_not_advised_while_the_existing_queue_differs() {
+        let advice = |reason| {
+            let pipeline = json!({
+                "apiVersion": "redrive.dev/v1alpha1", "kind": "RetryPipeline", "metadata": {},
+                "spec": {"broker": {"secretRef": {"name": "s"}}, "source": {"ownership": "Shared", "queue": {"name": "q"}}},
+                "status": {"conditions": [{
+                    "type": "Ready", "status": "False", "reason": reason, "message": "",
+                    "lastTransitionTime": "2026-11-29T22:00:00Z",
+                }]},
+            });
+            declaration(&serde_json::from_value(pipeline).unwrap(), Some(QueueType::Classic))
+        };
+        assert!(advice("Progressing").unwrap().contains("--default-queue-type quorum"));
+        assert_eq!(advice("ArgumentMismatch"), None);
+    }
 }

@@ -173,24 +173,23 @@ impl Screen {
         let is_current =
             replay.succeeded().is_some_and(|phase| phase.observed_generation == replay.metadata.generation);
         let is_new = is_current && std::mem::replace(&mut self.lines.phase, message.clone()) != message;
-        if is_new
-            && !is_end
-            && matches!(replay.phase(), Some(ReplayReason::Paused | ReplayReason::AwaitingApproval))
-        {
-            // The bar would cut off the next step.
-            bar.println(&message);
+        if let Some(phase @ (ReplayReason::Paused | ReplayReason::AwaitingApproval)) = replay.phase() {
+            // The reason stays on the screen after the replay has continued.
+            if is_new && !is_end {
+                bar.suspend(|| drop(write!(std::io::stderr(), "{}", text::wrap(&message))));
+            }
+            message = phase.to_string();
         }
         if let Some(progress) = replay.progress() {
             bar.set_position(progress.replayed.max(0).unsigned_abs());
             let line = text::progress(replay, progress);
-            // The reason for a pause comes first, as the end of a long line is cut off.
             message = if text::is_moving(replay) {
                 progress.message.as_deref().map_or(line, text::clean)
             } else {
                 format!("{message}  {line}")
             };
         }
-        bar.set_message(message);
+        bar.set_message(fit_to_bar(message));
     }
 
     fn end(&self, replay: &DlqReplay) {
@@ -202,12 +201,12 @@ impl Screen {
             Some(summary) => text::summary(replay, summary),
             None => format!("{}\n", text::phase(replay)),
         };
-        self.output.print_resource(replay, &text);
+        self.output.print_resource(replay, &text::wrap_for(&std::io::stdout(), text));
     }
 
     fn trouble(&self, why: &str) {
         match &self.bar {
-            Some(bar) => bar.set_message(format!("trying again: {why}")),
+            Some(bar) => bar.set_message(fit_to_bar(format!("trying again: {why}"))),
             None => drop(writeln!(std::io::stderr(), "trying again: {why}")),
         }
     }
@@ -228,9 +227,18 @@ impl Screen {
     }
 }
 
+/// Moves a message below the bar if both don't fit into 80 columns.
+fn fit_to_bar(message: String) -> String {
+    const COLUMNS_AFTER_BAR: usize = 42;
+    match message.chars().count() > COLUMNS_AFTER_BAR {
+        true => format!("\n{}", text::wrap(&message).trim_end()),
+        false => message,
+    }
+}
+
 fn bar() -> ProgressBar {
     let bar = ProgressBar::no_length();
-    if let Ok(style) = ProgressStyle::with_template("{bar:30} {percent:>3} %  {wide_msg}") {
+    if let Ok(style) = ProgressStyle::with_template("{bar:30} {percent:>3} %  {msg}") {
         bar.set_style(style);
     }
     bar

@@ -3,8 +3,11 @@
 //! Producers choose the values of headers, so control characters in them are escaped.
 
 use std::fmt::Write as _;
+use std::io::IsTerminal;
+use std::sync::LazyLock;
 
 use jiff::Timestamp;
+use regex::Regex;
 
 use super::settings::settings;
 use crate::api::conditions::{ReplayReason, cut};
@@ -268,9 +271,33 @@ fn findings(out: &mut String, found: &[Finding], operation: ReplayOperation) {
 
 /// Text in lines that are not too long; the first begins with a mark.
 pub(super) fn paragraph(out: &mut String, mark: &str, text: &str) {
+    fill_lines(out, mark, text.split_whitespace());
+}
+
+/// Wraps long lines. Commands stay on one line, so that they can be pasted.
+pub(super) fn wrap(text: &str) -> String {
+    static WORDS: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"^redrive .*|(?:`[^`]*`|rabbitmqctl .*|\S)+").expect("a valid pattern"));
+    let mut out = String::new();
+    for line in text.lines() {
+        let (indent, rest) = line.split_at(line.len() - line.trim_start().len());
+        match line.chars().count() > WIDTH {
+            true => fill_lines(&mut out, indent, WORDS.find_iter(rest).map(|word| word.as_str())),
+            false => out.extend([line, "\n"]),
+        }
+    }
+    out
+}
+
+/// Wraps the text for a terminal. Scripts get whole lines.
+pub(super) fn wrap_for(stream: &impl IsTerminal, text: String) -> String {
+    if stream.is_terminal() { wrap(&text) } else { text }
+}
+
+fn fill_lines<'a>(out: &mut String, mark: &str, words: impl Iterator<Item = &'a str>) {
     let mut line = mark.to_owned();
     let mut is_empty = true;
-    for word in text.split_whitespace() {
+    for word in words {
         if !is_empty && line.chars().count() + 1 + word.chars().count() > WIDTH {
             let _ = writeln!(out, "{line}");
             "    ".clone_into(&mut line);

@@ -86,8 +86,7 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     if let Some(finding) = replay.finding(MAY_HAVE_RUN) {
         return missing(finding);
     }
-    let policy = pipeline.spec.replay_policy.as_ref();
-    let Some(budget) = policy.and_then(|policy| policy.resolved().messages_without_approval) else {
+    let Some(budget) = budget(pipeline) else {
         return given(AdmittedBy::NotRequired, None);
     };
     let moved =
@@ -96,6 +95,22 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     match left > 0 && needed <= left {
         true => given(AdmittedBy::Budget, Some(needed)),
         false => missing(&over_budget(replay, needed, left, budget)),
+    }
+}
+
+fn budget(pipeline: &RetryPipeline) -> Option<i64> {
+    pipeline.spec.replay_policy.as_ref()?.resolved().messages_without_approval
+}
+
+/// The message of `ApprovalUnverifiable`. It asks for admission policies only if waiting may not be enough.
+pub(super) fn explain_unverifiable(replay: &DlqReplay, pipeline: &RetryPipeline, why: &str) -> String {
+    let always_needs_policies = replay.is_automatic()
+        || replay.spec.approval.is_some()
+        || matches!(replay.spec.to(), ReplayTo::Discard {});
+    match replay.finding(MAY_HAVE_RUN).filter(|_| !always_needs_policies) {
+        Some(finding) if budget(pipeline).is_none() => format!("{finding}, which the operator can't verify"),
+        Some(finding) => format!("{finding}; {why}"),
+        None => why.to_owned(),
     }
 }
 

@@ -3,7 +3,7 @@
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
-use k8s_openapi::jiff::SignedDuration;
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::api::PostParams;
 use kube::{Api, ResourceExt};
 use serde_json::{Value, json};
@@ -79,22 +79,39 @@ impl FinishedReplays {
         let of_pipeline =
             pipeline.map(|pipeline| pipeline_hash(pipeline, &pipeline.uid().unwrap_or_default()));
         let of_pipeline = of_pipeline.filter(|hash| !self.contains(*hash));
-        self.0.extend(of_pipeline.into_iter().chain([hash(replay)]).flatten());
+        self.append(of_pipeline.into_iter().chain([hash(replay)]));
+    }
+
+    /// Adds a pipeline that has run no replay, unless it has inherited an unknown history.
+    pub(super) fn add_unused(&mut self, pipeline: &RetryPipeline) {
+        if self.unknown_takeover(pipeline).is_none() {
+            self.append([pipeline_hash(pipeline, &pipeline.uid().unwrap_or_default())]);
+        }
+    }
+
+    fn append(&mut self, hashes: impl IntoIterator<Item = [u8; LENGTH]>) {
+        self.0.extend(hashes.into_iter().flatten());
         self.0.drain(..self.0.len().saturating_sub(MAX_HASHES * LENGTH));
     }
 
     /// A finding for a replay that came together with a pipeline whose earlier replays this cluster can't know.
     pub(super) fn takeover_finding(&self, replay: &DlqReplay, pipeline: &RetryPipeline) -> Option<Finding> {
-        let status = pipeline.status.as_ref()?;
-        let since_takeover = replay.creation_timestamp()?.0.duration_since(status.taken_over.as_ref()?.0);
-        let previous = pipeline_hash(pipeline, status.taken_over_from.as_deref().unwrap_or_default());
-        let message = "this replay may have run for the previous owner of the queues, which the pipeline has just \
-                       taken over. Replays that are created within five minutes of that need an approval";
-        (since_takeover <= APPLIED_TOGETHER && !self.contains(previous)).then(|| Finding {
+        let until = self.unknown_takeover(pipeline)?.checked_add(APPLIED_TOGETHER).unwrap_or(Timestamp::MAX);
+        (replay.creation_timestamp()?.0 <= until).then(|| Finding {
             severity: Severity::Warning,
             check: MAY_HAVE_RUN.to_owned(),
-            message: message.to_owned(),
+            message: format!(
+                "this replay may have run for the previous owner of the queues. If it has not, create it again after \
+                 {until}, five minutes after the pipeline took them over. This replay needs an approval"
+            ),
         })
+    }
+
+    /// When the pipeline took over from a resource whose replays are not recorded.
+    fn unknown_takeover(&self, pipeline: &RetryPipeline) -> Option<Timestamp> {
+        let status = pipeline.status.as_ref()?;
+        let previous = pipeline_hash(pipeline, status.taken_over_from.as_deref().unwrap_or_default());
+        status.taken_over.as_ref().filter(|_| !self.contains(previous)).map(|time| time.0)
     }
 }
 
@@ -104,16 +121,32 @@ pub(super) async fn remember(
     pipeline: Option<&RetryPipeline>,
     context: &Context,
 ) -> Result<(), WriteError> {
+    let add = |finished: &mut FinishedReplays| {
+        if !finished.has_run(replay) {
+            finished.add(replay, pipeline);
+        }
+    };
+    update(context, add).await
+}
+
+/// Remembers that a deleted pipeline has run no replay, so that the replays of its successor need not wait.
+pub(in crate::controller) async fn remember_unused(pipeline: &RetryPipeline, context: &Context) {
+    if let Err(error) = update(context, |finished| finished.add_unused(pipeline)).await {
+        tracing::warn!(%error, "the operator can't record that a deleted pipeline has run no replay");
+    }
+}
+
+async fn update(context: &Context, change: impl Fn(&mut FinishedReplays)) -> Result<(), WriteError> {
     let api = api(context);
     for _ in 0..ATTEMPTS {
         let Some(found) = allowed(written(api.get_opt(NAME)).await)? else { return Ok(()) };
         let exists = found.is_some();
         let mut next = found.unwrap_or_default();
         let mut finished = FinishedReplays::of(&next);
-        if finished.has_run(replay) {
+        change(&mut finished);
+        if finished.0 == FinishedReplays::of(&next).0 {
             return Ok(());
         }
-        finished.add(replay, pipeline);
         next.metadata.name = Some(NAME.to_owned());
         next.binary_data.get_or_insert_default().insert(KEY.to_owned(), ByteString(finished.0));
         // A concurrent write causes a conflict, and another attempt.

@@ -12,7 +12,7 @@ mod decision;
 mod execute;
 mod facts;
 mod finalizer;
-mod finished_replays;
+pub(super) mod finished_replays;
 mod gather;
 mod history;
 mod line;

@@ -27,6 +27,8 @@ use super::{
 use crate::api::annotations::RELEASE;
 use crate::api::conditions::{PipelineReason, now};
 use crate::api::{Cleanup, CleanupStage, DeletionPolicy, RetryPipeline};
+use crate::topology::model::ObjectKey;
+use crate::topology::ownership::RecordState;
 
 /// What to do next with a deletion.
 enum CleanupNext {
@@ -45,6 +47,16 @@ pub(crate) async fn deleted(object: Arc<RetryPipeline>, context: &Context) {
     } else if object.metadata.deletion_timestamp.is_none() {
         clean_up_after_deletion(object, context).await;
     }
+}
+
+/// Whether the pipeline has created its DLQ and was never Ready, so that it has run no replay. In a conflict its
+/// successor may also take over from the other owner.
+pub(crate) fn has_unused_dlq(object: &RetryPipeline) -> bool {
+    let dlq = ObjectKey::Queue(object.spec.dead_letter_name());
+    object.status.as_ref().is_some_and(|status| {
+        status.applied_generation.is_none()
+            && status.conditions.iter().all(|one| one.reason != PipelineReason::Conflict.as_str())
+    }) && inventory::read(object).get(&dlq).is_some_and(|record| record.state == RecordState::Created)
 }
 
 /// Whether the next pass, which is near, may delete queues.

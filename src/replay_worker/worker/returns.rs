@@ -14,9 +14,10 @@ use crate::broker::replay::returns::left_in_queue;
 use crate::broker::replay::{ReplayedQueue, may_have_consumers};
 use crate::broker::{BrokerError, Management};
 use crate::replay::drain::{DrainState, TargetDrain};
-use crate::replay::outcome::Checkpoint;
+use crate::replay::outcome::{Checkpoint, Counts};
 use crate::replay::returns::{EarlierMessages, ReturnCounter};
 use crate::replay::run::RunFence;
+use crate::replay_worker::store::RequestedEnd;
 
 /// The interval between reads of the target's depth. The broker updates it every five seconds.
 const DEPTH_INTERVAL: Duration = Duration::from_secs(6);
@@ -62,7 +63,7 @@ impl Worker<'_> {
         }
         let find = async {
             let (waited, unfinished) = self.wait_for_consumers(guard.wait_for_returns, management).await?;
-            let found = self.count_returns(fence, left_in_queue(fence, &counts)).await?;
+            let found = self.count_returns(fence, &counts).await?;
             Some((
                 waited,
                 ReturnedMessages {
@@ -151,14 +152,16 @@ impl Worker<'_> {
 
     /// Scans all queues for dead letters. Waits for another reader or an outage until the deadline. `None` if the worker
     /// is stopped.
-    async fn count_returns(&self, fence: RunFence, left: EarlierMessages) -> Option<ReturnedMessages> {
+    async fn count_returns(&self, fence: RunFence, counts: &Counts) -> Option<ReturnedMessages> {
+        let left = left_in_queue(fence, counts);
+        let moved = counts.replayed + counts.duplicates_possible + counts.uncounted;
         let mut found = ReturnedMessages::default();
         for from in self.task.failure_queues() {
             loop {
                 match self.count_returns_in(&from, fence, left, self.stop).await {
                     Ok(Some(counted)) => {
                         found.returned += counted.returned;
-                        found.unidentified += counted.unidentified;
+                        found.unidentified += counted.count_possible_returns(moved);
                     }
                     Ok(None) => {
                         let (queue, limit) = (&from.queue, self.task.returns.scan_limit);
@@ -230,7 +233,7 @@ impl Worker<'_> {
     /// Another worker repeats the wait, unless the replay was cancelled.
     fn stopped(&self, reached: ProgressOutcome) -> WorkResult {
         match self.supervision.requested_end() {
-            Some(_) => WorkResult::Ended(unknown(reached, "the replay was ended before they were counted")),
+            Some(end) => WorkResult::Ended(ended_before_count(reached, &end)),
             None => WorkResult::Interrupted,
         }
     }
@@ -253,6 +256,14 @@ impl Worker<'_> {
     }
 }
 
+/// A cancelled `DlqReplay` keeps the result of released versions, which scripts and alerts rely on.
+fn ended_before_count(reached: ProgressOutcome, end: &RequestedEnd) -> ProgressOutcome {
+    let is_only_interrupted =
+        reached.result == ReplayReason::Completed && *end == RequestedEnd::interruption();
+    let ended = unknown(reached, "the replay was ended before they were counted");
+    if is_only_interrupted { ProgressOutcome { result: end.reason, ..ended } } else { ended }
+}
+
 fn unknown(reached: ProgressOutcome, why: &str) -> ProgressOutcome {
     let result = ReplayReason::CompletedWithFailures;
     with(ProgressOutcome { result, ..reached }, &format!("whether some came back is unknown: {why}"))
@@ -260,4 +271,16 @@ fn unknown(reached: ProgressOutcome, why: &str) -> ProgressOutcome {
 
 fn span(time: Duration) -> api::Duration {
     api::Duration::from_secs(i64::try_from(time.as_secs()).unwrap_or(i64::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn interruption_of_the_final_wait_reports_only_failures_that_happened() {
+        let result = |reached| ended_before_count(outcome(reached, ""), &RequestedEnd::interruption()).result;
+        assert_eq!(result(ReplayReason::Completed), ReplayReason::Cancelled);
+        assert_eq!(result(ReplayReason::CompletedWithFailures), ReplayReason::CompletedWithFailures);
+    }
 }

@@ -197,7 +197,8 @@ async fn a_replay_is_held_goes_on_and_is_cancelled() {
     }
     operator.edit_status("a", finished("Cancelled")).await.unwrap();
     refused(run(&requester, &["suspend", "a"]), "the replay has already ended, Cancelled: how it ended");
-    refused(run(&requester, &["cancel", "none"]), "dlqreplays.redrive.dev \"none\" not found");
+    let missing = format!("dlqreplays.redrive.dev \"none\" not found in namespace {}", place.namespace);
+    refused(run(&requester, &["cancel", "none"]), &missing);
     place.leave().await;
 }
 

@@ -200,6 +200,11 @@ impl Notes<'_> {
     fn declaration(&mut self) {
         let source = &self.pipeline().spec.source;
         let (name, kind) = (&source.queue, source.kind);
+        let existing = self.circumstances.observed.and_then(|observed| observed.queues.get(name));
+        // The broker would refuse a declaration that follows the spec.
+        if existing.is_some_and(|queue| queue.kind != kind) {
+            return;
+        }
         if source.ownership == SourceOwnership::Managed {
             self.info(
                 "declaration",

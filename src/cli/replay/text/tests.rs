@@ -241,3 +241,16 @@ fn plan_with_an_untyped_error_names_the_command_that_shows_its_text() {
     plan["causes"] = json!([{"id": "bbbbbbbbbb", "summary": UNTYPED_ERROR, "count": 1}]);
     assert!(plan_of(&replay(json!({}), json!({"plan": plan}))).contains("redrive inspect orders -n shop\n"));
 }
+
+#[test]
+fn wrapping_keeps_rows_and_commands() {
+    let prose = ["word"; 17].join(" ");
+    for command in ["`redrive approve r -n shop`,", "rabbitmqctl set_policy a b"] {
+        assert_eq!(
+            wrap(&format!("{prose} {command}\nMoved   2\n")),
+            format!("{prose}\n    {command}\nMoved   2\n")
+        );
+    }
+    let command = format!("  redrive replay {prose}\n");
+    assert_eq!(wrap(&command), command);
+}

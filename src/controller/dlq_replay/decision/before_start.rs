@@ -8,7 +8,6 @@ use kube::ResourceExt;
 use super::super::approval::{self, Allowance, ApprovalState};
 use super::super::conditions::ReplayConditionUpdate;
 use super::super::facts::ReplayFacts;
-use super::super::finished_replays::MAY_HAVE_RUN;
 use super::super::line::Turn;
 use super::super::planning::FailedPlan;
 use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
@@ -229,8 +228,8 @@ pub(super) fn await_approval(
 ) -> Decision<Allowance> {
     let state = approval::state(facts, pipeline, plan);
     if let Some(why) = facts.unverifiable.as_ref().filter(|_| state.needs_verification()) {
-        let cause = facts.replay.finding(MAY_HAVE_RUN).map(|finding| format!("{finding}; "));
-        return end((ReplayReason::ApprovalUnverifiable, cause.unwrap_or_default() + why));
+        let text = approval::explain_unverifiable(&facts.replay, pipeline, why);
+        return end((ReplayReason::ApprovalUnverifiable, text));
     }
     let advice = "create a new replay and have it approved";
     match state {

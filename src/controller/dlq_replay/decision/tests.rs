@@ -255,6 +255,32 @@ fn a_finished_plan_is_saved_with_a_finding_after_a_takeover(
 }
 
 #[rstest]
+#[case::first_owner(json!({}), false)]
+#[case::inherited_history(json!({"takenOver": ago(HOUR), "takenOverFrom": "unknown"}), true)]
+fn successor_of_an_unused_pipeline_waits_only_for_an_unknown_history(
+    #[case] status: Value,
+    #[case] waits: bool,
+) {
+    let unused = facts(&[], &json!({"metadata": {"uid": "unused"}, "status": status})).pipeline.unwrap();
+    let mut facts = facts(&[], &json!({"status": {"takenOver": ago(200), "takenOverFrom": "unused"}}));
+    facts.finished.add_unused(&unused);
+    let finding = facts.finished.takeover_finding(&facts.replay, &facts.pipeline.unwrap());
+    let advice = format!("create it again after {}", ago(-100).0);
+    assert_eq!(finding.map(|finding| finding.message.contains(&advice)), waits.then_some(true));
+}
+
+#[rstest]
+#[case(json!({}), "End ApprovalUnverifiable: the finding, which the operator can't verify")]
+#[case(policy(json!({"requireApproval": true})), "End ApprovalUnverifiable: the finding; no policies")]
+fn takeover_asks_for_policies_only_if_the_pipeline_uses_approvals(
+    #[case] pipeline: Value,
+    #[case] expected: &str,
+) {
+    let facts = planned(&with_finding("Warning", "MayHaveRun", 1), &pipeline);
+    assert_step(&Facts { unverifiable: Some("no policies".to_owned()), ..facts }, expected);
+}
+
+#[rstest]
 #[case(json!({}), "Admit NotRequired None")]
 #[case(json!({"spec": {"dryRun": true}}), "End Completed: status.plan shows")]
 #[case(with_finding("Warning", "Other", 60), "Admit")]

@@ -4,6 +4,8 @@
 //! This library serves the binary and its tests. Released public paths keep working: a moved item has a hidden
 //! re-export at its old path, and a replaced function has a deprecated wrapper.
 
+#![recursion_limit = "256"] // proving that lapin's nested types are `Send` exceeds the default
+
 mod actions;
 pub mod api;
 pub mod broker;

@@ -36,7 +36,7 @@ mod watching;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::{Stream, StreamExt};
+use futures::{FutureExt, Stream, StreamExt};
 use kube::Client;
 use kube::core::DeserializeGuard;
 use kube::runtime::controller::Controller;
@@ -164,6 +164,15 @@ pub enum ShutdownResult {
 ///
 /// Where the API server can't be asked who it is, or does not serve the resources.
 pub async fn run(
+    process: OperatorProcess,
+    settings: OperatorSettings,
+    shutdown: CancellationToken,
+) -> Result<ShutdownResult, ControllerError> {
+    // Without the box, a crate that spawns this future exceeds its recursion limit while it proves `Send`.
+    run_controllers(process, settings, shutdown).boxed().await
+}
+
+async fn run_controllers(
     process: OperatorProcess,
     settings: OperatorSettings,
     shutdown: CancellationToken,

@@ -3,7 +3,6 @@
 //! `hack/dev up` must have started all of it; then `eval "$(hack/dev env)"`.
 
 #![allow(clippy::unwrap_used)] // a test fails by panicking
-#![recursion_limit = "256"] // proving that lapin's nested types are `Send` can exceed the default
 
 mod approvals;
 mod chart;

@@ -6,7 +6,6 @@
 //! `eval "$(hack/dev env)"`.
 
 #![allow(clippy::unwrap_used)] // a test fails by panicking
-#![recursion_limit = "256"] // proving that lapin's nested types are `Send` can exceed the default
 
 mod admission;
 mod bad_input;

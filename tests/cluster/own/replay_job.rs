@@ -4,7 +4,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 use k8s_openapi::api::batch::v1::Job;
-use k8s_openapi::api::core::v1::{Node, Pod, PodStatus, Secret, ServiceAccount};
+use k8s_openapi::api::core::v1::{Pod, PodStatus, Secret, ServiceAccount};
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use kube::api::{EvictParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt};
@@ -101,23 +101,11 @@ fn check_pod(pod: &Pod) {
     assert_eq!(security["capabilities"]["drop"], json!(["ALL"]));
 }
 
-/// The node, on which nothing new starts as long as this lives.
-struct Cordoned(String);
-
-impl Cordoned {
-    async fn new(world: &World) -> Self {
-        let nodes: Api<Node> = Api::all(world.client.clone());
-        let node = nodes.list(&ListParams::default()).await.unwrap().items.remove(0).name_any();
-        nodes.cordon(&node).await.unwrap();
-        Self(node)
-    }
-}
-
-impl Drop for Cordoned {
-    fn drop(&mut self) {
-        let uncordoned = Command::new("kubectl").args(["uncordon", &self.0]).output().unwrap();
-        assert!(uncordoned.status.success(), "{}", String::from_utf8_lossy(&uncordoned.stderr));
-    }
+/// Opens or closes the node for new pods that select `label`. A cordon would also stop the pods of other tests.
+fn set_node_label(label: &str, is_present: bool) {
+    let change = format!("{label}{}", if is_present { "=open" } else { "-" });
+    let output = Command::new("kubectl").args(["label", "nodes", "--all", &change]).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 /// A worker that can do its work only in a pod, with a durable trail that it can't do without.
@@ -168,7 +156,9 @@ const LETTERS: u64 = 200;
 
 #[tokio::test]
 async fn a_worker_in_a_pod_whose_node_is_drained_is_followed_by_one_that_goes_on() {
-    let mut world = with_pods("rj-pod").await;
+    let label = format!("drained-{}", std::process::id());
+    set_node_label(&label, true);
+    let mut world = with_pods_of("rj-pod", &format!("spec: {{nodeSelector: {{{label}: open}}}}")).await;
     let letters = Vec::from_iter(ids("m", usize::try_from(LETTERS).unwrap()));
     for id in &letters {
         world.bury(id, json!({})).await;
@@ -178,7 +168,7 @@ async fn a_worker_in_a_pod_whose_node_is_drained_is_followed_by_one_that_goes_on
     check_pod(&first);
     world.until_replay("r", "has moved something", |replay| moved(replay) >= 8).await;
     // As `kubectl drain` does it: nothing new comes to the node, and what is there has to go.
-    let node = Cordoned::new(&world).await;
+    set_node_label(&label, false);
     let pods: Api<Pod> = Api::namespaced(world.client.clone(), &world.namespace);
     pods.evict(&first.name_any(), &EvictParams::default()).await.unwrap();
     eventually("another pod waits for a node", async || {
@@ -201,7 +191,7 @@ async fn a_worker_in_a_pod_whose_node_is_drained_is_followed_by_one_that_goes_on
     let gone = u64::try_from(moved(&held)).unwrap();
     assert!(gone < LETTERS, "{gone}");
     world.until_messages(&[(DLQ, LETTERS - gone), (SOURCE, gone)]).await;
-    drop(node);
+    set_node_label(&label, true);
     world.edit_replay("r", json!({"pace": {"messagesPerSecond": 100}})).await;
     running_pod(&world, Some(&first.name_any())).await;
     let replay = world.until_phase("r", "Completed").await;
@@ -226,6 +216,7 @@ async fn a_worker_in_a_pod_whose_node_is_drained_is_followed_by_one_that_goes_on
     let jobs: Api<Job> = Api::namespaced(world.client.clone(), &world.namespace);
     assert!(jobs.list(&ListParams::default()).await.unwrap().items.is_empty());
     assert_eq!(phase_of(&world.replays().get("r").await.unwrap()), "Completed");
+    set_node_label(&label, false);
     world.leave().await;
 }
 

@@ -76,6 +76,8 @@ pub(crate) struct EarlierMessages {
     pub(crate) count: u64,
     /// Whether the plan has read them, so that they have the redelivered flag.
     pub(crate) were_read: bool,
+    /// Whether they were not counted before the first message moved, so that returns may be among them.
+    pub(crate) may_include_returns: bool,
 }
 
 /// Counts the returns among the messages of one queue, which it gets in their order.
@@ -151,8 +153,8 @@ impl ReturnCounter {
                 || (!is_new && death::last_time(message).is_some_and(|time| time < self.fence.time / 1_000))
                 || Failure::of(message, queues).is_foreign(queues)
         };
-        let may_be_rebuilt = is_new && *may_drop_headers;
-        if has_own_headers || (may_be_rebuilt && missing.is_some() && !is_other()) {
+        let may_be_rebuilt = (is_new || self.earlier.may_include_returns) && *may_drop_headers;
+        if has_own_headers || (is_new && may_be_rebuilt && missing.is_some() && !is_other()) {
             if has_own_headers || !self.repeated.contains(&key) {
                 self.returned += 1;
             } else {
@@ -189,7 +191,7 @@ mod tests {
         for (body, time) in moved {
             fingerprints.record(ReturnKey::of(&message(body)), *time, &criteria);
         }
-        let earlier = EarlierMessages { count: earlier, were_read: true };
+        let earlier = EarlierMessages { count: earlier, were_read: true, may_include_returns: false };
         ReturnCounter::new(criteria, &fingerprints, RunFence { count: 0, time: 5 }, earlier)
     }
 
@@ -211,6 +213,13 @@ mod tests {
             let found = |id| count(counter(&[(&body("a", "one"), 5)], 0), &[message(&body(id, "two"))]);
             assert_eq!((found("a"), found("b")), ((1, 0), (0, 1)), "{format}");
         }
+    }
+
+    #[test]
+    fn dead_letters_from_before_a_later_worker_are_only_possible_returns() {
+        let mut counter = counter(&[("a", 5), ("b", 5)], 0);
+        counter.earlier = EarlierMessages { count: 2, were_read: false, may_include_returns: true };
+        assert_eq!(count(counter, &["a", "other", "b"].map(message)), (1, 2));
     }
 
     #[test]

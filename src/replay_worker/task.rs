@@ -83,8 +83,8 @@ pub(super) struct ReplayTask {
     pub(super) plan: WorkerPlan,
     pub(super) checklist: Option<SharedChecklist>,
     pub(super) returns: ReturnTracker,
-    /// The depths of the other failure queues before the run. Only the run's first worker knows them.
-    depths_before: BTreeMap<String, u64>,
+    /// The contents of the other failure queues when this worker started.
+    depths_before: BTreeMap<String, EarlierMessages>,
     /// The queues in which moved messages wait for their consumers, including retry queues.
     draining: BTreeSet<String>,
 }
@@ -130,15 +130,17 @@ impl ReplayTask {
 
     /// The messages of a failure queue that were there before the run. `left` are those of the replayed queue.
     pub(super) fn earlier_messages(&self, queue: &ReplayedQueue, left: EarlierMessages) -> EarlierMessages {
-        let count = self.depths_before.get(&queue.queue).copied().unwrap_or_default();
-        if queue.queue == self.plan.from.queue { left } else { EarlierMessages { count, were_read: false } }
+        let unknown = EarlierMessages { count: u64::MAX, were_read: false, may_include_returns: true };
+        let other = self.depths_before.get(&queue.queue).copied().unwrap_or(unknown);
+        if queue.queue == self.plan.from.queue { left } else { other }
     }
 
-    pub(super) async fn read_depths_before(&mut self, management: &Management) {
+    pub(super) async fn read_depths_before(&mut self, management: &Management, is_first: bool) {
         let others = self.failure_queues().filter(|other| other.queue != self.plan.from.queue);
         for other in others.collect::<Vec<_>>() {
             let depth = current_depth(&other, management).await.inspect_err(log_unknown_depth).ok().flatten();
-            self.depths_before.extend(depth.map(|depth| (other.queue, depth)));
+            let earlier = |count| EarlierMessages { count, were_read: false, may_include_returns: !is_first };
+            self.depths_before.extend(depth.map(|depth| (other.queue, earlier(depth))));
         }
     }
 

@@ -185,8 +185,8 @@ impl Worker<'_> {
                 return Ok(result);
             }
         }
+        self.task.read_depths_before(&management, is_first).await;
         if is_first {
-            self.task.read_depths_before(&management).await;
             let depth = self.task.target_depth(&management).await;
             self.progress.update(|progress| progress.target_depth_before = depth.map(u64::cast_signed));
         }

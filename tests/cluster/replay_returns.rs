@@ -68,8 +68,13 @@ async fn messages_from_a_quarantine_that_fail_again_are_counted() {
     world.leave().await;
 }
 
+#[rstest::rstest]
+#[case::one_worker(false)]
+#[case::two_workers(true)]
 #[tokio::test]
-async fn dead_letters_from_just_before_a_replay_of_the_parking_lot_are_no_returns() {
+async fn dead_letters_from_just_before_a_replay_of_the_parking_lot_are_no_returns(
+    #[case] is_restarted: bool,
+) {
     let mut world = World::for_replays("ro-recent").await;
     world.start();
     let spec = json!({"retry": {"mode": "None", "delays": null}, "deadLetter": {"parkingLot": true}});
@@ -82,9 +87,17 @@ async fn dead_letters_from_just_before_a_replay_of_the_parking_lot_are_no_return
     world.until_phase("r", "Paused").await;
 
     amqp.publish("", DLQ, numbered(0..3)).await;
-    world.edit_replay("r", json!({"suspend": false})).await;
+    if is_restarted {
+        let pace = json!({"batch": 1, "pauseBetweenBatches": "1m"});
+        world.edit_replay("r", json!({"suspend": false, "pace": pace})).await;
+        world.until_replay("r", "has moved one", |replay| moved(replay) > 0).await;
+        world.stop().await;
+        world.start();
+    }
+    world.edit_replay("r", json!({"suspend": false, "pace": {"pauseBetweenBatches": null}})).await;
 
-    assert_eq!(returned(&world.until_phase("r", "Completed").await), None);
+    let replay = world.until_replay("r", "has ended", |replay| replay.summary().is_some()).await;
+    assert_eq!((returned(&replay), verdict_of(&replay, "Succeeded").as_str()), (None, "True Completed"));
     world.leave().await;
 }
 

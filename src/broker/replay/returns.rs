@@ -88,5 +88,9 @@ impl MessageVisitor for ReturnCounter {
 /// The messages that a run has left in the replayed queue.
 pub(crate) fn left_in_queue(fence: RunFence, counts: &Counts) -> EarlierMessages {
     let removed = counts.replayed + counts.quarantined + counts.disappeared + counts.uncounted;
-    EarlierMessages { count: fence.count.saturating_sub(removed), were_read: true }
+    EarlierMessages {
+        count: fence.count.saturating_sub(removed),
+        were_read: true,
+        may_include_returns: false,
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use kube::config::Kubeconfig;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -10,8 +11,10 @@ use super::cluster::Cluster;
 use super::escape::clean;
 use super::signals::stop_on_signals;
 use super::{CommandOutcome, fail, print};
+use crate::actions::error::API_SERVER;
 use crate::actions::port_forward::ReachedBroker;
 use crate::console::{self, ConsoleReplays, ConsoleSource};
+use crate::replay::trace_link::TraceUrl;
 use crate::topology::names::shell_word;
 
 const AFTER_HELP: &str = "\
@@ -43,6 +46,10 @@ pub(super) struct ConsoleArguments {
     /// records and archives are written to the current directory.
     #[arg(long)]
     allow_writes: bool,
+
+    /// With --broker: link each message to its trace. The template is an http or https URL that contains {traceId}.
+    #[arg(long, value_name = "TEMPLATE")]
+    trace_url: Option<TraceUrl>,
 
     #[command(flatten)]
     broker: BrokerAccess,
@@ -77,8 +84,15 @@ async fn serve(arguments: &ConsoleArguments) -> Result<(), String> {
         .map_err(|error| format!("the console has failed: {error}"))
 }
 
+/// `None` in a pod without a kubeconfig.
+fn context_name(cluster: &Cluster) -> Option<String> {
+    let flag = |name| cluster.flags().into_iter().find(|(flag, _)| *flag == name).map(|(_, value)| value);
+    let kubeconfig = || flag("--kubeconfig").map_or_else(Kubeconfig::read, Kubeconfig::read_from);
+    flag("--context").or_else(|| kubeconfig().ok()?.current_context)
+}
+
 async fn source(
-    ConsoleArguments { broker, cluster, allow_unknown_settings, allow_writes, .. }: &ConsoleArguments,
+    ConsoleArguments { broker, cluster, allow_unknown_settings, allow_writes, trace_url, .. }: &ConsoleArguments,
 ) -> Result<ConsoleSource, String> {
     let flags = cluster.flags();
     if let Some(endpoint) = broker.endpoint()? {
@@ -96,7 +110,12 @@ async fn source(
                 })?;
                 let replays =
                     directory.map(|directory| ConsoleReplays::new(directory, Box::new(restore), report));
-                Ok(ConsoleSource::Broker { broker, allows_unknown: *allow_unknown_settings, replays })
+                Ok(ConsoleSource::Broker {
+                    broker,
+                    allows_unknown: *allow_unknown_settings,
+                    trace_url: trace_url.clone(),
+                    replays,
+                })
             }
         };
     }
@@ -107,9 +126,17 @@ async fn source(
     if *allow_unknown_settings {
         return Err("--allow-unknown-settings needs --broker: set deadLetter.allowUnknownSettings in a pipeline instead".to_owned());
     }
+    if trace_url.is_some() {
+        return Err("--trace-url needs --broker: set replayPolicy.traceUrl in a pipeline instead".to_owned());
+    }
+    let connected = cluster.connect().await.map_err(|why| format!("{why}, or use --broker"))?;
+    // Many installers give every cluster the same context name.
+    let server =
+        API_SERVER.get().and_then(|url| url.split('/').nth(2)?.rsplit('@').next()).unwrap_or_default();
     let flags = flags.into_iter().filter(|(flag, _)| *flag != "-n");
     Ok(ConsoleSource::Cluster {
-        cluster: cluster.connect().await.map_err(|why| format!("{why}, or use --broker"))?,
+        cluster: connected,
+        name: context_name(cluster).map_or_else(|| server.to_owned(), |name| format!("{name} ({server})")),
         is_one_namespace: cluster.namespace.is_some(),
         flags: flags.map(|(flag, value)| format!(" {flag} {}", shell_word(&value))).collect(),
     })

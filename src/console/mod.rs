@@ -4,8 +4,10 @@
 
 mod access;
 mod direct;
+mod edit_reads;
 mod error;
 mod filter;
+mod identity;
 mod index;
 mod pages;
 mod scans;
@@ -54,21 +56,25 @@ fn router(console: &Arc<Console>) -> Router {
         .route("/", get(overview::show))
         .route(&queue, get(queue::show).post(queue::scan_again))
         .route(&format!("{queue}/causes/{{id}}"), get(cause::show).post(queue::scan_again))
-        .route(&format!("{queue}/messages/{{scan}}/{{position}}"), get(message::show))
+        .route(&format!("{queue}/messages/{{id}}"), get(message::show).post(queue::scan_again))
+        .route(&format!("{queue}/messages/{{id}}/{{position}}"), get(message::redirect_from_position))
+        .route(&format!("{queue}/checked"), get(pages::message_list::open_checked))
         .route(&format!("{queue}/export"), get(export::download))
         .route(&format!("{queue}/replay"), get(new_replay::show).post(new_replay::create))
+        .route(&format!("{queue}/edit"), get(new_replay::show_with_edit))
         .route("/replays/{namespace}/{name}", get(replay::show))
         .route("/replays/{namespace}/{name}/{action}", post(replay::change))
         .route("/runs/{id}", get(direct_replay::show).post(direct_replay::change))
         .route("/history", get(history::show))
         .route("/history.csv", get(history::csv))
         .route("/history.json", get(history::json))
+        .fallback(missing)
+        .layer(axum::middleware::from_fn_with_state(console.clone(), identity::provide))
         .route("/assets/console.css", asset("text/css; charset=utf-8", include_str!("assets/console.css")))
         .route(
             "/assets/console.js",
             asset("text/javascript; charset=utf-8", include_str!("assets/console.js")),
         )
         .route("/assets/icon.svg", asset("image/svg+xml", include_str!("assets/icon.svg")))
-        .fallback(missing)
         .with_state(console.clone())
 }

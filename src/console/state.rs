@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 
 use super::direct::ConsoleReplays;
+use super::edit_reads::EditReads;
 use super::error::PageError;
 use super::filter::{MessageFilter, ShownSelection};
 use super::scans::{QueueSource, Scans};
@@ -15,6 +17,7 @@ use crate::actions::error::ActionError;
 use crate::actions::list::{self, Listable};
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::RetryPipeline;
+use crate::replay::trace_link::TraceUrl;
 
 pub(super) const READ_ONLY: &str =
     "To replay or discard messages, start the console with --broker and --allow-writes.";
@@ -24,6 +27,8 @@ const PATH_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remo
 pub(crate) enum ConsoleSource {
     Cluster {
         cluster: Connected,
+        /// The kubeconfig context, and the address of the API server.
+        name: String,
         /// Whether lists are limited to the cluster's namespace.
         is_one_namespace: bool,
         /// The flags that choose the cluster in a command, each after a space.
@@ -33,6 +38,7 @@ pub(crate) enum ConsoleSource {
     Broker {
         broker: Arc<ReachedBroker>,
         allows_unknown: bool,
+        trace_url: Option<TraceUrl>,
         /// `None` for a read-only console.
         replays: Option<ConsoleReplays>,
     },
@@ -41,6 +47,9 @@ pub(crate) enum ConsoleSource {
 pub(super) struct Console {
     pub(super) source: ConsoleSource,
     pub(super) scans: Arc<Scans>,
+    pub(super) edit_reads: EditReads,
+    /// The name under which the API server knows the user.
+    pub(super) user: OnceCell<String>,
 }
 
 /// The queue that a page is about.
@@ -51,11 +60,17 @@ pub(super) struct ShownQueue {
     /// The address of its page, without a query.
     pub(super) path: String,
     pub(super) source: QueueSource,
+    pub(super) trace_url: Option<TraceUrl>,
 }
 
 impl Console {
     pub(super) fn new(source: ConsoleSource, stop: CancellationToken) -> Self {
-        Self { source, scans: Arc::new(Scans::new(stop)) }
+        Self {
+            source,
+            scans: Arc::new(Scans::new(stop)),
+            edit_reads: EditReads::default(),
+            user: OnceCell::new(),
+        }
     }
 
     pub(super) fn has_cluster(&self) -> bool {
@@ -145,7 +160,13 @@ impl Console {
             let pipeline = Arc::new(cluster.api::<RetryPipeline>().get(&name).await?);
             QueueSource::Pipeline { cluster: Arc::new(cluster), pipeline, from: filter.queue()? }
         };
-        Ok(ShownQueue { path: self.queue_path(&scope, &name), scope, name, source })
+        let trace_url = match &self.source {
+            ConsoleSource::Broker { trace_url, .. } => trace_url.clone(),
+            ConsoleSource::Cluster { .. } => source
+                .pipeline()
+                .and_then(|pipeline| pipeline.spec.replay_policy.as_ref()?.trace_url.as_ref()?.parse().ok()),
+        };
+        Ok(ShownQueue { path: self.queue_path(&scope, &name), scope, name, source, trace_url })
     }
 }
 

@@ -1,5 +1,7 @@
 //! The console in Chromium, on a real cluster and broker. `tests/console/scenarios.mjs` has what the users do.
 
+mod triage;
+
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
@@ -183,6 +185,18 @@ async fn console_without_a_cluster_replays_and_discards_and_its_stop_loses_nothi
     let ids: BTreeSet<_> = moved.iter().chain(&wire.drain("dead").await).map(id).collect();
     assert!(ids.len() == 304 && moved.len() < 304, "{} ids, {} moved", ids.len(), moved.len());
     std::fs::remove_dir_all(directory).unwrap();
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn every_cause_variant_and_body_trait_leads_to_its_messages() {
+    let world = World::for_replays("console-causes").await;
+    world.broker.put(&["queues", &world.vhost, "dead"], json!({"durable": true})).await;
+    let (template, secret) = ("https://traces.example.com/{traceId}", world.secret());
+    let console = Started::new(without_cluster(&world).args(["--trace-url", template])).await;
+    let credentials = format!("{}:{}", secret["username"], secret["password"]);
+
+    browse("causes", &[&console.word, &secret["uri"], &world.vhost, &credentials]).await;
     world.leave().await;
 }
 

@@ -5,6 +5,8 @@ import { readFile } from "node:fs/promises";
 import { createServer, get } from "node:http";
 
 import { browser, button, check, incidents, link, open, see } from "./browser.mjs";
+import { causes } from "./causes.mjs";
+import { triage } from "./triage.mjs";
 
 const MARKUP = `"'><img src=x onerror=alert(1)>`;
 
@@ -30,6 +32,7 @@ async function incident(requesterAddress, approverAddress) {
   const click = (target) => target.click().then(() => clicks++);
   await click(link(page, /^orders$/));
   await see(page, "2,000 messages read");
+  await see(page, "User requester@example.com");
   await see(page, "header tenant = acme");
   await page.locator(".queue", { hasText: "2,000" }).waitFor();
   await check(page, "pipeline");
@@ -105,7 +108,8 @@ async function markup(ownerAddress, viewerAddress, brokerAddress) {
   await link(page, "Open this message").waitFor();
   await isText("cause");
   await link(page, "Open this message").click();
-  await see(page, "The body is hidden");
+  await see(page, /The body is hidden.*replayPolicy.allowBody/);
+  await see(page, /Hidden headers.*replayPolicy.visibleHeaders/);
   await isText("message");
   await check(page, "markup");
 
@@ -177,8 +181,12 @@ async function arrivals(address, publishAddress, credentials) {
   await arrive("acme", 7);
   await link(page, /^orders$/).click();
   await see(page, "7 messages read");
+  await page.locator("#messages .check input").nth(1).check();
   await arrive("globex", 25);
   await arrive("acme", 1);
+  await see(page, "26 more");
+  const checked = await page.$$eval("#messages .check input", (boxes) => boxes.flatMap((box, index) => (box.checked ? [index] : [])));
+  assert.deepEqual(checked, [1]);
   await page.getByLabel("Text").fill("acme");
   await button(page, "Search").click();
   await see(page, "the queue has 33 messages, 26 more than at the last read");
@@ -254,7 +262,7 @@ async function withoutRights(address, replay) {
   await see(page, 'cannot get resource "secrets"');
   await see(page, "you need the role redrive-requester");
   assert.ok(await button(page, "Replay…").isDisabled());
-  await page.goto(new URL(replay, address).href);
+  await page.locator(".card", { hasText: "Open replays" }).locator(`a[href="${replay}"]`).click();
   await see(page, "7 of 7 messages");
   assert.ok(await button(page, "Start").isDisabled());
   const headers = { origin: new URL(address).origin };
@@ -339,7 +347,7 @@ async function outage(address) {
 
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { arrivals, direct, incident, markup, operations, outage }[scenario](...addresses);
+  await { arrivals, causes, direct, incident, markup, operations, outage, triage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

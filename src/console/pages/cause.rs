@@ -1,24 +1,27 @@
-//! One cause: when it has occurred, an example, what sets it apart, and its messages.
+//! A cause, a variant, or similar causes: when they have occurred, what sets them apart, and their messages.
 
 use axum::extract::{Path, Query, State};
 use maud::{Markup, html};
 
+use super::cause_groups::{CauseOrder, MessageGroup};
 use super::layout::PageLayout;
-use super::lists::{self, describe, message_path, pattern};
-use super::message::stack_trace;
-use super::parts::{ago, chart, date, facts, figure, number};
+use super::lists::{self, cause_path, pattern};
+use super::message_list::{self, message_path};
+use super::parts::{ago, chart, chart_start, counted, date, facts, figure, now, number};
 use super::search::QueueSearch;
-use super::{ConsoleState, PageResult};
+use super::{ConsoleState, PageResult, header_values, message, stack_trace};
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::index::{MessageIndex, MessageRow};
-use crate::replay::cause::CauseSummary;
+use crate::replay::body_traits::TraitCount;
+use crate::replay::cause::{Cause, cause_of_id};
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,
     Path((scope, name, id)): Path<(String, String, String)>,
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
+    let order = CauseOrder::from_query(&filter.sort)?;
     let search =
         QueueSearch::open(&console, scope, name, MessageFilter { cause: id.clone(), ..filter }).await?;
     let progress = search.scan.progress();
@@ -28,26 +31,39 @@ pub(in crate::console) async fn show(
         .transpose()
         .map_err(PageError::invalid)?
         .unwrap_or_default();
-    let summary = index.and_then(|index| index.summaries().into_iter().find(|summary| summary.id == id));
-    let example = index.and_then(|index| index.rows.iter().find(|row| *row.cause == id));
-    let (title, text) =
-        example.map_or_else(|| (format!("Cause {id}"), String::new()), |row| describe(summary.as_ref(), row));
+    let groups = index.map(|index| MessageGroup::of_causes(index, &rows)).unwrap_or_default();
+    let (title, text, parts) = match (index, &groups[..]) {
+        (Some(index), [group]) => (group.name().to_owned(), group.description(index), group.parts(index)),
+        (_, []) => {
+            let cause = index.and_then(|index| index.cause(cause_of_id(&id)));
+            (cause.map_or("Cause", Cause::summary).to_owned(), id.clone(), groups)
+        }
+        _ => (counted(groups.len(), "cause"), String::new(), groups),
+    };
     let content = html! {
         div #cause .stack data-live {
             div {
                 div.heading { h1 { (title) } (search.state(&progress)) }
                 p.error.lead { (pattern(&text)) }
             }
+            @if let Some(index) = index { (restriction(&search, index, rows.len())) }
             @if let Some(index) = index.filter(|_| !rows.is_empty()) {
                 div { (search.actions(&progress)) }
-                (overview(&search, index, &rows, summary.as_ref()))
+                (failures(index, &rows))
+                @if !parts.is_empty() { section.card #causes {
+                    h2 { @if id.contains(',') { "Causes" } @else { "Variants" } }
+                    (lists::causes(&search, &progress, index, parts, order))
+                } }
+                (lists::trait_section(&search, &progress, index))
+                (header_values::section(&search, index, &rows))
+                (example(&search, index, rows[0]))
             } @else if progress.result == Some(Ok(())) {
                 p.card.empty { "No message of the last read matches this cause and search." }
             }
         }
         (search.form())
         div #results data-live {
-            @if !rows.is_empty() { (lists::messages(&search, &format!("{}/causes/{id}", search.queue.path), &rows)) }
+            @if !rows.is_empty() { (message_list::messages(&search, &progress, &format!("{}/causes/{id}", search.queue.path), &rows)) }
         }
     };
     let parents = &[(&*search.queue.name, &*search.address("", &search.filter.cleared()))];
@@ -55,38 +71,65 @@ pub(in crate::console) async fn show(
     Ok(PageLayout { title: &title, parents, has_history: console.has_cluster(), refresh }.render(&content))
 }
 
+/// A notice if the page shows only a part of its cause. The search form is far below.
+fn restriction(search: &QueueSearch, index: &MessageIndex, count: usize) -> Markup {
+    let (filter, variant) = (&search.filter, index.variant(&search.filter.cause));
+    let body_trait =
+        filter.body.parse().ok().map(|body_trait| TraitCount { body_trait, count: count as u64 });
+    let rest =
+        MessageFilter { cause: String::new(), header: String::new(), body: String::new(), ..filter.clone() };
+    let parts = [
+        variant.map(|variant| html! { "Variant: " b { (pattern(&variant.label())) } }),
+        body_trait.map(|found| html! { "Bodies: " b { (number(count)) " " (found.description()) } }),
+        (!filter.header.is_empty()).then(|| html! { "Header: " b { (filter.header) } }),
+        rest.is_filtered().then(|| html! { "Only the results of your search" }),
+    ];
+    let cause = variant.map_or(&*filter.cause, |variant| cause_of_id(&variant.id)).to_owned();
+    html! { @if parts.iter().any(Option::is_some) { p.notice.busy {
+        @for part in parts.iter().flatten() { (part) ". " }
+        a href=(cause_path(search, &MessageFilter { cause, ..filter.cleared() })) { "Show the whole cause" }
+    } } }
+}
+
 /// `rows` is not empty.
-fn overview(
-    search: &QueueSearch,
-    index: &MessageIndex,
-    rows: &[(usize, &MessageRow)],
-    summary: Option<&CauseSummary>,
-) -> Markup {
+fn failures(index: &MessageIndex, rows: &[(usize, &MessageRow)]) -> Markup {
     let times = || rows.iter().filter_map(|(_, row)| row.time);
-    let (position, example) = rows[0];
-    let shared = summary.map_or(&[][..], |summary| &summary.shared_values);
-    let typical = html! {
-        @for shared in shared { span.tag { (shared.name) " = " (shared.value) } }
-        @if shared.is_empty() { span.muted { "No origin or visible header is typical of this cause alone." } }
-    };
     html! {
         div.figures {
             (figure("Messages", number(rows.len())))
             (figure("Share of the queue", format!("{} %", rows.len() * 100 / index.rows.len())))
-            (figure("First failure", ago(times().min())))
+            (figure("Earliest failure", ago(times().min())))
             (figure("Last failure", ago(times().max())))
         }
-        @if let Some(start) = times().min() {
-            section.card.large { h2 { "Failures" } (chart(times(), start)) div.heading.muted { span { (date(Some(start))) } span { "now" } } }
+        @if let Some(start) = chart_start(times(), now()) {
+            section.card.large {
+                div.heading { h2 { "Failures" } span.muted { "Each message counts at its most recent failure" } }
+                (chart(times(), start))
+                div.heading.muted { span { (date(Some(start))) } span { "now" } }
+            }
         }
+    }
+}
+
+fn example(search: &QueueSearch, index: &MessageIndex, (position, row): (usize, &MessageRow)) -> Markup {
+    let summary = index.summaries().into_iter().find(|summary| summary.id == search.filter.cause);
+    let shared = summary.map(|summary| summary.shared_values).filter(|shared| !shared.is_empty());
+    let details = index.details(position);
+    let is_unreported = matches!(index.cause(&row.cause), Some(Cause::Unreported { .. }));
+    html! {
         section.card {
-            div.heading { h2 { "Example" } a href=(message_path(search, position, example)) { "Open this message" } }
+            div.heading { h2 { "Example" } a href=(message_path(search, row)) { "Open this message" } }
             (facts([
-                ("Error", Some(html! { span.error { (example.error) } })),
-                ("Typical", Some(typical)),
-                ("Cause id", Some(html! { code { (example.cause) } })),
+                ("Error", Some(html! { span.error { (row.error) } })),
+                ("Typical", shared.map(|shared| html! { @for shared in shared { span.tag { (shared.name) " = " (shared.value) } } })),
+                ("Cause id", Some(html! { code { (&*row.cause) } })),
+                ("Variant id", (!is_unreported).then(|| html! { code { (&*row.variant) } })),
+                ("Trace", details.as_ref().and_then(|details| message::trace_link(search, details))),
             ]))
-            @if let Some(details) = index.details(position) { (stack_trace(&details)) }
+            @if let Some(trace) = details.as_ref().and_then(stack_trace::find) { h3 { "Stack trace" } (stack_trace::folded(trace)) }
+            @if is_unreported && !index.queue.allows_bodies {
+                p.muted { "The consumer reports no error. To see what sets the bodies apart, set replayPolicy.allowBody: true in the pipeline." }
+            }
         }
     }
 }

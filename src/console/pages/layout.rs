@@ -8,6 +8,7 @@ use maud::{DOCTYPE, Markup, html};
 
 use crate::actions::error::ActionError;
 use crate::console::error::PageError;
+use crate::console::identity::IDENTITY;
 
 /// How often the script fetches a page again, to replace its elements with `data-live`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -32,13 +33,14 @@ pub(super) struct PageLayout<'a> {
 
 impl PageLayout<'_> {
     pub(super) fn render(&self, content: &Markup) -> Response {
+        let identity = IDENTITY.try_with(Clone::clone).ok();
         let page = html! {
             (DOCTYPE)
             html lang="en" {
                 head {
                     meta charset="utf-8";
                     meta name="viewport" content="width=device-width, initial-scale=1";
-                    title { (self.title) " · Redrive" }
+                    title { (self.title) @if let Some(identity) = &identity { " · " (identity.name) } " · Redrive" }
                     link rel="icon" href="/assets/icon.svg";
                     link rel="stylesheet" href="/assets/console.css";
                     script src="/assets/console.js" type="module" {}
@@ -46,6 +48,10 @@ impl PageLayout<'_> {
                 }
                 body data-refresh=(self.refresh as u8) {
                     header.top {
+                        @if let Some(identity) = &identity { div #identity { p {
+                            span { (identity.kind) " " b { (identity.name) } }
+                            span { "User " b { (identity.user.as_deref().unwrap_or("unknown")) } }
+                        } } }
                         nav aria-label="Main" {
                             a.brand href="/" { img src="/assets/icon.svg" alt="" width="22" height="22"; "Redrive" }
                             @for (name, address) in self.parents { a.parent href=(address) { (name) } }

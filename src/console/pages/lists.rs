@@ -1,75 +1,147 @@
-//! The tables of causes and of messages.
+//! The tables of causes, variants and body traits.
 
 use maud::{Markup, html};
 
-use super::parts::{ago, chart, counted, link_button, number, seconds};
+use super::cause_groups::{CauseOrder, MessageGroup};
+use super::parts::{ago, chart, chart_start, counted, link_button, now, number, seconds};
 use super::search::QueueSearch;
 use crate::api::CauseCount;
 use crate::console::filter::MessageFilter;
-use crate::console::index::{MessageIndex, MessageRow, largest_causes};
+use crate::console::index::MessageIndex;
 use crate::console::scans::ScanProgress;
-use crate::replay::cause::{Cause, CauseSummary};
 use crate::replay::message::truncate;
 
-const MAX_CAUSES: usize = 20;
-const PAGE_SIZE: usize = 25;
+const PAGE_SIZE: usize = 20;
+/// The variants, and the body traits, in the row of their cause.
+const MAX_SUBGROUPS: usize = 4;
 /// The longest error in a table, in characters.
-const MAX_ERROR: usize = 160;
-
-/// The name of a cause, and what else its messages have in common. Only the largest causes have a summary.
-pub(super) fn describe(summary: Option<&CauseSummary>, example: &MessageRow) -> (String, String) {
-    let Some(CauseSummary { cause, .. }) = summary else {
-        let (name, text) = example.error.split_once(": ").unwrap_or((&example.error, ""));
-        return (name.to_owned(), text.to_owned());
-    };
-    let text = match cause {
-        Cause::Error { pattern, .. } => pattern.clone().unwrap_or_default(),
-        Cause::Unreported { routing_key, message_type, .. } => {
-            let message_type = message_type.as_ref().map(|name| format!(", type {name}")).unwrap_or_default();
-            format!("no error was reported; routing key {routing_key}{message_type}")
-        }
-    };
-    (cause.summary().to_owned(), text)
-}
+const MAX_ERROR: usize = 200;
 
 /// A pattern whose variable parts are marked.
 pub(super) fn pattern(text: &str) -> Markup {
     html! { @for (index, part) in text.split("<*>").enumerate() { @if index > 0 { var { "…" } } (part) } }
 }
 
+/// The page of the filter's causes.
+pub(super) fn cause_path(search: &QueueSearch, filter: &MessageFilter) -> String {
+    search.address(&cause_page(filter), &MessageFilter { cause: String::new(), ..filter.clone() })
+}
+
+fn cause_page(filter: &MessageFilter) -> String {
+    if filter.cause.is_empty() { String::new() } else { format!("/causes/{}", filter.cause) }
+}
+
+fn group_filter(search: &QueueSearch, group: &MessageGroup<'_>) -> MessageFilter {
+    MessageFilter { cause: group.ids.join(","), ..search.filter.clone() }
+}
+
+fn replay_button(search: &QueueSearch, filter: &MessageFilter, progress: &ScanProgress) -> Markup {
+    link_button("small", "Replay…", search.may_replay.and(search.action("/replay", filter, progress)))
+}
+
+/// One page of causes or variants, for a section with the id `causes`.
 pub(super) fn causes(
     search: &QueueSearch,
     progress: &ScanProgress,
     index: &MessageIndex,
-    rows: &[(usize, &MessageRow)],
+    mut groups: Vec<MessageGroup<'_>>,
+    order: CauseOrder,
 ) -> Markup {
-    let ((causes, count), summaries) = (largest_causes(rows, MAX_CAUSES), index.summaries());
-    let start = rows.iter().filter_map(|(_, row)| row.time).min();
+    order.sort(&mut groups, index);
+    let (total, summaries) = (groups.iter().map(|group| group.rows.len()).sum::<usize>(), index.summaries());
+    let since = chart_start(groups.iter().flat_map(MessageGroup::times), now());
+    let start = search.filter.cause_start.filter(|start| *start < groups.len()).unwrap_or_default();
+    let end = groups.len().min(start + PAGE_SIZE);
+    let address = |sort: &str, cause_start| {
+        let filter = MessageFilter {
+            cause: String::new(),
+            sort: sort.to_owned(),
+            cause_start,
+            ..search.filter.clone()
+        };
+        filter.address(&format!("{}{}", search.queue.path, cause_page(&search.filter))) + "#causes"
+    };
     html! {
+        @if groups.len() > 1 { nav.meta aria-label="Order of causes" {
+            "Sort by"
+            @for (other, sort, label) in CauseOrder::ALL {
+                @if other == order { b aria-current="true" { (label) } } @else { a href=(address(sort, None)) { (label) } }
+            }
+        } }
         table {
             thead { tr {
-                th.number { "Messages" } th { "Cause" } th.wide { "Failures, from " (ago(start)) } th.wide { "Last" } th.wide { span.hidden { "Actions" } }
+                th.number { "Messages" } th { "Cause" } th.wide { "Failures" @if since.is_some() { ", from " (ago(since)) } }
+                th.wide { "Earliest" } th.wide { "Last" } th.wide { span.hidden { "Actions" } }
             } }
-            tbody { @for cause in &causes {
-                @let summary = summaries.iter().find(|summary| summary.id == cause.id);
-                @let (name, text) = describe(summary, cause.rows[0]);
-                @let times = || cause.rows.iter().filter_map(|row| row.time);
-                @let filter = MessageFilter { cause: cause.id.to_owned(), ..search.filter.clone() };
-                tr {
-                    td.number { b { (number(cause.rows.len())) } small { (cause.rows.len() * 100 / rows.len()) " %" } }
-                    td.main {
-                        a.row href=(search.address(&format!("/causes/{}", cause.id), &search.filter)) { (name) }
-                        span.error { (pattern(truncate(&text, MAX_ERROR))) }
-                        @for shared in summary.iter().flat_map(|summary| &summary.shared_values) { span.tag { (shared.name) " = " (shared.value) } }
-                    }
-                    td.wide { @if let Some(start) = start { (chart(times(), start)) } }
-                    td.wide { (ago(times().max())) }
-                    td.wide { (link_button("small", "Replay…", search.may_replay.and(search.action("/replay", &filter, progress)))) }
+            tbody { @for group in &groups[start..end] { tr {
+                @let filter = group_filter(search, group);
+                @let summary = summaries.iter().find(|summary| summary.id == filter.cause);
+                td.number { b { (number(group.rows.len())) } small { (group.rows.len() * 100 / total) " %" } }
+                td.main {
+                    a.row href=(cause_path(search, &filter)) { (group.name()) }
+                    span.error { (pattern(truncate(&group.description(index), MAX_ERROR))) }
+                    @for shared in summary.iter().flat_map(|summary| &summary.shared_values) { span.tag { (shared.name) " = " (shared.value) } }
+                    @if group.ids.len() > 1 { span.tag { (group.ids.len()) " similar causes" } } @else { (subgroups(search, index, group)) }
                 }
-            } }
+                td.wide { @if let Some(since) = since { (chart(group.times(), since)) } }
+                td.wide { (ago(group.times().min())) }
+                td.wide { (ago(group.times().max())) }
+                td.wide { (replay_button(search, &filter, progress)) }
+            } } }
         }
-        @if count > causes.len() { p.muted { "And " (counted(count - causes.len(), "smaller cause")) ". Search to see them." } }
+        @if end - start < groups.len() { nav.pages aria-label="Pages of causes" {
+            span.muted { (number(start + 1)) " to " (number(end)) " of " (number(groups.len())) }
+            @if start > 0 { a.button.small href=(address(&search.filter.sort, Some(start.saturating_sub(PAGE_SIZE)))) { "Previous causes" } }
+            @if end < groups.len() { a.button.small href=(address(&search.filter.sort, Some(end))) { "Next causes" } }
+        } }
     }
+}
+
+/// Links to the largest variants and body traits of one cause.
+fn subgroups(search: &QueueSearch, index: &MessageIndex, group: &MessageGroup<'_>) -> Markup {
+    let (variants, filter) = (group.parts(index), group_filter(search, group));
+    let traits = body_traits(index, &filter);
+    let count = variants.len() + traits.len();
+    let variants = variants.iter().map(|variant| {
+        (
+            variant.rows.len() as u64,
+            format!("× {}", variant.description(index)),
+            group_filter(search, variant),
+        )
+    });
+    html! { @if count > 0 { ul.subgroups {
+        @for (count, text, filter) in variants.chain(traits).take(MAX_SUBGROUPS) {
+            li { a href=(cause_path(search, &filter)) { b { (number(count)) } " " (pattern(&text)) } }
+        }
+        @if count > MAX_SUBGROUPS { li { a href=(cause_path(search, &filter)) { (counted(count - MAX_SUBGROUPS, "smaller group")) } } }
+    } } }
+}
+
+/// The count, description and filter of each trait. Empty for a search, because the counts are of the whole cause.
+fn body_traits(index: &MessageIndex, filter: &MessageFilter) -> Vec<(u64, String, MessageFilter)> {
+    if (MessageFilter { cause: String::new(), ..filter.clone() }).is_filtered() {
+        return Vec::new();
+    }
+    let traits = index.traits(&filter.cause).into_iter().map(|found| {
+        (
+            found.count,
+            found.description(),
+            MessageFilter { body: found.body_trait.to_string(), ..filter.clone() },
+        )
+    });
+    traits.collect()
+}
+
+pub(super) fn trait_section(search: &QueueSearch, progress: &ScanProgress, index: &MessageIndex) -> Markup {
+    let traits = body_traits(index, &search.filter);
+    html! { @if !traits.is_empty() { section.card #traits { h2 { "What sets their bodies apart" } table {
+        thead { tr { th.number { "Messages" } th { "Bodies" } th { span.hidden { "Actions" } } } }
+        tbody { @for (count, text, filter) in &traits { tr {
+            td.number { b { (number(count)) } }
+            td.rest { a.row href=(cause_path(search, filter)) { (text) } }
+            td { (replay_button(search, filter, progress)) }
+        } } }
+    } } } }
 }
 
 /// The causes of the operator's survey, for a user who can't read the queue.
@@ -86,40 +158,6 @@ pub(super) fn surveyed_causes(search: &QueueSearch, causes: &[CauseCount]) -> Ma
                     td { (link_button("small", "Replay…", search.may_replay.map(|()| search.address("/replay", &filter)))) }
                 }
             } }
-        }
-    }
-}
-
-pub(super) fn message_path(search: &QueueSearch, position: usize, row: &MessageRow) -> String {
-    let filter = MessageFilter { fingerprint: row.fingerprint.to_string(), ..search.filter.cleared() };
-    search.address(&format!("/messages/{}/{position}", search.scan.id()), &filter)
-}
-
-/// One page of messages. `path` is that of the page which shows them.
-pub(super) fn messages(search: &QueueSearch, path: &str, rows: &[(usize, &MessageRow)]) -> Markup {
-    let start = search.filter.start.filter(|start| *start < rows.len()).unwrap_or_default();
-    let end = rows.len().min(start + PAGE_SIZE);
-    let from = |start| {
-        format!("{}#messages", MessageFilter { start: Some(start), ..search.filter.clone() }.address(path))
-    };
-    html! {
-        section.card #messages {
-            div.heading { h2 { "Messages" } span.muted { "In the order of the queue" } }
-            table {
-                thead { tr { th { "Id" } th { "Error" } th.wide { "Routing key" } th.number.wide { "Attempts" } th.wide { "Failed" } } }
-                tbody { @for (position, row) in &rows[start..end] { tr {
-                    td.id { a.row href=(message_path(search, *position, row)) { @if let Some(id) = row.id.as_deref().filter(|id| !id.trim().is_empty()) { (id) } @else { "No. " (position + 1) } } }
-                    td.main { span.error { (truncate(&row.error, MAX_ERROR)) } @if row.has_unknown_queue { " " span.muted { "work queue unknown" } } }
-                    td.wide.id { (row.routing_key) }
-                    td.number.wide { (row.attempts.map_or_else(|| "–".to_owned(), number)) }
-                    td.wide { (ago(row.time)) }
-                } } }
-            }
-            nav.pages aria-label="Pages" {
-                span.muted { (number(start + 1)) " to " (number(end)) " of " (number(rows.len())) }
-                @if start > 0 { a.button.small href=(from(start.saturating_sub(PAGE_SIZE))) { "Previous" } }
-                @if end < rows.len() { a.button.small href=(from(end)) { "Next" } }
-            }
         }
     }
 }

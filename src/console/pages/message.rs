@@ -1,69 +1,114 @@
 //! One message: its way through the retries, its headers and its body.
 
-use std::fmt::Write as _;
-
 use axum::extract::{Path, Query, State};
+use axum::response::{IntoResponse, Redirect};
 use base64::Engine as _;
 use maud::{Markup, html};
 use serde_json::Value;
 
-use super::layout::{PageLayout, PageRefresh};
-use super::parts::{counted, date, facts};
+use super::body::{FormattedBody, unformatted};
+use super::layout::PageLayout;
+use super::parts::{counted, date, external_link, facts};
 use super::search::QueueSearch;
-use super::{ConsoleState, PageResult};
+use super::{ConsoleState, PageResult, stack_trace};
 use crate::actions::error::ActionError;
+use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
-use crate::console::index::{MessageDetails, MessageRow};
-use crate::replay::error_text::is_error_text;
-
-/// The bytes in a line of a binary body.
-const HEX_LINE: usize = 16;
+use crate::console::index::{MessageDetails, MessageIndex, MessageRow};
+use crate::console::scans::ScanProgress;
+use crate::replay::fingerprint::Fingerprint;
 
 pub(in crate::console) async fn show(
+    State(console): ConsoleState,
+    Path((scope, name, id)): Path<(String, String, String)>,
+    Query(filter): Query<MessageFilter>,
+) -> PageResult {
+    let fingerprint = id.parse::<Fingerprint>().map_err(|error| PageError::invalid(error.to_string()))?;
+    let all = filter.cleared();
+    let search =
+        QueueSearch::open(&console, scope, name, MessageFilter { fingerprint: id, ..all.clone() }).await?;
+    let progress = search.scan.progress();
+    let found = progress.index.as_ref().and_then(|index| Some((index, index.position(fingerprint)?)));
+    let row = found.map(|(index, position)| &index.rows[position]);
+    let id = row.and_then(|row| row.id.as_deref()).filter(|id| !id.trim().is_empty());
+    let title = id.map_or_else(|| format!("Message {fingerprint}"), str::to_owned);
+    let queue = search.address("", &all);
+    let content = html! {
+        div #state .stack data-live {
+            div.heading { h1 { (title) } (search.state(&progress)) }
+            @if let Some((index, position)) = found { (summary(&search, &progress, index, position)) }
+            @else if progress.result == Some(Ok(())) && !progress.is_pending() { section.card.empty {
+                h2 { "The last read did not find this message" }
+                p { "It may have been replayed, set aside or deleted. A message that fails again gets a new fingerprint." }
+                a.button href=(queue) { "Search the queue" }
+            } }
+        }
+        // Separate, because an update resets the scroll position of the body.
+        div #details .stack data-live { @if let Some((index, position)) = found { (sections(&search, index, position)) } }
+    };
+    let cause = row.map(|row| {
+        (
+            row.error.split(": ").next().unwrap_or_default(),
+            search.address(&format!("/causes/{}", row.cause), &all),
+        )
+    });
+    let mut parents = vec![(&*search.queue.name, &*queue)];
+    parents.extend(cause.as_ref().map(|(name, address)| (*name, address.as_str())));
+    let refresh = QueueSearch::refresh(&progress);
+    Ok(PageLayout { title: &title, parents: &parents, has_history: console.has_cluster(), refresh }
+        .render(&content))
+}
+
+/// The released address of a message, with its scan and its position in that scan.
+pub(in crate::console) async fn redirect_from_position(
     State(console): ConsoleState,
     Path((scope, name, scan, position)): Path<(String, String, i64, usize)>,
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
-    let mut search = QueueSearch::open(&console, scope, name, filter).await?;
-    let current = search.scan.clone();
-    let progress = current.progress();
-    let found = progress.index.as_ref().and_then(|index| {
-        let by_fingerprint = || {
-            let wanted = search.filter.fingerprint.parse().ok()?;
-            index.rows.iter().position(|row| row.fingerprint == wanted)
-        };
-        let position = if current.id() == scan { position } else { by_fingerprint()? };
-        Some((index, position, index.rows.get(position)?))
-    });
-    let Some((index, position, row)) = found else {
-        let why = "the queue was read again since this link was made, and the message was not found so far";
-        return Err(ActionError::NotFound(why.to_owned()).into());
+    let queue = console.queue(scope, name, &filter).await?;
+    let scan = console.scans.last(&queue.source).filter(|last| last.id() == scan);
+    let listed = scan.and_then(|scan| Some(scan.progress().index.as_ref()?.rows.get(position)?.fingerprint));
+    let why = "the queue was read again since this link was made: search for the message";
+    let fingerprint =
+        listed.or(filter.fingerprint.parse().ok()).ok_or_else(|| ActionError::NotFound(why.to_owned()))?;
+    Ok(Redirect::to(&filter.cleared().address(&format!("{}/messages/{fingerprint}", queue.path)))
+        .into_response())
+}
+
+fn summary(search: &QueueSearch, progress: &ScanProgress, index: &MessageIndex, position: usize) -> Markup {
+    let row = &index.rows[position];
+    let copies = index.rows.iter().filter(|other| other.fingerprint == row.fingerprint).count();
+    html! {
+        div { p.error.lead { (row.error) } p.meta { span { "Fingerprint " code { (row.fingerprint) } } } }
+        @if copies > 1 { p.notice.plain { "The last read found " (counted(copies, "identical message")) ". The buttons act on one of them." } }
+        div #actions { (search.actions(progress)) }
+    }
+}
+
+fn sections(search: &QueueSearch, index: &MessageIndex, position: usize) -> Markup {
+    let Some(details) = &index.details(position) else {
+        return html! { p.notice.warn { "The console has not kept the details of this message. Export it to read them." } };
     };
-    let id = row.id.as_deref().filter(|id| !id.trim().is_empty());
-    search.filter = MessageFilter { fingerprint: row.fingerprint.to_string(), ..search.filter.cleared() };
-    let title = id.map_or_else(|| format!("Message no. {}", position + 1), str::to_owned);
-    let details = index.details(position);
-    let content = html! {
-        div { h1 { (title) } p.error.lead { (row.error) } p.meta { span { "Fingerprint " code { (row.fingerprint) } } } }
-        (search.change(&progress))
-        div #actions data-live { (search.actions(&progress)) }
-        @if let Some(details) = &details {
-            div.columns {
-                section.card { h2 { "Timeline" } (timeline(details, row, &index.queue.name)) }
-                section.card { h2 { "Body" } (body(details)) }
+    html! {
+        div.columns {
+            section.card {
+                div.heading { h2 { "Timeline" } @if let Some(link) = trace_link(search, details) { (link) } }
+                (timeline(details, &index.rows[position], &index.queue.name))
             }
-            @if let Some(trace) = trace(details) { section.card { h2 { "Stack trace" } pre { (trace) } } }
-            section.card { h2 { "Properties and headers" } (headers(details)) }
-        } @else {
-            p.notice.warn { "The console has not kept the details of this message. Export it to read them." }
+            section.card #body { h2 { "Body" } (body(details)) }
         }
-    };
-    let all = search.filter.cleared();
-    let (queue, cause) = (search.address("", &all), search.address(&format!("/causes/{}", row.cause), &all));
-    let parents =
-        &[(&*search.queue.name, &*queue), (row.error.split(": ").next().unwrap_or_default(), &*cause)];
-    let refresh = if progress.result.is_none() { PageRefresh::Fast } else { PageRefresh::Never };
-    Ok(PageLayout { title: &title, parents, has_history: console.has_cluster(), refresh }.render(&content))
+        @if let Some(trace) = stack_trace::find(details) { section.card { h2 { "Stack trace" } (stack_trace::folded(trace)) } }
+        section.card { h2 { "Properties and headers" } (headers(details)) }
+    }
+}
+
+/// The link to a message's trace, or how to get one. A pipeline without a template keeps no trace ids.
+pub(super) fn trace_link(search: &QueueSearch, details: &MessageDetails) -> Option<Markup> {
+    let id = details.trace_id.as_deref()?;
+    Some(match &search.queue.trace_url {
+        Some(template) => external_link("Open the trace", &template.link(id)),
+        None => html! { span.muted { "For a link to the trace, start the console with --trace-url." } },
+    })
 }
 
 fn timeline(details: &MessageDetails, row: &MessageRow, queue: &str) -> Markup {
@@ -80,19 +125,8 @@ fn timeline(details: &MessageDetails, row: &MessageRow, queue: &str) -> Markup {
     }
 }
 
-/// The longest error text with several lines.
-fn trace(details: &MessageDetails) -> Option<&str> {
-    let headers = details.message["headers"].as_object()?.iter().filter(|(name, _)| is_error_text(name));
-    let texts = headers.filter_map(|(_, value)| value.as_str().or_else(|| value["error"]["stack"].as_str()));
-    texts.filter(|text| text.trim().contains('\n')).max_by_key(|text| text.len())
-}
-
-pub(super) fn stack_trace(details: &MessageDetails) -> Markup {
-    html! { @if let Some(trace) = trace(details) { h3 { "Stack trace" } pre { (trace) } } }
-}
-
 fn headers(details: &MessageDetails) -> Markup {
-    let trace = trace(details);
+    let trace = stack_trace::find(details);
     let fields =
         ["properties", "headers"].into_iter().filter_map(|part| details.message[part].as_object()).flatten();
     let rows = fields.filter(|(_, value)| trace.is_none() || value.as_str() != trace).map(|(name, value)| {
@@ -109,85 +143,37 @@ fn headers(details: &MessageDetails) -> Markup {
         .collect();
     html! {
         (facts(rows))
-        @if !omitted.is_empty() { p.muted { "Hidden, because replayPolicy.auditHeaders doesn't list them: " (omitted.join(", ")) } }
+        @if !omitted.is_empty() { p.notice.plain {
+            "Hidden headers: " (omitted.join(", ")) ". To show a header, add its name to replayPolicy.visibleHeaders in the pipeline."
+        } }
     }
 }
 
 fn body(details: &MessageDetails) -> Markup {
-    let body = &details.message["body"];
-    let bytes =
-        body["base64"].as_str().and_then(|text| base64::engine::general_purpose::STANDARD.decode(text).ok());
+    let (body, properties) = (&details.message["body"], &details.message["properties"]);
+    let binary = || base64::engine::general_purpose::STANDARD.decode(body["base64"].as_str()?).ok();
+    let bytes = body.as_str().map(Vec::from).or_else(binary);
+    let declared =
+        ["contentType", "contentEncoding"].map(|name| properties[name].as_str().unwrap_or_default());
+    let formatted = FormattedBody::new(
+        bytes.as_deref().unwrap_or_default(),
+        &declared.join(" "),
+        details.body_note.is_none(),
+    );
+    // Compression that the consumer does not expect may be the fault.
+    let decompressed = bytes.as_ref().map(Vec::len).filter(|length| *length != details.body_bytes);
+    let size_note = details
+        .body_note
+        .clone()
+        .or_else(|| Some(format!("compressed from {}", counted(decompressed?, "byte"))));
+    let scrollable = |text: &str| html! { pre.scrollable tabindex="0" { (text) } };
     html! {
-        p.muted { (counted(details.body_bytes, "byte")) @if let Some(note) = &details.body_note { "; " (note) } }
-        @match (body.as_str(), bytes) {
-            (Some(text), _) => { pre { (indented(text)) } }
-            (_, Some(bytes)) => { pre { (hex(&bytes)) } }
-            _ if details.body_note.is_some() => {}
-            _ => { p { "The body is hidden, because the pipeline's replayPolicy.allowBody is false." } }
+        p.muted { (counted(details.body_bytes, "byte")) @for note in size_note.iter().chain(&formatted.notes) { "; " (note) } }
+        @if let Some(original) = bytes.as_deref().map(unformatted) {
+            @if !original.is_empty() { (scrollable(&formatted.text)) }
+            @if original != formatted.text { details { summary { "Unformatted" } (scrollable(&original)) } }
+        } @else if details.body_note.is_none() {
+            p.notice.plain { "The body is hidden. To show and search bodies, set replayPolicy.allowBody: true in the pipeline." }
         }
-    }
-}
-
-/// JSON with a line for each value, and other text unchanged. Parsing it into values would round large numbers, sort
-/// the keys and drop duplicates.
-fn indented(text: &str) -> String {
-    if serde_json::from_str::<serde::de::IgnoredAny>(text).is_err() {
-        return text.to_owned();
-    }
-    let (mut out, mut depth, mut is_string, mut is_escaped) = (String::new(), 0_usize, false, false);
-    let new_line = |depth: usize| format!("\n{}", "  ".repeat(depth.min(32)));
-    for letter in text.chars() {
-        match letter {
-            _ if is_string => {
-                is_string = is_escaped || letter != '"';
-                is_escaped = !is_escaped && letter == '\\';
-                out.push(letter);
-            }
-            '{' | '[' | ',' => {
-                depth += usize::from(letter != ',');
-                let _ = write!(out, "{letter}{}", new_line(depth));
-            }
-            '}' | ']' => {
-                depth -= 1;
-                let _ = write!(out, "{}{letter}", new_line(depth));
-            }
-            ':' => out.push_str(": "),
-            _ if letter.is_whitespace() => {}
-            _ => {
-                is_string = letter == '"';
-                out.push(letter);
-            }
-        }
-    }
-    out
-}
-
-fn hex(bytes: &[u8]) -> String {
-    let line = |(number, bytes): (usize, &[u8])| {
-        let digits: String = bytes.iter().map(|byte| format!("{byte:02x} ")).collect();
-        let text: String =
-            bytes.iter().map(|byte| if byte.is_ascii_graphic() { char::from(*byte) } else { '.' }).collect();
-        format!("{:04x}  {digits:48} {text}\n", number * HEX_LINE)
-    };
-    bytes.chunks(HEX_LINE).enumerate().map(line).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn indentation_changes_no_value() {
-        let found = indented(r#"{"z":123456789012345678901234567890, "a":["\\","\" ,{"]}"#);
-        assert_eq!(
-            found,
-            "{\n  \"z\": 123456789012345678901234567890,\n  \"a\": [\n    \"\\\\\",\n    \"\\\" ,{\"\n  ]\n}"
-        );
-        assert_eq!(indented("} not JSON"), "} not JSON");
-    }
-
-    #[test]
-    fn bytes_are_shown_as_digits_and_letters() {
-        assert_eq!(hex(b"\xffA"), format!("0000  {:48} .A\n", "ff 41"));
     }
 }

@@ -1,13 +1,18 @@
 //! One module for each page. maud escapes every value; no page builds HTML from strings.
 
+mod body;
 pub(super) mod cause;
+mod cause_groups;
 mod diagram;
 pub(super) mod direct_replay;
+mod edit;
 pub(super) mod export;
+mod header_values;
 pub(super) mod history;
 mod layout;
 mod lists;
 pub(super) mod message;
+pub(super) mod message_list;
 pub(super) mod new_replay;
 pub(super) mod overview;
 mod parts;
@@ -17,6 +22,7 @@ pub(super) mod replay;
 mod replay_sections;
 mod rest;
 mod search;
+mod stack_trace;
 
 use std::sync::Arc;
 

@@ -95,7 +95,7 @@ fn pipeline_table(console: &Console, pipelines: &[RetryPipeline]) -> Markup {
     }
 }
 
-fn open_replays(replays: &[DlqReplay]) -> Markup {
+pub(super) fn open_replays(replays: &[DlqReplay]) -> Markup {
     html! {
         section.card { h2 { "Open replays" } table {
             thead { tr { th { "Replay" } th.wide { "Justification" } th.wide { "Requested by" } th.number { "Messages" } th { "State" } } }

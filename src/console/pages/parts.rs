@@ -89,6 +89,7 @@ pub(super) fn plain_text(message: &str) -> String {
     let phrases = [
         ("spec.suspend is true", "paused on request"),
         ("spec.cancel is true", "cancelled on request"),
+        ("suspend it, or read its status.plan", "or pause it"),
         ("status.plan shows", "the plan shows"),
         (
             "select these with --cause, and then use --to queue:NAME",
@@ -144,9 +145,19 @@ pub(super) fn external_link(label: &str, address: &str) -> Markup {
     html! { @if is_web { a href=(address) rel="noreferrer" { (label) } } @else { (label) ": " (address) } }
 }
 
+/// The start of a chart. It leaves out up to a tenth of the times, if they would squeeze the others into a few bars.
+pub(super) fn chart_start(times: impl Iterator<Item = u64>, now: u64) -> Option<u64> {
+    let mut times: Vec<u64> = times.collect();
+    times.sort_unstable();
+    let outliers = if times.len() > 2 { times.len().div_ceil(10) } else { 0 };
+    let span = now.saturating_sub(*times.get(outliers)?).max(60).saturating_mul(4);
+    times.into_iter().find(|time| now.saturating_sub(*time) <= span)
+}
+
 /// When messages have failed, from `start` until now.
 pub(super) fn chart(times: impl Iterator<Item = u64>, start: u64) -> Markup {
     let (mut counts, span) = ([0_u64; BARS], now().saturating_sub(start).max(1));
+    let (earlier, times): (Vec<u64>, Vec<u64>) = times.partition(|time| *time < start);
     for time in times {
         let bar = time.saturating_sub(start).min(span) * BARS as u64 / span;
         counts[usize::try_from(bar).unwrap_or(BARS).min(BARS - 1)] += 1;
@@ -161,6 +172,7 @@ pub(super) fn chart(times: impl Iterator<Item = u64>, start: u64) -> Markup {
                 rect x=(4 * bar) y=(40 - height) width="3" height=(height) {}
             }
         }
+        @if !earlier.is_empty() { small { (number(earlier.len())) " earlier, not shown" } }
     }
 }
 
@@ -192,6 +204,13 @@ mod tests {
                 .into_iter()
                 .any(is_link)
         );
+    }
+
+    #[test]
+    fn chart_starts_after_an_outlier_and_keeps_evenly_spread_times() {
+        assert_eq!(chart_start([0, 9_000, 9_100, 9_900].into_iter(), 10_000), Some(9_000));
+        assert_eq!(chart_start(0..10_000, 10_000), Some(0));
+        assert!(chart([0, 9_000].into_iter(), 9_000).0.contains("1 earlier"));
     }
 
     #[test]

@@ -6,19 +6,25 @@ use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use super::cause_groups::{CauseOrder, MessageGroup};
 use super::layout::PageLayout;
 use super::parts::{ago, external_link, readiness, seconds};
 use super::search::QueueSearch;
-use super::{ConsoleState, PageResult, diagram, lists, recovery};
+use super::{ConsoleState, PageResult, diagram, lists, message_list, overview, recovery};
+use crate::actions::list;
+use crate::actions::overview::retain_open;
+use crate::api::DlqReplay;
 use crate::console::filter::MessageFilter;
-use crate::console::scans::ScanProgress;
+use crate::console::scans::{QueueSource, ScanProgress};
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,
     Path((scope, name)): Path<(String, String)>,
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
+    let order = CauseOrder::from_query(&filter.sort)?;
     let search = QueueSearch::open(&console, scope, name, filter).await?;
+    let replays = open_replays(&search).await;
     let (queue, progress) = (&search.queue, search.scan.progress());
     let pipeline = queue.source.pipeline();
     let owner = pipeline.and_then(|pipeline| pipeline.spec.owner.as_ref());
@@ -39,32 +45,44 @@ pub(in crate::console) async fn show(
                 (diagram::queues(pipeline, &queue.path, &progress.depths))
                 (recovery::section(pipeline))
             }
+            (replays)
         }
         (search.form())
-        div #results .stack data-live { (results(&search, &progress)) }
+        div #results .stack data-live { (results(&search, &progress, order)) }
     };
     let refresh = QueueSearch::refresh(&progress);
     Ok(PageLayout { title: &queue.name, has_history: console.has_cluster(), refresh, parents: &[] }
         .render(&content))
 }
 
-fn results(search: &QueueSearch, progress: &ScanProgress) -> Markup {
+async fn open_replays(search: &QueueSearch) -> Markup {
+    let QueueSource::Pipeline { cluster, .. } = &search.queue.source else { return html! {} };
+    match list::in_namespace::<DlqReplay>(cluster).await {
+        Ok(mut replays) => {
+            replays.retain(|replay| replay.spec.pipeline_ref.name == search.queue.name);
+            retain_open(&mut replays);
+            html! { @if !replays.is_empty() { (overview::open_replays(&replays)) } }
+        }
+        Err(error) => html! { p.notice.warn { b { "The open replays can't be listed: " } (error) } },
+    }
+}
+
+fn results(search: &QueueSearch, progress: &ScanProgress, order: CauseOrder) -> Markup {
     let rows = progress.index.as_ref().map(|index| (index, search.filter.rows(index, search.now)));
-    let is_filtered = MessageFilter { start: None, ..search.filter.clone() } != search.filter.cleared();
     let status = search.queue.source.pipeline().and_then(|pipeline| pipeline.status.as_ref());
     let survey =
         status.and_then(|status| status.dead_letters.as_ref()).filter(|survey| !survey.causes.is_empty());
     html! {
-        section.card {
+        section.card #causes {
             div.heading { h2 { "Causes" @if let Some((index, _)) = &rows { " in " (index.queue.name) } } (search.state(progress)) }
             @match &rows {
                 Some((_, Err(why))) => { p.notice.bad { b { "The search is invalid: " } (why) } }
                 Some((index, Ok(rows))) if !rows.is_empty() => {
-                    (lists::causes(search, progress, index, rows))
+                    (lists::causes(search, progress, index, MessageGroup::of_causes(index, rows), order))
                     (search.actions(progress))
                 }
-                _ if progress.result.is_none() => { p.empty { "The causes appear while the queue is read." } }
-                Some(_) if is_filtered => {
+                _ if progress.is_pending() => { p.empty { "The causes appear while the queue is read." } }
+                Some(_) if search.filter.is_filtered() => {
                     p.empty { "No message matches. " a href=(search.address("", &search.filter.cleared())) { "Show all" } }
                 }
                 Some(_) if progress.change.is_some() => { p.empty { "The last read found no dead letters." } }
@@ -73,14 +91,14 @@ fn results(search: &QueueSearch, progress: &ScanProgress) -> Markup {
                     @if let Some(survey) = survey.filter(|_| search.filter.from.is_empty()) {
                         p.muted { "The operator found these causes " (ago(Some(seconds(&survey.surveyed)))) ". The search does not apply to them." }
                         (lists::surveyed_causes(search, &survey.causes))
-                    } @else if search.may_replay.is_ok() {
+                    } @else if status.is_some() && search.may_replay.is_ok() {
                         p.muted { "The plan of a replay lists the causes too, before any message moves." }
                     }
                     @if status.is_some() { (search.actions(progress)) }
                 }
             }
         }
-        @if let Some((_, Ok(rows))) = &rows { @if !rows.is_empty() { (lists::messages(search, &search.queue.path, rows)) } }
+        @if let Some((_, Ok(rows))) = &rows { @if !rows.is_empty() { (message_list::messages(search, progress, &search.queue.path, rows)) } }
     }
 }
 

@@ -1,0 +1,43 @@
+//! The cluster or broker and the user, which every page names.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use axum::middleware::Next;
+use axum::response::Response;
+
+use super::state::{Console, ConsoleSource};
+
+/// How long a page waits for the user's name.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+tokio::task_local! {
+    /// Set for each request, because the page of an error has no access to the console's state.
+    pub(super) static IDENTITY: ConsoleIdentity;
+}
+
+#[derive(Clone)]
+pub(super) struct ConsoleIdentity {
+    /// `Cluster` or `Broker`.
+    pub(super) kind: &'static str,
+    pub(super) name: String,
+    /// `None` until the API server has reported it.
+    pub(super) user: Option<String>,
+}
+
+pub(super) async fn provide(State(console): State<Arc<Console>>, request: Request, next: Next) -> Response {
+    let identity = match &console.source {
+        ConsoleSource::Cluster { cluster, name, .. } => {
+            let user = console.user.get_or_try_init(|| cluster.own_name());
+            let user = tokio::time::timeout(TIMEOUT, user).await.ok().and_then(Result::ok).cloned();
+            ConsoleIdentity { kind: "Cluster", name: name.clone(), user }
+        }
+        ConsoleSource::Broker { broker, .. } => ConsoleIdentity {
+            kind: "Broker",
+            name: format!("{}{}", broker.endpoint.management, broker.endpoint.path_prefix),
+            user: Some(broker.endpoint.credentials.username.clone()),
+        },
+    };
+    IDENTITY.scope(identity, next.run(request)).await
+}

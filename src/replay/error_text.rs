@@ -2,7 +2,7 @@
 //! (`docs/security.md`).
 
 use super::framework::{self, FRAMEWORKS, FieldLocation};
-use super::message::{Message, truncate};
+use super::message::{HeaderValue, Message, truncate};
 use super::stack_trace::{reported_exception, without_frames};
 
 /// The longest error message that is read, in characters.
@@ -24,6 +24,11 @@ pub fn error_message(message: &Message) -> Option<String> {
     framework::formats(message).find_map(|row| {
         row.exception.iter().find_map(in_trace).or_else(|| row.error_message.iter().find_map(text))
     })
+}
+
+/// The stack trace, with or without the messages of its exceptions.
+pub(super) fn stack_trace(message: &Message) -> Option<HeaderValue> {
+    framework::values(message, |row| if row.frames.is_empty() { row.exception } else { row.frames }).next()
 }
 
 fn shorten(text: &str) -> Option<String> {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 pub(crate) use self::read::ExportReader;
-use super::cause::Cause;
+use super::cause::{Cause, CauseVariant, cause_of_id};
 use super::error_text::is_error_text;
 use super::fingerprint::Fingerprint;
 use super::framework::{FRAMEWORKS, SNEAKERS_INFO};
@@ -51,6 +51,7 @@ pub(crate) struct UnfinishedDiscard {
 #[serde(rename_all = "camelCase")]
 pub struct ExportedMessage {
     cause: String,
+    variant: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     fingerprint: Option<String>,
     exchange: String,
@@ -77,6 +78,12 @@ impl ExportedMessage {
     /// The line of a message.
     #[must_use]
     pub fn new(message: Message, cause: &Cause, rules: &ExportRules) -> Self {
+        let variant = CauseVariant::of(&message, cause);
+        Self::of_variant(message, &variant, rules)
+    }
+
+    /// As [`Self::new`], for a caller that has the variant.
+    pub(crate) fn of_variant(message: Message, variant: &CauseVariant, rules: &ExportRules) -> Self {
         let Message { exchange, routing_key, redelivered: _, mut properties, body } = message;
         let is_permitted = |(name, _): &(String, HeaderValue)| {
             rules.headers.as_ref().is_none_or(|listed| listed.contains(name)) || is_failure_header(name)
@@ -85,7 +92,8 @@ impl ExportedMessage {
         let (headers, omitted): (HeaderTable, HeaderTable) =
             properties.headers.take().into_iter().flatten().partition(is_permitted);
         Self {
-            cause: cause.id(),
+            cause: cause_of_id(&variant.id).to_owned(),
+            variant: variant.id.clone(),
             fingerprint: None,
             exchange,
             routing_key,
@@ -157,7 +165,7 @@ fn value_to_json(value: &HeaderValue) -> Value {
     }
 }
 
-fn text_to_json(bytes: &[u8]) -> Value {
+pub(crate) fn text_to_json(bytes: &[u8]) -> Value {
     std::str::from_utf8(bytes).map_or_else(|_| base64(bytes), Value::from)
 }
 

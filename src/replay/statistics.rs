@@ -1,6 +1,8 @@
 //! Counts dead letters by cause, reason, error type, origin and age, in bounded memory.
 
-use super::cause::{CauseStatistics, CauseSummary, CauseValues};
+use super::cause::{
+    Cause, CauseGroup, CauseStatistics, CauseSummary, CauseValues, CauseVariant, VariantSummary,
+};
 use super::error_type::error_type;
 use super::failure::Failure;
 use super::message::{HeaderValue, Message};
@@ -69,6 +71,21 @@ pub struct MessageValues {
     attributes: Vec<Option<String>>,
 }
 
+impl MessageValues {
+    pub(crate) fn time(&self) -> Option<u64> {
+        self.cause.time
+    }
+
+    pub(crate) fn cause(&self) -> &Cause {
+        &self.cause.cause
+    }
+
+    /// `None` without [`MessageStatistics::with_variants`].
+    pub(crate) fn variant(&self) -> Option<&CauseVariant> {
+        self.cause.variant.as_ref()
+    }
+}
+
 /// Builds a histogram. It keeps no message.
 pub struct MessageStatistics {
     queues: PipelineQueues,
@@ -76,6 +93,7 @@ pub struct MessageStatistics {
     /// The time from which ages count, in milliseconds since 1970.
     now: u64,
     causes: CauseStatistics,
+    counts_variants: bool,
     oldest: Option<u64>,
     parts: [ValueSketch; 5],
     /// What can set a cause apart: the origin, and then each header.
@@ -90,7 +108,31 @@ impl MessageStatistics {
             ["origin".to_owned()].into_iter().chain(headers.iter().map(|name| format!("header {name}")));
         let attributes = names.map(|name| (name, ValueSketch::default())).collect();
         let (causes, oldest, parts) = Default::default();
-        Self { queues, headers: headers.to_vec(), now, causes, oldest, parts, attributes }
+        Self {
+            queues,
+            headers: headers.to_vec(),
+            now,
+            causes,
+            counts_variants: false,
+            oldest,
+            parts,
+            attributes,
+        }
+    }
+
+    /// Counts the variants of each cause too.
+    pub(crate) fn with_variants(self) -> Self {
+        Self { counts_variants: true, ..self }
+    }
+
+    /// All counted causes as rows, the largest first.
+    pub(crate) fn cause_groups(&self) -> Vec<CauseGroup> {
+        self.causes.groups(&self.attributes)
+    }
+
+    /// The largest variants of a cause; empty unless it has several.
+    pub(crate) fn variants(&self, cause_id: &str) -> Vec<VariantSummary> {
+        self.causes.variants(cause_id)
     }
 
     /// The values that [`Self::add`] counts. They outlive the message.
@@ -103,6 +145,7 @@ impl MessageStatistics {
         });
         let origin = Some(origin.unwrap_or_else(|| "unknown origin".to_owned()));
         let cause = CauseValues::of(message, &self.queues);
+        let cause = if self.counts_variants { cause.with_variant(message) } else { cause };
         let parts = [
             Failure::of(message, &self.queues).reason,
             error_type(message),

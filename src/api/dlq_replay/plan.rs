@@ -2,10 +2,12 @@
 
 use k8s_openapi::jiff::Timestamp;
 
-use super::{Bucket, CauseCount, ExactPlan, Finding, HeaderBuckets, Histogram, ReplayPlan, Severity};
+use super::{
+    Bucket, CauseCount, ExactPlan, Finding, HeaderBuckets, Histogram, ReplayPlan, Severity, VariantCount,
+};
 use crate::api::conditions::{cut, now};
 use crate::api::{Duration, ReplayOperation, Time};
-use crate::replay::cause::CauseSummary;
+use crate::replay::cause::{CauseSummary, VariantSummary, cause_of_id};
 use crate::replay::plan::PlannedReplay;
 use crate::replay::plan::counts::SelectionCounts;
 use crate::replay::plan::hash;
@@ -43,6 +45,7 @@ impl From<PlannedReplay> for ReplayPlan {
             routes: plan.routes.iter().take(MAX_PLAN_ITEMS).map(|route| cut(route, MAX_PLAN_VALUE)).collect(),
             colliding_ids: count(summary.colliding),
             causes: summary.histogram.causes.iter().map(CauseCount::from).collect(),
+            variants: summary.variants.iter().map(VariantCount::from).collect(),
             histogram: (summary.matching > 0).then(|| histogram(&summary)),
             findings: plan.findings.iter().take(MAX_PLAN_ITEMS).map(finding).collect(),
             expected_duration: plan.expected.map(|time| {
@@ -54,6 +57,11 @@ impl From<PlannedReplay> for ReplayPlan {
 }
 
 impl ReplayPlan {
+    /// The largest variants of a cause; empty unless it has several.
+    pub(crate) fn variants_of(&self, cause_id: &str) -> impl Iterator<Item = &VariantCount> {
+        self.variants.iter().filter(move |variant| cause_of_id(&variant.id) == cause_id)
+    }
+
     /// Binds the plan and its hash to its messages, or to its time if they are too many.
     pub(crate) fn bind_to(&mut self, messages: Option<&PlannedMessages>) {
         self.exact =
@@ -97,6 +105,24 @@ impl From<&CauseSummary> for CauseCount {
             count: i64::try_from(summary.count).unwrap_or(i64::MAX),
             since: summary.times.and_then(|(first, _)| timestamp(first)).map(Time),
         }
+    }
+}
+
+impl From<&VariantSummary> for VariantCount {
+    fn from(summary: &VariantSummary) -> Self {
+        Self {
+            id: summary.id.clone(),
+            inner_type: summary.inner_type.as_ref().map(|name| cut(name, MAX_SUMMARY)),
+            count: i64::try_from(summary.count).unwrap_or(i64::MAX),
+            label: None,
+        }
+    }
+}
+
+impl VariantCount {
+    /// The label, or else the inner type. It can be empty.
+    pub(crate) fn description(&self) -> &str {
+        self.label.as_deref().or(self.inner_type.as_deref()).unwrap_or_default()
     }
 }
 

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use regex::Regex;
 
 use super::settings::settings;
+use crate::actions::edit_examples::describe_edit;
 use crate::api::conditions::{ReplayReason, cut};
 use crate::api::{
     Bucket, CauseCount, DlqReplay, Finding, Histogram, ReplayFrom, ReplayOperation, ReplayPlan,
@@ -19,6 +20,7 @@ pub(in crate::cli) use crate::cli::escape::{clean, is_invisible, lines};
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::cli::units;
 use crate::replay::cause::UNTYPED_ERROR;
+use crate::replay::plan::counts::MAX_PLANNED_VARIANTS;
 
 /// Rows of one part of the histogram.
 const SHOWN: usize = 10;
@@ -73,6 +75,7 @@ fn target(to: &ReplayTo) -> String {
             format!("exchange {} with key {:?}", clean(&exchange.name), exchange.routing_key)
         }
         ReplayTo::Discard {} => "be deleted".to_owned(),
+        ReplayTo::Edited(_) => "their target".to_owned(),
     }
 }
 
@@ -107,6 +110,9 @@ pub(super) fn short_plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     for (index, cause) in plan.causes.iter().take(SHORT_CAUSES).enumerate() {
         let line = format!("{}  {}  {}", cause.id, number(cause.count), clean(&cause.summary));
         row(&mut out, if index == 0 { "Causes" } else { "" }, &cut(&line, WIDTH - 14));
+        for Bucket { value, count } in variants(plan, cause) {
+            row(&mut out, "", &cut(&format!("  {}  {}", number(count), clean(&value)), WIDTH - 14));
+        }
     }
     if plan.causes.len() > SHORT_CAUSES {
         row(&mut out, "", "and more: --details shows the whole plan");
@@ -117,9 +123,24 @@ pub(super) fn short_plan(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     out
 }
 
+/// The variants of a cause that has several, and the rest of its messages.
+fn variants(plan: &ReplayPlan, cause: &CauseCount) -> Vec<Bucket> {
+    let listed = plan.variants_of(&cause.id).take(MAX_PLANNED_VARIANTS).map(|variant| Bucket {
+        value: format!("{}  {}", variant.id, variant.description()).trim_end().to_owned(),
+        count: variant.count,
+    });
+    let mut rows: Vec<_> = listed.collect();
+    let rest = cause.count - rows.iter().map(|row| row.count).sum::<i64>();
+    if !rows.is_empty() && rest > 0 {
+        rows.push(Bucket { value: "other variants".to_owned(), count: rest });
+    }
+    rows
+}
+
 /// A status has no error texts, because they can contain personal data.
 pub(super) fn error_text_hint(replay: &DlqReplay) -> Option<String> {
-    replay.plan()?.causes.iter().find(|cause| cause.summary == UNTYPED_ERROR)?;
+    let is_untyped = |cause: &CauseCount| cause.summary == UNTYPED_ERROR;
+    replay.plan().filter(|plan| !plan.variants.is_empty() || plan.causes.iter().any(is_untyped))?;
     let command = SuggestedCommand::new(&["inspect", &replay.spec.pipeline_ref.name])
         .with([("-n", replay.metadata.namespace.as_ref()?)]);
     (replay.spec.from() == ReplayFrom::DeadLetter {}).then(|| format!("See the error texts: {command}\n"))
@@ -149,6 +170,9 @@ fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     if operation != ReplayOperation::Discard {
         row(&mut out, "Reaches", &routes(plan));
     }
+    for (index, statement) in replay.spec.edit.iter().flat_map(describe_edit).enumerate() {
+        row(&mut out, if index == 0 { "Edit" } else { "" }, &clean(&statement));
+    }
     out
 }
 
@@ -168,6 +192,9 @@ fn plan_at(replay: &DlqReplay, plan: &ReplayPlan, now: Timestamp) -> String {
     let cause =
         |cause: &CauseCount| Bucket { value: format!("{}  {}", cause.id, cause.summary), count: cause.count };
     buckets(&mut out, "cause", &plan.causes.iter().map(cause).collect::<Vec<_>>());
+    for cause in plan.causes.iter().take(SHOWN) {
+        buckets(&mut out, &format!("variant of {}", clean(&cause.id)), &variants(plan, cause));
+    }
     out.extend(error_text_hint(replay));
     if let Some(found) = &plan.histogram {
         histogram(&mut out, found);
@@ -270,7 +297,7 @@ fn findings(out: &mut String, found: &[Finding], operation: ReplayOperation) {
 }
 
 /// Text in lines that are not too long; the first begins with a mark.
-pub(super) fn paragraph(out: &mut String, mark: &str, text: &str) {
+pub(in crate::cli) fn paragraph(out: &mut String, mark: &str, text: &str) {
     fill_lines(out, mark, text.split_whitespace());
 }
 

@@ -1,13 +1,28 @@
 //! Causes: groups of dead letters that have failed for the same reason.
 
+mod chain;
+mod dependency;
 mod earlier;
+mod frame;
 mod pattern;
+mod reason;
+mod similar;
 mod statistics;
+#[cfg(test)]
+mod tests;
+mod variant;
+mod vocabulary;
 
 use sha2::{Digest, Sha256};
 
+pub(crate) use self::chain::root_cause_offset;
 pub(super) use self::earlier::earlier_id;
-pub use self::statistics::{CauseExample, CauseStatistics, CauseSummary, CauseValues, SharedValue};
+pub(crate) use self::similar::{SimilarCauses, group_similar};
+pub(crate) use self::statistics::CauseGroup;
+pub use self::statistics::{
+    CauseExample, CauseStatistics, CauseSummary, CauseValues, SharedValue, VariantSummary,
+};
+pub use self::variant::CauseVariant;
 use super::error_text::error_message;
 use super::error_type::error_type;
 use super::failure::{Failure, has_outdated_error};
@@ -18,8 +33,12 @@ use super::{envelope, framework, origin};
 /// The letters of ids. They form no words, and YAML never reads them as a number or a boolean.
 const ID_LETTERS: &[u8; 20] = b"bcdfghjklmnpqrstvwxz";
 const ID_LENGTH: usize = 10;
-/// A regular expression for ids.
-pub const ID_PATTERN: &str = "^[bcdfghjklmnpqrstvwxz]{10}$";
+/// The letters that the id of a variant adds to that of its cause. Older CRDs and operators refuse this form.
+const VARIANT_LENGTH: usize = 6;
+/// The maximum number of ids in `select.causes`.
+pub(crate) const MAX_SELECTED_CAUSES: usize = 64;
+/// A regular expression for the ids of causes and variants.
+pub const ID_PATTERN: &str = "^[bcdfghjklmnpqrstvwxz]{10}(-[bcdfghjklmnpqrstvwxz]{6})?$";
 /// The summary of an error that has only a text.
 pub(crate) const UNTYPED_ERROR: &str = "error without a type";
 /// The longest type, in characters.
@@ -50,9 +69,13 @@ impl Cause {
     /// The cause of a dead letter.
     #[must_use]
     pub fn of(message: &Message, queues: &PipelineQueues) -> Self {
+        Self::with_text(message, queues, error_message(message).as_deref())
+    }
+
+    fn with_text(message: &Message, queues: &PipelineQueues, text: Option<&str>) -> Self {
         let shorten = |text: String| (!text.is_empty()).then(|| truncate(&text, MAX_TYPE).to_owned());
         let error_type = error_type(message).and_then(shorten);
-        let pattern = error_message(message).map(|text| pattern::pattern(&text));
+        let pattern = text.map(pattern::pattern);
         if (error_type.is_some() || pattern.is_some()) && !has_outdated_error(message, queues) {
             return Self::Error { error_type, pattern };
         }
@@ -81,13 +104,7 @@ impl Cause {
                 [None, reason.as_deref(), Some(routing_key.as_str()), message_type.as_deref()]
             }
         };
-        let mut digest = Sha256::new();
-        for part in parts.map(Option::unwrap_or_default) {
-            digest.update((part.len() as u64).to_be_bytes());
-            digest.update(part);
-        }
-        let letter = |byte: &u8| char::from(ID_LETTERS[usize::from(*byte) % ID_LETTERS.len()]);
-        digest.finalize().iter().take(ID_LENGTH).map(letter).collect()
+        hash_to_letters(&parts.map(Option::unwrap_or_default), ID_LENGTH)
     }
 
     /// The error type, or else the broker's reason. It contains no error text, so that statuses and metrics may show it.
@@ -100,8 +117,26 @@ impl Cause {
     }
 }
 
-/// Whether a string has the form of an id.
+fn hash_to_letters(parts: &[&str], length: usize) -> String {
+    let mut digest = Sha256::new();
+    for part in parts {
+        digest.update((part.len() as u64).to_be_bytes());
+        digest.update(part);
+    }
+    let letter = |byte: &u8| char::from(ID_LETTERS[usize::from(*byte) % ID_LETTERS.len()]);
+    digest.finalize().iter().take(length).map(letter).collect()
+}
+
+/// The id of the cause, given the id of the cause or of one of its variants.
+pub(crate) fn cause_of_id(id: &str) -> &str {
+    id.split_once('-').map_or(id, |(cause, _)| cause)
+}
+
+/// Whether a string has the form of the id of a cause or a variant.
 #[must_use]
 pub fn is_id(text: &str) -> bool {
-    text.len() == ID_LENGTH && text.bytes().all(|byte| ID_LETTERS.contains(&byte))
+    let has_letters =
+        |part: &str, length| part.len() == length && part.bytes().all(|byte| ID_LETTERS.contains(&byte));
+    has_letters(cause_of_id(text), ID_LENGTH)
+        && text.split_once('-').is_none_or(|(_, variant)| has_letters(variant, VARIANT_LENGTH))
 }

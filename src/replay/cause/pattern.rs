@@ -3,16 +3,19 @@
 //! The ids of causes are hashes of these patterns, and users store them in manifests. A change of the rules changes
 //! ids: `tests/fast/causes.rs` pins them.
 
+use super::vocabulary::WordList;
 use crate::replay::message::truncate;
 
 /// Stands for one or more variable parts.
-const VARIABLE: &str = "<*>";
+pub(super) const VARIABLE: &str = "<*>";
 /// The longest pattern, in characters. Consumers shorten long messages at a place that depends on their variable parts.
 const MAX_CHARACTERS: usize = 300;
 /// Words of dates that have no digit.
-const CALENDAR: &str = "Mon Tue Wed Thu Fri Sat Sun Monday Tuesday Wednesday Thursday Friday Saturday Sunday Jan Feb Mar \
+static CALENDAR: WordList = WordList::new(
+    "Mon Tue Wed Thu Fri Sat Sun Monday Tuesday Wednesday Thursday Friday Saturday Sunday Jan Feb Mar \
     Apr May Jun Jul Aug Sep Oct Nov Dec January February March April June July August September October November \
-    December AM PM";
+    December AM PM",
+);
 /// Words after which a number is an HTTP status.
 const BEFORE_STATUS: [&str; 6] = ["status", "code", "http", "error", "response", "returned"];
 /// Words after which a quoted string is an input, not a name.
@@ -63,7 +66,7 @@ fn next_token(before: &str, text: &str) -> (usize, bool) {
 }
 
 /// A word includes the punctuation inside of ids, addresses and times.
-fn word_length(text: &str) -> usize {
+pub(super) fn word_length(text: &str) -> usize {
     if !text.starts_with(char::is_alphanumeric) {
         return 0;
     }
@@ -71,12 +74,12 @@ fn word_length(text: &str) -> usize {
     text[..end.unwrap_or(text.len())].trim_end_matches(|letter: char| !letter.is_alphanumeric()).len()
 }
 
-fn is_variable(word: &str) -> bool {
+pub(super) fn is_variable(word: &str) -> bool {
     let is_hexadecimal = word.len() >= 6 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
     word.contains(|letter: char| letter.is_numeric() || letter == '@')
         || is_hexadecimal
         || word.split(['_', '-', '.']).any(is_random)
-        || (word.starts_with(char::is_uppercase) && CALENDAR.split(' ').any(|name| name == word))
+        || (word.starts_with(char::is_uppercase) && CALENDAR.contains_exactly(word))
 }
 
 /// Whether letters have random case, as in a token that happens to have no digit. In camel case nearly every capital

@@ -1,10 +1,11 @@
 //! Counts dead letters by cause, in bounded memory.
 
+use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use serde::Serialize;
 
-use super::Cause;
+use super::{Cause, CauseVariant, SimilarCauses, group_similar};
 use crate::replay::error_text::error_message;
 use crate::replay::failure;
 use crate::replay::message::{Message, truncate};
@@ -13,6 +14,11 @@ use crate::replay::sketch::ValueSketch;
 
 /// The longest attribute value that is kept, in characters.
 const MAX_VALUE: usize = 255;
+/// The maximum number of variants that are counted for one cause, and for all causes apart from the first of each.
+const MAX_VARIANTS: usize = 100;
+const MAX_ALL_VARIANTS: usize = 1_000;
+/// The maximum number of variants that a cause lists.
+const MAX_LISTED_VARIANTS: usize = 20;
 
 /// The first message of a cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -56,9 +62,51 @@ pub struct CauseSummary {
     pub shared_values: Vec<SharedValue>,
 }
 
+/// A variant and its messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct VariantSummary {
+    pub(crate) id: String,
+    /// Error text, which no status may contain.
+    pub(crate) label: String,
+    pub(crate) inner_type: Option<String>,
+    pub(crate) count: u64,
+    /// The first and the last failure, in seconds since 1970.
+    pub(crate) times: Option<(u64, u64)>,
+    pub(crate) example: CauseExample,
+}
+
+/// One row of a list of causes: a cause with its variants, or causes that differ only in a name.
+#[derive(Clone, Debug)]
+pub(crate) struct CauseGroup {
+    /// The ids of the causes, the largest first.
+    pub(crate) ids: Vec<String>,
+    /// The messages of all these causes, with the id and the example of the first.
+    pub(crate) summary: CauseSummary,
+    /// The largest variants; empty unless the cause has several.
+    pub(crate) variants: Vec<VariantSummary>,
+}
+
+impl CauseGroup {
+    fn include(&mut self, other: &CauseSummary) {
+        let unite = |range, other: Option<(u64, u64)>| {
+            let (least, most) = other.unzip();
+            widen(widen(range, least), most)
+        };
+        self.ids.push(other.id.clone());
+        let summary = &mut self.summary;
+        summary.count += other.count;
+        summary.times = unite(summary.times, other.times);
+        summary.attempts = unite(summary.attempts, other.attempts);
+        // They were typical of the first cause only.
+        summary.shared_values.clear();
+    }
+}
+
 /// What [`CauseStatistics`] counts of one message.
 pub struct CauseValues {
-    cause: Cause,
+    pub(in crate::replay) id: String,
+    pub(in crate::replay) cause: Cause,
+    pub(in crate::replay) variant: Option<CauseVariant>,
     /// When the message has failed, in seconds since 1970.
     pub time: Option<u64>,
     attempts: Option<u64>,
@@ -70,14 +118,23 @@ impl CauseValues {
     #[must_use]
     pub fn of(message: &Message, queues: &PipelineQueues) -> Self {
         let message_id = message.properties.message_id.clone();
-        let cause = Cause::of(message, queues);
-        let error_message = matches!(cause, Cause::Error { .. }).then(|| error_message(message)).flatten();
+        let text = error_message(message);
+        let cause = Cause::with_text(message, queues, text.as_deref());
+        let error_message = text.filter(|_| matches!(cause, Cause::Error { .. }));
         Self {
+            id: cause.id(),
             cause,
+            variant: None,
             time: failure::time(message),
             attempts: failure::attempts(message, queues),
             example: CauseExample { message_id, error_message },
         }
+    }
+
+    /// Adds the variant of the same message.
+    pub(crate) fn with_variant(self, message: &Message) -> Self {
+        let text = self.example.error_message.as_deref();
+        Self { variant: Some(CauseVariant::with_text(message, &self.cause, &self.id, text)), ..self }
     }
 }
 
@@ -103,32 +160,88 @@ impl MajorityVote {
     }
 }
 
+/// The first variants of a cause, with exact counts.
+#[derive(Debug, Default)]
+struct VariantCounts {
+    counted: Vec<VariantSummary>,
+    /// Whether a variant was left out. No variant is added afterwards, because its count could be too low.
+    is_full: bool,
+}
+
+impl VariantCounts {
+    /// `all` is the number of counted variants of all causes, apart from the first of each.
+    fn add(&mut self, variant: CauseVariant, time: Option<u64>, example: CauseExample, all: &mut usize) {
+        if let Some(known) = self.counted.iter_mut().find(|known| known.id == variant.id) {
+            (known.count, known.times) = (known.count + 1, widen(known.times, time));
+            return;
+        }
+        let is_further = !self.counted.is_empty();
+        self.is_full |= self.counted.len() == MAX_VARIANTS || (is_further && *all == MAX_ALL_VARIANTS);
+        if !self.is_full {
+            *all += usize::from(is_further);
+            let (label, inner_type) = (variant.label(), variant.inner_type().map(str::to_owned));
+            let times = widen(None, time);
+            self.counted.push(VariantSummary { id: variant.id, label, inner_type, count: 1, times, example });
+        }
+    }
+}
+
 /// The largest causes. A rare cause is evicted when the sketch is full.
 #[derive(Debug, Default)]
 pub struct CauseStatistics {
     ids: ValueSketch,
-    causes: HashMap<String, (CauseSummary, Vec<MajorityVote>)>,
+    causes: HashMap<String, (CauseSummary, Vec<MajorityVote>, VariantCounts)>,
+    further_variants: usize,
     total: u64,
 }
 
 impl CauseStatistics {
     /// Counts a message. `attributes` are its values that could set a cause apart, always in the same order.
     pub fn add(&mut self, values: CauseValues, attributes: &[Option<String>]) {
-        let CauseValues { cause, time, attempts, example } = values;
-        let id = cause.id();
-        if let Some(evicted) = self.ids.add(&id) {
-            self.causes.remove(&*evicted);
+        let CauseValues { id, cause, variant, time, attempts, example } = values;
+        if let Some((.., variants)) = self.ids.add(&id).and_then(|evicted| self.causes.remove(&*evicted)) {
+            self.further_variants -= variants.counted.len().saturating_sub(1);
         }
-        let (summary, votes) = self.causes.entry(id).or_insert_with_key(|id| {
-            let (id, shared_values) = (id.clone(), Vec::new());
+        let (summary, votes, variants) = self.causes.entry(id).or_insert_with_key(|id| {
+            let (id, example, shared_values) = (id.clone(), example.clone(), Vec::new());
             let summary =
                 CauseSummary { id, cause, count: 0, times: None, attempts: None, example, shared_values };
-            (summary, vec![MajorityVote::default(); attributes.len()])
+            (summary, vec![MajorityVote::default(); attributes.len()], VariantCounts::default())
         });
         (self.total, summary.count) = (self.total + 1, summary.count + 1);
         summary.times = widen(summary.times, time);
         summary.attempts = widen(summary.attempts, attempts);
         votes.iter_mut().zip(attributes).for_each(|(vote, value)| vote.add(value.as_deref()));
+        if let Some(variant) = variant {
+            variants.add(variant, time, example, &mut self.further_variants);
+        }
+    }
+
+    /// The largest variants of a cause; empty unless it has several.
+    pub(crate) fn variants(&self, cause_id: &str) -> Vec<VariantSummary> {
+        let several = self.causes.get(cause_id).filter(|(.., all)| all.is_full || all.counted.len() > 1);
+        let mut variants: Vec<_> = several.into_iter().flat_map(|(.., all)| &all.counted).collect();
+        variants.sort_by_key(|variant| (Reverse(variant.count), &variant.id));
+        variants.into_iter().take(MAX_LISTED_VARIANTS).cloned().collect()
+    }
+
+    /// All counted causes as rows, the largest first. A cause with several variants has its own row.
+    pub(in crate::replay) fn groups(&self, attributes: &[(String, ValueSketch)]) -> Vec<CauseGroup> {
+        let all = self.largest(usize::MAX, attributes).0.into_iter().map(|summary| CauseGroup {
+            ids: vec![summary.id.clone()],
+            variants: self.variants(&summary.id),
+            summary,
+        });
+        let (uniform, mut groups): (Vec<_>, Vec<_>) = all.partition(|group| group.variants.is_empty());
+        let causes: Vec<_> = uniform.iter().map(|group| &group.summary.cause).collect();
+        for SimilarCauses { members, cause } in group_similar(&causes) {
+            let mut group = uniform[members[0]].clone();
+            group.summary.cause = cause;
+            members[1..].iter().for_each(|member| group.include(&uniform[*member].summary));
+            groups.push(group);
+        }
+        groups.sort_by(|a, b| b.summary.count.cmp(&a.summary.count).then_with(|| a.ids.cmp(&b.ids)));
+        groups
     }
 
     /// The `most` largest causes, and whether their counts are lower bounds. `attributes` has the name of each
@@ -137,7 +250,7 @@ impl CauseStatistics {
     pub fn largest(&self, most: usize, attributes: &[(String, ValueSketch)]) -> (Vec<CauseSummary>, bool) {
         let largest = self.ids.top(most);
         let summaries =
-            largest.values.iter().filter_map(|id| self.causes.get(&id.value)).map(|(summary, votes)| {
+            largest.values.iter().filter_map(|id| self.causes.get(&id.value)).map(|(summary, votes, _)| {
                 let shared = votes.iter().zip(attributes).filter_map(|(vote, (name, all))| {
                     let value = vote.value.clone()?;
                     let elsewhere = all.count(&value)?.saturating_sub(vote.count);

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use super::failure_route::FailureRoute;
 use super::finding::PreflightFinding;
 use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
+use crate::replay::cause::VariantSummary;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::replay::compatibility::{IncompatibleFormat, is_amqp10};
 use crate::replay::fingerprint::Fingerprint;
@@ -16,6 +17,8 @@ use crate::replay::{failure, framework};
 
 /// The fingerprints that are remembered to count equal ones; 8 bytes each.
 const MAX_IDS: usize = 1_000_000;
+/// The maximum number of variants that a plan lists for one cause.
+pub(crate) const MAX_PLANNED_VARIANTS: usize = 5;
 
 /// The result of a plan's scan.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -54,6 +57,8 @@ pub struct SelectionCounts {
     pub failure_route: Option<PreflightFinding>,
     /// Statistics of the selected messages.
     pub histogram: MessageHistogram,
+    /// The largest variants of each cause in the histogram that has several.
+    pub variants: Vec<VariantSummary>,
 }
 
 impl SelectionCounts {
@@ -81,7 +86,8 @@ impl SelectionCounter {
     /// `headers` are those whose values may be shown.
     #[must_use]
     pub fn new(classifier: ReplayClassifier, _run: &str, fence: RunFence, headers: &[String]) -> Self {
-        let statistics = MessageStatistics::new(classifier.queues().clone(), headers, fence.time);
+        let statistics =
+            MessageStatistics::new(classifier.queues().clone(), headers, fence.time).with_variants();
         let (counts, ids, movable, staying) = Default::default();
         Self { classifier, fence, counts, ids, movable, staying, statistics, failure_route: None }
     }
@@ -155,12 +161,18 @@ impl SelectionCounter {
     pub fn counts(&self) -> SelectionCounts {
         let unjudged = self.classifier.unjudged().clone();
         let failure_route = self.failure_route.as_ref().and_then(FailureRoute::finding);
+        let histogram = self.statistics.histogram();
         SelectionCounts {
             unjudged,
             selects_causes: !self.classifier.selection().criteria().causes.is_empty(),
             missing_fingerprints: self.classifier.selection().missing_fingerprints(),
             failure_route,
-            histogram: self.statistics.histogram(),
+            variants: histogram
+                .causes
+                .iter()
+                .flat_map(|cause| self.statistics.variants(&cause.id).into_iter().take(MAX_PLANNED_VARIANTS))
+                .collect(),
+            histogram,
             ..self.counts.clone()
         }
     }

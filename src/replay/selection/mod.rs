@@ -16,7 +16,7 @@ use jiff::Timestamp;
 pub use expression::{Expression, ExpressionError};
 
 use self::schedule::{RecoverySchedule, RecoveryScope};
-use super::cause::{Cause, earlier_id};
+use super::cause::{Cause, CauseVariant, earlier_id};
 use super::error_type;
 use super::failure::{self, Failure};
 use super::fingerprint::Fingerprint;
@@ -235,8 +235,14 @@ impl CompiledSelection {
 
     fn fits_cause(&self, message: &Message) -> bool {
         let Criteria { causes, queues, .. } = &self.criteria;
-        causes.is_empty()
-            || causes.contains(&Cause::of(message, queues).id())
+        if causes.is_empty() {
+            return true;
+        }
+        let cause = Cause::of(message, queues);
+        let id = cause.id();
+        let names_variant = || causes.iter().any(|selected| selected.starts_with(&id));
+        causes.contains(&id)
+            || names_variant() && causes.contains(&CauseVariant::of(message, &cause).id)
             || !self.is_for_discard && earlier_id(message, queues).is_some_and(|id| causes.contains(&id))
     }
 

@@ -116,6 +116,22 @@ fn discard_leaves_a_message_that_only_bindings_attribute() {
 }
 
 #[test]
+fn variant_id_of_an_export_selects_one_fault_and_the_cause_id_selects_all() {
+    use redrive::replay::export::{ExportRules, ExportedMessage};
+    let failed = |text: &str| message(&json!({"headers": {"x-error-message": text}}));
+    let (lock, lost) = (failed("(1205, 'Lock wait timeout')"), failed("(2013, 'Lost connection')"));
+    let rules = ExportRules { headers: None, with_bodies: false };
+    let line = json!(ExportedMessage::new(lock.clone(), &Cause::of(&lock, &external("orders")), &rules));
+    let selected = |key: &str| {
+        let causes = [line[key].as_str().unwrap().to_owned()].into();
+        let criteria = Criteria { causes, queues: external("orders"), ..Criteria::default() };
+        let selection = CompiledSelection::new(criteria, false).unwrap();
+        [&lock, &lost].map(|one| selection.answer(one, FENCE) == SelectionAnswer::Yes)
+    };
+    assert_eq!((selected("variant"), selected("cause")), ([true, false], [true, true]));
+}
+
+#[test]
 fn cause_without_an_error_selects_no_message_with_an_error() {
     let sneakers = |info: &str| message(&json!({"headers": {"retry_info": info}}));
     let rejected = sneakers(r#"{"error":"reject","num_attempts":3}"#);

@@ -254,3 +254,21 @@ fn wrapping_keeps_rows_and_commands() {
     let command = format!("  redrive replay {prose}\n");
     assert_eq!(wrap(&command), command);
 }
+
+#[test]
+fn plans_list_the_variants_of_a_cause_and_account_for_all_its_messages() {
+    let mut plan = made();
+    plan["causes"] = json!([
+        {"id": "bbbbbbbbbb", "summary": "SyncFailed", "count": 30},
+        {"id": "cccccccccc", "summary": "Timeout", "count": 4},
+    ]);
+    plan["variants"] = json!([{"id": "bbbbbbbbbb-dddddd", "innerType": "KeyError", "count": 21}]);
+    let replay = replay(json!({}), json!({"plan": plan}));
+    for text in [plan_of(&replay), short_plan(&replay, replay.plan().unwrap())] {
+        for part in
+            ["21  bbbbbbbbbb-dddddd  KeyError", "9  other variants", "other variants", "See the error texts"]
+        {
+            assert_eq!(text.matches(part).count(), 1, "{part}\n{text}");
+        }
+    }
+}

@@ -115,7 +115,14 @@ pub(crate) const BREAKER_NEEDS_RETRIES: &str = "the circuit breaker pauses the r
 pub(crate) const RECOVERY_NEEDS_TARGET: &str =
     "recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery";
 
-const PIPELINE: [(&str, &str); 14] = [
+const PIPELINE: [(&str, &str); 15] = [
+    (
+        concat!(
+            unset!("replayPolicy", "allowEdit"),
+            " || !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || has(self.deadLetter) && has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot"
+        ),
+        EDIT_NEEDS_QUEUE,
+    ),
     (
         concat!(
             unset!("recovery", "circuitBreaker"),
@@ -310,7 +317,8 @@ pub(super) fn bindings() -> Value {
 }
 
 /// The message for a string in the place of a cause's id.
-pub(crate) const NO_CAUSE_ID: &str = "the id of a cause has ten letters: copy it from `redrive inspect`";
+pub(crate) const NO_CAUSE_ID: &str =
+    "the id of a cause has ten letters, and a variant adds a hyphen and six: copy it from `redrive inspect`";
 
 pub(super) const EMPTY_PERIOD: &str =
     "no message fails after failedAfter and before failedBefore: make failedBefore the later time";
@@ -337,9 +345,10 @@ pub(super) fn select() -> Value {
 }
 
 /// The fields of a DlqReplay that never change and may be left out.
-const REPLAY_IMMUTABLE: [&str; 18] = [
+const REPLAY_IMMUTABLE: [&str; 19] = [
     "from",
     "to",
+    "edit",
     "select",
     "adaptivePace",
     "onFailure",
@@ -357,6 +366,24 @@ const REPLAY_IMMUTABLE: [&str; 18] = [
     "recovery",
     // Required, but compared in the same way.
     "justification",
+];
+
+pub(crate) const EDIT_NEEDS_QUEUE: &str = "replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue";
+pub(super) const EDIT_NEEDS_TARGET: &str = "edit and to.edited need each other, so that older versions of Redrive refuse the replay: write an edit and to: {edited: {workQueue: {}}}. Messages that are set aside or deleted can't be edited";
+pub(super) const EMPTY_EDIT: &str = "the edit changes nothing: write setHeaders, removeHeaders or patch";
+pub(super) const HEADER_NAME: &str = "a header's name has 1 to 127 bytes, and no control characters";
+pub(super) const HEADER_TWICE: &str = "a header is set or removed twice: name it once";
+pub(super) const PROTECTED_HEADER: &str = "Redrive or the broker manages this header: leave it out";
+
+pub(super) const EDIT: [(&str, &str); 2] = [
+    (
+        "has(self.patch) || has(self.setHeaders) && self.setHeaders.size() > 0 || has(self.removeHeaders) && self.removeHeaders.size() > 0",
+        EMPTY_EDIT,
+    ),
+    (
+        "!has(self.setHeaders) || self.setHeaders.all(one, self.setHeaders.exists_one(other, other.name == one.name) && !(has(self.removeHeaders) && one.name in self.removeHeaders))",
+        HEADER_TWICE,
+    ),
 ];
 
 pub(super) const ADAPTIVE_REPLACES_BREAKER: &str = "adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary";
@@ -414,5 +441,6 @@ pub(super) fn dlq_replay() -> Value {
             "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.to)) || !(has(self.to.quarantine) || has(self.to.parkingLot) || has(self.to.discard))",
             "message": ADAPTIVE_NEEDS_CONSUMERS,
         },
+        {"rule": "has(self.edit) == (has(self.to) && has(self.to.edited))", "message": EDIT_NEEDS_TARGET},
     ])
 }

@@ -1,8 +1,8 @@
 //! Checks fields that exclude each other. The API server's rules refuse them, and
 //! `topology::validate` can't: its input no longer has these fields.
 
-use crate::api::rules::EXTERNAL_DLQ;
-use crate::api::{ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source};
+use crate::api::rules::{EDIT_NEEDS_QUEUE, EXTERNAL_DLQ};
+use crate::api::{ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source, check_trace_url};
 
 /// A field below `spec` and what to write instead.
 pub(super) type RuleViolation = (&'static str, &'static str);
@@ -15,6 +15,15 @@ pub(super) fn check(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
     }
     found.extend(dead_letter(spec));
     found.extend(external_dlq(spec));
+    if let Some(policy) = &spec.replay_policy {
+        let has_parking_lot = spec.dead_letter.as_ref().is_some_and(|dlq| dlq.parking_lot);
+        if policy.allow_edit && policy.originals_queue.is_none() && !has_parking_lot {
+            found.push(("replayPolicy", EDIT_NEEDS_QUEUE));
+        }
+        if let Some(Err(why)) = policy.trace_url.as_deref().map(check_trace_url) {
+            found.push(("replayPolicy.traceUrl", why));
+        }
+    }
     if spec.delete_adopted && !spec.adopt {
         found.push(("deleteAdopted", "has no effect without adopt: set adopt as well, or leave it out"));
     }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::io::Read;
 
-use flate2::read::{DeflateDecoder, MultiGzDecoder, ZlibDecoder};
+use flate2::read::{DeflateDecoder, DeflateEncoder, GzEncoder, MultiGzDecoder, ZlibDecoder, ZlibEncoder};
 
 use super::message::{HeaderValue, Message};
 
@@ -13,6 +13,21 @@ pub const MAX_DECODED_BYTES: usize = 1 << 20;
 const SUPPORTED: [&str; 3] = ["gzip", "deflate", "zlib"];
 const UNSUPPORTED: [&str; 10] =
     ["br", "brotli", "bz2", "bzip2", "lz4", "lzma", "snappy", "xz", "zip", "zstd"];
+
+fn is_zlib(body: &[u8]) -> bool {
+    matches!(body, [first, second, ..] if first & 0x0f == 8 && u16::from_be_bytes([*first, *second]).is_multiple_of(31))
+}
+
+/// Compresses `plain` in the format of `original`.
+pub(super) fn compress_like(original: &[u8], plain: &[u8]) -> Option<Vec<u8>> {
+    let (level, mut compressed) = (flate2::Compression::default(), Vec::new());
+    let mut encoder: Box<dyn Read> = match original {
+        [0x1f, 0x8b, ..] => Box::new(GzEncoder::new(plain, level)),
+        _ if is_zlib(original) => Box::new(ZlibEncoder::new(plain, level)),
+        _ => Box::new(DeflateEncoder::new(plain, level)),
+    };
+    encoder.read_to_end(&mut compressed).ok().map(|_| compressed)
+}
 
 /// The body without its compression.
 ///
@@ -33,9 +48,7 @@ pub fn decoded(message: &Message) -> Result<Cow<'_, [u8]>, String> {
     // The names are used loosely, so the first bytes decide.
     let decoder: Box<dyn Read> = match body {
         [0x1f, 0x8b, ..] => Box::new(MultiGzDecoder::new(body)),
-        [first, second, ..] if first & 0x0f == 8 && u16::from_be_bytes([*first, *second]) % 31 == 0 => {
-            Box::new(ZlibDecoder::new(body))
-        }
+        _ if is_zlib(body) => Box::new(ZlibDecoder::new(body)),
         _ => Box::new(DeflateDecoder::new(body)),
     };
     let mut decoded = Vec::new();

@@ -5,11 +5,14 @@ use std::cell::Cell;
 use jiff::{SignedDuration, Timestamp};
 
 use super::compatibility::{CompatibilityRules, ConsumerPreparation, IncompatibleFormat, check_amqp10};
+use super::edit::{AppliedEdit, MessageEdit};
 use super::fingerprint::Fingerprint;
-use super::message::{HeaderValue, Message};
+use super::message::{HeaderValue, Message, Outgoing};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
-use super::rewrite::{DeadLetterIdentity, PublishAddress, Purpose, Wire, header, replays, rewrite_edited};
+use super::rewrite::{
+    DeadLetterIdentity, PublishAddress, Purpose, Unmovable, Wire, header, replays, rewrite, rewrite_edited,
+};
 use super::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use super::selection::schedule::{MessageSchedule, recoveries};
 use super::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
@@ -23,6 +26,11 @@ pub trait MessageClassifier: Send + 'static {
 
     /// Classifies a message. Called off the task that does the IO.
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision;
+
+    /// The edit of the message for which [`Self::classify`] has just decided on a publish.
+    fn take_edit(&mut self) -> Option<AppliedEdit> {
+        None
+    }
 }
 
 /// Whether a run has moved this message before. An earlier run may have had the same name: what that one
@@ -82,7 +90,7 @@ pub(crate) enum PlanScope {
 ///
 /// In this order: messages that this run moved before or that were dead-lettered after the fence are left in the
 /// queue; then the selection decides; then how often the message was replayed; then its target; then whether its
-/// consumer can handle it; then whether it can be published at all.
+/// consumer can handle it; then whether the edit applies; then whether it can be published at all.
 pub struct ReplayClassifier {
     selection: CompiledSelection,
     target: ReplayTarget,
@@ -95,6 +103,8 @@ pub struct ReplayClassifier {
     scope: Option<PlanScope>,
     /// That of the last incompatible message.
     incompatibility: Cell<Option<IncompatibleFormat>>,
+    edit: Option<MessageEdit>,
+    applied_edit: Cell<Option<AppliedEdit>>,
 }
 
 impl ReplayClassifier {
@@ -119,6 +129,8 @@ impl ReplayClassifier {
             compatibility,
             scope: None,
             incompatibility,
+            edit: None,
+            applied_edit: Cell::default(),
         }
     }
 
@@ -132,6 +144,10 @@ impl ReplayClassifier {
     #[must_use]
     pub fn with_compatibility(self, compatibility: CompatibilityRules) -> Self {
         Self { compatibility, ..self }
+    }
+
+    pub(crate) fn with_edit(self, edit: Option<MessageEdit>) -> Self {
+        Self { edit, ..self }
     }
 
     pub(crate) fn within(self, scope: Option<PlanScope>) -> Self {
@@ -263,6 +279,8 @@ impl ReplayClassifier {
 
     fn publish_to(&self, mut message: Message, to: PublishAddress<'_>, purpose: Purpose) -> MessageDecision {
         let (identity, now) = (DeadLetterIdentity::of(&message, &self.rewriting), (self.clock)());
+        let edit =
+            self.edit.as_ref().filter(|_| purpose == Purpose::Replay).map(|edit| (edit, message.clone()));
         let mut incompatibility = check_amqp10(&message.properties);
         if purpose == Purpose::Replay {
             let (queues, keep_expiration) = (self.queues(), self.rewriting.keep_expiration);
@@ -274,13 +292,38 @@ impl ReplayClassifier {
         if incompatibility.is_some() && !self.compatibility.allows_incompatible {
             return MessageDecision::Leave(KeptReason::Incompatible);
         }
-        match rewrite_edited(message, identity, to, purpose, &self.rewriting, self.wire, now) {
-            Ok(message) => MessageDecision::Publish {
-                message: Box::new(message),
-                over_limit: purpose == Purpose::Quarantine && !self.compatibility.only_stores,
-            },
-            Err(_) => MessageDecision::Leave(KeptReason::Unmovable),
+        if let Some(Err(why)) = edit.as_ref().map(|(edit, _)| edit.apply(&mut message)) {
+            return MessageDecision::Leave(KeptReason::EditNotApplicable(why));
         }
+        let edit = edit.map(|(edit, original)| (edit, original, message.clone()));
+        let rewritten = rewrite_edited(message, identity, to, purpose, &self.rewriting, self.wire, now);
+        let decision = rewritten.and_then(|message| {
+            let applied = edit.map(|(edit, original, edited)| {
+                self.to_applied_edit(edit, original, edited, message.clone(), now)
+            });
+            self.applied_edit.set(applied.transpose()?);
+            let over_limit = purpose == Purpose::Quarantine && !self.compatibility.only_stores;
+            Ok(MessageDecision::Publish { message: Box::new(message), over_limit })
+        });
+        decision.unwrap_or(MessageDecision::Leave(KeptReason::Unmovable))
+    }
+
+    /// The original is set aside, without an expiration.
+    fn to_applied_edit(
+        &self,
+        edit: &MessageEdit,
+        original: Message,
+        edited: Message,
+        Outgoing { exchange, routing_key, properties, body }: Outgoing,
+        now: u64,
+    ) -> Result<AppliedEdit, Unmovable> {
+        let published = Message { exchange, routing_key, properties, body, redelivered: false };
+        let record = edit.to_record(&original, &published);
+        let rewriting = Rewriting { keep_expiration: false, idempotency: None, ..self.rewriting.clone() };
+        let to =
+            edit.originals_queue.as_deref().map(|routing_key| PublishAddress { exchange: "", routing_key });
+        let original = to.map(|to| rewrite(original, to, Purpose::Quarantine, &rewriting, self.wire, now));
+        Ok(AppliedEdit { original: original.transpose()?, edited, record })
     }
 }
 
@@ -294,6 +337,10 @@ fn first_routing_key(message: &Message, queues: &PipelineQueues) -> Option<Strin
 }
 
 impl MessageClassifier for ReplayClassifier {
+    fn take_edit(&mut self) -> Option<AppliedEdit> {
+        self.applied_edit.take()
+    }
+
     fn prepare(&self, message: &mut Message) {
         envelope::expose_replay_headers(message);
         self.queues().remove_foreign_headers(message);

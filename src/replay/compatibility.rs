@@ -174,10 +174,12 @@ fn clear(location: FieldLocation, message: &mut Message, blank: &str) -> Option<
 }
 
 fn is_signed(properties: &Properties) -> bool {
-    properties.headers.iter().flatten().any(|(name, _)| {
-        let name = name.to_ascii_lowercase();
-        name.contains("signature") || name.split(['-', '_', '.']).any(|word| SIGNATURE_WORDS.contains(&word))
-    })
+    properties.headers.iter().flatten().any(|(name, _)| is_signature_header(name))
+}
+
+pub(super) fn is_signature_header(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    name.contains("signature") || name.split(['-', '_', '.']).any(|word| SIGNATURE_WORDS.contains(&word))
 }
 
 fn unwrap_envelopes(message: &mut Message) -> Option<IncompatibleFormat> {

@@ -206,6 +206,9 @@ pub(super) fn to_seconds(mut time: u64) -> Option<u64> {
 /// The beginning of a string, up to this number of characters.
 #[must_use]
 pub fn truncate(text: &str, characters: usize) -> &str {
+    if text.len() <= characters {
+        return text;
+    }
     text.char_indices().nth(characters).map_or(text, |(end, _)| &text[..end])
 }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
+use super::edit_failure::EditFailure;
 use super::message::Outgoing;
 
 /// Where messages move to.
@@ -235,13 +236,22 @@ pub enum KeptReason {
     Unmovable,
     /// It may not work in its consumer, and the replay does not allow that.
     Incompatible,
+    /// The edit does not apply to it.
+    EditNotApplicable(EditFailure),
 }
 
 impl KeptReason {
     /// Whether the message counts as selected although it stays.
     #[must_use]
     pub fn is_selected(self) -> bool {
-        matches!(self, Self::UnknownOrigin | Self::TooManyReplays | Self::Unmovable | Self::Incompatible)
+        matches!(
+            self,
+            Self::UnknownOrigin
+                | Self::TooManyReplays
+                | Self::Unmovable
+                | Self::Incompatible
+                | Self::EditNotApplicable(_)
+        )
     }
 }
 

@@ -108,6 +108,7 @@ pub(crate) async fn plan_with(
         shown.findings.retain(|finding| finding.check != COLLIDING_IDS_CHECK);
         shown.colliding_ids = 0;
     }
+    shown.findings.splice(..0, check_originals(run, &facts, scanner.preflight()).await?);
     shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
     shown.findings.extend(routing_keys);
     let Some(counter) = counter else { return Ok(NewPlan { shown, messages: None }) };
@@ -178,6 +179,25 @@ async fn check_routing_keys(
     );
     let check = "RoutingKeyReplaced".to_owned();
     Ok(Some(Finding { severity: Severity::Warning, check, message: cut(&message, MAX_FINDING) }))
+}
+
+/// Names the queue that keeps the originals of an edit. The finding is an error if that queue may lose them.
+async fn check_originals(
+    run: &ReplayRun,
+    facts: &PreflightFacts,
+    reader: PreflightReader<'_>,
+) -> Result<Option<Finding>, BrokerError> {
+    let Some(queue) = run.originals_queue() else { return Ok(None) };
+    let is_target = facts.target.routes().contains(queue).then_some("is also the target: correct spec.to");
+    let (severity, check, message) = match reader.originals_queue_problem(queue).await?.or(is_target) {
+        Some(why) => {
+            (Severity::Error, "OriginalsQueue", format!("the queue for the originals, {queue:?}, {why}"))
+        }
+        None => {
+            (Severity::Info, "Edit", format!("the messages are edited, and {queue:?} keeps their originals"))
+        }
+    };
+    Ok(Some(Finding { severity, check: check.to_owned(), message: cut(&message, MAX_FINDING) }))
 }
 
 /// A hash of the pace and the guard of a run.
@@ -252,8 +272,10 @@ pub(super) async fn check_again(
         run.replay_exchange.clone().filter(|_| routing_keys.is_none() || needs_routing_keys);
     let danger =
         danger.or_else(|| routing_keys.filter(|_| needs_routing_keys).map(|finding| finding.message));
+    let originals = check_originals(run, &facts, reader).await?;
     Ok(PreflightResult {
         danger,
+        originals_danger: originals.filter(|one| one.severity == Severity::Error).map(|one| one.message),
         target_capacity: target_capacity(run, &facts, reader).await?,
         queues: reader.with_routes(&run.criteria.queues, &run.from).await?,
         frame_max: facts.frame_max,
@@ -269,6 +291,8 @@ pub(super) async fn check_again(
 pub(super) struct PreflightResult {
     /// What forbids the run by now.
     pub(super) danger: Option<String>,
+    /// Why the originals of edited messages may be lost. This also ends a run that has started.
+    pub(super) originals_danger: Option<String>,
     pub(super) target_capacity: Option<u64>,
     /// The pipeline's queues, with the current routes.
     pub(super) queues: PipelineQueues,
@@ -291,7 +315,10 @@ pub(crate) fn build_classifier(run: &ReplayRun, frame_max: u32) -> Result<Replay
     let wire = Wire { frame_max, max_body: None };
     let (target, rewriting) = (run.target.clone(), run.rewriting.clone());
     let classifier = ReplayClassifier::new(selection, target, rewriting, wire, Box::new(clock));
-    Ok(classifier.through(run.replay_exchange.clone()).with_compatibility(run.compatibility))
+    Ok(classifier
+        .through(run.replay_exchange.clone())
+        .with_compatibility(run.compatibility)
+        .with_edit(run.edit.clone()))
 }
 
 /// Milliseconds since 1970.

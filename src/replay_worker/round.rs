@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use crate::replay::adaptive::ReplayRound;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
+use crate::replay::edit::AppliedEdit;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::run::{KeptReason, MessageDecision, ReplayControls, RunFence};
@@ -29,6 +30,10 @@ impl RoundClassifier {
 impl MessageClassifier for RoundClassifier {
     fn prepare(&self, message: &mut Message) {
         self.classifier.prepare(message);
+    }
+
+    fn take_edit(&mut self) -> Option<AppliedEdit> {
+        self.classifier.take_edit()
     }
 
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision {

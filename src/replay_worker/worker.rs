@@ -32,7 +32,7 @@ use crate::broker::replay::RunReport;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::{BrokerError, Management};
 use crate::replay::adaptive::ReplayRound;
-use crate::replay::outcome::{Activity, ReplayOutcome, RunEnd};
+use crate::replay::outcome::{Activity, ReplayOutcome, RunEnd, TARGET_REFUSES};
 use crate::replay::plan::preflight::SCAN_LIMIT_CHECK;
 
 /// The interval between checks for unsaved progress.
@@ -179,6 +179,9 @@ impl Worker<'_> {
         if let Some(danger) = checked.danger.as_ref().filter(|_| is_first) {
             return Ok(WorkResult::Ended(outcome(ReplayReason::PreflightFailed, danger)));
         }
+        if let Some(danger) = &checked.originals_danger {
+            return Ok(self.end_early(ReplayOutcome::Failed(danger.clone())).await);
+        }
         while let Err(error) = trail.check().await {
             self.pause(&error.to_string());
             if let Some(result) = self.wait_or_end(RETRY_DELAY).await {
@@ -226,6 +229,12 @@ impl Worker<'_> {
                 let mut report = reports.borrow_and_update().clone();
                 if round.is_some_and(|round| round.is_test) && report.activity == Activity::Running {
                     report.activity = Activity::Canary;
+                }
+                if let Some(queue) = self.task.plan.run.originals_queue()
+                    && let Activity::Paused(why) = &mut report.activity
+                    && why == TARGET_REFUSES
+                {
+                    *why = format!("{queue:?} is missing or refuses the originals, or {why}");
                 }
                 self.progress.show(&report);
                 if let Some(round) = round.filter(|_| report.counts.replayed > before)

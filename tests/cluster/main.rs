@@ -69,6 +69,7 @@ mod replay_breaker;
 mod replay_channels;
 mod replay_consent;
 mod replay_control;
+mod replay_edit;
 mod replay_examples;
 mod replay_input;
 mod replay_kill;

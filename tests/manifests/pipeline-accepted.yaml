@@ -130,3 +130,7 @@ manifest:
       bindings:
         - {exchange: amq.headers, arguments: {format: pdf, pages: 2, draft: false}}
         - {exchange: amq.headers, arguments: {x-match: any, format: csv}}
+---
+case: edits, visible headers and a trace link
+base: pipeline
+manifest: {spec: {deadLetter: {parkingLot: true}, replayPolicy: {allowEdit: true, visibleHeaders: [version], traceUrl: "https://traces.example.com:8443/?id={traceId}&x=1"}}}

@@ -124,3 +124,21 @@ base: pipeline
 manifest: {spec: {source: {ownership: External}, deadLetter: {ownership: External, additionalQueues: [skipped]}}}
 refused:
   - 'spec.deadLetter: an additional queue belongs to one work queue: write {queue} in each name of additionalQueues'
+---
+case: edits without a queue for the originals
+base: pipeline
+manifest: {spec: {replayPolicy: {allowEdit: true}}}
+refused:
+  - 'spec: replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue'
+---
+case: a trace link that is a script
+base: pipeline
+manifest: {spec: {replayPolicy: {traceUrl: "javascript:open({traceId})"}}}
+refused:
+  - 'spec.replayPolicy.traceUrl: write an http or https URL with {traceId} after the host, such as https://jaeger.example.com/trace/{traceId}: at most 2048 ASCII characters, without spaces or credentials'
+---
+case: a trace link whose host comes from the message
+base: pipeline
+manifest: {spec: {replayPolicy: {traceUrl: "https://{traceId}/"}}}
+refused:
+  - 'spec.replayPolicy.traceUrl: write an http or https URL with {traceId} after the host, such as https://jaeger.example.com/trace/{traceId}: at most 2048 ASCII characters, without spaces or credentials'

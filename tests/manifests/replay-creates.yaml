@@ -86,13 +86,13 @@ case: no target
 base: replay
 manifest: {spec: {to: {}}}
 refused:
-  - 'spec.to: set exactly one of discard, exchange, origin, parkingLot, quarantine, queue, workQueue'
+  - 'spec.to: set exactly one of discard, edited, exchange, origin, parkingLot, quarantine, queue, workQueue'
 ---
 case: two targets
 base: replay
 manifest: {spec: {to: {workQueue: {}, queue: {name: other}}}}
 refused:
-  - 'spec.to: set exactly one of discard, exchange, origin, parkingLot, quarantine, queue, workQueue'
+  - 'spec.to: set exactly one of discard, edited, exchange, origin, parkingLot, quarantine, queue, workQueue'
 ---
 case: a quarantine without a category
 base: replay
@@ -228,7 +228,7 @@ case: an error type instead of the id of a cause
 base: replay
 manifest: {spec: {select: {causes: [TimeoutError]}}}
 refused:
-  - 'spec.select: the id of a cause has ten letters: copy it from `redrive inspect`'
+  - 'spec.select: the id of a cause has ten letters, and a variant adds a hyphen and six: copy it from `redrive inspect`'
 ---
 case: the id of a cause instead of a fingerprint
 base: replay
@@ -241,3 +241,51 @@ base: replay
 manifest: {spec: {select: {failedAfter: "2026-11-29T22:00:00Z", failedBefore: "2026-11-29T23:00:00+01:00"}}}
 refused:
   - 'spec.select: no message fails after failedAfter and before failedBefore: make failedBefore the later time'
+---
+case: an edit with the default target
+base: replay
+manifest: {spec: {edit: {removeHeaders: [a]}}}
+refused:
+  - 'spec: edit and to.edited need each other, so that older versions of Redrive refuse the replay: write an edit and to: {edited: {workQueue: {}}}. Messages that are set aside or deleted can''t be edited'
+---
+case: the target of an edit without an edit
+base: replay
+manifest: {spec: {to: {edited: {workQueue: {}}}}}
+refused:
+  - 'spec: edit and to.edited need each other, so that older versions of Redrive refuse the replay: write an edit and to: {edited: {workQueue: {}}}. Messages that are set aside or deleted can''t be edited'
+---
+case: an empty edit
+base: replay
+manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {}}}
+refused:
+  - 'spec.edit: the edit changes nothing: write setHeaders, removeHeaders or patch'
+---
+case: an edit that routes copies
+base: replay
+manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {setHeaders: [{name: BCC, value: q}]}}}
+refused:
+  - 'spec.edit.setHeaders[0].name: Redrive or the broker manages this header: leave it out'
+---
+case: an edit that resets the count of replays
+base: replay
+manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {removeHeaders: [x-redrive-replay-count]}}}
+refused:
+  - 'spec.edit.removeHeaders[0]: Redrive or the broker manages this header: leave it out'
+---
+case: an edit that sets and removes a header
+base: replay
+manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {setHeaders: [{name: a, value: b}], removeHeaders: [a]}}}
+refused:
+  - 'spec.edit: a header is set or removed twice: name it once'
+---
+case: an edit of a header with a control character
+base: replay
+manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {removeHeaders: ["a\tb"]}}}
+refused:
+  - 'spec.edit.removeHeaders[0]: a header''s name has 1 to 127 bytes, and no control characters'
+---
+case: an edit without a target below edited
+base: replay
+manifest: {spec: {to: {edited: {}}, edit: {removeHeaders: [a]}}}
+refused:
+  - 'spec.to.edited: set exactly one of exchange, origin, queue, workQueue'

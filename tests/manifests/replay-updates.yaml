@@ -424,3 +424,11 @@ updates:
   - {spec: {recovery: {delays: [5m], othersSucceed: true}}}
 refused:
   - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
+---
+case: an edit changes
+base: replay
+manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {removeHeaders: [a]}}}
+updates:
+  - {spec: {edit: {removeHeaders: [b]}}}
+refused:
+  - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'

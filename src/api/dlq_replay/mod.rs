@@ -2,11 +2,13 @@
 
 mod automatic;
 mod counts;
+mod edit;
 mod plan;
 mod run;
 mod status;
 mod stayed;
 
+pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, buckets, timestamp};
 pub(crate) use run::InvalidRun;
 pub use run::{ReplayRun, RunName};
@@ -72,6 +74,11 @@ pub struct DlqReplaySpec {
     /// Selects the messages to move: all given conditions must match. Default: all messages.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "deserialize_selection")]
     pub select: Option<Selection>,
+
+    /// Changes the headers or the JSON body of each message. Needs to.edited, and the pipeline's replayPolicy.allowEdit.
+    /// All users who can read this resource see these values. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub edit: Option<ReplayEdit>,
 
     /// The speed. Can change while the replay runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -252,9 +259,12 @@ impl DlqReplaySpec {
         Some(digest[..4].iter().map(|byte| format!("{byte:02x}")).collect())
     }
 
-    /// Where messages move to.
+    /// Where messages move to, with or without an edit. Never [`ReplayTo::Edited`].
     pub fn to(&self) -> ReplayTo {
-        self.to.clone().unwrap_or(ReplayTo::WorkQueue {})
+        match self.to.clone() {
+            Some(ReplayTo::Edited(target)) => target.into(),
+            to => to.unwrap_or(ReplayTo::WorkQueue {}),
+        }
     }
 
     /// Whether the results of the moved messages set the pace.
@@ -329,18 +339,20 @@ pub enum ReplayTo {
     Exchange(TargetExchange),
     /// No target: the messages are deleted, and each is recorded. Always needs approval.
     Discard {},
+    /// The target of a replay with an edit. Versions of Redrive that would ignore the edit refuse this target.
+    Edited(EditedTarget),
 }
 
 impl ReplayTo {
     /// The kind of target, as a pipeline's `replayPolicy.allowedTargets` names it.
     pub const fn kind(&self) -> TargetKind {
         match self {
-            Self::WorkQueue {} => TargetKind::WorkQueue,
-            Self::Origin {} => TargetKind::Origin,
+            Self::WorkQueue {} | Self::Edited(EditedTarget::WorkQueue {}) => TargetKind::WorkQueue,
+            Self::Origin {} | Self::Edited(EditedTarget::Origin {}) => TargetKind::Origin,
             Self::Quarantine(_) => TargetKind::Quarantine,
             Self::ParkingLot {} => TargetKind::ParkingLot,
-            Self::Queue(_) => TargetKind::Queue,
-            Self::Exchange(_) => TargetKind::Exchange,
+            Self::Queue(_) | Self::Edited(EditedTarget::Queue(_)) => TargetKind::Queue,
+            Self::Exchange(_) | Self::Edited(EditedTarget::Exchange(_)) => TargetKind::Exchange,
             Self::Discard {} => TargetKind::Discard,
         }
     }

@@ -7,6 +7,7 @@ mod places;
 use kube::ResourceExt;
 
 use crate::replay::compatibility::CompatibilityRules;
+use crate::replay::edit::MessageEdit;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework::FRAMEWORKS;
 use crate::replay::pipeline_queues::{OWN_HEADERS, PipelineQueues};
@@ -65,6 +66,8 @@ pub struct ReplayRun {
     pub audit_headers: Vec<String>,
     /// How it rewrites messages.
     pub rewriting: replay::Rewriting,
+    /// The user's changes to each message.
+    pub edit: Option<MessageEdit>,
     /// How it treats the formats of frameworks.
     pub compatibility: CompatibilityRules,
     /// How fast it goes.
@@ -105,6 +108,10 @@ impl DlqReplay {
 }
 
 impl ReplayRun {
+    pub(crate) fn originals_queue(&self) -> Option<&String> {
+        self.edit.as_ref()?.originals_queue.as_ref()
+    }
+
     pub(crate) fn operation(&self) -> ReplayOperation {
         match self.target {
             replay::ReplayTarget::Discard => ReplayOperation::Discard,
@@ -127,6 +134,23 @@ impl DlqReplaySpec {
         listed: &[&str],
         policy: &ReplayPolicy,
     ) -> Result<ReplayRun, Vec<Problem>> {
+        let mut run = self.to_archived_run(name, pipeline, listed, policy)?;
+        if let Some(edit) = &mut run.edit {
+            let queue = places::originals_queue(&run.from, pipeline, policy);
+            edit.originals_queue =
+                Some(queue.map_err(|message| vec![Problem { field: "edit".to_owned(), message }])?);
+        }
+        Ok(run)
+    }
+
+    /// As [`Self::to_run`], but the worker keeps no originals of edited messages: the caller must archive them first.
+    pub(crate) fn to_archived_run(
+        &self,
+        name: RunName<'_>,
+        pipeline: &Pipeline,
+        listed: &[&str],
+        policy: &ReplayPolicy,
+    ) -> Result<ReplayRun, Vec<Problem>> {
         let mut problems = Vec::new();
         let from = places::replayed_queue(&self.from(), pipeline, listed, &mut problems);
         let target = places::target(&self.to(), from.as_deref(), pipeline, policy, &mut problems);
@@ -140,6 +164,7 @@ impl DlqReplaySpec {
         });
         criteria.recovery_scope = self.recovery_scope(pipeline);
         let limits = self.limits(&mut problems);
+        let edit = collected(self.to_edit(policy), &mut problems).flatten();
         let pace = collected(self.to_pace(policy), &mut problems);
         let guard = collected(self.to_guard(), &mut problems);
         let (Some(from), Some(target), Some(pace), Some(guard)) = (from, target, pace, guard) else {
@@ -166,6 +191,7 @@ impl DlqReplaySpec {
             audit_headers: policy.recorded_headers(),
             external_dlq: pipeline.spec.dead_letter.is_external.then(|| pipeline.dlq.clone()),
             rewriting,
+            edit,
             compatibility: CompatibilityRules {
                 only_stores: self.operation() == ReplayOperation::SetAside,
                 allows_incompatible: self.allow_incompatible,

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::super::is_false;
+use super::super::{is_false, schema};
 use super::{EffectiveReplayPolicy, SecretRef};
 use crate::replay::error_text::is_error_text;
 
@@ -16,6 +16,22 @@ const DEFAULT_MAX_RATE: i32 = 100;
 /// The targets to which a replay may move messages.
 const DEFAULT_TARGETS: [TargetKind; 3] =
     [TargetKind::WorkQueue, TargetKind::Quarantine, TargetKind::ParkingLot];
+
+/// The trace id comes from a message, so it must not choose the host.
+const TRACE_URL_PATTERN: &str = r"^https?://[\[\]A-Za-z0-9._:-]+[/?#][!-~]*[{]traceId[}][!-~]*$";
+const MAX_TRACE_URL: usize = 2_048;
+const INVALID_TRACE_URL: &str = "write an http or https URL with {traceId} after the host, such as https://jaeger.example.com/trace/{traceId}: at most 2048 ASCII characters, without spaces or credentials";
+
+/// Checks a template as the CRD checks `traceUrl`.
+pub(crate) fn check_trace_url(template: &str) -> Result<(), &'static str> {
+    let matches = regex::Regex::new(TRACE_URL_PATTERN).is_ok_and(|pattern| pattern.is_match(template));
+    if matches && template.len() <= MAX_TRACE_URL { Ok(()) } else { Err(INVALID_TRACE_URL) }
+}
+
+fn trace_url(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    let rules = schema::rules(&[(&format!("self.matches(r'{TRACE_URL_PATTERN}')"), INVALID_TRACE_URL)]);
+    schemars::json_schema!({"type": "string", "maxLength": MAX_TRACE_URL, "x-kubernetes-validations": rules})
+}
 
 /// Limits for every DlqReplay of a pipeline.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -46,6 +62,31 @@ pub struct ReplayPolicy {
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_body: bool,
 
+    /// Whether replays may change headers, and with allowBody also bodies. Needs deadLetter.parkingLot or
+    /// originalsQueue. Default false.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub allow_edit: bool,
+
+    /// An existing, durable queue that keeps the originals of edited messages. Default: the parking lot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "schema::own_name")]
+    pub originals_queue: Option<String>,
+
+    /// Headers that the console and the commands may show and search in addition to auditHeaders, at most 32. Plans and
+    /// audit records don't contain them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 32),
+        inner(length(min = 1, max = 127)),
+        extend("x-kubernetes-list-type" = "set")
+    )]
+    pub visible_headers: Vec<String>,
+
+    /// The link to a message's trace: an http or https URL that contains {traceId}. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "trace_url")]
+    pub trace_url: Option<String>,
+
     /// Headers that may be shown in plans and written to the audit trail, at most 32. Plans always show
     /// the error type, the dead-letter reason, and the original exchange and routing key. Headers with
     /// an error message or a stack trace are shown only by `redrive inspect` and `redrive export`.
@@ -73,6 +114,12 @@ impl ReplayPolicy {
     #[must_use]
     pub fn recorded_headers(&self) -> Vec<String> {
         self.audit_headers.iter().filter(|name| !is_error_text(name)).cloned().collect()
+    }
+
+    /// The headers that the console and the commands may show.
+    pub(crate) fn shown_headers(&self) -> Vec<String> {
+        let additional = self.visible_headers.iter().filter(|name| !self.audit_headers.contains(name));
+        self.audit_headers.iter().chain(additional).cloned().collect()
     }
 
     /// The policy with its defaults filled in.

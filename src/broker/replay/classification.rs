@@ -11,9 +11,10 @@ use super::read_check::HighestDeliveryCount;
 use super::signals::{ClassifierInput, OutgoingPublish, ReaderOutput};
 use super::size_limit::MessageSizeLimit;
 use crate::replay::classifier::{MessageClassifier, arrived_later};
+use crate::replay::edit::EditRecord;
 use crate::replay::engine::{MessageAction, Tag};
 use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::{Message, Properties};
+use crate::replay::message::{Message, Outgoing, Properties};
 use crate::replay::origin;
 use crate::replay::plan::messages::PlanPosition;
 use crate::replay::returns::ReturnKey;
@@ -35,6 +36,7 @@ pub(super) struct MessageContent {
     pub(super) replay_id: Option<String>,
     /// `None` unless the message goes to the target.
     pub(super) return_key: Option<ReturnKey>,
+    pub(super) edit: Option<Box<EditRecord>>,
 }
 
 /// A classified message. The content of one that is left in the queue has been dropped.
@@ -130,17 +132,39 @@ impl<J: MessageClassifier> ClassifierThread<J> {
             _ if is_above_limit => leave(KeptReason::NotSelected),
             MessageDecision::Discard => classified(MessageAction::Discard, Some(content)),
             MessageDecision::Publish { message, over_limit } => {
-                let target = Some((message.exchange.clone(), message.routing_key.clone()));
-                let fits = self.size_limit.takes(message.body.len());
-                let Some(outgoing) = fits.then(|| OutgoingPublish::pack(*message).ok()).flatten() else {
+                let (edited_size, return_key) = (message.body.len(), (!over_limit).then_some(return_key));
+                let Some(content) = self.add_outgoing(MessageContent { return_key, ..content }, *message)
+                else {
                     return leave(KeptReason::Unmovable);
                 };
-                let (replay_id, outgoing) = (Some(outgoing.id.clone()), Some(Arc::new(outgoing)));
-                let return_key = (!over_limit).then_some(return_key);
-                let content = MessageContent { outgoing, target, replay_id, return_key, ..content };
-                classified(MessageAction::Publish { over_limit }, Some(content))
+                let bytes = (size + content.edit.as_ref().map_or(0, |_| edited_size)) as u64;
+                ClassifiedMessage {
+                    bytes,
+                    ..classified(MessageAction::Publish { over_limit }, Some(content))
+                }
             }
         }
+    }
+
+    /// `None` if the message, or the original of an edited message, can't be published.
+    fn add_outgoing(&mut self, mut content: MessageContent, message: Outgoing) -> Option<MessageContent> {
+        let pack = |message: Outgoing| {
+            self.size_limit.takes(message.body.len()).then(|| OutgoingPublish::pack(message).ok()).flatten()
+        };
+        content.target = Some((message.exchange.clone(), message.routing_key.clone()));
+        let mut outgoing = pack(message)?;
+        if let Some(edit) = self.classifier.take_edit() {
+            if let Some(original) = edit.original {
+                outgoing.original = Some(Arc::new(pack(original)?));
+            }
+            (content.return_key, content.edit) =
+                (Some(ReturnKey::of(&edit.edited)), Some(Box::new(edit.record)));
+        }
+        Some(MessageContent {
+            replay_id: Some(outgoing.id.clone()),
+            outgoing: Some(Arc::new(outgoing)),
+            ..content
+        })
     }
 }
 

@@ -194,9 +194,11 @@ impl Confirms {
         Ok(came)
     }
 
-    /// Waits until a confirm comes.
+    /// Waits until a confirm comes, unless [`Confirms::take`] has something to check already.
     pub(super) async fn wait_for_confirm(&mut self) {
-        self.woken.notify.notified().await;
+        if self.woken.numbers.lock().unwrap_or_else(PoisonError::into_inner).is_empty() {
+            self.woken.notify.notified().await;
+        }
     }
 }
 
@@ -220,6 +222,15 @@ mod tests {
             results.add(*number, (*id).to_owned());
         }
         results
+    }
+
+    #[test]
+    fn confirm_that_was_not_taken_ends_every_wait() {
+        let mut confirms = Confirms::default();
+        confirms.add(1, std::future::ready(Ok(Confirmation::Ack(None))));
+        for _ in 0..2 {
+            assert!(futures::FutureExt::now_or_never(confirms.wait_for_confirm()).is_some());
+        }
     }
 
     #[test]

@@ -373,6 +373,7 @@ impl<R: Journal> Driver<R> {
             target: content.target.clone(),
             fingerprint: content.fingerprint,
             replay_id: content.replay_id.clone(),
+            edit: content.edit.as_deref().cloned(),
             time,
         };
         let contents = tags.iter().filter_map(|tag| self.contents.get(tag));

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::replay::edit::EditRecord;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::outcome::{Activity, Checkpoint, Counts};
@@ -18,6 +19,8 @@ pub struct MovedMessage {
     pub fingerprint: Option<Fingerprint>,
     /// Its replay id.
     pub replay_id: Option<String>,
+    /// The hashes of an edited message.
+    pub edit: Option<EditRecord>,
     /// Milliseconds since 1970.
     pub time: u64,
 }

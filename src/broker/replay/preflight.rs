@@ -5,6 +5,7 @@
 //! means, which `replay::plan::preflight` decides.
 
 mod effective;
+mod originals;
 mod replay_exchange;
 
 use std::collections::{BTreeMap, BTreeSet};

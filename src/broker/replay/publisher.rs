@@ -6,8 +6,10 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures::future::join_all;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::ShortString;
 use lapin::{Channel, Confirmation, Connection};
@@ -123,8 +125,9 @@ impl Publisher {
             while let Some(outgoing) = room(&batch).then(|| publishes.try_recv().ok()).flatten() {
                 batch.push(outgoing);
             }
+            let mut settled = self.keep_originals(&mut batch).await?;
             self.publish(&mut batch);
-            let settled = self.handle_confirms()?;
+            settled.extend(self.handle_confirms()?);
             if !settled.is_empty()
                 && signals.send((session, SessionSignal::Published(settled))).await.is_err()
             {
@@ -134,6 +137,41 @@ impl Publisher {
                 sleep(BATCH_DELAY).await;
             }
         }
+    }
+
+    /// Publishes the originals of edited messages, and waits for their confirms. A message whose original is not kept
+    /// leaves the batch as refused. Returns these results, and those of earlier publishes.
+    async fn keep_originals(
+        &mut self,
+        batch: &mut Vec<(Tag, Arc<OutgoingPublish>)>,
+    ) -> lapin::Result<Vec<Published>> {
+        let pending = |edited: &OutgoingPublish| {
+            edited.original.clone().filter(|one| !one.is_kept.load(Ordering::Relaxed))
+        };
+        let originals: Vec<_> = batch.iter().filter_map(|(_, edited)| pending(edited)).collect();
+        let mut settled = Vec::new();
+        let Some(queue) = originals.first().map(|one| one.routing_key.clone()) else { return Ok(settled) };
+        // A confirm can carry the return of any message in flight (see `confirms`), so only originals may be in flight.
+        while !self.confirms.is_empty() {
+            self.confirms.wait_for_confirm().await;
+            settled.extend(self.handle_confirms()?);
+        }
+        let publishes = originals
+            .iter()
+            .map(|one| publish(self.channel.clone(), one.clone(), ("".into(), queue.clone())));
+        let confirms =
+            join_all(Vec::from_iter(publishes)).await.into_iter().collect::<lapin::Result<Vec<_>>>()?;
+        let is_routed =
+            confirms.iter().all(|one| matches!(one, Confirmation::Ack(None) | Confirmation::Nack(None)));
+        for (original, confirm) in originals.iter().zip(&confirms) {
+            original.is_kept.store(is_routed && confirm.is_ack(), Ordering::Relaxed);
+        }
+        if !is_routed || !confirms.iter().all(Confirmation::is_ack) {
+            tracing::warn!(%queue, "the queue for the originals of edited messages is full or missing");
+        }
+        let refused = batch.extract_if(.., |(_, edited)| pending(edited).is_some());
+        settled.extend(refused.map(|(tag, edited)| Published::Refused(tag, edited)));
+        Ok(settled)
     }
 
     fn handle_confirms(&mut self) -> lapin::Result<Vec<Published>> {

@@ -1,6 +1,7 @@
 //! What the tasks of a session send to the classifier and to the driver.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use lapin::BasicProperties;
@@ -58,6 +59,10 @@ pub(super) struct OutgoingPublish {
     pub(super) properties: BasicProperties,
     pub(super) body: Vec<u8>,
     pub(super) id: String,
+    /// The original of an edited message, which must be confirmed first.
+    pub(super) original: Option<Arc<OutgoingPublish>>,
+    /// Set on a confirmed original, so that another attempt does not duplicate it.
+    pub(super) is_kept: AtomicBool,
 }
 
 impl OutgoingPublish {
@@ -74,6 +79,8 @@ impl OutgoingPublish {
             properties: convert::to_properties(message.properties)?,
             body: message.body,
             id,
+            original: None,
+            is_kept: AtomicBool::new(false),
         })
     }
 }

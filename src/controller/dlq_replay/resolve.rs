@@ -92,6 +92,7 @@ pub(super) async fn beyond_grants(
     let uses = match object.spec.to() {
         ReplayTo::Queue(queue) => vec![UsedName::queue("to.queue.name", &queue.name)],
         ReplayTo::Exchange(exchange) => vec![UsedName::exchange("to.exchange.name", &exchange.name)],
+        ReplayTo::Edited(_) => unreachable!("to() returns the target below edited"),
         // The pipeline's own queues, and exchanges that it names itself.
         ReplayTo::WorkQueue {}
         | ReplayTo::Origin {}

@@ -120,10 +120,11 @@ impl ResolvedBroker {
         context: &Context,
     ) -> Result<(), ResolveError> {
         let everything = context.settings.cluster_wide_rights;
-        match &self.cluster {
-            Some(cluster) => check_uses(cluster, object, &uses(pipeline), everything),
-            None => Ok(()),
-        }
+        let Some(cluster) = &self.cluster else { return Ok(()) };
+        let originals = object.spec.replay_policy.as_ref().and_then(|policy| policy.originals_queue.as_ref());
+        let mut names = uses(pipeline);
+        names.extend(originals.map(|queue| UsedName::queue("replayPolicy.originalsQueue", queue)));
+        check_uses(cluster, object, &names, everything)
     }
 }
 

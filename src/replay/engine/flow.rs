@@ -8,6 +8,7 @@ use super::ledger::{AcknowledgedMessages, MessageState};
 use super::outbox::Outbox;
 use super::pass::{ConsumerState, Pass};
 use super::retry::RetryBackoff;
+use crate::replay::outcome::TARGET_REFUSES;
 
 /// The time limit for a confirm, and for a pass to settle.
 pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -92,8 +93,7 @@ impl Flow {
         self.in_flight.retain(|(_, in_flight)| *in_flight != tag);
         self.waiting.push_front(tag);
         if self.publish_backoff.at <= now {
-            self.publish_backoff
-                .fail("the target refuses messages; they are published again".to_owned(), now);
+            self.publish_backoff.fail(TARGET_REFUSES.to_owned(), now);
         }
         true
     }

@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::api::ReplayOperation;
 use crate::api::conditions::cut;
 use crate::broker::replay::MovedMessage;
+use crate::replay::edit::EditRecord;
 use crate::replay::message::{HeaderTable, HeaderValue};
 use crate::replay::run::from_epoch_millis;
 
@@ -88,6 +89,8 @@ pub(crate) struct AuditRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) target: Option<AuditedRoute>,
     pub(crate) outcome: AuditedResult,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) edit: Option<EditRecord>,
     /// When the broker had confirmed it.
     pub(crate) time: String,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -118,6 +121,7 @@ impl AuditRecord {
             origin: place((message.exchange.clone(), message.routing_key.clone())),
             target: entry.target.clone().map(place),
             outcome,
+            edit: entry.edit.clone(),
             time: from_epoch_millis(entry.time).to_string(),
             headers: about.headers.iter().filter_map(kept).collect(),
         }
@@ -186,6 +190,7 @@ mod tests {
         let message = Arc::new(message);
         let target = target.map(|(exchange, key)| (exchange.to_owned(), key.to_owned()));
         MovedMessage {
+            edit: None,
             message,
             target,
             fingerprint: None,

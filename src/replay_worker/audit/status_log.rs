@@ -92,6 +92,7 @@ mod tests {
         message.properties.message_id = Some(random[..32].to_owned());
         let moved = MovedMessage {
             fingerprint: None,
+            edit: None,
             message: message.into(),
             target: None,
             replay_id: Some(random[32..].to_owned()),

@@ -108,10 +108,13 @@ impl MessageVisitor for RoundReader {
             return;
         }
         self.classifier.prepare(&mut message);
-        let paced = self.describe(&message);
+        let mut paced = self.describe(&message);
         match is_planned.then(|| self.classifier.classify(message, self.fence)) {
             Some(MessageDecision::Publish { over_limit, .. }) => {
                 self.below_limit -= 1;
+                if let Some(edit) = self.classifier.take_edit() {
+                    paced.return_key = ReturnKey::of(&edit.edited).0;
+                }
                 if over_limit { self.poison.push(paced.id) } else { self.pace.add_waiting(paced) }
             }
             _ if has_returned => self.pace.add_return(paced),

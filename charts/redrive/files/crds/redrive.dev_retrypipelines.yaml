@@ -402,7 +402,7 @@ spec:
                     description: 'Selects the messages to recover, as in a DlqReplay. Default: all messages that failed in a consumer in the last 48 hours, except those that exceeded the delivery limit outside mode Native.'
                     properties:
                       causes:
-                        description: 'The id of the message''s cause, as `redrive inspect` shows it: any of these, at most 64.'
+                        description: 'The id of the message''s cause or variant, as `redrive inspect` shows it: any of these, at most 64.'
                         items:
                           maxLength: 64
                           type: string
@@ -532,8 +532,8 @@ spec:
                     x-kubernetes-validations:
                     - message: 'nothing is both older than olderThan and newer than newerThan: make newerThan the longer one'
                       rule: '!has(self.olderThan) || !has(self.newerThan) || self.olderThan < self.newerThan'
-                    - message: 'the id of a cause has ten letters: copy it from `redrive inspect`'
-                      rule: '!has(self.causes) || self.causes.all(id, id.matches(''^[bcdfghjklmnpqrstvwxz]{10}$''))'
+                    - message: 'the id of a cause has ten letters, and a variant adds a hyphen and six: copy it from `redrive inspect`'
+                      rule: '!has(self.causes) || self.causes.all(id, id.matches(''^[bcdfghjklmnpqrstvwxz]{10}(-[bcdfghjklmnpqrstvwxz]{6})?$''))'
                     - message: 'a fingerprint has 16 letters: copy it from `redrive inspect` or `redrive export`'
                       rule: '!has(self.fingerprints) || self.fingerprints.all(one, one.matches(''^[bcdfghj-np-t]{16}$''))'
                     - message: 'no message fails after failedAfter and before failedBefore: make failedBefore the later time'
@@ -544,6 +544,9 @@ spec:
                 properties:
                   allowBody:
                     description: Whether expressions and samples may read bodies. Default false.
+                    type: boolean
+                  allowEdit:
+                    description: Whether replays may change headers, and with allowBody also bodies. Needs deadLetter.parkingLot or originalsQueue. Default false.
                     type: boolean
                   allowedTargets:
                     description: The targets to which a replay may move messages. Default WorkQueue, Quarantine, ParkingLot.
@@ -587,6 +590,22 @@ spec:
                     format: int64
                     minimum: 0.0
                     type: integer
+                  originalsQueue:
+                    description: 'An existing, durable queue that keeps the originals of edited messages. Default: the parking lot.'
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'the name is longer than 255 bytes, the broker''s limit: shorten it'
+                      rule: size(bytes(self)) <= 255
+                    - message: 'the name contains a control character: remove it'
+                      rule: '!self.matches(''\\p{Cc}'')'
+                    - message: 'the name starts or ends with whitespace: remove it'
+                      rule: self == self.trim()
+                    - message: 'the management API can''t address . and ..: choose another name'
+                      rule: self != '.' && self != '..'
+                    - message: 'names that start with amq. or redrive. are reserved: choose another name'
+                      rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
                   requireApproval:
                     description: Another user must approve a replay that would exceed messagesWithoutApproval (by default 50 messages in 24 hours). Default false.
                     type: boolean
@@ -601,6 +620,22 @@ spec:
                     required:
                     - name
                     type: object
+                  traceUrl:
+                    description: 'The link to a message''s trace: an http or https URL that contains {traceId}. Default: none.'
+                    maxLength: 2048
+                    type: string
+                    x-kubernetes-validations:
+                    - message: 'write an http or https URL with {traceId} after the host, such as https://jaeger.example.com/trace/{traceId}: at most 2048 ASCII characters, without spaces or credentials'
+                      rule: self.matches(r'^https?://[\[\]A-Za-z0-9._:-]+[/?#][!-~]*[{]traceId[}][!-~]*$')
+                  visibleHeaders:
+                    description: Headers that the console and the commands may show and search in addition to auditHeaders, at most 32. Plans and audit records don't contain them.
+                    items:
+                      maxLength: 127
+                      minLength: 1
+                      type: string
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: set
                 type: object
               retry:
                 description: 'How often a failed message is retried, and after which delays. Default: mode Broker with delays of 5s, 30s, 2m and 10m.'
@@ -1025,6 +1060,8 @@ spec:
               rule: '(has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)'
             - message: 'source.queue.groupSize is fixed once declared: create a new RetryPipeline with another queue name'
               rule: '(has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)'
+            - message: 'replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue'
+              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.allowEdit)) || !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || has(self.deadLetter) && has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot
             - message: 'the circuit breaker pauses the retry queues of mode Broker: leave out recovery.circuitBreaker, or use that mode'
               rule: (!has(self.recovery) || !has(self.recovery.circuitBreaker)) || ((!has(self.retry) || !has(self.retry.mode)) || self.retry.mode == 'Broker') && ((!has(self.deadLetter) || !has(self.deadLetter.ownership)) || self.deadLetter.ownership != 'External')
             - message: 'recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery'

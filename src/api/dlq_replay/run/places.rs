@@ -2,7 +2,7 @@
 
 use super::super::{ReplayFrom, ReplayTo};
 use super::add;
-use crate::api::ReplayPolicy;
+use crate::api::{ReplayPolicy, rules};
 use crate::replay::run::ReplayTarget;
 use crate::topology::names;
 use crate::topology::pipeline::Pipeline;
@@ -68,6 +68,7 @@ pub(super) fn target(
         ReplayTo::Exchange(exchange) => return to_exchange(&exchange.name, &exchange.routing_key, problems),
         ReplayTo::Origin {} => return Some(ReplayTarget::Origin { exchanges: exchanges(pipeline) }),
         ReplayTo::Discard {} => return Some(ReplayTarget::Discard),
+        ReplayTo::Edited(to) => return target(&to.clone().into(), from, pipeline, policy, problems),
     };
     let queue = queue?;
     if from == Some(&queue) {
@@ -139,6 +140,24 @@ fn parking_lot(field: &str, pipeline: &Pipeline, problems: &mut Vec<Problem>) ->
     let message = "the pipeline has no parking lot: set deadLetter.parkingLot in the RetryPipeline, or choose another queue";
     add(problems, field, message);
     None
+}
+
+/// The queue that keeps the originals of edited messages. In any other queue of the pipeline, consumers or recovery would
+/// take them.
+pub(super) fn originals_queue(
+    from: &str,
+    pipeline: &Pipeline,
+    policy: &ReplayPolicy,
+) -> Result<String, String> {
+    let parking_lot = pipeline.spec.dead_letter.parking_lot.then(|| pipeline.names().parking_lot());
+    let queue = policy.originals_queue.as_ref().or(parking_lot.as_ref()).ok_or(rules::EDIT_NEEDS_QUEUE)?;
+    let mut own = pipeline.claimed_queues().chain(failure_queues(pipeline));
+    if queue == from || Some(queue) != parking_lot.as_ref() && own.any(|own| own == *queue) {
+        return Err(format!(
+            "{queue:?} can't keep the originals, because the replay or its pipeline reads it: name another queue in replayPolicy.originalsQueue"
+        ));
+    }
+    Ok(queue.clone())
 }
 
 /// The exchanges that a message may go back to: the source's own, and those bound to it.

@@ -298,3 +298,48 @@ fn what_may_change_is_no_part_of_the_immutable_form() {
         assert_ne!(replay(other).immutable(), base, "{other}");
     }
 }
+
+const EDITED: &str = "to: {edited: {workQueue: {}}}\nedit: ";
+
+#[test]
+fn edit_is_refused_with_its_remedy() {
+    let (header, all) = ("{removeHeaders: [a]}", "{allowEdit: true, allowBody: true}");
+    for (edit, policy, remedy) in [
+        (header, "{allowBody: true}", "set replayPolicy.allowEdit"),
+        (
+            r#"{patch: '[{"op": "test", "path": "", "value": 1}]'}"#,
+            "{allowEdit: true}",
+            "set replayPolicy.allowBody",
+        ),
+        (header, "{allowEdit: true, allowedTargets: []}", "replayPolicy.allowedTargets"),
+        (header, "{allowEdit: true, originalsQueue: orders}", "name another queue"),
+        ("{removeHeaders: [a]}\nfrom: {parkingLot: {}}", all, "name another queue"),
+        ("{setHeaders: [{name: BCC, value: q}]}", all, "leave it out"),
+        ("{patch: '{}'}", all, "write a list"),
+        (r#"{patch: '[{"op": "add", "path": "/a"}]'}"#, all, "add takes exactly path and value"),
+        (r#"{patch: '[{"op": "remove", "path": "a.b"}]'}"#, all, "/items/0/price"),
+    ] {
+        let problems = run(&format!("{EDITED}{edit}"), EVERYTHING, policy).unwrap_err();
+        assert!(problems[0].contains(remedy), "{problems:?}");
+    }
+}
+
+#[test]
+fn edit_is_part_of_the_plan_hash_and_keeps_originals_in_the_parking_lot() {
+    let [one, other] = ["a", "b"].map(|name| {
+        run(&format!("{EDITED}{{removeHeaders: [{name}]}}"), EVERYTHING, "{allowEdit: true}").unwrap()
+    });
+    assert_ne!(one.immutable, other.immutable);
+    assert_eq!(one.originals_queue().unwrap(), "orders.dlq.parking");
+}
+
+#[test]
+fn edit_that_a_released_crd_has_pruned_is_no_valid_replay() {
+    let released = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/f263f3a/crd-fields.tsv");
+    let (fields, mut spec) = (std::fs::read_to_string(released).unwrap(), replay(""));
+    spec.set_edit(from_yaml("{removeHeaders: [a]}")).unwrap();
+    let mut pruned = serde_json::json!(spec);
+    pruned.as_object_mut().unwrap().retain(|name, _| fields.contains(&format!(" spec.{name}\t")));
+    pruned["to"].as_object_mut().unwrap().retain(|name, _| fields.contains(&format!(" spec.to.{name}\t")));
+    assert!(serde_json::from_value::<DlqReplaySpec>(pruned).is_err());
+}

@@ -3,8 +3,8 @@
 use super::super::counts::SelectionCounts;
 use super::super::facts::{PreflightFacts, TargetFacts};
 use super::{
-    COLLIDING_IDS_CHECK, INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK, OTHER_QUEUES_CHECK,
-    PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, UNKNOWN_QUEUE_CHECK,
+    COLLIDING_IDS_CHECK, EDIT_CHECK, INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK,
+    OTHER_QUEUES_CHECK, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, UNKNOWN_QUEUE_CHECK,
 };
 use crate::replay::classifier::UnjudgedMessages;
 use crate::replay::run::KeptReason;
@@ -59,6 +59,7 @@ pub(super) fn check(
     );
     found.0.extend(counts.failure_route.clone());
     check_compatibility(counts, found);
+    check_edit(counts, found);
     check_unselected(counts, found);
     check_room(facts, counts, found);
     let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
@@ -97,6 +98,17 @@ fn check_compatibility(counts: &SelectionCounts, found: &mut PreflightFindings) 
         counts.amqp10,
         "come from AMQP 1.0 clients, and lose fields that Redrive can't see, such as the subject: compare the list in docs/reference/replays.md with what your consumers read",
     );
+}
+
+fn check_edit(counts: &SelectionCounts, found: &mut PreflightFindings) {
+    let reasons = counts.left.iter().filter_map(|(why, count)| match why {
+        KeptReason::EditNotApplicable(why) => Some(format!("{why} ({count} in all)")),
+        _ => None,
+    });
+    let reasons = Vec::from_iter(reasons).join("; ");
+    if !reasons.is_empty() {
+        found.warning(EDIT_CHECK, format!("some messages can't be edited, and stay in the queue: {reasons}"));
+    }
 }
 
 /// Messages that the selection leaves although its author may expect them to move.

@@ -34,8 +34,16 @@ pub(crate) const NO_SUCH_MESSAGE_CHECK: &str = "NoSuchMessage";
 pub(crate) const COLLIDING_IDS_CHECK: &str = "CollidingIds";
 
 /// The findings that explain why messages have stayed. The result of a replay repeats them.
-pub(crate) const STAYING_CHECKS: [&str; 5] =
-    [INCOMPATIBLE_CHECK, OTHER_QUEUES_CHECK, UNKNOWN_QUEUE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK];
+pub(crate) const STAYING_CHECKS: [&str; 6] = [
+    EDIT_CHECK,
+    INCOMPATIBLE_CHECK,
+    OTHER_QUEUES_CHECK,
+    UNKNOWN_QUEUE_CHECK,
+    NO_SUCH_CAUSE_CHECK,
+    NO_SUCH_MESSAGE_CHECK,
+];
+
+const EDIT_CHECK: &str = "EditNotApplicable";
 
 /// What of a run bears on the findings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,0 +1,160 @@
+//! `spec.edit`, and the target `edited` that must accompany it.
+//!
+//! Older CRDs, operators and workers ignore an unknown field, and would replay without the edit. They all refuse an
+//! unknown target.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{DlqReplaySpec, ReplayTo, TargetExchange, TargetQueue};
+use crate::api::{ReplayPolicy, rules, schema};
+use crate::replay::edit::{JsonPatch, MessageEdit, PROTECTED_HEADERS, is_protected_header};
+use crate::topology::validate::Problem;
+
+const MAX_HEADERS: usize = 16;
+const MAX_VALUE: usize = 1_024;
+const MAX_PATCH: usize = 32_768;
+
+/// Changes to each replayed message.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(extend("x-kubernetes-validations" = schema::rules(&rules::EDIT)))]
+pub struct ReplayEdit {
+    /// Headers to add or replace, at most 16.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = MAX_HEADERS), extend("x-kubernetes-list-type" = "atomic"))]
+    pub set_headers: Vec<EditedHeader>,
+
+    /// Headers to remove, at most 16.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(schema_with = "removed_headers")]
+    pub remove_headers: Vec<String>,
+
+    /// A JSON Patch (RFC 6902) for the body, with at most 100 operations. It is a string, because the API server would
+    /// round large numbers. Needs the pipeline's replayPolicy.allowBody.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = MAX_PATCH))]
+    pub patch: Option<String>,
+}
+
+/// A header with its new value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct EditedHeader {
+    /// The header's name.
+    #[schemars(schema_with = "header_name")]
+    pub name: String,
+    /// The value. A new header is a string, and an existing header keeps its type.
+    #[schemars(length(max = MAX_VALUE))]
+    pub value: String,
+}
+
+fn header_name(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    let rules = schema::rules(&[
+        ("size(bytes(self)) <= 127 && !self.matches('\\\\p{Cc}')", rules::HEADER_NAME),
+        (&format!("!self.matches('{PROTECTED_HEADERS}')"), rules::PROTECTED_HEADER),
+    ]);
+    schemars::json_schema!({"type": "string", "minLength": 1, "maxLength": 127, "x-kubernetes-validations": rules})
+}
+
+fn removed_headers(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    let items = header_name(generator);
+    schemars::json_schema!({"type": "array", "maxItems": MAX_HEADERS, "items": items, "x-kubernetes-list-type": "set"})
+}
+
+/// Where edited messages move to.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(transform = schema::union)]
+pub enum EditedTarget {
+    /// The pipeline's work queue.
+    WorkQueue {},
+    /// The exchange and routing key that each message was first published with.
+    Origin {},
+    /// A queue by name.
+    Queue(TargetQueue),
+    /// An exchange by name.
+    Exchange(TargetExchange),
+}
+
+impl From<EditedTarget> for ReplayTo {
+    fn from(target: EditedTarget) -> Self {
+        match target {
+            EditedTarget::WorkQueue {} => Self::WorkQueue {},
+            EditedTarget::Origin {} => Self::Origin {},
+            EditedTarget::Queue(queue) => Self::Queue(queue),
+            EditedTarget::Exchange(exchange) => Self::Exchange(exchange),
+        }
+    }
+}
+
+impl DlqReplaySpec {
+    /// Sets the edit, and moves the current target below `to.edited`.
+    pub(crate) fn set_edit(&mut self, edit: ReplayEdit) -> Result<(), &'static str> {
+        let target = match self.to() {
+            ReplayTo::WorkQueue {} => EditedTarget::WorkQueue {},
+            ReplayTo::Origin {} => EditedTarget::Origin {},
+            ReplayTo::Queue(queue) => EditedTarget::Queue(queue),
+            ReplayTo::Exchange(exchange) => EditedTarget::Exchange(exchange),
+            _ => return Err("messages that are set aside or deleted can't be edited: choose another target"),
+        };
+        (self.to, self.edit) = (Some(ReplayTo::Edited(target)), Some(edit));
+        Ok(())
+    }
+
+    pub(super) fn to_edit(&self, policy: &ReplayPolicy) -> Result<Option<MessageEdit>, Vec<Problem>> {
+        let refusal = match self.edit.is_some() == matches!(self.to, Some(ReplayTo::Edited(_))) {
+            true => self.edit.as_ref().and_then(|edit| edit.why_forbidden(policy)),
+            false => Some(rules::EDIT_NEEDS_TARGET),
+        };
+        match refusal {
+            Some(why) => Err(vec![Problem { field: "edit".to_owned(), message: why.to_owned() }]),
+            None => self.edit.as_ref().map(ReplayEdit::compile).transpose(),
+        }
+    }
+}
+
+impl ReplayEdit {
+    pub(crate) fn why_forbidden(&self, policy: &ReplayPolicy) -> Option<&'static str> {
+        if !policy.allow_edit {
+            return Some(
+                "the pipeline does not allow edits: set replayPolicy.allowEdit in the RetryPipeline",
+            );
+        }
+        // The plan counts the messages to which a patch applies, which reveals their content.
+        (self.patch.is_some() && !policy.allow_body)
+            .then_some("a patch reads message bodies: set replayPolicy.allowBody in the RetryPipeline")
+    }
+
+    /// Repeats the rules of the CRD for replays without a cluster, and parses the patch.
+    pub(crate) fn compile(&self) -> Result<MessageEdit, Vec<Problem>> {
+        let (mut edit, mut problems) = (MessageEdit::default(), Vec::new());
+        let mut add = |field: &str, message| problems.push(Problem { field: field.to_owned(), message });
+        if *self == Self::default() {
+            add("edit", rules::EMPTY_EDIT.to_owned());
+        }
+        if self.set_headers.len().max(self.remove_headers.len()) > MAX_HEADERS {
+            add("edit", format!("set at most {MAX_HEADERS} headers, and remove at most {MAX_HEADERS}"));
+        }
+        let set = self.set_headers.iter().map(|one| ("edit.setHeaders", &one.name, Some(one.value.clone())));
+        let removed = self.remove_headers.iter().map(|name| ("edit.removeHeaders", name, None));
+        for (field, name, value) in set.chain(removed) {
+            if !(1..=127).contains(&name.len()) || name.contains(char::is_control) {
+                add(field, format!("{name:?}: {}", rules::HEADER_NAME));
+            } else if is_protected_header(name) {
+                add(field, format!("{name:?}: {}", rules::PROTECTED_HEADER));
+            } else if value.as_ref().is_some_and(|value| value.chars().count() > MAX_VALUE) {
+                add(field, format!("{name:?}: shorten the value to {MAX_VALUE} characters"));
+            } else if edit.headers.insert(name.clone(), value).is_some() {
+                add(field, format!("{name:?}: {}", rules::HEADER_TWICE));
+            }
+        }
+        match self.patch.as_deref() {
+            Some(text) if text.chars().count() > MAX_PATCH => {
+                add("edit.patch", format!("has more than {MAX_PATCH} characters: shorten it"));
+            }
+            Some(text) => edit.patch = JsonPatch::parse(text).map_err(|why| add("edit.patch", why)).ok(),
+            None => {}
+        }
+        if problems.is_empty() { Ok(edit) } else { Err(problems) }
+    }
+}

@@ -1,0 +1,151 @@
+//! A user's changes to the headers and the JSON body of replayed messages. The plan, the worker and the preview share
+//! this code.
+
+mod patch;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use regex::Regex;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+pub(crate) use self::patch::JsonPatch;
+use super::body;
+use super::compatibility::{ConsumerPreparation, is_signature_header};
+pub use super::edit_failure::EditFailure;
+use super::fingerprint::Fingerprint;
+use super::framework::FRAMEWORKS;
+use super::message::{HeaderValue, Message, Outgoing};
+use super::pipeline_queues::PipelineQueues;
+
+/// The headers of Redrive and of the broker, as a regular expression for both Rust and CEL.
+pub(crate) const PROTECTED_HEADERS: &str = "^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$";
+
+/// Whether a header belongs to Redrive or the broker, or is a retry counter that a replay resets.
+pub(crate) fn is_protected_header(name: &str) -> bool {
+    static PROTECTED: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(PROTECTED_HEADERS).ok());
+    PROTECTED.as_ref().is_none_or(|pattern| pattern.is_match(name))
+        || FRAMEWORKS.iter().flat_map(|row| row.retry_state).any(|state| state.is_in_header(name))
+}
+
+/// A checked `spec.edit`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MessageEdit {
+    /// `None` removes the header.
+    pub(crate) headers: BTreeMap<String, Option<String>>,
+    pub(crate) patch: Option<JsonPatch>,
+    /// `None` if the caller archives the originals before the run.
+    pub(crate) originals_queue: Option<String>,
+}
+
+/// A message without and with an edit: out of its error envelope, and with a decompressed body.
+#[derive(Debug)]
+pub(crate) struct EditPreview {
+    pub(crate) before: Message,
+    pub(crate) after: Message,
+}
+
+/// The part of an audit record that describes an edit.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct EditRecord {
+    /// The fingerprint of the published message.
+    pub(crate) fingerprint: String,
+    /// Only with a patch, which needs `allowBody`: a hash lets its reader verify a guessed body.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) original_body_sha256: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) edited_body_sha256: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) originals_queue: Option<String>,
+}
+
+/// What a worker needs of an edited message in addition to the message itself.
+#[derive(Debug)]
+pub struct AppliedEdit {
+    /// The copy for the queue of originals.
+    pub(crate) original: Option<Outgoing>,
+    /// The edited dead letter, which still has the markers of its framework. A return resembles it, not the original.
+    pub(crate) edited: Message,
+    pub(crate) record: EditRecord,
+}
+
+impl MessageEdit {
+    pub(crate) fn preview(
+        &self,
+        message: &Message,
+        keep_expiration: bool,
+    ) -> Result<EditPreview, EditFailure> {
+        let mut before = message.clone();
+        ConsumerPreparation { queues: &PipelineQueues::default(), keep_expiration, now: 0 }
+            .prepare(&mut before);
+        let mut after = before.clone();
+        self.apply(&mut after)?;
+        for message in [&mut before, &mut after] {
+            if let Ok(decoded) = body::decoded(message) {
+                message.body = decoded.into_owned();
+            }
+        }
+        Ok(EditPreview { before, after })
+    }
+
+    /// After an error, the message may be partly edited.
+    pub(super) fn apply(&self, message: &mut Message) -> Result<(), EditFailure> {
+        if let Some(patch) = &self.patch {
+            let decoded = body::decoded(message).map_err(|_| EditFailure::Undecodable)?;
+            let patched = patch.apply(&decoded)?;
+            if patched != *decoded {
+                let mut headers = message.properties.headers.iter().flatten();
+                if headers.any(|(name, _)| is_signature_header(name) && !self.headers.contains_key(name)) {
+                    return Err(EditFailure::Signed);
+                }
+                let is_compressed = *decoded != message.body;
+                message.body = match is_compressed {
+                    true => body::compress_like(&message.body, &patched).ok_or(EditFailure::Undecodable)?,
+                    false => patched,
+                };
+            }
+        }
+        for (name, text) in &self.headers {
+            let headers = message.properties.headers.get_or_insert_default();
+            let old = headers.remove(name);
+            if let Some(text) = text {
+                headers.insert(name.clone(), parse_like(old.as_ref(), text).ok_or(EditFailure::HeaderType)?);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn to_record(&self, original: &Message, edited: &Message) -> EditRecord {
+        let hash = |body: &[u8]| self.patch.as_ref().map(|_| format!("{:x}", Sha256::digest(body)));
+        EditRecord {
+            fingerprint: Fingerprint::of(edited).to_string(),
+            original_body_sha256: hash(&original.body),
+            edited_body_sha256: hash(&edited.body),
+            originals_queue: self.originals_queue.clone(),
+        }
+    }
+}
+
+/// A header keeps its type, because consumers cast it.
+fn parse_like(old: Option<&HeaderValue>, text: &str) -> Option<HeaderValue> {
+    match old.unwrap_or(&HeaderValue::Void) {
+        HeaderValue::Void | HeaderValue::Short(_) | HeaderValue::Text(_) => Some(text.into()),
+        HeaderValue::Bytes(_) => Some(HeaderValue::Bytes(text.into())),
+        HeaderValue::Bool(_) => text.parse().ok().map(HeaderValue::Bool),
+        HeaderValue::I8(_) => text.parse().ok().map(HeaderValue::I8),
+        HeaderValue::U8(_) => text.parse().ok().map(HeaderValue::U8),
+        HeaderValue::I16(_) => text.parse().ok().map(HeaderValue::I16),
+        HeaderValue::U16(_) => text.parse().ok().map(HeaderValue::U16),
+        HeaderValue::I32(_) => text.parse().ok().map(HeaderValue::I32),
+        HeaderValue::U32(_) => text.parse().ok().map(HeaderValue::U32),
+        HeaderValue::I64(_) => text.parse().ok().map(HeaderValue::I64),
+        HeaderValue::F32(_) => text.parse().ok().filter(|new: &f32| new.is_finite()).map(HeaderValue::F32),
+        HeaderValue::F64(_) => text.parse().ok().filter(|new: &f64| new.is_finite()).map(HeaderValue::F64),
+        HeaderValue::Timestamp(_) => text.parse().ok().map(HeaderValue::Timestamp),
+        HeaderValue::Decimal { .. } | HeaderValue::Array(_) | HeaderValue::Table(_) => None,
+    }
+}

@@ -24,7 +24,11 @@ pub(super) async fn assert_causes(world: &World, name: &str) {
         let text = |key: &str| header(&dead_letter, key).unwrap_or_default();
         assert!(text("x-error-type").ends_with("InvalidOrder"), "{properties:?}");
         assert!(text("x-error-message").starts_with("can't handle bad-"), "{properties:?}");
-        assert_eq!(text("x-error-stack").is_empty(), WITHOUT_STACK.contains(&name), "{properties:?}");
+        // The message of the inner exception alone exceeds the limit.
+        let stack = text("x-error-stack");
+        let has_chain = stack.contains("can't handle bad-") && stack.contains(": no stock");
+        assert_eq!(has_chain, !WITHOUT_STACK.contains(&name), "{stack}");
+        assert!(stack.chars().count() <= 4_000, "{stack}");
         let time = match properties.headers().as_ref().unwrap().inner().get("x-error-time") {
             Some(AMQPValue::LongInt(time)) => i64::from(*time),
             Some(AMQPValue::LongUInt(time)) => i64::from(*time),

@@ -5,6 +5,7 @@
 
 mod app;
 mod causes;
+mod chains;
 mod round_trip;
 mod source;
 mod table;

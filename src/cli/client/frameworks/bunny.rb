@@ -14,7 +14,7 @@
 [cause]   headers = (metadata.headers || {}).merge(
 [cause]     'x-error-type' => error.class.name,
 [cause]     'x-error-message' => error.message[0, 1000].b,
-[cause]     'x-error-stack' => error.backtrace.join("\n")[0, 4000].b,
+[cause]     'x-error-stack' => format_chain(error).b,
 [direct]     'x-error-queue' => "{queue in code}",
 [direct]     'x-original-exchange' => delivery_info.exchange,
 [direct]     'x-original-routingKey' => delivery_info.routing_key,
@@ -37,4 +37,15 @@
 [cause]   false
 [cause] ensure
 [cause]   publisher.close if publisher&.open?
+[cause] end
+[cause] # Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters.
+[cause] def format_chain(error)
+[cause]   chain = Enumerator.produce(error) { |link| link&.cause }.take(1000).compact.uniq
+[cause]   chain.slice!(2...-3)
+[cause]   share = 3900 / chain.size
+[cause]   chain.map do |link|
+[cause]     place, *frames = link.backtrace
+[cause]     text = link.message[0, share / 2].force_encoding('UTF-8').scrub.sub(/$/, " (#{link.class})")
+[cause]     (["#{place}: #{text}", *frames].join("\n\tfrom ") + "\n")[0, share].sub(/\n.*\z/, '')
+[cause]   end.join("\n")
 [cause] end

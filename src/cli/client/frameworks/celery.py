@@ -7,7 +7,7 @@ app.conf.task_acks_late = True
 app.conf.task_acks_on_failure_or_timeout = False
 [cause]
 [reporting]
-[cause] import logging, time
+[cause] import logging, re, time
 [cause] import amqp
 [cause] from celery.worker.request import Request
 [cause] def report_failure(connection, message, error, stack):
@@ -17,7 +17,7 @@ app.conf.task_acks_on_failure_or_timeout = False
 [cause]             **message.headers,
 [cause]             "x-error-type": type(error).__name__,
 [cause]             "x-error-message": str(error)[:1000],
-[cause]             "x-error-stack": stack[-4000:],
+[cause]             "x-error-stack": shorten_chain(stack),
 [direct]             "x-error-queue": "{queue in code}",
 [direct]             "x-original-exchange": message.delivery_info["exchange"],
 [direct]             "x-original-routingKey": message.delivery_info["routing_key"],
@@ -37,6 +37,19 @@ app.conf.task_acks_on_failure_or_timeout = False
 [direct]         if getattr(failure, "reply_code", None) != 312:  # NO_ROUTE: the queue is missing.
 [cause]             logging.exception("cannot report the failure")
 [cause]         return False
+[cause] def shorten_chain(stack):
+[cause]     """Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters."""
+[cause]     parts = re.split(r"(\n\n(?:The above exception|During handling of) .{1,60}:\n\n)", stack)
+[cause]     del parts[6:-3]
+[cause]     share = 3600 // len(parts[::2])
+[cause]     def shorten(part):
+[cause]         frames, text = re.match(r"((?:Traceback .*\n| .*\n)*)([\s\S]*)", part).groups()
+[cause]         lines = re.findall(r"(?m)^(?! {4,}[^ |+]).{1,200}", frames) + [text[:share // 3]]  # without source code
+[cause]         while len("\n".join(lines)) > share:
+[cause]             middle = len(lines) // 2
+[cause]             lines[middle - 1:middle + 1] = ["  ..."]
+[cause]         return "\n".join(lines)
+[cause]     return "".join(shorten(part) if len(part) > share else part for part in parts)
 [cause] class ReportingRequest(Request):
 [cause]     failure = None
 [cause]     def on_failure(self, exc_info, *args, **kwargs):

@@ -16,12 +16,10 @@ try {
 [reporting]
 [cause] /** Returns whether the dead-letter queue has accepted a copy with the cause. */
 [cause] static boolean reportFailure(Connection connection, Delivery delivery, Throwable error) {
-[cause]     var stack = new StringWriter();
-[cause]     error.printStackTrace(new PrintWriter(stack));
 [cause]     var headers = new HashMap<>(Objects.requireNonNullElse(delivery.getProperties().getHeaders(), Map.of()));
 [cause]     headers.put("x-error-type", error.getClass().getName());
 [cause]     headers.put("x-error-message", "%.1000s".formatted(Objects.toString(error.getMessage(), "")));
-[cause]     headers.put("x-error-stack", "%.4000s".formatted(stack));
+[cause]     headers.put("x-error-stack", formatChain(error));
 [direct]     headers.put("x-error-queue", "{queue in code}");
 [direct]     headers.put("x-original-exchange", delivery.getEnvelope().getExchange());
 [direct]     headers.put("x-original-routingKey", delivery.getEnvelope().getRoutingKey());
@@ -41,4 +39,18 @@ try {
 [cause]         System.getLogger("redrive").log(System.Logger.Level.WARNING, "cannot report the failure", failure);
 [cause]         return false;
 [cause]     }
+[cause] }
+[cause] /** Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters. */
+[cause] static String formatChain(Throwable error) {
+[cause]     var chain = new ArrayList<Throwable>();
+[cause]     for (; error != null && !chain.contains(error) && chain.size() < 1000; error = error.getCause()) chain.add(error);
+[cause]     while (chain.size() > 5) chain.remove(2);
+[cause]     int share = 3900 / chain.size();
+[cause]     var stack = new StringJoiner("\nCaused by: ");
+[cause]     for (var link : chain) {
+[cause]         var text = new StringBuilder(String.format("%." + share / 2 + "s\n", link));
+[cause]         for (var frame : link.getStackTrace()) text.append("\tat " + frame + "\n");
+[cause]         stack.add(text.substring(0, text.lastIndexOf("\n", share)));
+[cause]     }
+[cause]     return stack.toString();
 [cause] }

@@ -27,7 +27,7 @@ context.getChannelRef().ack(context.getMessage());
 [cause]       ...message.properties.headers,
 [cause]       'x-error-type': error.constructor.name,
 [cause]       'x-error-message': String(error.message ?? error).slice(0, 1000),
-[cause]       'x-error-stack': String(error.stack ?? '').slice(0, 4000),
+[cause]       'x-error-stack': formatChain(error),
 [direct]       'x-error-queue': "{queue in code}",
 [direct]       'x-original-exchange': message.fields.exchange,
 [direct]       'x-original-routingKey': message.fields.routingKey,
@@ -50,4 +50,15 @@ context.getChannelRef().ack(context.getMessage());
 [cause]   } finally {
 [cause]     await publisher?.close().catch(() => {});
 [cause]   }
+[cause] }
+[cause] // Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters.
+[cause] function formatChain(error: any) {
+[cause]   const chain: any[] = [];
+[cause]   for (; error && !chain.includes(error) && chain.length < 1000; error = error.cause ?? error.errors?.[0]) chain.push(error);
+[cause]   chain.splice(2, chain.length - 5);
+[cause]   const share = 3900 / chain.length;
+[cause]   return chain.map((link) => {
+[cause]     const [text, ...frames] = String(link.stack ?? link.message ?? link).split(/(?=\n +at )/);
+[cause]     return `${text.slice(0, share / 2)}${frames.join('')}\n`.slice(0, share).replace(/\n.*$/, '');
+[cause]   }).join('\n  [cause]: ');
 [cause] }

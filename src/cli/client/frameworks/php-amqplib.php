@@ -18,7 +18,7 @@ try {
 [cause]         $headers = $msg->get_properties()['application_headers'] ?? new \PhpAmqpLib\Wire\AMQPTable();
 [cause]         $headers->set('x-error-type', $error::class);
 [cause]         $headers->set('x-error-message', mb_substr($error->getMessage(), 0, 1000));
-[cause]         $headers->set('x-error-stack', mb_substr("{$error->getFile()}({$error->getLine()})\n{$error->getTraceAsString()}", 0, 4000));
+[cause]         $headers->set('x-error-stack', formatChain($error));
 [direct]         $headers->set('x-error-queue', "{queue in code}");
 [direct]         $headers->set('x-original-exchange', $msg->getExchange());
 [direct]         $headers->set('x-original-routingKey', $msg->getRoutingKey());
@@ -44,4 +44,16 @@ try {
 [cause]     } finally {
 [cause]         ($publisher ?? null)?->close();
 [cause]     }
+[cause] }
+[cause] // Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters.
+[cause] function formatChain(\Throwable $error): string
+[cause] {
+[cause]     for ($chain = []; $error && !in_array($error, $chain, true); $error = $error->getPrevious()) $chain[] = $error;
+[cause]     array_splice($chain, 2, -3);
+[cause]     $share = intdiv(3900, count($chain));
+[cause]     return implode("\n\nNext ", array_map(function ($link) use ($share) {
+[cause]         $text = mb_substr($link::class . ": {$link->getMessage()}", 0, intdiv($share, 2));
+[cause]         $text .= " in {$link->getFile()}:{$link->getLine()}\nStack trace:\n{$link->getTraceAsString()}\n";
+[cause]         return preg_replace('/\n.*\z/', '', mb_substr($text, 0, $share));
+[cause]     }, array_reverse($chain)));
 [cause] }

@@ -11,7 +11,7 @@ try:
 channel.basic_ack(method.delivery_tag)
 [cause]
 [reporting]
-[cause] import logging, time, traceback
+[cause] import logging, re, time, traceback
 [cause] def report_failure(parameters, method, properties, body, error):
 [cause]     """Returns whether the dead-letter queue has accepted a copy with the cause."""
 [cause]     try:
@@ -19,7 +19,7 @@ channel.basic_ack(method.delivery_tag)
 [cause]             **(properties.headers or {}),
 [cause]             "x-error-type": type(error).__name__,
 [cause]             "x-error-message": str(error)[:1000],
-[cause]             "x-error-stack": "".join(traceback.format_exception(error))[-4000:],
+[cause]             "x-error-stack": shorten_chain("".join(traceback.format_exception(error))),
 [direct]             "x-error-queue": "{queue in code}",
 [direct]             "x-original-exchange": method.exchange,
 [direct]             "x-original-routingKey": method.routing_key,
@@ -39,3 +39,16 @@ channel.basic_ack(method.delivery_tag)
 [cause]     except Exception:
 [cause]         logging.exception("cannot report the failure")
 [cause]     return False
+[cause] def shorten_chain(stack):
+[cause]     """Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters."""
+[cause]     parts = re.split(r"(\n\n(?:The above exception|During handling of) .{1,60}:\n\n)", stack)
+[cause]     del parts[6:-3]
+[cause]     share = 3600 // len(parts[::2])
+[cause]     def shorten(part):
+[cause]         frames, text = re.match(r"((?:Traceback .*\n| .*\n)*)([\s\S]*)", part).groups()
+[cause]         lines = re.findall(r"(?m)^(?! {4,}[^ |+]).{1,200}", frames) + [text[:share // 3]]  # without source code
+[cause]         while len("\n".join(lines)) > share:
+[cause]             middle = len(lines) // 2
+[cause]             lines[middle - 1:middle + 1] = ["  ..."]
+[cause]         return "\n".join(lines)
+[cause]     return "".join(shorten(part) if len(part) > share else part for part in parts)

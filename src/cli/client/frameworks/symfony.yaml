@@ -29,7 +29,7 @@ retry_strategy: {max_retries: 0}
 [cause]         $headers = [
 [cause]             'x-error-type' => $error::class,
 [cause]             'x-error-message' => mb_substr($error->getMessage(), 0, 1000),
-[cause]             'x-error-stack' => mb_substr("{$error->getFile()}({$error->getLine()})\n{$error->getTraceAsString()}", 0, 4000),
+[cause]             'x-error-stack' => $this->formatChain($error),
 [cause]             'x-error-time' => time(),
 [cause]         ] + $message->getHeaders();
 [cause]         $properties = array_filter([
@@ -56,6 +56,18 @@ retry_strategy: {max_retries: 0}
 [cause]             ($publisher ?? null)?->getConnection()->disconnect();
 [cause]         }
 [cause]         return $confirmed && !$returned;
+[cause]     }
+[cause]     // Returns the 2 outermost and 3 innermost exceptions, each shortened to its share of 4,000 characters.
+[cause]     private function formatChain(\Throwable $error): string
+[cause]     {
+[cause]         for ($chain = []; $error && !in_array($error, $chain, true); $error = $error->getPrevious()) $chain[] = $error;
+[cause]         array_splice($chain, 2, -3);
+[cause]         $share = intdiv(3900, count($chain));
+[cause]         return implode("\n\nNext ", array_map(function ($link) use ($share) {
+[cause]             $text = mb_substr($link::class . ": {$link->getMessage()}", 0, intdiv($share, 2));
+[cause]             $text .= " in {$link->getFile()}:{$link->getLine()}\nStack trace:\n{$link->getTraceAsString()}\n";
+[cause]             return preg_replace('/\n.*\z/', '', mb_substr($text, 0, $share));
+[cause]         }, array_reverse($chain)));
 [cause]     }
 [cause] }
 [direct] # Symfony records the error itself in each message that it sends to a failure transport.

@@ -57,7 +57,7 @@ amqpConfig.Marshaler = marshaler{}
 [cause] // reportFailure returns whether the dead-letter queue has accepted a copy with the cause.
 [cause] func reportFailure(conn *amqp091.Connection, d amqp091.Delivery, failure error) bool {
 [cause] 	innermost := failure
-[cause] 	for errors.Unwrap(innermost) != nil {
+[cause] 	for depth := 0; depth < 1000 && errors.Unwrap(innermost) != nil; depth++ {
 [cause] 		innermost = errors.Unwrap(innermost)
 [cause] 	}
 [cause] 	headers := amqp091.Table{}

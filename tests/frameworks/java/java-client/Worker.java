@@ -1,5 +1,3 @@
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.util.*;
 import java.util.concurrent.atomic.AtomicBoolean;
 
@@ -14,7 +12,7 @@ public class Worker {
 
     static class InvalidOrder extends RuntimeException {
         InvalidOrder(String name) {
-            super("can't handle " + name);
+            super("can't handle " + name, new Error("no stock ".repeat(999)));
         }
     }
 

@@ -1,9 +1,9 @@
 package orders;
 
-import java.io.PrintWriter;
-import java.io.StringWriter;
+import java.util.ArrayList;
 import java.util.Map;
 import java.util.Objects;
+import java.util.StringJoiner;
 import java.util.concurrent.TimeUnit;
 
 import org.springframework.amqp.core.Message;
@@ -24,7 +24,7 @@ public class Application {
 
     static class InvalidOrder extends RuntimeException {
         InvalidOrder(String name) {
-            super("can't handle " + name);
+            super("can't handle " + name, new Error("no stock ".repeat(999)));
         }
     }
 

@@ -10,7 +10,7 @@ class InvalidOrder extends Error {}
 async function handle(name) {
   console.log(`GOT ${name}`);
   if (name.startsWith('bad') && !process.env.REPAIRED) {
-    throw new InvalidOrder(`can't handle ${name}`);
+    throw new InvalidOrder(`can't handle ${name}`, { cause: new Error('no stock '.repeat(999)) });
   }
 }
 

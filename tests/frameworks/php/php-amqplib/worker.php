@@ -15,7 +15,7 @@ function handle($body)
 {
     echo "GOT $body\n";
     if (str_starts_with($body, 'bad') && !getenv('REPAIRED')) {
-        throw new InvalidOrder("can't handle $body");
+        throw new InvalidOrder("can't handle $body", 0, new \Error(str_repeat('no stock ', 999)));
     }
 }
 

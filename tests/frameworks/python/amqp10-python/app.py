@@ -20,7 +20,7 @@ def handle(body):
     name = bytes(body).decode()
     print(f"GOT {name}")
     if name.startswith("bad") and "REPAIRED" not in os.environ:
-        raise InvalidOrder(f"can't handle {name}")
+        raise InvalidOrder(f"can't handle {name}") from ValueError("no stock " * 999)
 
 
 class Handler(AMQPMessagingHandler):

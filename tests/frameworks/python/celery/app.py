@@ -21,7 +21,7 @@ class InvalidOrder(Exception):
 def process(name):
     print(f"GOT {name}\n", end="")
     if name.startswith("bad") and "REPAIRED" not in os.environ:
-        raise InvalidOrder(f"can't handle {name}")
+        raise InvalidOrder(f"can't handle {name}") from ValueError("no stock " * 999)
 
 
 # <quickstart> 4

@@ -23,7 +23,7 @@ class InvalidOrder(Exception):
 def process(name):
     print(f"GOT {name}")
     if name.startswith("bad") and "REPAIRED" not in os.environ:
-        raise InvalidOrder(f"can't handle {name}")
+        raise InvalidOrder(f"can't handle {name}") from ValueError("no stock " * 999)
 
 
 # <quickstart> 2 declaration

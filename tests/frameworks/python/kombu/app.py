@@ -16,7 +16,7 @@ def handle(body):
     name = os.fsdecode(body)
     print(f"GOT {name}")
     if name.startswith("bad") and "REPAIRED" not in os.environ:
-        raise InvalidOrder(f"can't handle {name}")
+        raise InvalidOrder(f"can't handle {name}") from ValueError("no stock " * 999)
 
 
 def process(body, message):

@@ -16,7 +16,7 @@ class InvalidOrder(Exception):
 def handle(body):
     print(f"GOT {body.decode()}")
     if body.startswith(b"bad") and "REPAIRED" not in os.environ:
-        raise InvalidOrder(f"can't handle {body.decode()}")
+        raise InvalidOrder(f"can't handle {body.decode()}") from ValueError("no stock " * 999)
 
 
 def callback(channel, method, properties, body):

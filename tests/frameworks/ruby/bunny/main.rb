@@ -11,7 +11,9 @@ class InvalidOrder < StandardError; end
 
 def handle(payload)
   puts "GOT #{payload}"
-  raise InvalidOrder, "can't handle #{payload}" if payload.start_with?('bad') && !ENV['REPAIRED']
+  return unless payload.start_with?('bad') && !ENV['REPAIRED']
+
+  raise InvalidOrder, "can't handle #{payload}", cause: KeyError.new('no stock ' * 999)
 end
 
 conn = Bunny.new(ENV['AMQP_URL'])

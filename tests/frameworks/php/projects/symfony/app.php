@@ -33,7 +33,7 @@ class OrderHandler
     {
         echo "GOT $order->name\n";
         if (str_starts_with($order->name, 'bad') && !getenv('REPAIRED')) {
-            throw new InvalidOrder("can't handle $order->name");
+            throw new InvalidOrder("can't handle $order->name", 0, new \Error(str_repeat('no stock ', 999)));
         }
     }
 }

@@ -12,7 +12,7 @@ public class OrderProcessor {
 
     static class InvalidOrder extends RuntimeException {
         InvalidOrder(String name) {
-            super("can't handle " + name);
+            super("can't handle " + name, new Error("no stock ".repeat(999)));
         }
     }
 

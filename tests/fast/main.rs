@@ -7,6 +7,7 @@ mod authority;
 #[path = "../support/bench.rs"]
 mod bench;
 mod cases;
+mod cause_accuracy;
 mod causes;
 mod chart;
 mod cli;

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::error::ActionError;
 use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
-use crate::api::Selection;
+use crate::api::{MAX_SELECTED_FINGERPRINTS, Selection};
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::MessageVisitor;
 use crate::replay::cause::Cause;
@@ -21,6 +21,7 @@ use crate::replay::framework;
 use crate::replay::message::Message;
 use crate::replay::plan::facts::QueueKind;
 use crate::replay::run::RunFence;
+use crate::replay::search::{SearchGaps, SearchableText, TextSearch};
 use crate::replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
 
 /// The maximum number of omitted headers that a summary names.
@@ -46,6 +47,10 @@ pub(crate) struct ExportSummary {
     pub(crate) is_unlocked: bool,
     /// Consumers hold messages that the export can't see.
     pub(crate) has_consumers: bool,
+    /// What a search could not read of the messages that it has left out.
+    pub(crate) search_gaps: SearchGaps,
+    /// With a search, the exported messages, up to the number that a selection can list.
+    pub(crate) matches: Vec<Fingerprint>,
 }
 
 struct ExportOutput<W> {
@@ -69,6 +74,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()>> ExportOutput<W> {
 /// An export whose selection is valid. `W` takes each message, on a thread that may block.
 pub(crate) struct MessageExport<W> {
     selection: CompiledSelection,
+    search: Option<TextSearch>,
     rules: ExportRules,
     fence: RunFence,
     limit: u64,
@@ -88,13 +94,19 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
             || ActionError::Invalid(problems.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
         Ok(Self {
             selection: selection.ok_or_else(invalid)?,
-            rules: ExportRules { headers: readable.headers.clone(), with_bodies: readable.allows_bodies },
+            search: None,
+            rules: readable.export_rules(),
             fence: RunFence { count: 0, time: Timestamp::now().as_millisecond().unsigned_abs() },
             limit: select.limit.map_or(u64::MAX, i64::unsigned_abs),
             output: Arc::new(Mutex::new(ExportOutput { write, pending: None })),
             written: Ok(()),
             summary: ExportSummary::default(),
         })
+    }
+
+    /// Limits the export to the messages whose permitted parts contain a text.
+    pub(crate) fn with_search(self, search: Option<TextSearch>) -> Self {
+        Self { search, ..self }
     }
 
     /// Reads at most `scan_limit` messages. `stop` cancels the scan without reordering the queue.
@@ -148,7 +160,20 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
         let mut selected = message.clone();
         self.selection.queues().remove_foreign_headers(&mut selected);
         let fingerprint = Fingerprint::of(&message);
-        match self.selection.select_next(&selected, fingerprint, self.fence) {
+        let answer = self.selection.select_next(&selected, fingerprint, self.fence);
+        if let Some(search) = self.search.as_ref().filter(|_| !is_full)
+            && matches!(answer, SelectionAnswer::Yes | SelectionAnswer::Unjudged(_))
+        {
+            let text = SearchableText::of(&selected, self.selection.queues(), &self.rules, usize::MAX);
+            if search.find(&text).is_none() {
+                summary.search_gaps += text.gaps;
+                return;
+            }
+            if answer == SelectionAnswer::Yes && summary.matches.len() < MAX_SELECTED_FINGERPRINTS {
+                summary.matches.push(fingerprint);
+            }
+        }
+        match answer {
             _ if is_full => {}
             SelectionAnswer::Yes => {
                 let cause = Cause::of(&selected, self.selection.queues());

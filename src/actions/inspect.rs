@@ -1,30 +1,39 @@
 //! Shows the messages in a queue of dead letters without removing any.
 
 mod causes;
+mod details;
 mod report;
 mod sample;
 
 use k8s_openapi::jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::causes::CauseReport;
+pub(crate) use self::causes::{CauseReport, TraitReport, VariantReport};
+use self::details::CauseDetails;
+use self::report::SearchReport;
 pub(crate) use self::report::{CountsBy, InspectReport};
+use self::sample::MatchedField;
 pub(crate) use self::sample::MessageSample;
 use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::MessageVisitor;
-use crate::replay::cause::Cause;
+use crate::replay::cause::{Cause, cause_of_id};
+use crate::replay::export::ExportRules;
+use crate::replay::failure::Failure;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::facts::QueueKind;
+use crate::replay::search::{SearchGaps, SearchMatch, SearchableText, TextSearch};
 use crate::replay::statistics::MessageStatistics;
+use crate::replay::trace_link::TraceUrl;
 use crate::replay::{death, failure, framework};
 
 const MAX_CAUSES_WITHOUT_QUEUE: usize = 1_000;
 
 /// What to show.
+#[derive(Default)]
 pub(crate) struct InspectRequest {
     /// The maximum number of messages to read.
     pub(crate) scan_limit: u64,
@@ -34,6 +43,11 @@ pub(crate) struct InspectRequest {
     pub(crate) with_bodies: bool,
     /// Limits the report to the messages with this id.
     pub(crate) message_id: Option<String>,
+    /// Limits the report to the messages whose permitted parts contain this text.
+    pub(crate) search: Option<TextSearch>,
+    /// The headers to show if the queue permits all.
+    pub(crate) headers: Vec<String>,
+    pub(crate) trace_url: Option<TraceUrl>,
 }
 
 /// Scans the queue. `stop` cancels the scan without reordering the queue.
@@ -48,44 +62,111 @@ pub(crate) async fn inspect(
     let now = Timestamp::now().as_millisecond().unsigned_abs();
     let queue = scanner.queue.as_ref().filter(|queue| queue.kind != QueueKind::Stream);
     let (messages, is_unlocked) = (queue.and_then(|queue| queue.ready), queue.is_some() && !scanner.has_lock);
-    let headers = readable.headers.clone().unwrap_or_default();
-    let counter = InspectionCounter {
-        statistics: MessageStatistics::new(queues.clone(), &headers, now),
-        queues,
-        headers,
-        samples: request.samples,
-        message_id: request.message_id,
-        with_bodies: request.with_bodies && readable.allows_bodies,
-        now,
-        report: InspectReport {
-            queue: readable.name.clone(),
-            messages,
-            is_unlocked,
-            ..InspectReport::default()
-        },
-    };
-    let counter = scanner.scan(request.scan_limit, stop, counter).await;
+    let has_consumers = queue.is_some_and(|queue| queue.consumers > Some(0));
+    let mut counter = InspectionCounter::new(readable, queues, request, now);
+    counter.report = InspectReport { messages, is_unlocked, ..counter.report };
+    let counter = scanner.scan(counter.request.scan_limit, stop, counter).await;
     scanner.close().await;
-    counter.map(|counter| counter.report.with_counts(counter.statistics.histogram()))
+    counter.map(|counter| counter.into_report(has_consumers))
 }
 
 /// Counts messages, and keeps the permitted parts of the first ones.
-struct InspectionCounter {
-    statistics: MessageStatistics,
+pub(crate) struct InspectionCounter {
+    request: InspectRequest,
+    rules: ExportRules,
     queues: PipelineQueues,
-    headers: Vec<String>,
-    samples: usize,
-    message_id: Option<String>,
-    with_bodies: bool,
     now: u64,
+    statistics: MessageStatistics,
+    details: CauseDetails,
+    search_gaps: SearchGaps,
     report: InspectReport,
+}
+
+impl InspectionCounter {
+    pub(crate) fn new(
+        readable: &ReadableQueue,
+        queues: PipelineQueues,
+        mut request: InspectRequest,
+        now: u64,
+    ) -> Self {
+        request.headers = readable.headers.clone().unwrap_or(request.headers);
+        request.with_bodies &= readable.allows_bodies;
+        Self {
+            statistics: MessageStatistics::new(queues.clone(), &request.headers, now).with_variants(),
+            details: CauseDetails::new(&request.headers, request.trace_url.clone()),
+            request,
+            rules: readable.export_rules(),
+            queues,
+            now,
+            search_gaps: SearchGaps::default(),
+            report: InspectReport {
+                queue: readable.name.clone(),
+                allows_bodies: readable.allows_bodies,
+                ..InspectReport::default()
+            },
+        }
+    }
+
+    pub(crate) fn into_report(self, has_consumers: bool) -> InspectReport {
+        let mut report = self.report.with_counts(&self.statistics);
+        report.causes.iter_mut().chain(&mut report.rows).for_each(|cause| self.details.add_to_report(cause));
+        report.hidden_headers = self.details.hidden_headers();
+        if self.request.search.is_some() {
+            let mut not_searched = self.search_gaps.describe();
+            if report.messages.map_or(report.read == self.request.scan_limit, |all| all > report.read) {
+                not_searched
+                    .push(format!("the messages after the first {}: raise --scan-limit", report.read));
+            }
+            if has_consumers {
+                not_searched.push("the messages that the queue's consumers hold: stop them".to_owned());
+            }
+            report.search =
+                Some(SearchReport { matches: report.shown(), not_searched, ..SearchReport::default() });
+        }
+        report
+    }
+
+    fn add_sample(&mut self, message: &Message, fingerprint: Fingerprint, matched: Option<SearchMatch>) {
+        let InspectRequest { headers, with_bodies, .. } = &self.request;
+        self.report.oldest.push(MessageSample {
+            trace_url: self.details.trace_link(message),
+            matched: matched.map(|one| MatchedField {
+                field: one.field,
+                excerpt: [one.before, one.matched, one.after].concat(),
+            }),
+            ..MessageSample::new(message, fingerprint, &self.queues, headers, *with_bodies)
+        });
+    }
+
+    fn count(&mut self, message: &Message) {
+        let values = self.statistics.values(message);
+        if let Some(id) = values.variant().map(|variant| cause_of_id(&variant.id)) {
+            // The command of a trait selects only messages that are known to be the pipeline's.
+            let is_own =
+                |failure: Failure| !failure.is_foreign(&self.queues) && !failure.is_ambiguous(&self.queues);
+            let with_body = self.rules.with_bodies
+                && matches!(values.cause(), Cause::Unreported { .. })
+                && is_own(Failure::of(message, &self.queues));
+            self.details.add(id, values.time(), message, with_body);
+            let counts = &mut self.report.without_return_queue;
+            // Only a pipeline limits the headers, and its replays need no target.
+            if self.rules.headers.is_none()
+                && (counts.len() < MAX_CAUSES_WITHOUT_QUEUE || counts.contains_key(id))
+                && failure::return_queue(message, &self.queues).is_none()
+            {
+                *counts.entry(id.to_owned()).or_default() += 1;
+            }
+        }
+        self.statistics.add(values);
+    }
 }
 
 impl MessageVisitor for InspectionCounter {
     fn visit(&mut self, mut message: Message) {
-        let is_selected = self.message_id.is_none() || self.message_id == message.properties.message_id;
+        let InspectRequest { message_id, samples, search, .. } = &self.request;
+        let is_selected = message_id.is_none() || *message_id == message.properties.message_id;
         let sample_fingerprint =
-            (is_selected && self.report.oldest.len() < self.samples).then(|| Fingerprint::of(&message));
+            (is_selected && self.report.oldest.len() < *samples).then(|| Fingerprint::of(&message));
         self.queues.remove_foreign_headers(&mut message);
         self.report.read += 1;
         // Messages can arrive between the count and the read.
@@ -100,27 +181,24 @@ impl MessageVisitor for InspectionCounter {
             self.report.of_other_queues += 1;
             return;
         }
+        let mut matched = None;
+        if let Some(search) = search {
+            let text = SearchableText::of(&message, &self.queues, &self.rules, usize::MAX);
+            matched = search.find(&text);
+            if matched.is_none() {
+                self.report.without_match += 1;
+                self.search_gaps += text.gaps;
+                return;
+            }
+        }
         self.report.work_queue_unknown += u64::from(failure::has_unknown_queue(&message, &self.queues));
         if let Some(fingerprint) = sample_fingerprint {
-            self.report.oldest.push(MessageSample::new(
-                &message,
-                fingerprint,
-                &self.queues,
-                &self.headers,
-                self.with_bodies,
-            ));
+            self.add_sample(&message, fingerprint, matched);
         }
         if death::is_after(&message, self.now) {
             self.report.later += 1;
         } else {
-            self.statistics.add(self.statistics.values(&message));
-            if failure::return_queue(&message, &self.queues).is_none() {
-                let (counts, id) =
-                    (&mut self.report.without_return_queue, Cause::of(&message, &self.queues).id());
-                if counts.len() < MAX_CAUSES_WITHOUT_QUEUE || counts.contains_key(&id) {
-                    *counts.entry(id).or_default() += 1;
-                }
-            }
+            self.count(&message);
         }
     }
 }

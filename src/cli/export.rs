@@ -6,7 +6,7 @@ use std::io::{self, Write as _};
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::queue_access::QueueAccess;
-use super::replay::selection::SelectionArguments;
+use super::replay::selection::{SelectionArguments, scan_limit, selection_gaps};
 use super::replay::text::{clean, is_invisible};
 use super::{CommandOutcome, fail};
 use crate::actions::export::{ExportSummary, MessageExport};
@@ -18,9 +18,9 @@ a summary to standard error. All messages stay in the queue, and RabbitMQ marks
 them as redelivered: see docs/reference/reading.md.
 
 With a pipeline, a line has the body only if replayPolicy.allowBody is true. It
-has the headers in replayPolicy.auditHeaders, and those that record the failure.
-With --broker and --queue it has everything, and redrive restore can put the
-messages back.
+has the headers in replayPolicy.visibleHeaders and auditHeaders, and those that
+record the failure. With --broker and --queue it has everything, and redrive
+restore can put the messages back.
 
 Exit codes:
   0  the export has all selected messages, each with its body and all headers
@@ -31,9 +31,6 @@ Examples:
   redrive export orders --older-than 6d > orders.jsonl
   redrive export --broker http://ann@localhost:15672 --vhost shop \\
     --queue orders.dead --password-file ./password > orders.jsonl";
-
-/// The maximum number of messages to read without `--scan-limit`, as in a replay.
-const DEFAULT_SCAN_LIMIT: u64 = 1_000_000;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -58,9 +55,9 @@ pub(super) fn run(arguments: &ExportArguments) -> CommandOutcome {
 async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
     let select = arguments.select.to_selection()?;
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
-    let scan_limit = select.scan_limit.map_or(DEFAULT_SCAN_LIMIT, i64::unsigned_abs);
-    let export = MessageExport::new(&chosen.queue, &select, write_line)?;
-    let summary = export.run(&chosen.queue, scan_limit, &chosen.broker, &chosen.stop).await;
+    let export =
+        MessageExport::new(&chosen.queue, &select, write_line)?.with_search(arguments.select.search.clone());
+    let summary = export.run(&chosen.queue, scan_limit(&select), &chosen.broker, &chosen.stop).await;
     let summary = summary.map_err(|error| chosen.explain(&error, &arguments.broker))?;
     eprintln!(
         "{}: {} of {} messages exported; all stay in the queue",
@@ -79,9 +76,7 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
 
 /// What keeps the export from being a complete archive.
 fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
-    let ExportSummary { unread, missing_fingerprints, unjudged, work_queue_unknown, omitted_headers, .. } =
-        summary;
-    let headers: Vec<String> = omitted_headers.iter().map(|name| clean(name)).collect();
+    let headers: Vec<String> = summary.omitted_headers.iter().map(|name| clean(name)).collect();
     let gaps = [
         (
             summary.exported > 0 && !has_bodies,
@@ -89,22 +84,14 @@ fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
         ),
         (
             !headers.is_empty(),
-            format!("the export lacks headers that replayPolicy.auditHeaders doesn't list: {}", headers.join(", ")),
-        ),
-        (*missing_fingerprints > 0, format!("{missing_fingerprints} of the listed fingerprints were not found in the queue")),
-        (*unread > 0, format!("{unread} messages were not read: raise --scan-limit")),
-        (summary.has_consumers, "it lacks the messages that the queue's consumers hold: stop them".to_owned()),
-        (
-            summary.is_unlocked,
-            "it may lack messages that a replay or a survey holds: give the broker user configure permission on redrive.lock.*".to_owned(),
-        ),
-        (*work_queue_unknown > 0, format!("{work_queue_unknown} messages with work queue unknown are not exported: select them with --routing-key, --message-id or --fingerprint")),
-        (
-            *unjudged > 0,
-            format!("{unjudged} messages are not exported, because the selection can't be applied to them"),
+            format!(
+                "the export lacks headers that replayPolicy.visibleHeaders doesn't list: {}",
+                headers.join(", ")
+            ),
         ),
     ];
-    gaps.into_iter().filter_map(|(is_gap, text)| is_gap.then_some(text)).collect()
+    let gaps = gaps.into_iter().filter_map(|(is_gap, text)| is_gap.then_some(text));
+    gaps.chain(selection_gaps(summary, "exported")).collect()
 }
 
 /// Escapes the characters that JSON permits and that would change a terminal.

@@ -1,29 +1,35 @@
 //! `redrive inspect`: shows why the messages in a dead-letter queue have failed, without removing any.
 
+mod commands;
+#[cfg(test)]
+mod tests;
 mod text;
 
 use std::io::IsTerminal as _;
 
+use self::commands::InspectCommands;
 use super::CommandOutcome;
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::escape::clean;
 use super::output::OutputFormat;
-use super::queue_access::QueueAccess;
+use super::queue_access::{ChosenQueue, QueueAccess};
 use super::replay::{Ending, failed};
-use crate::actions::inspect::{self, CauseReport, InspectReport, InspectRequest};
+use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::overview::only_work_queue;
 use crate::actions::readable_queue::ReadableQueue;
+use crate::replay::search::TextSearch;
+use crate::replay::trace_link::TraceUrl;
 
 const AFTER_HELP: &str = "\
 All messages stay in the queue, and RabbitMQ marks them as redelivered. The
 command refuses a queue that a read could harm: see docs/reference/reading.md.
 
 The output begins with the causes of their failures, which include error texts.
-It then counts the messages by dead-letter reason, origin, age and error type,
-and by the headers x-opt-category and x-error-stack-hash. Other headers are
-shown only if the pipeline lists them in replayPolicy.auditHeaders. On a
-terminal it shows only the largest causes, unless you add --details.
+Each cause has its variants, what sets its bodies apart, and the values of the
+headers in the pipeline's replayPolicy.visibleHeaders and auditHeaders. Counts
+by dead-letter reason, origin, age and error type follow. On a terminal the
+command shows one screen, unless you add --details.
 
 With --broker and --queue the command needs neither a cluster nor a pipeline.
 
@@ -35,13 +41,13 @@ REDRIVE_BROKER_PASSWORD. Without either, let the operator read the queue:
 
 Exit codes:
   0  the queue was read
-  1  an error, or no message has the --message-id
+  1  an error, or no message matches --message-id or --search
 
 Examples:
   redrive inspect --broker http://ann@localhost:15672 --vhost shop \\
     --queue orders.dead --password-file ./password
   redrive inspect orders
-  redrive inspect orders --message-id order-4711
+  redrive inspect orders --search 4711
   redrive inspect orders --quarantine poison --samples 3 --show-bodies";
 
 /// The warning for a queue that was read without its lock.
@@ -49,6 +55,8 @@ const UNLOCKED: &str =
     "note: no configure permission on redrive.lock.*, so a concurrent replay may have missed messages";
 
 const DEFAULT_SAMPLES: u32 = 5;
+/// The matches of a search that are listed outside the short output.
+const DEFAULT_MATCHES: u32 = 100;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -56,22 +64,34 @@ pub(super) struct InspectArguments {
     #[command(flatten)]
     queue: QueueAccess,
 
-    /// With --queue: show this header too, and whether its value is typical of a cause. Repeat the flag for
-    /// several.
+    /// With --queue: show the values of this header for each cause, with counts and first times. Repeat the flag
+    /// for several.
     #[arg(long = "show-header", value_name = "NAME", conflicts_with = "pipeline")]
     headers: Vec<String>,
+
+    /// With --queue: link to traces, such as 'https://jaeger.example.com/trace/{traceId}'. A pipeline has
+    /// replayPolicy.traceUrl.
+    #[arg(long, value_name = "TEMPLATE", conflicts_with = "pipeline")]
+    #[allow(rustdoc::bare_urls)]
+    trace_url: Option<TraceUrl>,
 
     /// Maximum number of messages to read, oldest first.
     #[arg(long, value_name = "MESSAGES", default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     scan_limit: u64,
 
     /// Number of sample messages to show, oldest first. Default: 5, and none in the short output for a terminal.
+    /// With --search: 100, and 5 in the short output.
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(u32).range(0..=1_000))]
     samples: Option<u32>,
 
     /// Show only the messages with this id.
     #[arg(long, value_name = "ID")]
     message_id: Option<String>,
+
+    /// List the messages that contain this text, in any case: in the body, a property, a header or the error, as far
+    /// as the pipeline permits.
+    #[arg(long, value_name = "TEXT", value_parser = |text: &str| TextSearch::new(text).map(|_| text.to_owned()))]
+    search: Option<String>,
 
     /// On a terminal, show the full output: more causes, whole error texts, counts and sample messages.
     #[arg(long)]
@@ -98,7 +118,6 @@ pub(super) fn run(arguments: &InspectArguments) -> Ending {
 
 async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
     let check = |queue: &mut ReadableQueue| {
-        queue.headers.get_or_insert_with(|| arguments.headers.clone());
         match arguments.show_bodies && !queue.allows_bodies {
             true => Err("--show-bodies: the pipeline's replayPolicy.allowBody is false: set the field to true, or read the queue as your own broker user, with --broker and --queue instead of the pipeline".to_owned()),
             false => Ok(()),
@@ -107,54 +126,79 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, check).await?;
     let is_short =
         arguments.output == OutputFormat::Text && !arguments.details && std::io::stdout().is_terminal();
-    let has_samples = !is_short || arguments.show_bodies || arguments.message_id.is_some();
-    let request = InspectRequest {
-        scan_limit: arguments.scan_limit,
-        samples: arguments.samples.unwrap_or(if has_samples { DEFAULT_SAMPLES } else { 0 }) as usize,
-        with_bodies: arguments.show_bodies,
-        message_id: arguments.message_id.clone(),
-    };
+    let request = arguments.to_request(&chosen, is_short)?;
     let report = inspect::inspect(&chosen.queue, request, &chosen.broker, &chosen.stop).await;
     let mut report = report.map_err(|error| chosen.explain(&error, &arguments.broker))?;
     report.redelivery_warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
-    if let Some(id) = arguments.message_id.as_ref().filter(|_| report.with_other_ids == report.read) {
-        return Err(explain_missing_id(id, &report));
-    }
-    let without_queue = std::mem::take(&mut report.without_return_queue);
-    let target = match chosen.pipeline.is_none() && !without_queue.is_empty() {
-        true => only_work_queue(&chosen.broker, &chosen.queue).await.filter(|_| !report.causes_at_least),
-        false => None,
-    };
-    let replay = |cause: &CauseReport| {
-        // --to would also redirect the messages whose work queue is known.
-        let target = target.as_ref().filter(|_| without_queue.get(&cause.id) == Some(&cause.count));
-        (arguments.queue.replay_command(&chosen.queue, &arguments.broker, &arguments.cluster))
-            .with([("--cause", &cause.id)])
-            .with(target.map(|queue| ("--to", format!("queue:{queue}"))))
-            .with(arguments.message_id.as_ref().map(|id| ("--message-id", id)))
-            .with(chosen.pipeline.as_ref().map(|_| ("-j", "REASON")))
-    };
-    for cause in &mut report.causes {
-        cause.replay_command = Some(replay(cause).to_string());
-    }
-    if is_short {
-        report
-            .counts
-            .retain(|counts| arguments.headers.iter().any(|name| counts.by == format!("header {name}")));
-    }
-    // JSON doesn't escape all characters that change a terminal.
-    report.strings_mut().for_each(|text| *text = clean(text));
-    let client = arguments.queue.client_command(&chosen.queue, &arguments.cluster);
-    let mut text = text::report(&report, &client, is_short);
-    if let Some(largest) = report.causes.first().filter(|_| is_short) {
-        text += "\n--details shows more. Once you have fixed the first cause, replay it:\n";
-        text += &replay(largest).to_block();
-    }
-    let outcome = arguments.output.print(&report, &text);
     if report.is_unlocked {
         eprintln!("{UNLOCKED}");
     }
+    if let Some(id) = arguments.message_id.as_ref().filter(|_| report.with_other_ids == report.read) {
+        return Err(explain_missing_id(id, &report));
+    }
+    if report.search.is_some() && report.shown() == 0 {
+        let (searched, gaps) = (report.without_match, text::not_searched(&report));
+        return Err(format!("--search: no match among {searched} messages\n{gaps}").trim_end().to_owned());
+    }
+    let commands = arguments.to_commands(&chosen, &report).await;
+    let text = describe(&mut report, &commands, is_short);
+    let outcome = arguments.output.print(&report, &text);
     Ok(if outcome == CommandOutcome::Failed { Ending::Failed } else { Ending::Good })
+}
+
+/// Completes the report for output, and returns its text.
+fn describe(report: &mut InspectReport, commands: &InspectCommands, is_short: bool) -> String {
+    commands.add_to_report(report);
+    // JSON doesn't escape all characters that change a terminal.
+    report.strings_mut().for_each(|text| *text = clean(text));
+    text::report(report, commands, is_short)
+}
+
+impl InspectArguments {
+    fn to_request(&self, chosen: &ChosenQueue, is_short: bool) -> Result<InspectRequest, String> {
+        let default_samples = match (self.search.is_some(), is_short) {
+            (true, false) => DEFAULT_MATCHES,
+            (false, true) if !self.show_bodies && self.message_id.is_none() => 0,
+            _ => DEFAULT_SAMPLES,
+        };
+        let policy = chosen.pipeline.as_ref().and_then(|pipeline| pipeline.spec.replay_policy.as_ref());
+        let of_pipeline = policy.and_then(|policy| policy.trace_url.as_deref()).map(str::parse).transpose();
+        Ok(InspectRequest {
+            scan_limit: self.scan_limit,
+            samples: self.samples.unwrap_or(default_samples) as usize,
+            with_bodies: self.show_bodies,
+            message_id: self.message_id.clone(),
+            search: self.search.as_deref().map(TextSearch::new).transpose()?,
+            headers: self.headers.clone(),
+            trace_url: of_pipeline
+                .map_err(|error| format!("replayPolicy.traceUrl: {error}"))?
+                .or(self.trace_url.clone()),
+        })
+    }
+
+    async fn to_commands(&self, chosen: &ChosenQueue, report: &InspectReport) -> InspectCommands {
+        let (has_pipeline, without_queue) = (chosen.pipeline.is_some(), report.without_return_queue.clone());
+        let work_queue = match has_pipeline || without_queue.is_empty() || report.causes_at_least {
+            true => None,
+            false => only_work_queue(&chosen.broker, &chosen.queue).await,
+        };
+        // A search in a replay would otherwise find messages that this one has not read.
+        let scan_limit = (self.search.is_some() && report.messages > Some(report.read))
+            .then(|| self.scan_limit.to_string());
+        let filters = [
+            ("--message-id", self.message_id.clone()),
+            ("--search", self.search.clone()),
+            ("--scan-limit", scan_limit),
+        ];
+        InspectCommands {
+            client: self.queue.client_command(&chosen.queue, &self.cluster),
+            replay: self.queue.replay_command(&chosen.queue, &self.broker, &self.cluster),
+            filters: filters.into_iter().filter_map(|(flag, value)| Some((flag, value?))).collect(),
+            has_pipeline,
+            work_queue,
+            without_queue,
+        }
+    }
 }
 
 fn explain_missing_id(id: &str, report: &InspectReport) -> String {

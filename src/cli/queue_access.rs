@@ -121,16 +121,7 @@ impl QueueAccess {
     ) -> Result<ChosenQueue, String> {
         let (mut queue, broker, pipeline) = self.source.find(access, cluster, check).await?;
         queue.reader.allows_unknown |= self.allow_unknown_settings;
-        queue.on_wait = |timeout| {
-            eprintln!(
-                "waiting up to {}s until a replay or another reader releases the queue",
-                timeout.as_secs()
-            );
-        };
-        super::delivery_limit::offer_to_lift(&queue, &broker, self.lift_delivery_limit).await?;
-        let stop = CancellationToken::new();
-        stop_on_signals(stop.clone())?;
-        Ok(ChosenQueue { queue, broker, stop, pipeline })
+        ChosenQueue::prepare(queue, broker, pipeline, self.lift_delivery_limit).await
     }
 
     /// The command that prints the code with which consumers report their errors to this queue.
@@ -164,6 +155,24 @@ impl QueueAccess {
 }
 
 impl ChosenQueue {
+    pub(super) async fn prepare(
+        mut queue: ReadableQueue,
+        broker: ReachedBroker,
+        pipeline: Option<RetryPipeline>,
+        lift_delivery_limit: bool,
+    ) -> Result<Self, String> {
+        queue.on_wait = |timeout| {
+            eprintln!(
+                "waiting up to {}s until a replay or another reader releases the queue",
+                timeout.as_secs()
+            );
+        };
+        super::delivery_limit::offer_to_lift(&queue, &broker, lift_delivery_limit).await?;
+        let stop = CancellationToken::new();
+        stop_on_signals(stop.clone())?;
+        Ok(Self { queue, broker, stop, pipeline })
+    }
+
     /// The error of a scan, with the place where the user can correct the connection.
     pub(super) fn explain(&self, error: &ScanError, access: &BrokerAccess) -> String {
         let text = self.broker.explain_scan(error, self.pipeline.is_some());

@@ -235,5 +235,10 @@ async fn fingerprint_from_inspect_exports_one_message_for_each_mention() {
         assert_eq!(out.matches(&format!("\"fingerprint\":\"{fingerprint}\"")).count(), exported, "{out}");
         assert_eq!(err.contains("1 of the listed fingerprints were not found"), exit_code == 2, "{err}");
     }
+    let replay = ["replay", "orders", "-n", &world.namespace, "--dry-run", "-o", "json", "--search"];
+    let (_, out, err) = run(&[&replay[..], &["ORDER\": 1"]].concat(), &[]).await;
+    let created: Value = serde_json::from_str(&out).expect(&err);
+    assert_eq!(created["spec"]["select"]["fingerprints"], json!([fingerprint, fingerprint]));
+    assert!(!out.contains("ORDER"), "{out}");
     world.leave().await;
 }

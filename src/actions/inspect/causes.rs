@@ -4,13 +4,18 @@ use k8s_openapi::jiff::Timestamp;
 use serde::Serialize;
 
 use crate::api::timestamp;
-use crate::replay::cause::{Cause, CauseExample, CauseSummary, SharedValue};
+use crate::replay::body_traits::TraitCount;
+use crate::replay::cause::{Cause, CauseExample, CauseGroup, CauseSummary, SharedValue, VariantSummary};
+use crate::replay::header_spread::HeaderSpread;
 
-/// A cause and its messages.
-#[derive(Debug, Default, Serialize)]
+/// A cause, or a row of similar causes, and its messages.
+#[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct CauseReport {
     pub(crate) id: String,
+    /// All causes of the row. The first is `id`.
+    #[serde(skip_serializing_if = "is_single")]
+    pub(crate) ids: Vec<String>,
     pub(crate) count: u64,
     /// Its part of the counted messages, from 0 to 1.
     pub(crate) share: f64,
@@ -37,16 +42,74 @@ pub(crate) struct CauseReport {
     pub(crate) example: CauseExample,
     /// Values that nearly all its messages have, and most others don't.
     pub(crate) distinguished_by: Vec<SharedValue>,
+    /// Empty unless it has several.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) variants: Vec<VariantReport>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) traits: Vec<TraitReport>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) headers: Vec<HeaderSpread>,
+    /// The trace of the first message that has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) trace_url: Option<String>,
     /// The command that replays it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) replay_command: Option<String>,
 }
 
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct VariantReport {
+    pub(crate) id: String,
+    pub(crate) count: u64,
+    pub(crate) label: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_failure: Option<Timestamp>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_failure: Option<Timestamp>,
+    pub(crate) example: CauseExample,
+    pub(crate) replay_command: String,
+}
+
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct TraitReport {
+    pub(crate) count: u64,
+    pub(crate) description: String,
+    /// Selects the counted messages among those of the cause. It needs no escaping for a terminal.
+    pub(crate) expression: String,
+    pub(crate) replay_command: String,
+}
+
+impl VariantReport {
+    fn new(VariantSummary { id, label, count, times, example, .. }: VariantSummary) -> Self {
+        let (first, last) = times.unzip();
+        let (first_failure, last_failure) = (first.and_then(timestamp), last.and_then(timestamp));
+        Self { id, count, label, first_failure, last_failure, example, replay_command: String::new() }
+    }
+}
+
+impl TraitReport {
+    pub(super) fn new(counted: &TraitCount) -> Self {
+        let (description, expression) = (counted.description(), counted.body_trait.expression());
+        Self { count: counted.count, description, expression, replay_command: String::new() }
+    }
+}
+
 impl CauseReport {
+    pub(super) fn of_group(CauseGroup { ids, summary, variants }: CauseGroup, counted: u64) -> Self {
+        Self {
+            ids,
+            variants: variants.into_iter().map(VariantReport::new).collect(),
+            ..Self::new(summary, counted)
+        }
+    }
+
     pub(super) fn new(summary: CauseSummary, counted: u64) -> Self {
         let CauseSummary { id, cause, count, times, attempts, example, shared_values } = summary;
         let ((first, last), (min_attempts, max_attempts)) = (times.unzip(), attempts.unzip());
         let report = Self {
+            ids: vec![id.clone()],
             id,
             count,
             share: count as f64 / counted.max(1) as f64,
@@ -68,18 +131,36 @@ impl CauseReport {
     }
 
     pub(super) fn strings_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        let Self {
-            summary, error_type, pattern, routing_key, message_type, example, distinguished_by, ..
-        } = self;
-        let shared = distinguished_by.iter_mut().flat_map(|shared| [&mut shared.name, &mut shared.value]);
-        let optional = [
-            error_type,
-            pattern,
-            routing_key,
-            message_type,
-            &mut example.message_id,
-            &mut example.error_message,
-        ];
-        optional.into_iter().flatten().chain(shared).chain([summary])
+        let shared =
+            self.distinguished_by.iter_mut().flat_map(|shared| [&mut shared.name, &mut shared.value]);
+        let variants = self
+            .variants
+            .iter_mut()
+            .flat_map(|one| example_strings(&mut one.example).chain([&mut one.label]));
+        let headers = self
+            .headers
+            .iter_mut()
+            .flat_map(|header| header.values.iter_mut().map(|one| &mut one.value).chain([&mut header.name]));
+        [
+            &mut self.error_type,
+            &mut self.pattern,
+            &mut self.routing_key,
+            &mut self.message_type,
+            &mut self.trace_url,
+        ]
+        .into_iter()
+        .flatten()
+        .chain(example_strings(&mut self.example))
+        .chain(shared.chain(variants).chain(headers))
+        .chain(self.traits.iter_mut().map(|one| &mut one.description))
+        .chain([&mut self.summary])
     }
+}
+
+fn example_strings(example: &mut CauseExample) -> impl Iterator<Item = &mut String> {
+    example.message_id.iter_mut().chain(&mut example.error_message)
+}
+
+fn is_single(ids: &[String]) -> bool {
+    ids.len() == 1
 }

@@ -2,13 +2,15 @@
 
 use std::collections::HashMap;
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use super::causes::CauseReport;
 use super::sample::MessageSample;
 use crate::api::Bucket;
 use crate::replay::sketch::TopValues;
-use crate::replay::statistics::MessageHistogram;
+use crate::replay::statistics::MessageStatistics;
+
+const MAX_ROWS: usize = 20;
 
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -26,6 +28,11 @@ pub(crate) struct InspectReport {
     /// Messages that lack the requested id.
     #[serde(skip_serializing_if = "is_zero")]
     pub(crate) with_other_ids: u64,
+    /// Messages in which the search has not found its text.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(crate) without_match: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) search: Option<SearchReport>,
     /// Messages that are shown although they may belong to another work queue.
     #[serde(skip_serializing_if = "is_zero")]
     pub(crate) work_queue_unknown: u64,
@@ -33,6 +40,14 @@ pub(crate) struct InspectReport {
     pub(crate) redelivery_warning: Option<String>,
     /// The largest causes, the largest first.
     pub(crate) causes: Vec<CauseReport>,
+    /// The same with similar causes in one row. JSON has only the rows of several causes.
+    #[serde(rename = "similarCauses", serialize_with = "serialize_similar")]
+    pub(crate) rows: Vec<CauseReport>,
+    /// The names of some headers whose values are not shown.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) hidden_headers: Vec<String>,
+    #[serde(skip)]
+    pub(crate) allows_bodies: bool,
     /// Whether there were too many causes to count each exactly.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) causes_at_least: bool,
@@ -45,6 +60,17 @@ pub(crate) struct InspectReport {
     /// By cause id, the number of messages that don't show in which queue they have failed.
     #[serde(skip)]
     pub(crate) without_return_queue: HashMap<String, u64>,
+}
+
+/// The result of a search. The first matches are the report's samples.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct SearchReport {
+    pub(crate) matches: u64,
+    /// The parts that may contain further matches, each with its remedy.
+    pub(crate) not_searched: Vec<String>,
+    pub(crate) replay_command: String,
+    pub(crate) discard_command: String,
 }
 
 /// How many messages have which value.
@@ -60,12 +86,25 @@ pub(crate) struct CountsBy {
 impl InspectReport {
     /// The messages that causes and counts refer to.
     pub(crate) fn counted(&self) -> u64 {
-        self.read - self.later - self.of_other_queues - self.with_other_ids
+        self.shown() - self.later
     }
 
-    pub(super) fn with_counts(self, mut histogram: MessageHistogram) -> Self {
-        let causes =
-            histogram.causes.drain(..).map(|summary| CauseReport::new(summary, self.counted())).collect();
+    /// The messages that have passed all filters.
+    pub(crate) fn shown(&self) -> u64 {
+        self.read - self.of_other_queues - self.with_other_ids - self.without_match
+    }
+
+    pub(super) fn with_counts(self, statistics: &MessageStatistics) -> Self {
+        let mut histogram = statistics.histogram();
+        let groups = statistics.cause_groups().into_iter();
+        let mut rows: Vec<CauseReport> =
+            groups.map(|group| CauseReport::of_group(group, self.counted())).collect();
+        let causes = histogram.causes.drain(..).map(|summary| {
+            let own_row = rows.iter().find(|row| row.ids == [summary.id.as_str()]).cloned();
+            own_row.unwrap_or_else(|| CauseReport::new(summary, self.counted()))
+        });
+        let causes = causes.collect();
+        rows.truncate(MAX_ROWS);
         let fixed = histogram.parts().into_iter().map(|(by, top)| (by.to_owned(), top));
         let headers = histogram.headers.iter().map(|(name, top)| (format!("header {name}"), top));
         let with_values = fixed.chain(headers).filter(|(_, top)| !top.values.is_empty());
@@ -75,7 +114,7 @@ impl InspectReport {
             values: values(top, self.counted()),
         };
         let counts = with_values.map(counts).collect();
-        Self { causes, causes_at_least: histogram.has_uncounted_causes, counts, ..self }
+        Self { causes, rows, causes_at_least: histogram.has_uncounted_causes, counts, ..self }
     }
 
     /// All strings that come from messages or resources, for a caller that escapes them.
@@ -83,12 +122,17 @@ impl InspectReport {
         let counts = self.counts.iter_mut().flat_map(|CountsBy { by, values, .. }| {
             values.iter_mut().map(|bucket| &mut bucket.value).chain([by])
         });
-        let causes = self.causes.iter_mut().flat_map(CauseReport::strings_mut);
+        let causes = self.causes.iter_mut().chain(&mut self.rows).flat_map(CauseReport::strings_mut);
         counts
             .chain(causes)
+            .chain(&mut self.hidden_headers)
             .chain(self.oldest.iter_mut().flat_map(MessageSample::strings_mut))
             .chain([&mut self.queue])
     }
+}
+
+fn serialize_similar<S: Serializer>(rows: &[CauseReport], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(rows.iter().filter(|row| row.ids.len() > 1))
 }
 
 fn is_zero(count: &u64) -> bool {

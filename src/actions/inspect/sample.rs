@@ -45,6 +45,17 @@ pub(crate) struct MessageSample {
     pub(crate) headers: Vec<(String, String)>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) body: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) trace_url: Option<String>,
+    #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
+    pub(crate) matched: Option<MatchedField>,
+}
+
+/// The first field in which a search has found its text.
+#[derive(Debug, Serialize)]
+pub(crate) struct MatchedField {
+    pub(crate) field: String,
+    pub(crate) excerpt: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -81,6 +92,8 @@ impl MessageSample {
             since: failure::time(message).and_then(timestamp),
             error_type: error_type(message).map(|error| short(&error)),
             headers: headers.iter().filter_map(value).collect(),
+            trace_url: None,
+            matched: None,
             body: (with_body && !failure.is_ambiguous(queues))
                 .then(|| body(&decoded(message).unwrap_or_else(|_| message.body.as_slice().into()))),
         }
@@ -98,10 +111,18 @@ impl MessageSample {
             error_type,
             headers,
             body,
+            trace_url,
+            matched,
         } = self;
+        let matched = matched.iter_mut().flat_map(|matched| [&mut matched.field, &mut matched.excerpt]);
         let origin = origin.iter_mut().flat_map(|origin| [&mut origin.exchange, &mut origin.routing_key]);
         let headers = headers.iter_mut().flat_map(|(name, value)| [name, value]);
-        [id, reason, first_queue, error_type, body].into_iter().flatten().chain(origin).chain(headers)
+        [id, reason, first_queue, error_type, body, trace_url]
+            .into_iter()
+            .flatten()
+            .chain(origin)
+            .chain(headers)
+            .chain(matched)
     }
 }
 

@@ -1,18 +1,51 @@
 //! The report of an inspection as text. Its strings are already escaped.
 
-use std::fmt::{Display, Write as _};
+mod causes;
 
+use std::fmt::Write as _;
+
+use super::commands::InspectCommands;
 use crate::actions::inspect::{CauseReport, CountsBy, InspectReport, MessageSample};
-use crate::cli::replay::text::{buckets, number};
-use crate::cli::suggested_command::{SuggestedCommand, TERMINAL_COLUMNS};
+use crate::cli::replay::text::{buckets, number, paragraph};
+use crate::cli::suggested_command::TERMINAL_COLUMNS;
 
-/// The causes that are shown one by one.
-const MAX_CAUSES: usize = 10;
-/// The same in the short output, and how many of them get more than one line.
-const MAX_SHORT_CAUSES: usize = 6;
-const MAX_DETAILED_SHORT_CAUSES: usize = 2;
+/// The height of the short output, without sample messages.
+const SCREEN_LINES: usize = 28;
+/// The short output has no room for a command with more causes.
+const MAX_SHORT_COMMAND_CAUSES: usize = 21;
 
-pub(super) fn report(report: &InspectReport, client: &SuggestedCommand, is_short: bool) -> String {
+pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
+    let mut out = totals(report);
+    if report.search.is_some() {
+        return out + &matches(report, commands, is_short);
+    }
+    if report.later > 0 {
+        let later = count(report.later);
+        let _ = writeln!(
+            out,
+            "{later} not counted: dead-lettered since the command started, or by a broker whose clock is ahead"
+        );
+    }
+    let next_step =
+        report.rows.first().filter(|_| is_short).map(|row| next_step(row, commands)).unwrap_or_default();
+    if !report.rows.is_empty() {
+        let advice = advice(report, commands, is_short);
+        let used = [&out, &advice, &next_step].iter().map(|text| text.lines().count()).sum();
+        out.extend([causes::describe(report, is_short.then(|| SCREEN_LINES.saturating_sub(used))), advice]);
+    }
+    for CountsBy { by, at_least, values } in report.counts.iter().filter(|_| !is_short) {
+        buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
+    }
+    if !report.oldest.is_empty() {
+        out.push_str("\nThe oldest messages\n");
+    }
+    for (position, message) in (1..).zip(&report.oldest) {
+        sample(&mut out, position, message);
+    }
+    out + &next_step
+}
+
+fn totals(report: &InspectReport) -> String {
     let (queue, read) = (&report.queue, count(report.read));
     let mut out = match report.messages {
         Some(1) => format!("{queue}: 1 message, {read} read\n"),
@@ -30,88 +63,84 @@ pub(super) fn report(report: &InspectReport, client: &SuggestedCommand, is_short
         let unknown = count(report.work_queue_unknown);
         let _ = writeln!(
             out,
-            "{unknown} with work queue unknown: a replay moves them only with --routing-key, --message-id or --fingerprint"
+            "{unknown} with work queue unknown: a replay needs --routing-key, --message-id or --fingerprint"
         );
-    }
-    if let Some(largest) = report.causes.first() {
-        causes(&mut out, report, is_short);
-        if largest.routing_key.is_some() {
-            out += "\nConsumers can report why a message has failed. To print the code:\n";
-            out += &client.to_block();
-        }
-    }
-    for CountsBy { by, at_least, values } in &report.counts {
-        buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
-    }
-    if report.later > 0 {
-        let _ = writeln!(
-            out,
-            "\n{} not counted: dead-lettered since the command started, or by a broker whose clock is ahead",
-            count(report.later)
-        );
-    }
-    if !report.oldest.is_empty() {
-        out.push_str("\nThe oldest messages\n");
-    }
-    for (position, message) in (1..).zip(&report.oldest) {
-        sample(&mut out, position, message);
     }
     out
 }
 
-fn causes(out: &mut String, report: &InspectReport, is_short: bool) {
-    out.push_str(if report.causes_at_least { "\nCauses (at least)\n" } else { "\nCauses\n" });
-    let shown =
-        &report.causes[..report.causes.len().min(if is_short { MAX_SHORT_CAUSES } else { MAX_CAUSES })];
-    for (position, one) in shown.iter().enumerate() {
-        let mut lines = cause_lines(one);
-        if is_short {
-            lines.truncate(if position < MAX_DETAILED_SHORT_CAUSES { usize::MAX } else { 1 });
-            lines = lines
-                .iter()
-                .map(|line| console::truncate_str(line, TERMINAL_COLUMNS, "…").into_owned())
-                .collect();
+/// How to see what the report can't show.
+fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
+    let mut out = String::new();
+    if !report.hidden_headers.is_empty() {
+        let remedy = if commands.has_pipeline {
+            "list them in replayPolicy.visibleHeaders"
         } else {
-            lines.extend(one.replay_command.iter().map(|command| cause_row("replay", command)));
-        }
-        let gap = if is_short && position > MAX_DETAILED_SHORT_CAUSES { "" } else { "\n" };
-        let _ = writeln!(out, "{gap}{}", lines.join("\n"));
+            "add --show-header NAME"
+        };
+        let line = format!("Hidden headers ({remedy}): {}", report.hidden_headers.join(", "));
+        let _ = writeln!(out, "{}", fit(&line, is_short));
     }
-    let rest = report.counted() - shown.iter().map(|one| one.count).sum::<u64>();
-    if rest > 0 {
-        let _ = writeln!(out, "\n  {} more with other causes", count(rest));
+    if !report.allows_bodies {
+        out += "Bodies are hidden. To compare, search and show them, set replayPolicy.allowBody to true.\n";
     }
+    if report.rows.first().is_some_and(|largest| largest.routing_key.is_some()) {
+        out += "Consumers can report why a message has failed. To print the code:\n";
+        out += &commands.client.to_block();
+    }
+    if out.is_empty() { out } else { format!("\n{out}") }
 }
 
-fn cause_lines(cause: &CauseReport) -> Vec<String> {
-    let CauseReport { id, summary, example, .. } = cause;
-    let share = if cause.share < 0.005 { "<1".to_owned() } else { format!("{:.0}", cause.share * 100.0) };
-    let pattern = cause.pattern.as_ref().map(|pattern| format!(": {pattern}"));
-    let key = cause.routing_key.as_ref().map(|key| format!(", routing key \"{key}\""));
-    let message_type = cause.message_type.as_ref().map(|name| format!(", type {name}"));
-    let details: String = [pattern, key, message_type].into_iter().flatten().collect();
-    let head = format!("  {id}  {} ({share}%)  {summary}{details}", count(cause.count));
-    let example: Vec<&str> =
-        [&example.message_id, &example.error_message].into_iter().flatten().map(String::as_str).collect();
-    let rows = [
-        ("failed", range(cause.first_failure, cause.last_failure)),
-        ("attempts", range(cause.min_attempts, cause.max_attempts)),
-        ("example", (!example.is_empty()).then(|| example.join(": "))),
-    ];
-    let shared = cause.distinguished_by.iter().map(|shared| {
-        ("typical", Some(format!("{} = {} ({} of them)", shared.name, shared.value, count(shared.count))))
-    });
-    let rows = rows.into_iter().chain(shared).filter_map(|(name, text)| Some(cause_row(name, &text?)));
-    [head].into_iter().chain(rows).collect()
+fn next_step(largest: &CauseReport, commands: &InspectCommands) -> String {
+    let (noun, ids) = match largest.variants.first() {
+        Some(variant) => ("variant", std::slice::from_ref(&variant.id)),
+        None => ("cause", largest.ids.as_slice()),
+    };
+    if ids.len() > MAX_SHORT_COMMAND_CAUSES {
+        return "\n--details shows more, including the command that replays each row.\n".to_owned();
+    }
+    let part = if largest.traits.is_empty() { "" } else { " (a part: add --expression)" };
+    let command = commands.replay_cause(largest, ids, None).to_block();
+    format!("\n--details shows more. Once you have fixed the first {noun}, replay it{part}:\n{command}")
 }
 
-fn cause_row(name: &str, text: &str) -> String {
-    format!("      {name:<9} {text}")
+fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
+    let (noun, them) = if report.shown() == 1 { ("match", "it") } else { ("matches", "all matches") };
+    let mut out = format!("\n{} {noun}\n", count(report.shown()));
+    for (position, message) in (1..).zip(&report.oldest) {
+        let Some(matched) = message.matched.as_ref().filter(|_| is_short && message.body.is_none()) else {
+            sample(&mut out, position, message);
+            continue;
+        };
+        let columns = [
+            Some(message.fingerprint.clone()),
+            message.work_queue_unknown.then(|| "work queue unknown".to_owned()),
+            message.since.map(|time| time.to_string()),
+            message.id.clone(),
+            message.error_type.clone().or_else(|| message.reason.clone()),
+        ];
+        let heading: String = columns.iter().flatten().flat_map(|column| ["  ", column]).collect();
+        let excerpt = format!("      {}: {}", matched.field, matched.excerpt);
+        let _ = writeln!(out, "{}\n{}", fit(&heading, true), fit(&excerpt, true));
+    }
+    let unlisted = report.shown() - report.oldest.len() as u64;
+    if unlisted > 0 {
+        let _ = writeln!(out, "  {} more: raise --samples", count(unlisted));
+    }
+    let [replay, discard] = commands.for_matches(report).map(|command| command.to_block());
+    format!("{out}\n{}To replay {them}:\n{replay}To discard {them}:\n{discard}", not_searched(report))
 }
 
-fn range<T: Display + PartialEq>(first: Option<T>, last: Option<T>) -> Option<String> {
-    let (first, last) = first.zip(last)?;
-    Some(if first == last { first.to_string() } else { format!("{first} to {last}") })
+pub(super) fn not_searched(report: &InspectReport) -> String {
+    let mut out = String::new();
+    for gap in report.search.iter().flat_map(|search| &search.not_searched) {
+        paragraph(&mut out, "Not searched: ", gap);
+    }
+    out
+}
+
+fn fit(line: &str, is_short: bool) -> String {
+    if is_short { console::truncate_str(line, TERMINAL_COLUMNS, "…").into_owned() } else { line.to_owned() }
 }
 
 fn sample(out: &mut String, position: u64, message: &MessageSample) {
@@ -120,6 +149,7 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
         let _ = writeln!(out, "       {name:<12} {text}");
     };
     row("fingerprint", &message.fingerprint);
+    message.matched.iter().for_each(|one| row("match", &format!("{}: {}", one.field, one.excerpt)));
     if let Some(origin) = &message.origin {
         row("from", &format!("{:?} with key {:?}", origin.exchange, origin.routing_key));
     }
@@ -132,6 +162,7 @@ fn sample(out: &mut String, position: u64, message: &MessageSample) {
     }
     message.error_type.iter().for_each(|error| row("error", error));
     message.headers.iter().for_each(|(name, value)| row(name, value));
+    message.trace_url.iter().for_each(|link| row("trace", link));
     message.body.iter().for_each(|body| row("body", body));
 }
 

@@ -6,16 +6,26 @@ use jiff::{RoundMode, Timestamp, TimestampRound, Unit};
 
 use super::fingerprints::{FingerprintListError, read_list};
 use super::flags::{Header, Reason, moment};
+use crate::actions::export::ExportSummary;
 use crate::api::rules::NO_CAUSE_ID;
 use crate::api::{DeathReason, Duration, MAX_SELECTED_FINGERPRINTS, Selection, Time};
 use crate::replay::cause;
 use crate::replay::fingerprint::Fingerprint;
+use crate::replay::search::TextSearch;
+
+/// The maximum number of messages to read without `--scan-limit`, as in a replay.
+const DEFAULT_SCAN_LIMIT: u64 = 1_000_000;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct SelectionArguments {
-    /// Select messages with this cause, as redrive inspect shows it. Repeat the flag for several.
+    /// Select messages with this cause or variant, as redrive inspect shows it. Repeat the flag for several.
     #[arg(long = "cause", value_name = "ID", value_delimiter = ',', value_parser = cause_id, help_heading = "Selection")]
     causes: Vec<String>,
+
+    /// Select messages that contain this text, in any case: in the body, a property, a header or the error, as far
+    /// as the pipeline permits. A replay gets only the fingerprints of the matches, up to 10000.
+    #[arg(long, value_name = "TEXT", value_parser = TextSearch::new, help_heading = "Selection")]
+    pub(in crate::cli) search: Option<TextSearch>,
 
     /// Select messages with this header value. Repeat the flag for several headers: all must match.
     #[arg(long = "header", value_name = "NAME=VALUE", help_heading = "Selection")]
@@ -83,6 +93,7 @@ pub(in crate::cli) struct SelectionArguments {
 }
 
 impl SelectionArguments {
+    /// All flags except `--search`, which the caller applies.
     pub(in crate::cli) fn to_selection(&self) -> Result<Selection, String> {
         let mut headers = BTreeMap::new();
         for Header { name, value } in &self.headers {
@@ -126,6 +137,31 @@ impl SelectionArguments {
         }
         Ok(all.iter().map(ToString::to_string).collect())
     }
+}
+
+pub(in crate::cli) fn scan_limit(select: &Selection) -> u64 {
+    select.scan_limit.map_or(DEFAULT_SCAN_LIMIT, i64::unsigned_abs)
+}
+
+/// Why a scan may have missed messages that the user wants.
+pub(in crate::cli) fn selection_gaps(summary: &ExportSummary, participle: &str) -> Vec<String> {
+    let ExportSummary { unread, missing_fingerprints, unjudged, work_queue_unknown, .. } = summary;
+    let gaps = [
+        (*missing_fingerprints > 0, format!("{missing_fingerprints} of the listed fingerprints were not found in the queue")),
+        (*unread > 0, format!("{unread} messages were not read: raise --scan-limit")),
+        (summary.has_consumers, "it lacks the messages that the queue's consumers hold: stop them".to_owned()),
+        (
+            summary.is_unlocked,
+            "it may lack messages that a replay or a survey holds: give the broker user configure permission on redrive.lock.*".to_owned(),
+        ),
+        (*work_queue_unknown > 0, format!("{work_queue_unknown} messages with work queue unknown are not {participle}: select them with --routing-key, --message-id or --fingerprint")),
+        (
+            *unjudged > 0,
+            format!("{unjudged} messages are not {participle}, because the selection can't be applied to them"),
+        ),
+    ];
+    let unsearched = summary.search_gaps.describe().into_iter().map(|gap| format!("not searched: {gap}"));
+    gaps.into_iter().filter_map(|(is_gap, text)| is_gap.then_some(text)).chain(unsearched).collect()
 }
 
 /// A resource stores whole seconds, as a message does. Rounding up selects the same messages as the given time.

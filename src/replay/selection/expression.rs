@@ -8,6 +8,7 @@
 //! Left out: stopping an evaluation half-way. The interpreter has no step counter and no cancellation hook, and a
 //! thread can't be ended from outside: after a deadline it would keep running.
 
+mod body_functions;
 mod check;
 mod convert;
 mod cost;
@@ -108,6 +109,9 @@ impl Expression {
             context.add_variable_from_value("properties", convert::properties(message));
         }
         if let Some(body) = body {
+            if self.uses.body_functions {
+                body_functions::add_to(&mut context, &body)?;
+            }
             context.add_variable_from_value("body", convert::body(body, self.uses.body_form)?);
         }
         if !self.uses.patterns.is_empty() {

@@ -86,6 +86,9 @@ async fn messages_of_a_shared_dlq_return_to_their_own_queues_with_their_routing_
         assert_ends(&v, "replay --dry-run --to queue:mial", 6, r#""mail"?"#);
         assert_ends(&v, "replay", 1, "add --yes");
         assert_ends(&v, "replay --yes --cause bbbbbbbbbb", 6, "covers no message");
+        assert_ends(&v, "replay --yes --without-consumers --search absent", 1, "selects none of the 5");
+        assert_ends(&v, "replay --dry-run --to queue:mail --search KEY.mail", 0, "Selected      2");
+        assert_ends(&v, "export --search KEY.mail", 0, "2 of 5 messages exported");
         assert!(
             !v.management.declarations(&v.name).await.unwrap().exchanges.contains_key("mail.return.replay")
         );
@@ -98,6 +101,28 @@ async fn messages_of_a_shared_dlq_return_to_their_own_queues_with_their_routing_
             assert_eq!(keys, vec![format!("key.{queue}"); 2]);
         }
         assert_eq!(v.ready(DLQ).await, 1);
+        fs::remove_dir_all(directory(&v)).unwrap();
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edit_archives_the_moved_originals_of_each_work_queue() {
+    in_vhost(V43, "direct-edit", async |v| {
+        shared_dlq(&v).await;
+        let edited = async |queue| {
+            let messages = deliveries(&v, queue).await;
+            let headers = messages.iter().filter_map(|one| one.properties.headers().as_ref());
+            (headers.filter(|headers| headers.contains_key("tenant")).count(), messages.len())
+        };
+        let edit = "replay --yes --without-consumers --limit 3 --set-header tenant=acme --archive kept";
+        assert_ends(&v, &format!("{edit}/file"), 6, "can't be written");
+        assert_ends(&v, edit, 3, "header tenant\n      - (none)\n      + acme");
+        assert_eq!([edited("mail").await, edited("{queue}").await], [(2, 2), (1, 1)]);
+        for archive in ["kept", "kept.2"] {
+            assert_ends(&v, &format!("restore {archive}"), 0, "restored");
+        }
+        assert_eq!(edited(DLQ).await, (0, 5));
         fs::remove_dir_all(directory(&v)).unwrap();
     })
     .await;

@@ -6,6 +6,8 @@ use cel::Program;
 use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, LiteralValue, SelectExpr};
 use regex::RegexBuilder;
 
+use super::body_functions;
+
 /// What there is to read.
 const VARIABLES: [&str; 3] = ["headers", "properties", "body"];
 
@@ -29,7 +31,7 @@ const PROPERTIES: [&str; 14] = [
 
 /// The available functions; the loops `all`, `exists`, `exists_one`, `map` and `filter` and the test `has` are
 /// macros, which are expanded before this check.
-const FUNCTIONS: [&str; 12] = [
+const FUNCTIONS: [&str; 14] = [
     "size",
     "contains",
     "startsWith",
@@ -42,6 +44,8 @@ const FUNCTIONS: [&str; 12] = [
     "bool",
     "bytes",
     "type",
+    body_functions::TYPE,
+    body_functions::STRING,
 ];
 
 /// How often an expression may name the body, since most uses copy it.
@@ -84,6 +88,7 @@ pub(super) struct UsedFields {
     pub(super) headers: bool,
     pub(super) properties: bool,
     pub(super) body_form: BodyForm,
+    pub(super) body_functions: bool,
     pub(super) loops: bool,
     /// Its parts: what is evaluated once, or once for each turn of a loop.
     pub(super) parts: u64,
@@ -210,6 +215,10 @@ impl<'a> ExpressionCheck<'a> {
             return Err(self.found(node, message));
         }
         self.uses.body_form = self.uses.body_form.max(body_form(call));
+        if body_functions::check(call).map_err(|message| self.found(node, message))? {
+            self.uses.body_functions = true;
+            self.body(node, in_loop)?;
+        }
         if name == "matches" {
             self.regex(node, call, in_loop)?;
         }
@@ -306,7 +315,7 @@ fn body_form(call: &CallExpr) -> BodyForm {
 }
 
 fn reads_body(node: &IdedExpr) -> bool {
-    node.references().has_variable("body")
+    node.references().has_variable("body") || node.references().has_function(body_functions::STRING)
 }
 
 /// What an expression gives that can be neither true nor false, as far as it shows.
@@ -320,7 +329,7 @@ fn other_than_truth(expr: &Expr) -> Option<&'static str> {
         Expr::Call(call) => match call.func_name.as_str() {
             "_+_" | "_-_" | "_*_" | "_/_" | "_%_" | "-_" => Some("the result of a calculation"),
             "size" | "int" | "uint" | "double" => Some("a number"),
-            "string" | "bytes" | "type" => Some("a text"),
+            "string" | "bytes" | "type" | body_functions::TYPE | body_functions::STRING => Some("a text"),
             _ => None,
         },
         _ => None,

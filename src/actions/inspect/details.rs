@@ -1,0 +1,75 @@
+//! Collects what an inspection shows of each cause in addition to its counts: traits, headers and a trace. Pure.
+
+use std::collections::{BTreeSet, HashMap};
+
+use super::causes::{CauseReport, TraitReport};
+use crate::replay::body_traits::BodyStatistics;
+use crate::replay::export::is_failure_header;
+use crate::replay::header_spread::HeaderStatistics;
+use crate::replay::message::Message;
+use crate::replay::trace_link::{TraceUrl, trace_id};
+
+const MAX_TRACED_CAUSES: usize = 1_000;
+const MAX_HIDDEN_HEADERS: usize = 10;
+/// The number of distinct header names that are checked for whether they are hidden.
+const MAX_HEADER_NAMES: usize = 100;
+/// The number of messages from which those names are taken.
+const HEADER_NAME_SAMPLE: u64 = 1_000;
+
+#[derive(Default)]
+pub(super) struct CauseDetails {
+    visible_headers: BTreeSet<String>,
+    trace_url: Option<TraceUrl>,
+    messages: u64,
+    bodies: BodyStatistics,
+    headers: HeaderStatistics,
+    header_names: BTreeSet<String>,
+    /// By cause id, the link of the first message that has a trace.
+    traces: HashMap<String, String>,
+}
+
+impl CauseDetails {
+    pub(super) fn new(visible_headers: &[String], trace_url: Option<TraceUrl>) -> Self {
+        Self { visible_headers: visible_headers.iter().cloned().collect(), trace_url, ..Self::default() }
+    }
+
+    pub(super) fn add(&mut self, cause_id: &str, time: Option<u64>, message: &Message, with_body: bool) {
+        if with_body {
+            self.bodies.add(cause_id, message);
+        }
+        if !self.visible_headers.is_empty() {
+            let visible =
+                self.visible_headers.iter().filter_map(|name| Some((name, message.properties.header(name)?)));
+            self.headers.add(cause_id, time, visible);
+        }
+        self.messages += 1;
+        for (name, _) in
+            message.properties.headers.iter().filter(|_| self.messages <= HEADER_NAME_SAMPLE).flatten()
+        {
+            if self.header_names.len() < MAX_HEADER_NAMES && !self.header_names.contains(name) {
+                self.header_names.insert(name.clone());
+            }
+        }
+        if self.traces.len() < MAX_TRACED_CAUSES && !self.traces.contains_key(cause_id) {
+            self.traces.extend(self.trace_link(message).map(|link| (cause_id.to_owned(), link)));
+        }
+    }
+
+    pub(super) fn trace_link(&self, message: &Message) -> Option<String> {
+        Some(self.trace_url.as_ref()?.link(&trace_id(message)?))
+    }
+
+    pub(super) fn hidden_headers(&self) -> Vec<String> {
+        let hidden =
+            self.header_names.difference(&self.visible_headers).filter(|name| !is_failure_header(name));
+        hidden.take(MAX_HIDDEN_HEADERS).cloned().collect()
+    }
+
+    pub(super) fn add_to_report(&self, cause: &mut CauseReport) {
+        cause.headers = self.headers.spread_of_all(&cause.ids);
+        cause.trace_url = cause.ids.iter().find_map(|id| self.traces.get(id)).cloned();
+        if let [id] = cause.ids.as_slice() {
+            cause.traits = self.bodies.traits(id).iter().map(TraitReport::new).collect();
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! The commands that an inspection suggests. Each selects the messages of one line of the report.
+
+use std::collections::HashMap;
+
+use crate::actions::inspect::{CauseReport, InspectReport};
+use crate::cli::suggested_command::SuggestedCommand;
+
+/// The numbers of ids and fingerprints that fit into one line of a terminal.
+const CAUSES_PER_FLAG: usize = 7;
+const FINGERPRINTS_PER_FLAG: usize = 4;
+/// More matches are selected with `--search`.
+const MAX_LISTED_FINGERPRINTS: u64 = 8;
+
+pub(super) struct InspectCommands {
+    /// Prints the code with which consumers report their errors.
+    pub(super) client: SuggestedCommand,
+    /// Replays the whole queue.
+    pub(super) replay: SuggestedCommand,
+    /// The flags that have limited the report.
+    pub(super) filters: Vec<(&'static str, String)>,
+    pub(super) has_pipeline: bool,
+    /// The target for messages that don't show in which queue they have failed, and their number by cause id.
+    pub(super) work_queue: Option<String>,
+    pub(super) without_queue: HashMap<String, u64>,
+}
+
+impl InspectCommands {
+    /// Replays the messages of a row that have one of `ids`, and for which the expression is true.
+    pub(super) fn replay_cause(
+        &self,
+        row: &CauseReport,
+        ids: &[String],
+        expression: Option<&str>,
+    ) -> SuggestedCommand {
+        let without_queue: u64 = row.ids.iter().filter_map(|id| self.without_queue.get(id)).sum();
+        let command = (self.replay.clone())
+            .with(ids.chunks(CAUSES_PER_FLAG).map(|ids| ("--cause", ids.join(","))))
+            .with(expression.map(|expression| ("--expression", expression)))
+            .with(self.target(without_queue == row.count))
+            .with(self.filters.clone());
+        self.with_reason(command)
+    }
+
+    /// The commands that replay and that discard the matches of a search.
+    pub(super) fn for_matches(&self, report: &InspectReport) -> [SuggestedCommand; 2] {
+        let listed: Vec<&str> = report.oldest.iter().map(|sample| sample.fingerprint.as_str()).collect();
+        let command = match listed.len() as u64 == report.shown() && report.shown() <= MAX_LISTED_FINGERPRINTS
+        {
+            true => self
+                .replay
+                .clone()
+                .with(listed.chunks(FINGERPRINTS_PER_FLAG).map(|all| ("--fingerprint", all.join(",")))),
+            false => self.replay.clone().with(self.filters.clone()),
+        };
+        let target = self.target(self.without_queue.values().sum::<u64>() == report.shown());
+        [command.clone().with(target), command.with([("--to", "discard")])]
+            .map(|command| self.with_reason(command))
+    }
+
+    pub(super) fn add_to_report(&self, report: &mut InspectReport) {
+        for cause in report.causes.iter_mut().chain(&mut report.rows) {
+            let row = cause.clone();
+            cause.replay_command = Some(self.replay_cause(&row, &row.ids, None).to_string());
+            for variant in &mut cause.variants {
+                variant.replay_command =
+                    self.replay_cause(&row, std::slice::from_ref(&variant.id), None).to_string();
+            }
+            for one in &mut cause.traits {
+                one.replay_command = self.replay_cause(&row, &row.ids, Some(&one.expression)).to_string();
+            }
+        }
+        if let Some(mut search) = report.search.take() {
+            [search.replay_command, search.discard_command] =
+                self.for_matches(report).map(|command| command.to_string());
+            report.search = Some(search);
+        }
+    }
+
+    /// `--to` would also redirect the messages whose work queue is known.
+    fn target(&self, all_lack_a_queue: bool) -> Option<(&'static str, String)> {
+        self.work_queue.as_ref().filter(|_| all_lack_a_queue).map(|queue| ("--to", format!("queue:{queue}")))
+    }
+
+    fn with_reason(&self, command: SuggestedCommand) -> SuggestedCommand {
+        command.with(self.has_pipeline.then_some(("-j", "REASON")))
+    }
+}

@@ -1,0 +1,100 @@
+//! `redrive replay --search`: finds the messages in this process, and selects them by fingerprint. The text can be
+//! personal data, and so enters neither a DlqReplay nor an audit record.
+
+use std::time::Duration;
+
+use super::selection::{scan_limit, selection_gaps};
+use super::{Ending, ReplayArguments};
+use crate::actions::export::{ExportSummary, MessageExport};
+use crate::actions::readable_queue::ReadableQueue;
+use crate::api::{DlqReplay, DlqReplaySpec, MAX_SELECTED_FINGERPRINTS, Selection};
+use crate::cli::cluster::get_pipeline;
+use crate::cli::escape::lines;
+use crate::cli::queue_access::ChosenQueue;
+use crate::replay::export::ExportedMessage;
+
+/// The time that an interrupted read of an edit's examples gets to requeue its messages in their order.
+const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Searches the queue of a pipeline, and then creates or prints the replay.
+pub(super) async fn run(arguments: &ReplayArguments, mut manifest: DlqReplay) -> Result<Ending, String> {
+    let cluster = arguments.cluster.connect().await?;
+    let pipeline = get_pipeline(&cluster, &manifest.spec.pipeline_ref.name).await?;
+    let queue = ReadableQueue::of_pipeline(&cluster, &pipeline, &manifest.spec.from()).await;
+    let queue = queue.map_err(|error| lines(&error.to_string()))?;
+    let broker = arguments.broker.reach_with(&cluster, &pipeline, &pipeline.spec.broker_for_replays()).await;
+    let broker = broker.map_err(|error| {
+        format!(
+            "--search reads the queue with the pipeline's credentials: {}\nWith a broker user of your own, use `redrive \
+             inspect PIPELINE --broker URI --search TEXT`, and replay by --fingerprint",
+            String::from(error)
+        )
+    })?;
+    let chosen = ChosenQueue::prepare(queue, broker, Some(pipeline), false).await?;
+    manifest.spec = select_matches(arguments, manifest.spec, &chosen).await?;
+    if arguments.print {
+        return Ok(super::show(&manifest, arguments.output));
+    }
+    let delay = if manifest.spec.edit.is_some() { REQUEUE_TIMEOUT } else { Duration::ZERO };
+    let create = Box::pin(super::create(arguments, manifest));
+    if arguments.is_interactive() {
+        return create.await;
+    }
+    // Since the scan, signals no longer end the process.
+    let interrupted = async {
+        chosen.stop.cancelled().await;
+        tokio::time::sleep(delay).await;
+    };
+    tokio::select! {
+        ending = create => ending,
+        () = interrupted => Err("interrupted; a replay that was created continues: see `redrive status`".to_owned()),
+    }
+}
+
+/// Limits the selection to the messages that contain the text of `--search`, if the flag is given.
+pub(super) async fn select_matches(
+    arguments: &ReplayArguments,
+    spec: DlqReplaySpec,
+    chosen: &ChosenQueue,
+) -> Result<DlqReplaySpec, String> {
+    let Some(search) = arguments.select.search.clone() else { return Ok(spec) };
+    let select = spec.select.clone().unwrap_or_default();
+    let scan =
+        MessageExport::new(&chosen.queue, &select, |_: &ExportedMessage| Ok(()))?.with_search(Some(search));
+    let summary = scan.run(&chosen.queue, scan_limit(&select), &chosen.broker, &chosen.stop).await;
+    let summary = summary.map_err(|error| lines(&chosen.explain(&error, &arguments.broker)))?;
+    selection_gaps(&summary, "selected").iter().for_each(|gap| eprintln!("warning: --search: {gap}"));
+    let fingerprints = fingerprints(&summary)?;
+    eprintln!("--search selects {} of {} messages", summary.exported, summary.read);
+    Ok(DlqReplaySpec { select: Some(Selection { fingerprints, ..select }), ..spec })
+}
+
+/// Never empty, because a selection without fingerprints selects all messages.
+fn fingerprints(summary: &ExportSummary) -> Result<Vec<String>, String> {
+    let ExportSummary { read, exported, matches, .. } = summary;
+    match matches.len() as u64 {
+        0 => {
+            Err(format!("--search selects none of the {read} messages that were read; no replay was started"))
+        }
+        listed if listed < *exported => Err(format!(
+            "--search selects {exported} messages, and the maximum is {MAX_SELECTED_FINGERPRINTS}: add --limit \
+             {MAX_SELECTED_FINGERPRINTS} or another selector"
+        )),
+        _ => Ok(matches.iter().map(ToString::to_string).collect()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replay::fingerprint::Fingerprint;
+
+    #[test]
+    fn search_is_refused_without_a_match_and_with_more_than_a_replay_can_list() {
+        for (exported, listed, wanted) in [(0, 0, None), (2, 2, Some(2)), (3, 2, None)] {
+            let summary =
+                ExportSummary { exported, matches: vec![Fingerprint(1); listed], ..ExportSummary::default() };
+            assert_eq!(fingerprints(&summary).ok().map(|all| all.len()), wanted);
+        }
+    }
+}

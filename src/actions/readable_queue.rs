@@ -15,7 +15,9 @@ use crate::broker::BrokerError;
 use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, Scanner};
+use crate::replay::export::ExportRules;
 use crate::replay::pipeline_queues::PipelineQueues;
+use crate::replay::trace_link::TraceUrl;
 use crate::topology::read_safety::ReaderOptions;
 
 /// How long a reader waits for the lock before it reports that it waits.
@@ -40,9 +42,10 @@ pub(crate) struct ReadableQueue {
     pub(crate) vhost: String,
     pub(crate) name: String,
     pub(crate) queues: PipelineQueues,
-    /// The headers that may be shown in addition to those of failures; `None` for all.
+    /// The headers that may be shown in addition to those of failures; `None` for all. Audit records permit fewer.
     pub(crate) headers: Option<Vec<String>>,
     pub(crate) allows_bodies: bool,
+    pub(crate) trace_url: Option<TraceUrl>,
     pub(crate) reader: ReaderOptions,
     pub(crate) lock_policy: LockPolicy,
     /// Called with the timeout if another reader has the queue.
@@ -58,6 +61,7 @@ impl ReadableQueue {
             queues: PipelineQueues::default(),
             headers: None,
             allows_bodies: true,
+            trace_url: None,
             reader: ReaderOptions::default(),
             lock_policy: LockPolicy::IfPermitted,
             on_wait: |_| (),
@@ -97,13 +101,18 @@ impl ReadableQueue {
             vhost: pipeline.spec.vhost().to_owned(),
             name,
             queues: PipelineQueues::of(&checked),
-            headers: Some(policy.audit_headers),
+            headers: Some(policy.shown_headers()),
             allows_bodies: policy.allow_body,
+            trace_url: policy.trace_url.and_then(|template| template.parse().ok()),
             reader: pipeline.spec.reader_options(),
             // A read without the lock would hide messages from the replay.
             lock_policy: if reading.is_empty() { LockPolicy::IfPermitted } else { LockPolicy::Required },
             on_wait: |_| (),
         })
+    }
+
+    pub(crate) fn export_rules(&self) -> ExportRules {
+        ExportRules { headers: self.headers.clone(), with_bodies: self.allows_bodies }
     }
 
     /// Connects, and waits for the lock. The broker shows the connection as `command`.

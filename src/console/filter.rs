@@ -1,25 +1,25 @@
 //! The filter in a page's address: which rows it shows, and the `select` that replays them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use regex::RegexBuilder;
 use serde::{Deserialize, Serialize};
 
 use super::error::PageError;
-use super::index::{MAX_HEADER_BYTES, MessageIndex, MessageRow};
+use super::index::{ContentQuery, MAX_HEADER_BYTES, MessageIndex, MessageRow};
 use crate::api::rules::NO_CAUSE_ID;
 use crate::api::{
     Category, DlqReplaySpec, Duration, MAX_SELECTED_FINGERPRINTS, ReplayFrom, ReplayTo, Selection,
     TargetQueue, Time,
 };
-use crate::replay::cause;
+use crate::replay::body_traits::BodyTrait;
+use crate::replay::cause::{self, MAX_SELECTED_CAUSES};
 use crate::replay::export::is_failure_header;
 use crate::replay::fingerprint::Fingerprint;
+use crate::replay::search::TextSearch;
 use crate::topology::names::shell_word;
 
-/// The limit of `select.causes`.
-const MAX_CAUSES: usize = 64;
+pub(super) const NEWEST_FIRST: &str = "newest";
 /// The maximum number of fingerprints in a command.
 const MAX_FLAGS: usize = 50;
 
@@ -40,24 +40,40 @@ pub(super) struct MessageFilter {
     /// `parking-lot` or `quarantine:CATEGORY`, instead of the dead-letter queue.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) from: String,
+    /// Ids of causes or variants, with commas between them.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) cause: String,
-    /// A part of the error, the id, the routing key or a header, in any case.
+    /// A part of any permitted field, in any case.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) text: String,
+    /// Whether the text matches only as a whole word.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) whole: bool,
+    /// A [`BodyTrait`].
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(super) body: String,
     /// `NAME=VALUE`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) header: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) id: String,
-    /// Matches one message, even if the queue has equal messages.
+    /// Fingerprints, with commas between them. Each matches one message, even if the queue has equal messages.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) fingerprint: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) newer: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) older: String,
-    /// The first row of the list.
+    /// The order of the causes.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(super) sort: String,
+    /// The first row of the causes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) cause_start: Option<usize>,
+    /// [`NEWEST_FIRST`] reverses the list of messages.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(super) order: String,
+    /// The first row of the messages.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) start: Option<usize>,
     /// For a new replay or an export: the scan that the page has shown.
@@ -66,7 +82,7 @@ pub(super) struct MessageFilter {
     /// For a new replay or an export: the time from which the page has counted ages.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) at: Option<Timestamp>,
-    /// For a new replay: `parking-lot`, or without a cluster `discard`, instead of the work queue.
+    /// For a new replay: `parking-lot` or `discard`, instead of the work queue.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) to: String,
     /// For a new replay: the test replay whose selection it continues.
@@ -84,6 +100,26 @@ impl MessageFilter {
     /// All messages of the same queue.
     pub(super) fn cleared(&self) -> Self {
         Self { from: self.from.clone(), ..Self::default() }
+    }
+
+    pub(super) fn is_filtered(&self) -> bool {
+        self.has_text() || self.criteria() != Ok(Selection::default())
+    }
+
+    pub(super) fn has_text(&self) -> bool {
+        !self.text.trim().is_empty()
+    }
+
+    pub(super) fn has_age(&self) -> bool {
+        !(self.newer.is_empty() && self.older.is_empty())
+    }
+
+    pub(super) fn text_search(&self) -> Result<Option<TextSearch>, String> {
+        self.has_text().then(|| Ok(TextSearch::new(&self.text)?.with_whole_word(self.whole))).transpose()
+    }
+
+    pub(super) fn body_trait(&self) -> Result<Option<BodyTrait>, &'static str> {
+        (!self.body.is_empty()).then(|| self.body.parse()).transpose()
     }
 
     pub(super) fn queue(&self) -> Result<ReplayFrom, PageError> {
@@ -117,14 +153,23 @@ impl MessageFilter {
                 "write the header as NAME=VALUE, with a value of at most {MAX_HEADER_BYTES} bytes"
             )),
         });
-        if given(&self.cause).is_some_and(|id| !cause::is_id(&id)) {
+        let list = |text: &str| text.split_terminator(',').map(str::to_owned).collect::<Vec<_>>();
+        let (causes, fingerprints) = (list(&self.cause), list(&self.fingerprint));
+        if !causes.iter().all(|id| cause::is_id(id)) {
             return Err(NO_CAUSE_ID.to_owned());
         }
+        if causes.len() > MAX_SELECTED_CAUSES {
+            return Err(format!("select at most {MAX_SELECTED_CAUSES} causes"));
+        }
+        if let Some(error) = fingerprints.iter().find_map(|text| text.parse::<Fingerprint>().err()) {
+            return Err(error.to_string());
+        }
         Ok(Selection {
-            causes: given(&self.cause).into_iter().collect(),
+            causes,
+            expression: self.body_trait()?.map(|wanted| wanted.expression()),
             headers: header.into_iter().collect::<Result<_, _>>()?,
             message_ids: given(&self.id).into_iter().collect(),
-            fingerprints: given(&self.fingerprint).into_iter().collect(),
+            fingerprints,
             newer_than: age(&self.newer)?,
             older_than: age(&self.older)?,
             ..Selection::default()
@@ -137,37 +182,42 @@ impl MessageFilter {
         index: &'a MessageIndex,
         now: Timestamp,
     ) -> Result<Vec<(usize, &'a MessageRow)>, String> {
-        let Selection { headers, newer_than, older_than, .. } = self.criteria()?;
-        let is_hidden =
-            |name: &&String| index.queue.headers.as_ref().is_some_and(|listed| !listed.contains(name));
-        if let Some(name) = headers.keys().find(is_hidden) {
-            return Err(format!(
-                "the pipeline doesn't show the header {name}: add it to replayPolicy.auditHeaders"
-            ));
+        let Selection { headers, fingerprints, newer_than, older_than, .. } = self.criteria()?;
+        if let Some(name) = headers.keys().find(|name| !index.has_header(name)) {
+            return Err(if is_failure_header(name) {
+                format!("the header {name} records the failure: search errors as text, or open a cause")
+            } else {
+                format!("the pipeline doesn't show the header {name}: add it to replayPolicy.visibleHeaders")
+            });
         }
-        if let Some(name) = headers.keys().find(|name| is_failure_header(name)) {
-            return Err(format!(
-                "the header {name} records the failure: search errors as text, or open a cause"
-            ));
+        if !self.body.is_empty() && !index.queue.allows_bodies {
+            return Err("the pipeline doesn't show bodies: set replayPolicy.allowBody".to_owned());
         }
-        let text = RegexBuilder::new(&regex::escape(self.text.trim())).case_insensitive(true).build();
-        let text = text.map_err(|_| "the search text is too long".to_owned())?;
-        let fingerprint = (!self.fingerprint.is_empty()).then(|| self.fingerprint.parse::<Fingerprint>());
-        let fingerprint = fingerprint.transpose().map_err(|error| error.to_string())?;
+        if !["", NEWEST_FIRST].contains(&&*self.order) {
+            return Err(format!("write order={NEWEST_FIRST}, or omit the order"));
+        }
+        let has_content =
+            index.search(&ContentQuery { text: self.text_search()?, body_trait: self.body_trait()? });
+        let mut wanted = BTreeMap::<Fingerprint, usize>::new();
+        fingerprints
+            .iter()
+            .flat_map(|text| text.parse())
+            .for_each(|one| *wanted.entry(one).or_default() += 1);
+        let mut take = |row: &MessageRow| {
+            wanted.get_mut(&row.fingerprint).filter(|count| **count > 0).map(|count| *count -= 1).is_some()
+        };
         let now = self.at.unwrap_or(now).as_second().unsigned_abs();
-        let is_match = |row: &MessageRow| {
+        let is_match = |(position, row): &(usize, &MessageRow)| {
             let age = row.time.map(|time| std::time::Duration::from_secs(now.saturating_sub(time)));
-            let mut texts = [&row.error, &row.routing_key].into_iter().chain(&row.id).chain(&row.headers);
-            (self.cause.is_empty() || *row.cause == self.cause)
-                && fingerprint.is_none_or(|wanted| row.fingerprint == wanted)
-                && (self.id.is_empty() || row.id.as_deref() == Some(&self.id))
+            has_content[*position]
+                && (self.cause.is_empty() || row.has_cause(&self.cause))
+                && (self.id.is_empty() || row.id.as_deref().map(str::trim) == Some(self.id.trim()))
                 && (self.header.is_empty() || row.headers.iter().any(|header| **header == self.header))
                 && newer_than.is_none_or(|most| age.is_some_and(|age| age < most.to_std()))
                 && older_than.is_none_or(|least| age.is_some_and(|age| age > least.to_std()))
-                && (self.text.is_empty() || texts.any(|part| text.is_match(part)))
+                && (fingerprints.is_empty() || take(row))
         };
-        let most = if fingerprint.is_some() { 1 } else { usize::MAX };
-        Ok(index.rows.iter().enumerate().filter(|(_, row)| is_match(row)).take(most).collect())
+        Ok(index.rows.iter().enumerate().filter(is_match).collect())
     }
 
     /// A fingerprint would claim a message of an unknown work queue for this pipeline, so the user has to name it.
@@ -188,17 +238,27 @@ impl MessageFilter {
         index: Option<&MessageIndex>,
         now: Timestamp,
     ) -> Result<ShownSelection, String> {
-        let criteria = self.criteria()?;
-        if index.is_none() && self.text.is_empty() {
+        let mut criteria = self.criteria()?;
+        if index.is_none() && !self.has_text() {
             return Ok(ShownSelection { select: criteria, ..ShownSelection::default() });
         }
         let index = index.ok_or("a search for text needs the messages: wait until the queue is read")?;
         let rows = self.selectable_rows(index, now)?;
         let first = rows.first().ok_or("no message of this work queue matches")?;
+        if !self.id.is_empty() {
+            // The filter ignores spaces around an id, but `select` does not.
+            let ids: BTreeSet<&str> = rows.iter().filter_map(|row| row.id.as_deref()).collect();
+            criteria.message_ids = ids.into_iter().map(str::to_owned).collect();
+        }
+        let has_inexact_trait = criteria.expression.take_if(|_| !index.has_exact_bodies).is_some();
         let select = if rows.len() <= MAX_SELECTED_FINGERPRINTS {
             let fingerprints = rows.iter().map(|row| row.fingerprint.to_string()).collect();
             Selection { fingerprints, newer_than: None, older_than: None, ..criteria }
-        } else if self.text.is_empty() {
+        } else if has_inexact_trait {
+            return Err(format!(
+                "more than {MAX_SELECTED_FINGERPRINTS} messages have this trait: narrow the search, or use the selection that redrive inspect prints"
+            ));
+        } else if !self.has_text() {
             within_period(&criteria, &rows).unwrap_or(criteria)
         } else {
             // `select` has no text search.
@@ -213,7 +273,12 @@ impl MessageFilter {
 
     /// The flags of a command with this filter, or else with its selection. `None` if they are too many to read.
     pub(super) fn flags(&self, select: &Selection) -> Option<String> {
-        let criteria = self.criteria().ok().filter(|_| self.text.is_empty() && self.after.is_empty());
+        let is_equivalent = |criteria: &Selection| {
+            !self.has_text()
+                && self.after.is_empty()
+                && (&criteria.expression, &criteria.message_ids) == (&select.expression, &select.message_ids)
+        };
+        let criteria = self.criteria().ok().filter(is_equivalent);
         let select = criteria.as_ref().unwrap_or(select);
         (select.fingerprints.len() <= MAX_FLAGS).then(|| selection_flags(select))
     }
@@ -223,7 +288,7 @@ impl MessageFilter {
 fn whole_causes(rows: &[&MessageRow], candidates: &[&MessageRow]) -> Option<Vec<String>> {
     let causes: BTreeSet<&str> = rows.iter().map(|row| &*row.cause).collect();
     let selected = candidates.iter().filter(|row| causes.contains(&*row.cause)).count();
-    (causes.len() <= MAX_CAUSES && selected == rows.len())
+    (causes.len() <= MAX_SELECTED_CAUSES && selected == rows.len())
         .then(|| causes.into_iter().map(str::to_owned).collect())
 }
 
@@ -266,6 +331,7 @@ pub(super) fn replay_flags(spec: &DlqReplaySpec) -> Option<String> {
 fn selection_flags(select: &Selection) -> String {
     let flags = (select.causes.iter().map(|id| ("cause", id.clone())))
         .chain(select.headers.iter().map(|(name, value)| ("header", format!("{name}={value}"))))
+        .chain(select.expression.iter().map(|expression| ("expression", expression.clone())))
         .chain(select.message_ids.iter().map(|id| ("message-id", id.clone())))
         .chain(select.fingerprints.iter().map(|fingerprint| ("fingerprint", fingerprint.clone())))
         .chain(select.failed_after.iter().map(|time| ("failed-after", time.0.to_string())))
@@ -284,6 +350,7 @@ mod tests {
 
     use super::*;
     use crate::actions::readable_queue::ReadableQueue;
+    use crate::replay::message::Message;
 
     const NOW: Timestamp = Timestamp::constant(1_000, 0);
 
@@ -314,6 +381,8 @@ mod tests {
             |((cause, id, error, time, header), letter)| MessageRow {
                 fingerprint: letter.repeat(16).parse().unwrap(),
                 cause: cause.into(),
+                variant: format!("{cause}-{}", letter.repeat(6)).into(),
+                has_whole_body: false,
                 id: id.map(Into::into),
                 error: error.into(),
                 time: Some(time),
@@ -346,6 +415,9 @@ mod tests {
     #[rstest]
     #[case("text=&header=", Some("bcdfg"))]
     #[case("header=tenant%3Dacme&newer=5m", Some("dfg"))]
+    #[case::a_cause_and_a_variant("cause=bbbbbbbbbb,cccccccccc-ffffff", Some("bcf"))]
+    #[case("fingerprint=gggggggggggggggg,cccccccccccccccc", Some("cg"))]
+    #[case::an_empty_list("fingerprint=,", None)]
     #[case("older=5m", Some("b"))]
     #[case::ages_count_from_the_page("newer=15m&at=1970-01-01T00:16:00Z", Some("bcdfg"))]
     #[case::a_whole_cause("text=INVALID", Some("dfg"))]
@@ -360,6 +432,20 @@ mod tests {
     #[test]
     fn fingerprint_selects_one_of_equal_messages() {
         assert_eq!(letters("fingerprint=gggggggggggggggg", &large_index()).unwrap(), "g");
+        assert_eq!(letters("fingerprint=gggggggggggggggg,gggggggggggggggg", &large_index()).unwrap(), "gg");
+    }
+
+    #[test]
+    fn trait_selects_whole_bodies_and_has_no_expression_if_a_body_is_cut() {
+        let mut index = MessageIndex::new(ReadableQueue::without_pipeline("/".to_owned(), "q".to_owned()), 0);
+        let messages =
+            [r#"{"currency":1}"#.to_owned(), "{}".to_owned(), "{}".to_owned() + &" ".repeat(1 << 20)];
+        let found = messages.map(|body| {
+            index.add(Message { body: body.into(), ..Message::default() });
+            select("body=missing(/currency)", &index)
+                .map(|select| (select.fingerprints.len(), select.expression.is_some()))
+        });
+        assert_eq!(found, [None, Some((1, true)), Some((1, false))]);
     }
 
     #[test]
@@ -395,6 +481,7 @@ mod tests {
 
     #[rstest]
     #[case("header=tenant%3Dacme&newer=5m", " --header 'tenant=acme' --newer-than 5m")]
+    #[case("id=a+", " --message-id a --fingerprint bbbbbbbbbbbbbbbb")]
     #[case("id=-b", " --message-id=-b")]
     #[case("text=vat", " --fingerprint dddddddddddddddd")]
     fn command_has_the_filter_or_the_fingerprints_of_a_text(#[case] query: &str, #[case] flags: &str) {
@@ -403,7 +490,9 @@ mod tests {
     }
 
     #[rstest]
-    #[case("header=token%3Dx", "auditHeaders")]
+    #[case("header=token%3Dx", "visibleHeaders")]
+    #[case("body=currency", "trait")]
+    #[case("order=up", "order=newest")]
     #[case("header=tenant", "NAME=VALUE")]
     #[case("fingerprint=4711", "16 letters")]
     #[case("newer=yesterday", "duration")]

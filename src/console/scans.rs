@@ -133,6 +133,13 @@ impl QueueSource {
     }
 }
 
+/// Why pages still show a scan although a newer one was started.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum NextScan {
+    Waiting,
+    Failed(String),
+}
+
 /// What a scan has found so far.
 #[derive(Default)]
 pub(super) struct ScanProgress {
@@ -147,6 +154,10 @@ pub(super) struct ScanProgress {
     /// The messages in the pipeline's queues, including those that a reader holds; empty if the broker doesn't answer.
     pub(super) depths: BTreeMap<String, i64>,
     pub(super) change: Option<QueueChange>,
+    pub(super) next: Option<NextScan>,
+    /// The scan that pages show until this one reads. A replay can prevent that for hours.
+    previous: Option<Arc<QueueScan>>,
+    is_outdated: bool,
     checked: Option<Timestamp>,
     /// When a page repeats the failed scan. Without it only the user does.
     retry: Option<Timestamp>,
@@ -154,6 +165,11 @@ pub(super) struct ScanProgress {
 }
 
 impl ScanProgress {
+    /// Whether its rows are about to change.
+    pub(super) fn is_pending(&self) -> bool {
+        self.result.is_none() || self.next == Some(NextScan::Waiting)
+    }
+
     fn depth_change(&self) -> Option<QueueChange> {
         let index = self.index.as_ref().filter(|_| self.result.is_some())?;
         let Some(depth) = self.depths.get(&index.queue.name) else { return Some(QueueChange::Unknown) };
@@ -163,7 +179,8 @@ impl ScanProgress {
 
     /// Arrivals replace only an empty scan, so that a list does not change while the user chooses from it.
     fn needs_repeat(&self, now: Timestamp) -> bool {
-        self.retry.is_some_and(|retry| retry <= now)
+        self.is_outdated
+            || self.retry.is_some_and(|retry| retry <= now)
             || self.index.is_some()
                 && matches!(
                     self.change,
@@ -179,11 +196,29 @@ pub(super) struct QueueScan {
 }
 
 impl QueueScan {
+    fn new(source: QueueSource, started: Timestamp, last: Option<&Arc<Self>>) -> Arc<Self> {
+        let has_rows =
+            |scan: &Arc<Self>| scan.progress().index.as_ref().is_some_and(|index| !index.rows.is_empty());
+        let previous = last.map(Self::shown).filter(has_rows);
+        if let Some(previous) = &previous {
+            previous.progress().next = Some(NextScan::Waiting);
+        }
+        Arc::new(Self {
+            started,
+            source,
+            progress: Mutex::new(ScanProgress { previous, ..ScanProgress::default() }),
+        })
+    }
+
+    fn shown(self: &Arc<Self>) -> Arc<Self> {
+        self.progress().previous.clone().unwrap_or_else(|| self.clone())
+    }
+
     pub(super) fn progress(&self) -> MutexGuard<'_, ScanProgress> {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Part of the addresses of its messages, so that an old address never shows another message.
+    /// Part of the addresses of actions, so that an old address never selects other messages.
     pub(super) fn id(&self) -> i64 {
         self.started.as_millisecond()
     }
@@ -258,6 +293,7 @@ impl QueueScan {
         {
             Err(format!("the queue {why}: choose Read again to read it anyway"))
         } else {
+            self.progress().previous = None;
             scans.free_memory();
             {
                 let mut progress = self.progress();
@@ -281,6 +317,9 @@ impl QueueScan {
         progress.index.take_if(|_| result.is_err());
         if let Some(index) = &mut progress.index {
             index.is_complete = index.rows.len() as u64 + index.of_other_queues >= progress.in_queue;
+        }
+        if let Some(previous) = &progress.previous {
+            previous.progress().next = result.clone().err().map(NextScan::Failed);
         }
         progress.result = Some(result);
     }
@@ -312,7 +351,7 @@ impl Scans {
 
     /// The last scan of a queue, without starting one.
     pub(super) fn last(&self, source: &QueueSource) -> Option<Arc<QueueScan>> {
-        self.lock().iter().find(|scan| scan.source.is_same(source)).cloned()
+        self.lock().iter().find(|scan| scan.source.is_same(source)).map(QueueScan::shown)
     }
 
     /// The last scan of a queue. A new one starts if the user requests it, if a replay has ended since, if an empty
@@ -328,9 +367,8 @@ impl Scans {
             .iter()
             .position(|scan| scan.source.is_same(source))
             .map(|position| recent.remove(position));
-        let scan = last.filter(is_current).unwrap_or_else(|| {
-            let scan =
-                Arc::new(QueueScan { started: now, source: source.clone(), progress: Mutex::default() });
+        let scan = last.clone().filter(is_current).unwrap_or_else(|| {
+            let scan = QueueScan::new(source.clone(), now, last.as_ref());
             let (running, scans) = (scan.clone(), self.clone());
             self.reads.spawn(async move {
                 let _turn = scans.turn.acquire().await;
@@ -340,18 +378,20 @@ impl Scans {
         });
         recent.insert(0, scan.clone());
         recent.truncate(MAX_SCANS);
-        scan
+        scan.shown()
     }
 
     /// Makes the next page read the queue again.
-    pub(super) fn forget(&self, source: &QueueSource) {
-        self.lock().retain(|scan| !scan.source.is_same(source));
+    pub(super) fn mark_outdated(&self, source: &QueueSource) {
+        if let Some(scan) = self.lock().iter().find(|scan| scan.source.is_same(source)) {
+            scan.progress().is_outdated = true;
+        }
     }
 
     /// The pages of a dropped index don't read their queue again, or two of them would take turns for ever.
     fn free_memory(&self) {
         let mut bytes = 0;
-        for scan in self.lock().iter() {
+        for scan in self.lock().iter().map(QueueScan::shown) {
             let mut progress = scan.progress();
             bytes += progress.index.as_ref().map_or(0, MessageIndex::bytes);
             if progress.index.take_if(|_| bytes > MAX_KEPT_BYTES).is_some() {
@@ -379,6 +419,33 @@ mod tests {
 
     use super::*;
     use crate::api::{ReplayProgress, Time};
+    use crate::broker::connection::{Endpoint, EndpointParts};
+
+    #[test]
+    fn last_rows_are_shown_and_marked_while_later_scans_wait_or_fail() {
+        let parts = EndpointParts {
+            uri: "http://rabbit.invalid",
+            username: "a",
+            password: "b",
+            ..EndpointParts::default()
+        };
+        let broker = Arc::new(ReachedBroker::direct(Endpoint::new(parts).expect("an endpoint")));
+        let (vhost, queue) = ("/".to_owned(), "q".to_owned());
+        let index = MessageIndex::new(ReadableQueue::without_pipeline(vhost.clone(), queue.clone()), 0);
+        let source = QueueSource::Broker { broker, vhost, queue, allows_unknown: false };
+        let mut first = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, None);
+        first.progress().index = Some(index);
+        first.visit(Message::default());
+        first.end(Ok(()));
+        let mut last = first.clone();
+        for why in ["a replay is reading", "the broker is down"] {
+            last = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, Some(&last));
+            assert!(first.progress().is_pending());
+            last.end(Err(why.to_owned()));
+            assert!(Arc::ptr_eq(&last.shown(), &first));
+            assert_eq!(first.progress().next, Some(NextScan::Failed(why.to_owned())));
+        }
+    }
 
     #[rstest]
     #[case(7, Some(7), None, false)]

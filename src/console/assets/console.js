@@ -1,25 +1,44 @@
 // Live updates and keys. Every page works without this script.
 
-const FOCUSABLE = "a, button, input, select, summary";
+const FOCUSABLE = "a, button, input, select, summary, textarea";
 
 /** The HTML that the server has last sent for each live element, by id. */
 const received = new Map([...document.querySelectorAll("[data-live]")].map((live) => [live.id, live.innerHTML]));
 
+/** The state of each checkbox, by key. A row can be missing for some updates while the queue is read again. */
+const checked = new Map();
+
 /**
- * Replaces the content of a live element, and keeps the focus and open details.
+ * The controls, by a key that survives an update. Equal controls, such as the checkboxes of equal messages, are numbered.
+ * @param {Element} live
+ * @returns {Map<string, Element>}
+ */
+function keyed(live) {
+  const counts = new Map();
+  return new Map([...live.querySelectorAll(FOCUSABLE)].map((element) => {
+    const name = [element.getAttribute("value"), element.getAttribute("href"), element.textContent].join();
+    counts.set(name, (counts.get(name) ?? 0) + 1);
+    return [`${name} ${counts.get(name)}`, element];
+  }));
+}
+
+/**
+ * Replaces the content of a live element, and keeps the focus, checked rows and open details.
  * @param {Element} live
  * @param {Element} fresh
  */
 function replace(live, fresh) {
-  const focus = [...live.querySelectorAll(FOCUSABLE)].findIndex((element) => element === document.activeElement);
-  const label = document.activeElement?.textContent;
-  const open = [...live.querySelectorAll("details")].map((details) => details.open);
+  const before = keyed(live);
+  const focused = document.activeElement;
+  for (const [key, old] of before) if (old instanceof HTMLInputElement) checked.set(key, old.checked);
   received.set(live.id, fresh.innerHTML);
   live.replaceChildren(...fresh.childNodes);
-  live.querySelectorAll("details").forEach((details, index) => (details.open = open[index] ?? false));
-  const focused = live.querySelectorAll(FOCUSABLE)[focus];
-  // Enter must not act on another button than the one that the user has chosen.
-  if (focused instanceof HTMLElement && focused.textContent === label) focused.focus({ preventScroll: true });
+  for (const [key, element] of keyed(live)) {
+    const old = before.get(key);
+    if (element instanceof HTMLInputElement) element.checked = checked.get(key) ?? element.checked;
+    if (old && element.matches("summary")) element.parentElement?.toggleAttribute("open", old.matches("[open] > *"));
+    if (element instanceof HTMLElement && old === focused) element.focus({ preventScroll: true });
+  }
 }
 
 async function update() {
@@ -59,11 +78,14 @@ const keys = {
   "/": () => document.getElementById("search")?.focus(),
   j: () => focusRow(1),
   k: () => focusRow(-1),
-  r: () => /** @type {HTMLElement | null} */ (document.querySelector("a.replay"))?.click(),
+  r: () => {
+    const replay = document.querySelector("#messages:has(:checked) button[value=Replay]") ?? document.querySelector("a.replay");
+    if (replay instanceof HTMLElement) replay.click();
+  },
 };
 
 document.addEventListener("keydown", (event) => {
-  const isTyping = event.target instanceof Element && event.target.matches("input, select");
+  const isTyping = event.target instanceof Element && event.target.matches("input:not([type=checkbox]), select, textarea");
   const action = keys[event.key];
   if (!action || isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
   event.preventDefault();

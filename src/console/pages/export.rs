@@ -31,7 +31,7 @@ pub(in crate::console) async fn download(
 ) -> PageResult {
     let source = console.queue(scope, name, &filter).await?.source;
     // An address that names no scan exports the messages that match now.
-    let select = if filter.scan.is_none() && filter.text.is_empty() {
+    let select = if filter.scan.is_none() && !filter.has_text() {
         filter.selection(None, Timestamp::now()).map_err(PageError::invalid)?.select
     } else {
         console.selection(&source, &filter)?.select
@@ -47,10 +47,13 @@ pub(in crate::console) async fn download(
     })?;
     console.scans.reads.spawn(async move {
         let error = match export.run(&queue, u64::MAX, &broker, &stop).await {
-            Ok(summary) if summary.unread == 0 && !summary.has_consumers => return,
-            Ok(_) => {
+            Ok(summary) if summary.unread > 0 || summary.has_consumers => {
                 "the export is incomplete, because consumers of the queue hold messages: stop them".to_owned()
             }
+            Ok(summary) if summary.missing_fingerprints > 0 => {
+                "the export is incomplete, because messages have left the queue: choose Read again".to_owned()
+            }
+            Ok(_) => return,
             Err(error) => error.to_string(),
         };
         stop.run_until_cancelled(sender.send(Err(error))).await;

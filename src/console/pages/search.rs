@@ -1,23 +1,44 @@
 //! What the pages of a queue and of a cause share: the scan's state, the search form, and the buttons.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::layout::PageRefresh;
-use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number};
+use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number, plain_text};
 use super::replay::path_of;
 use crate::actions::rights::is_permitted;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
-use crate::console::scans::{QueueChange, QueueScan, QueueSource, ScanProgress};
+use crate::console::index::MessageIndex;
+use crate::console::scans::{NextScan, QueueChange, QueueScan, QueueSource, ScanProgress};
 use crate::console::state::{Console, READ_ONLY, ShownQueue};
+use crate::replay::body_traits::TraitCount;
+use crate::replay::search::SearchGaps;
 use crate::topology::names::shell_word;
 
 const NO_PARKING_LOT: &str = "To set messages aside, the pipeline needs deadLetter.parkingLot: true.";
 const STILL_READING: &str = "Wait until the queue is read.";
 const AGES: [&str; 5] = ["15m", "1h", "6h", "1d", "7d"];
+const MAX_ROUTING_KEYS: usize = 5;
+
+/// A button that leads to the form of a replay.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct MessageAction {
+    pub(super) label: &'static str,
+    pub(super) page: &'static str,
+    pub(super) to: &'static str,
+}
+
+impl MessageAction {
+    const REPLAY: Self = Self { label: "Replay", page: "/replay", to: "" };
+    const EDIT: Self = Self { label: "Edit", page: "/edit", to: "" };
+    const SET_ASIDE: Self = Self { label: "Set aside", page: "/replay", to: "parking-lot" };
+    const DISCARD: Self = Self { label: "Discard", page: "/replay", to: "discard" };
+    pub(super) const ALL: [Self; 4] = [Self::REPLAY, Self::EDIT, Self::SET_ASIDE, Self::DISCARD];
+}
 
 /// A queue with its scan, as one request sees it.
 pub(super) struct QueueSearch {
@@ -60,12 +81,13 @@ impl QueueSearch {
     }
 
     pub(super) fn refresh(progress: &ScanProgress) -> PageRefresh {
-        if progress.result.is_none() { PageRefresh::Fast } else { PageRefresh::Normal }
+        if progress.is_pending() { PageRefresh::Fast } else { PageRefresh::Normal }
     }
 
     /// The address of a page below the queue's.
     pub(super) fn address(&self, page: &str, filter: &MessageFilter) -> String {
-        MessageFilter { start: None, ..filter.clone() }.address(&format!("{}{page}", self.queue.path))
+        MessageFilter { start: None, cause_start: None, sort: String::new(), ..filter.clone() }
+            .address(&format!("{}{page}", self.queue.path))
     }
 
     /// The address of an action on exactly the messages that this page shows for a filter.
@@ -75,20 +97,50 @@ impl QueueSearch {
         filter: &MessageFilter,
         progress: &ScanProgress,
     ) -> Result<String, &'static str> {
-        if progress.result.is_none() {
+        if progress.is_pending() {
             return Err(STILL_READING);
         }
         let scan = progress.index.as_ref().map(|_| self.scan.id());
-        let has_age = !(filter.newer.is_empty() && filter.older.is_empty());
         Ok(self.address(
             page,
-            &MessageFilter { scan, at: filter.at.or(has_age.then_some(self.now)), ..filter.clone() },
+            &MessageFilter { scan, at: filter.at.or(filter.has_age().then_some(self.now)), ..filter.clone() },
         ))
     }
 
-    /// A warning if the queue has changed since the scan.
+    pub(super) fn offered_actions(&self) -> impl Iterator<Item = MessageAction> {
+        let can_set_aside = self.queue.source.pipeline().is_some() && self.filter.from != "parking-lot";
+        MessageAction::ALL
+            .into_iter()
+            .filter(move |action| can_set_aside || *action != MessageAction::SET_ASIDE)
+    }
+
+    /// The address of an action's form, or why the action is not available.
+    pub(super) fn action_address(
+        &self,
+        action: MessageAction,
+        filter: &MessageFilter,
+        progress: &ScanProgress,
+    ) -> Result<String, &'static str> {
+        self.may_replay?;
+        let dead_letter =
+            self.queue.source.pipeline().and_then(|pipeline| pipeline.spec.dead_letter.as_ref());
+        if action == MessageAction::SET_ASIDE
+            && !dead_letter.is_some_and(|dead_letter| dead_letter.parking_lot)
+        {
+            return Err(NO_PARKING_LOT);
+        }
+        self.action(action.page, &MessageFilter { to: action.to.to_owned(), ..filter.clone() }, progress)
+    }
+
+    /// A warning if the queue has changed since the scan, or can't be read again.
     pub(super) fn change(&self, progress: &ScanProgress) -> Markup {
-        html! { @if let Some(change) = progress.change.as_ref().filter(|_| progress.result == Some(Ok(()))) {
+        html! { @if let Some(next) = progress.next.as_ref().filter(|_| progress.index.is_some()) {
+            p.notice.warn {
+                b { "This page may be out of date: " }
+                "it shows the last read (" (self.age()) "), and some of its messages may have left the queue."
+                @if let NextScan::Failed(why) = next { " The queue can't be read now: " (plain_text(why)) }
+            }
+        } @else if let Some(change) = progress.change.as_ref().filter(|_| progress.result == Some(Ok(()))) {
             p.notice.warn { b { "This page may be out of date: " } @match change {
                 QueueChange::OpenReplay(name) => { a href=(path_of(&self.queue.scope, name)) { (name) } " has been running since the last read." }
                 QueueChange::EndedReplay => { "a replay has ended since the last read." }
@@ -101,6 +153,10 @@ impl QueueSearch {
         } }
     }
 
+    fn age(&self) -> Markup {
+        ago(Some(self.scan.started.as_second().unsigned_abs()))
+    }
+
     /// How far the scan is, or how old.
     pub(super) fn state(&self, progress: &ScanProgress) -> Markup {
         let (read, listed, others) = progress
@@ -110,25 +166,49 @@ impl QueueSearch {
         html! {
             form.scan method="post" {
                 @match &progress.result {
-                    None if progress.index.is_none() => { span { "Waiting until the queue can be read" } }
+                    _ if progress.is_pending() && (progress.index.is_none() || progress.next.is_some()) => { span { "Waiting until the queue can be read" } }
                     None => {
                         span { "Reading: " (number(read)) " of " (number(progress.in_queue)) }
                         progress value=(read) max=(progress.in_queue.max(1)) aria-label="Messages read" {}
                     }
-                    Some(Ok(())) => { span { (counted(read, "message")) " read " (ago(Some(self.scan.started.as_second().unsigned_abs()))) } }
+                    Some(Ok(())) => { span { (counted(read, "message")) " read " (self.age()) } }
                     Some(Err(_)) => {}
                 }
-                @if progress.result.is_some() { button.button.small { "Read again" } }
+                @if !progress.is_pending() { button.button.small { "Read again" } }
             }
             (self.change(progress))
             @if let Some(Err(why)) = &progress.result { p.notice.warn { b { "The messages can't be read: " } (why) } }
             @if progress.result == Some(Ok(())) && listed + others < progress.in_queue {
-                p.notice.warn { "This page covers the oldest " (number(listed + others)) " of " (number(progress.in_queue)) " messages. The command redrive replay can select the others." }
+                p.notice.warn { "This page and its search cover the oldest " (number(listed + others)) " of " (number(progress.in_queue)) " messages. The command redrive replay can select the others." }
             }
             @if others > 0 { p.notice.plain { (counted(others, "message")) " in this queue belong to other work queues, and are not shown." } }
             @if let Some(warning) = progress.index.as_ref().and_then(|index| index.redelivery_warning.as_ref()) { p.notice.warn { (warning) } }
             @if progress.is_unlocked { p.notice.plain { "The broker user has no configure permission on redrive.lock.*, so messages that a replay holds may be missing." } }
+            @if let Some(index) = &progress.index { (unknown_queues(index)) (self.search_gaps(index)) }
         }
+    }
+
+    /// The parts of messages to which the filter could not be applied.
+    fn search_gaps(&self, index: &MessageIndex) -> Markup {
+        let mut gaps = Vec::new();
+        if self.filter.has_text() || !self.filter.body.is_empty() {
+            let hidden_headers = if self.filter.has_text() { index.gaps.hidden_headers } else { 0 };
+            gaps = SearchGaps { hidden_headers, ..index.gaps }.describe();
+            gaps.extend(Some(index.rows_without_contents()).filter(|count| *count > 0).map(|count| {
+                format!("the body, properties and stack trace of the newest {} (beyond the console's memory: use redrive export --search)", counted(count, "message"))
+            }));
+        }
+        if self.filter.has_age() {
+            let any_age = MessageFilter { newer: String::new(), older: String::new(), ..self.filter.clone() };
+            let count =
+                any_age.rows(index, self.now).iter().flatten().filter(|(_, row)| row.time.is_none()).count();
+            gaps.extend(
+                (count > 0).then(|| {
+                    format!("{} without a failure time (choose any age)", counted(count, "message"))
+                }),
+            );
+        }
+        html! { @if !gaps.is_empty() { p.notice.plain { b { "Not searched: " } (gaps.join("; ")) "." } } }
     }
 
     pub(super) fn form(&self) -> Markup {
@@ -144,13 +224,19 @@ impl QueueSearch {
         };
         html! {
             form.search role="search" {
-                @if !filter.from.is_empty() { input type="hidden" name="from" value=(filter.from); }
-                label.grow { "Text" input #search type="search" name="text" value=(filter.text) placeholder="in error, id, routing key or headers"; }
+                @for (name, value) in [("from", &filter.from), ("cause", &filter.cause), ("sort", &filter.sort), ("order", &filter.order)] {
+                    @if !value.is_empty() { input type="hidden" name=(name) value=(value); }
+                }
+                label.grow { "Text" input #search type="search" name="text" value=(filter.text) placeholder="in body, properties, headers or error"; }
+                label.word { input type="checkbox" name="whole" value="true" checked[filter.whole]; "Whole word" }
                 label { "Header" input name="header" value=(filter.header) placeholder="name=value"; }
                 label { "Message id" input name="id" value=(filter.id); }
                 (age("newer", "Newer than", &filter.newer))
                 (age("older", "Older than", &filter.older))
                 button.button { "Search" }
+                @if let Ok(Some(body_trait)) = filter.body_trait() {
+                    label.word { input type="checkbox" name="body" value=(filter.body) checked; "The body " (TraitCount { body_trait, count: 1 }.description()) }
+                }
             }
         }
     }
@@ -161,34 +247,19 @@ impl QueueSearch {
         let is_selectable = selection.as_ref().map(drop).map_err(String::as_str);
         let shown = selection.as_ref().ok();
         let label = match shown.and_then(|shown| shown.count) {
-            _ if !self.filter.fingerprint.is_empty() => "Replay this message…".to_owned(),
+            Some(1) if !self.filter.fingerprint.is_empty() => "Replay this message…".to_owned(),
             Some(count) => format!("Replay {}…", counted(count, "message")),
             None => "Replay…".to_owned(),
         };
-        let has_unknown =
-            progress.index.iter().flat_map(|index| &index.rows).any(|row| row.has_unknown_queue);
-        let replay = is_selectable.and(self.may_replay).and(self.action("/replay", &self.filter, progress));
-        let dead_letter =
-            self.queue.source.pipeline().and_then(|pipeline| pipeline.spec.dead_letter.as_ref());
-        let has_parking_lot = dead_letter.is_some_and(|dead_letter| dead_letter.parking_lot);
-        let is_direct = self.queue.source.pipeline().is_none();
-        let (to, aside_label) =
-            if is_direct { ("discard", "Discard…") } else { ("parking-lot", "Set aside…") };
-        let aside = MessageFilter { to: to.to_owned(), ..self.filter.clone() };
-        let aside = replay.clone().and(if has_parking_lot || is_direct {
-            self.action("/replay", &aside, progress)
-        } else {
-            Err(NO_PARKING_LOT)
-        });
+        let address = |action| is_selectable.and(self.action_address(action, &self.filter, progress));
         let rules = progress.index.as_ref().map(|index| &index.queue);
         let export = is_selectable.and(self.action("/export", &self.filter, progress));
         html! {
-            div.actions {
-                (link_button("primary replay", &label, replay.clone()))
-                @if self.filter.from != "parking-lot" { (link_button("", aside_label, aside.clone())) }
+            div.actions.all-matching {
+                (link_button("primary replay", &label, address(MessageAction::REPLAY)))
+                @for action in self.offered_actions().skip(1) { (link_button("", &format!("{}…", action.label), address(action))) }
                 @if rules.is_some() { (link_button("", "Export", export)) }
-                @if let Err(why) = replay.and(aside) { span.muted { (why) } }
-                @if has_unknown { span.muted { "A message whose work queue is unknown is selected only by its id, or on its own page." } }
+                @if let Some(why) = self.offered_actions().find_map(|action| address(action).err()) { span.muted { (why) } }
                 @if rules.is_some_and(|rules| !rules.allows_bodies) { span.muted { "An export has no bodies, because replayPolicy.allowBody is false." } }
             }
             @if let (Some(flags), Some(_)) = (shown.and_then(|shown| self.filter.flags(&shown.select)), self.queue.source.pipeline()) {
@@ -201,6 +272,23 @@ impl QueueSearch {
             }
         }
     }
+}
+
+/// Counts the messages that may belong to another work queue, by routing key.
+fn unknown_queues(index: &MessageIndex) -> Markup {
+    let mut counts = BTreeMap::<&str, usize>::new();
+    index
+        .rows
+        .iter()
+        .filter(|row| row.has_unknown_queue)
+        .for_each(|row| *counts.entry(&row.routing_key).or_default() += 1);
+    let total: usize = counts.values().sum();
+    let mut counts = Vec::from_iter(counts);
+    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    html! { @if total > 0 { p.notice.plain {
+        "The work queue of " (counted(total, "message")) " is unknown. To select them, check their rows, or use redrive replay --routing-key. "
+        @for (key, count) in counts.iter().take(MAX_ROUTING_KEYS) { span.tag { (key) ": " (number(count)) } }
+    } } }
 }
 
 /// The flag of `redrive replay` for another queue than the dead-letter queue, after a space.

@@ -1,0 +1,108 @@
+//! The parts of a message that only its own page shows.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::actions::readable_queue::ReadableQueue;
+use crate::replay::cause::CauseVariant;
+use crate::replay::export::{ExportRules, ExportedMessage, text_to_json};
+use crate::replay::message::{HeaderValue, Message};
+use crate::replay::search::{SearchableText, body_start, readable_body};
+use crate::replay::trace_link::trace_id;
+use crate::replay::{death, failure, origin, rewrite};
+
+/// The part of a body that is shown.
+pub(super) const SHOWN_BODY_BYTES: usize = 64 << 10;
+
+/// A step of a message's way.
+#[derive(Debug, Serialize, Deserialize)]
+pub(in crate::console) struct MessageEvent {
+    pub(in crate::console) time: Option<u64>,
+    pub(in crate::console) text: String,
+}
+
+/// What only the page of a message shows.
+#[derive(Debug, Serialize, Deserialize)]
+pub(in crate::console) struct MessageDetails<M = Value> {
+    /// An [`ExportedMessage`] with the start of the decoded body.
+    pub(in crate::console) message: M,
+    pub(in crate::console) body_bytes: usize,
+    /// Why the body is not the complete, decoded one.
+    pub(in crate::console) body_note: Option<String>,
+    pub(in crate::console) events: Vec<MessageEvent>,
+    /// When it was set aside, in seconds since 1970.
+    pub(in crate::console) set_aside: Option<u64>,
+    /// Can come from a hidden header, so only the link to the trace may show it.
+    pub(in crate::console) trace_id: Option<String>,
+}
+
+impl MessageDetails<ExportedMessage> {
+    /// A permitted body is left empty, because the index stores it for searches.
+    pub(super) fn new(
+        mut message: Message,
+        variant: &CauseVariant,
+        text: &SearchableText,
+        queue: &ReadableQueue,
+    ) -> Self {
+        let is_withheld = text.gaps.unclaimed_bodies > 0;
+        let body_note = if is_withheld {
+            Some("hidden, because its work queue is unknown".to_owned())
+        } else if text.gaps.undecodable_bodies > 0 {
+            readable_body(&message).err()
+        } else {
+            (text.gaps.cut_bodies > 0 || text.body.len() > SHOWN_BODY_BYTES)
+                .then(|| "only the first 64 KiB are shown; an export has all".to_owned())
+        };
+        let rules = ExportRules { with_bodies: queue.allows_bodies && !is_withheld, ..queue.export_rules() };
+        Self {
+            body_note,
+            events: events(&message),
+            set_aside: message
+                .properties
+                .header(rewrite::header::SET_ASIDE_AT)
+                .and_then(HeaderValue::as_time),
+            trace_id: trace_id(&message).filter(|_| queue.trace_url.is_some() || queue.headers.is_none()),
+            body_bytes: std::mem::take(&mut message.body).len(),
+            message: ExportedMessage::of_variant(message, variant, &rules),
+        }
+    }
+}
+
+impl MessageDetails {
+    pub(super) fn from_records(json: &[u8], body: &[u8]) -> Option<Self> {
+        let mut details: Self = serde_json::from_slice(json).ok()?;
+        if let Some(shown) = details.message.get_mut("body") {
+            *shown = text_to_json(body_start(body, SHOWN_BODY_BYTES));
+        }
+        Some(details)
+    }
+}
+
+/// The broker records only the first time of deaths with the same queue and reason.
+fn events(message: &Message) -> Vec<MessageEvent> {
+    let time = |name| message.properties.header(name)?.as_time();
+    let published = origin::origin(message).map(|origin| {
+        let exchange = if origin.exchange.is_empty() { "the default exchange" } else { &origin.exchange };
+        let text = format!("Published to {exchange} with the key {}", origin.routing_key);
+        MessageEvent { time: failure::publish_time(message), text }
+    });
+    let repeated = |count: u64| if count > 1 { format!(", {count} times") } else { String::new() };
+    let replayed = time(rewrite::header::AT).filter(|_| rewrite::replays(message) > 0).map(|time| {
+        MessageEvent { time: Some(time), text: format!("Replayed{}", repeated(rewrite::replays(message))) }
+    });
+    let mut deaths = death::deaths(message).entries;
+    deaths.reverse();
+    deaths.sort_by_key(|death| death.time);
+    let deaths = deaths.into_iter().map(|death| {
+        let what = match death.reason.as_deref() {
+            Some("rejected") => "Rejected by a consumer of",
+            Some("expired") => "Waited and expired in",
+            Some("delivery_limit") => "Exceeded the delivery limit of",
+            Some("maxlen") => "Exceeded the length limit of",
+            _ => "Dead-lettered in",
+        };
+        let text = format!("{what} {}{}", death.queue.unwrap_or_default(), repeated(death.count));
+        MessageEvent { time: death.time, text }
+    });
+    published.into_iter().chain(replayed).chain(deaths).collect()
+}

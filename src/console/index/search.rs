@@ -1,0 +1,71 @@
+//! Searches the stored bodies and fields of an index.
+
+use super::{MessageIndex, MessageRow};
+use crate::replay::body_traits::BodyTrait;
+use crate::replay::search::{SearchableText, TextSearch};
+
+/// The number of searches whose results are kept. Each open page repeats its search with every update.
+const MAX_KEPT_SEARCHES: usize = 8;
+
+/// The part of a filter that needs more than a row.
+#[derive(Clone, PartialEq)]
+pub(in crate::console) struct ContentQuery {
+    pub(in crate::console) text: Option<TextSearch>,
+    pub(in crate::console) body_trait: Option<BodyTrait>,
+}
+
+impl MessageIndex {
+    /// Whether each row matches. A repeated query reads only the rows that were added since.
+    pub(in crate::console) fn search(&self, query: &ContentQuery) -> Vec<bool> {
+        let mut searches = self.searches.borrow_mut();
+        let known = searches.iter().position(|(known, _)| known == query);
+        let mut matches = known.map(|known| searches.remove(known).1).unwrap_or_default();
+        let (mut bodies, mut fields) = (self.bodies.reader(), self.fields.reader());
+        for (position, row) in self.rows.iter().enumerate().skip(matches.len()) {
+            let has_trait = query.body_trait.as_ref().is_none_or(|wanted| {
+                row.has_whole_body && bodies.get(position).is_some_and(|body| wanted.matches(body))
+            });
+            let has_text = |text: &TextSearch| match bodies.get(position).zip(fields.get(position)) {
+                Some((body, fields)) => text.is_match(body, str::from_utf8(fields).unwrap_or_default()),
+                None => text.is_match(&[], &row.searchable_text().fields),
+            };
+            matches.push(has_trait && query.text.as_ref().is_none_or(has_text));
+        }
+        searches.insert(0, (query.clone(), matches.clone()));
+        searches.truncate(MAX_KEPT_SEARCHES);
+        matches
+    }
+
+    /// The searched parts of the rows at some positions.
+    pub(in crate::console) fn texts(
+        &self,
+        positions: impl Iterator<Item = usize>,
+    ) -> impl Iterator<Item = SearchableText> {
+        let (mut bodies, mut fields) = (self.bodies.reader(), self.fields.reader());
+        positions.map(move |position| match bodies.get(position).zip(fields.get(position)) {
+            Some((body, fields)) => SearchableText {
+                body: body.to_vec(),
+                fields: String::from_utf8_lossy(fields).into_owned(),
+                ..SearchableText::default()
+            },
+            None => self.rows[position].searchable_text(),
+        })
+    }
+
+    /// The number of rows whose contents did not fit into memory.
+    pub(in crate::console) fn rows_without_contents(&self) -> usize {
+        self.rows.len() - self.bodies.count()
+    }
+}
+
+impl MessageRow {
+    /// The fields that can be searched without the message's contents.
+    fn searchable_text(&self) -> SearchableText {
+        let mut text = SearchableText::default();
+        text.add_field("messageId", self.id.as_deref().unwrap_or_default());
+        text.add_field("error", &self.error);
+        text.add_field("routingKey", &self.routing_key);
+        self.headers.iter().for_each(|header| text.add_field("header", header));
+        text
+    }
+}

@@ -1,0 +1,311 @@
+//! Finds a string in the parts of a message that a user may see. Hidden parts never reach the matcher.
+
+#[cfg(test)]
+mod tests;
+
+use std::borrow::Cow;
+use std::ops::{AddAssign, Range};
+
+use regex::{Regex, RegexBuilder};
+
+use super::error_text::{error_message, is_error_text};
+use super::export::{ExportRules, is_failure_header};
+use super::message::{HeaderValue, Message, Properties, truncate};
+use super::pipeline_queues::PipelineQueues;
+use super::{body, failure, origin};
+
+const MAX_SEARCH_CHARACTERS: usize = 200;
+/// The characters of an excerpt on each side of the match.
+const CONTEXT_CHARACTERS: usize = 40;
+const SEPARATOR: char = '\0';
+
+/// A literal string that matches in any case.
+#[derive(Clone, Debug)]
+pub(crate) struct TextSearch {
+    pattern: Regex,
+    is_whole_word: bool,
+}
+
+/// The first field that matches, with an excerpt in one line. All parts are unescaped text from the message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct SearchMatch {
+    pub(crate) field: String,
+    pub(crate) before: String,
+    pub(crate) matched: String,
+    pub(crate) after: String,
+}
+
+/// The permitted parts of a message.
+#[derive(Debug, Default)]
+pub(crate) struct SearchableText {
+    /// Names and values in turn, each followed by [`SEPARATOR`].
+    pub(crate) fields: String,
+    /// Decompressed if possible, and empty if it is hidden.
+    pub(crate) body: Vec<u8>,
+    pub(crate) gaps: SearchGaps,
+}
+
+/// The numbers of messages with a part that is not searched.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct SearchGaps {
+    pub(crate) hidden_bodies: u32,
+    /// Their work queue is unknown.
+    pub(crate) unclaimed_bodies: u32,
+    pub(crate) cut_bodies: u32,
+    pub(crate) undecodable_bodies: u32,
+    pub(crate) hidden_headers: u32,
+}
+
+impl TextSearch {
+    pub(crate) fn new(text: &str) -> Result<Self, String> {
+        let text = text.trim();
+        if !(1..=MAX_SEARCH_CHARACTERS).contains(&text.chars().count()) {
+            return Err(format!("search for a text of 1 to {MAX_SEARCH_CHARACTERS} characters"));
+        }
+        let pattern = RegexBuilder::new(&regex::escape(text)).case_insensitive(true).build();
+        Ok(Self { pattern: pattern.map_err(|error| error.to_string())?, is_whole_word: false })
+    }
+
+    /// A whole word does not continue in a letter or digit: `4711` is in `order-4711`, but not in `a47110`.
+    pub(crate) fn with_whole_word(self, is_whole_word: bool) -> Self {
+        Self { is_whole_word, ..self }
+    }
+
+    pub(crate) fn find(&self, text: &SearchableText) -> Option<SearchMatch> {
+        self.locate(&text.body, &text.fields, SearchMatch::new)
+    }
+
+    /// As [`Self::find`], for the stored parts of a [`SearchableText`] and without an excerpt.
+    pub(crate) fn is_match(&self, body: &[u8], fields: &str) -> bool {
+        self.locate(body, fields, |_, _, _| ()).is_some()
+    }
+
+    fn locate<T>(
+        &self,
+        body: &[u8],
+        fields: &str,
+        result: impl Fn(&str, &str, Range<usize>) -> T,
+    ) -> Option<T> {
+        let search = |field: &str, text: &str| Some(result(field, text, self.range_in(text)?));
+        // Most messages don't match, and need not be split.
+        let in_fields = || {
+            self.pattern
+                .is_match(fields)
+                .then(|| split_fields(fields))?
+                .find_map(|(name, value)| search(name, value))
+        };
+        let body = to_text(body);
+        let unescaped = body.contains('\\').then(|| unescape_json(&body));
+        unescaped.and_then(|text| search("body", &text)).or_else(|| search("body", &body)).or_else(in_fields)
+    }
+
+    fn range_in(&self, text: &str) -> Option<Range<usize>> {
+        let is_in_word = |at: usize| {
+            text[..at].ends_with(char::is_alphanumeric) && text[at..].starts_with(char::is_alphanumeric)
+        };
+        let mut found = self.pattern.find(text)?;
+        while self.is_whole_word && (is_in_word(found.start()) || is_in_word(found.end())) {
+            let next =
+                (found.start() + 1..text.len()).find(|at| text.is_char_boundary(*at) && !is_in_word(*at))?;
+            found = self.pattern.find_at(text, next)?;
+        }
+        Some(found.range())
+    }
+}
+
+impl PartialEq for TextSearch {
+    fn eq(&self, other: &Self) -> bool {
+        (self.pattern.as_str(), self.is_whole_word) == (other.pattern.as_str(), other.is_whole_word)
+    }
+}
+
+impl SearchMatch {
+    fn new(field: &str, text: &str, found: Range<usize>) -> Self {
+        let (before, after) = (&text[..found.start], &text[found.end..]);
+        let start = before.char_indices().nth_back(CONTEXT_CHARACTERS - 1).map_or(0, |(start, _)| start);
+        let end = truncate(after, CONTEXT_CHARACTERS).len();
+        let line = |text: &str| text.replace(char::is_control, " ");
+        let dots = |is_cut| if is_cut { "…" } else { "" };
+        Self {
+            field: field.to_owned(),
+            before: format!("{}{}", dots(start > 0), line(&before[start..])),
+            matched: line(&text[found]),
+            after: format!("{}{}", line(&after[..end]), dots(end < after.len())),
+        }
+    }
+}
+
+impl SearchableText {
+    pub(crate) fn of(
+        message: &Message,
+        queues: &PipelineQueues,
+        rules: &ExportRules,
+        max_body_bytes: usize,
+    ) -> Self {
+        let mut text = Self::default();
+        let properties = &message.properties;
+        let key = origin::origin(message).map(|origin| origin.routing_key);
+        let strings = [
+            ("messageId", &properties.message_id),
+            ("correlationId", &properties.correlation_id),
+            ("error", &error_message(message)),
+            ("routingKey", &key.or_else(|| Some(origin::arrival(message).1.to_owned()))),
+            ("type", &properties.kind),
+            ("appId", &properties.app_id),
+            ("userId", &properties.user_id),
+            ("replyTo", &properties.reply_to),
+            ("contentType", &properties.content_type),
+            ("contentEncoding", &properties.content_encoding),
+            ("clusterId", &properties.cluster_id),
+        ];
+        for (name, value) in strings {
+            value.iter().for_each(|value| text.add_field(name, value));
+        }
+        for (name, value) in properties.headers.iter().flatten() {
+            if is_failure_header(name) || rules.headers.as_ref().is_none_or(|listed| listed.contains(name)) {
+                text.add_header(name, value);
+            } else {
+                text.gaps.hidden_headers = 1;
+            }
+        }
+        if !rules.with_bodies {
+            text.gaps.hidden_bodies = 1;
+        } else if failure::has_unknown_queue(message, queues) {
+            text.gaps.unclaimed_bodies = 1;
+        } else {
+            let decoded = readable_body(message);
+            let body = decoded.as_deref().unwrap_or(&message.body);
+            text.body = body_start(body, max_body_bytes).to_vec();
+            text.gaps.undecodable_bodies = decoded.is_err().into();
+            text.gaps.cut_bodies = (decoded.is_ok() && body.len() > max_body_bytes).into();
+        }
+        text
+    }
+
+    pub(crate) fn field(&self, wanted: &str) -> Option<&str> {
+        split_fields(&self.fields).find_map(|(name, value)| (name == wanted).then_some(value))
+    }
+
+    pub(crate) fn add_field(&mut self, name: &str, value: &str) {
+        for part in [name, value] {
+            self.fields.push_str(&part.replace(SEPARATOR, " "));
+            self.fields.push(SEPARATOR);
+        }
+    }
+
+    /// An application's header is `NAME=VALUE`. Of a failure header only the strings count, because its times and
+    /// counters would match many numbers by chance.
+    fn add_header(&mut self, name: &str, value: &HeaderValue) {
+        let is_failure = is_failure_header(name);
+        let (mut pending, mut values) = (vec![value], Vec::new());
+        while let Some(value) = pending.pop() {
+            match value {
+                HeaderValue::Array(items) => pending.extend(items.iter().rev()),
+                HeaderValue::Table(table) => pending.extend(table.values().rev()),
+                HeaderValue::Text(bytes) | HeaderValue::Bytes(bytes) => values.push(to_text(bytes)),
+                HeaderValue::Short(text) => values.push(text.into()),
+                _ if is_failure => {}
+                other => values.extend(other.printed().map(Cow::Owned)),
+            }
+        }
+        let text = values.join("\n");
+        if is_error_text(name) && text.trim().contains('\n') {
+            self.add_field("stack trace", &text);
+        } else {
+            self.add_field(
+                &format!("header {name}"),
+                &if is_failure { text } else { format!("{name}={text}") },
+            );
+        }
+    }
+}
+
+impl AddAssign for SearchGaps {
+    fn add_assign(&mut self, other: Self) {
+        self.hidden_bodies += other.hidden_bodies;
+        self.unclaimed_bodies += other.unclaimed_bodies;
+        self.cut_bodies += other.cut_bodies;
+        self.undecodable_bodies += other.undecodable_bodies;
+        self.hidden_headers += other.hidden_headers;
+    }
+}
+
+impl SearchGaps {
+    /// The phrases after `Not searched:`.
+    pub(crate) fn describe(&self) -> Vec<String> {
+        let gaps = [
+            (self.hidden_bodies, "the body", "set replayPolicy.allowBody"),
+            (self.hidden_headers, "the hidden headers", "list them in replayPolicy.visibleHeaders"),
+            (self.unclaimed_bodies, "the body", "work queue unknown"),
+            (self.cut_bodies, "the end of the large body", "use redrive export --search"),
+            (self.undecodable_bodies, "the compressed body", "not gzip or deflate, or over 1 MiB"),
+        ];
+        let describe = |(count, part, why): (u32, &str, &str)| {
+            (count > 0)
+                .then(|| format!("{part} of {count} message{} ({why})", if count == 1 { "" } else { "s" }))
+        };
+        gaps.into_iter().filter_map(describe).collect()
+    }
+}
+
+fn split_fields(fields: &str) -> impl Iterator<Item = (&str, &str)> {
+    let mut parts = fields.split(SEPARATOR);
+    std::iter::from_fn(move || parts.next().zip(parts.next()))
+}
+
+/// As [`body::decoded`], and also decodes gzip that the message does not declare.
+pub(crate) fn readable_body(message: &Message) -> Result<Cow<'_, [u8]>, String> {
+    match body::decoded(message)? {
+        Cow::Borrowed(bytes @ [0x1f, 0x8b, 8, ..]) => {
+            let properties =
+                Properties { content_encoding: Some("gzip".to_owned()), ..Properties::default() };
+            let declared = Message { properties, body: bytes.to_vec(), ..Message::default() };
+            let why = |_| "the body begins as gzip, but is invalid or has more than 1 MiB when it is decoded";
+            Ok(body::decoded(&declared).map_err(why)?.into_owned().into())
+        }
+        decoded => Ok(decoded),
+    }
+}
+
+/// Cuts UTF-8 between characters.
+pub(crate) fn body_start(body: &[u8], max_bytes: usize) -> &[u8] {
+    &body
+        [..str::from_utf8(body).map_or(max_bytes.min(body.len()), |text| text.floor_char_boundary(max_bytes))]
+}
+
+/// Reads bytes that are not UTF-8 as Latin-1. That also keeps the strings within binary formats.
+pub(crate) fn to_text(bytes: &[u8]) -> Cow<'_, str> {
+    if let Ok(text) = str::from_utf8(bytes) {
+        return text.into();
+    }
+    let mut text = String::with_capacity(2 * bytes.len());
+    for chunk in bytes.utf8_chunks() {
+        text.push_str(chunk.valid());
+        text.extend(chunk.invalid().iter().copied().map(char::from));
+    }
+    text.into()
+}
+
+/// Resolves each valid escape sequence, even if the text as a whole is not JSON.
+fn unescape_json(mut rest: &str) -> String {
+    let mut text = String::with_capacity(rest.len());
+    while let Some((plain, escaped)) = rest.split_once('\\') {
+        let (letter, length) = escaped_character(escaped).unwrap_or(('\\', 0));
+        text.push_str(plain);
+        text.push(letter);
+        rest = &escaped[length..];
+    }
+    text + rest
+}
+
+/// The character that the text after a backslash stands for, and the length of its notation.
+fn escaped_character(text: &str) -> Option<(char, usize)> {
+    let first = text.chars().next()?;
+    if first != 'u' {
+        return Some((b"\"\\/\x08\x0c\n\r\t"["\"\\/bfnrt".find(first)?].into(), 1));
+    }
+    let unit = |digits: &str| u16::from_str_radix(digits.get(..4)?, 16).ok();
+    let low_surrogate = text.get(5..)?.strip_prefix("\\u").and_then(unit);
+    let letter = char::decode_utf16([unit(&text[1..])?].into_iter().chain(low_surrogate)).next()?.ok()?;
+    Some((letter, 6 * letter.len_utf16() - 1))
+}

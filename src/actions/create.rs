@@ -43,6 +43,14 @@ pub(crate) async fn create(
                 attempt += 1;
                 replay.metadata.name = Some(format!("{name}-{attempt}"));
             }
+            // An older CRD drops `to.edited`, and then misses a target.
+            Err(kube::Error::Api(status))
+                if replay.spec.edit.is_some() && status.message.contains("set exactly one of") =>
+            {
+                return Err(ActionError::Invalid(
+                    "the cluster's CRDs have no spec.edit: upgrade Redrive first".to_owned(),
+                ));
+            }
             Ok(stored) if dry_run => {
                 require_selectors(replay.spec.select.as_ref(), &stored.spec.select.unwrap_or_default())?;
                 dry_run = false;

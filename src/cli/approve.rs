@@ -1,9 +1,10 @@
 //! `redrive approve`: shows the plan of another user's replay and approves it.
 
 use super::cluster::Cluster;
-use super::confirm::confirm;
+use super::confirm::ask;
 use super::output::OutputFormat;
 use super::print;
+use super::replay::edit::print_examples;
 use super::replay::follow::{Until, follow};
 use super::replay::{Ending, failed, text};
 use crate::actions::approve::{self, PendingApproval};
@@ -13,6 +14,9 @@ const AFTER_HELP: &str = "\
 The approval is valid only for this plan and for at most --max-messages
 messages. You can't change or withdraw it, but `redrive cancel NAME` ends the
 replay.
+
+For a replay that edits messages, the command shows the edit. If you may read
+the messages, it also shows their values before and after.
 
 To request a replay: redrive replay PIPELINE
 
@@ -67,14 +71,19 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, String> {
     let PendingApproval { replay, plan, approver: me } = &pending;
     let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
     print(&format!("{}\n", text::plan(replay, plan)));
+    let stop = print_examples(&cluster, replay).await?;
     let (question, consequence) = wording(&pending, most);
-    if !arguments.yes && !confirm(&format!("As {me}, approve {question}?"))? {
+    let answer = stop.run_until_cancelled(ask(format!("As {me}, approve {question}?")));
+    if !arguments.yes && !answer.await.unwrap_or(Ok(false))? {
         return Err("not approved".to_owned());
     }
     let approved = approve::approve(&cluster, &pending, most, arguments.comment.as_deref()).await?;
     print(&format!("approved by {me}: {consequence}\n"));
     match arguments.watch {
-        true => follow(&cluster, &approved, Until::Ended, OutputFormat::Text).await,
+        true => stop
+            .run_until_cancelled(follow(&cluster, &approved, Until::Ended, OutputFormat::Text))
+            .await
+            .ok_or("interrupted, but the replay continues")?,
         false => Ok(Ending::Good),
     }
 }
@@ -84,7 +93,8 @@ fn wording(PendingApproval { replay, plan, .. }: &PendingApproval, most: i64) ->
     let operation = replay.spec.operation();
     if operation == ReplayOperation::Replay {
         let most = text::number(most);
-        return (format!("moving at most {most} messages"), format!("at most {most} messages move"));
+        let verb = if replay.spec.edit.is_some() { "editing and moving" } else { "moving" };
+        return (format!("{verb} at most {most} messages"), format!("at most {most} messages move"));
     }
     // A higher limit adds no message to an exact plan.
     let messages = if plan.exact.is_some() { most.min(text::most(replay, plan)) } else { most };

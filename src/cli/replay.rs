@@ -2,12 +2,14 @@
 
 mod batch;
 mod direct;
+pub(super) mod edit;
 mod ending;
 mod fingerprints;
 mod flags;
 pub(super) mod follow;
 mod interactive;
 mod manifest;
+mod search;
 pub(super) mod selection;
 mod settings;
 pub(super) mod text;
@@ -20,6 +22,7 @@ use k8s_openapi::jiff::Timestamp;
 
 use self::batch::BatchArguments;
 use self::direct::DirectArguments;
+use self::edit::EditArguments;
 use self::flags::{QueueOrExchange, moment};
 use self::follow::{Screen, Until};
 use self::selection::SelectionArguments;
@@ -59,6 +62,8 @@ Examples:
       --justification \"10 of ORD-1123, fixed in 4.2.1\"
   redrive replay orders --header x-tenant-id=42 --rate 20 --print \\
       --justification \"tenant 42 asked\"
+  redrive replay orders --message-id order-4711 --patch-file fix.json \\
+      --justification \"typo in the currency\"
   redrive replay --selector team=payments \\
       --justification \"the database is back\"";
 
@@ -147,6 +152,9 @@ pub(super) struct ReplayArguments {
 
     #[command(flatten)]
     select: SelectionArguments,
+
+    #[command(flatten)]
+    edit: EditArguments,
 
     /// Maximum messages per second. Default: 10.
     #[arg(long, value_name = "PER-SECOND", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Pace")]
@@ -297,6 +305,12 @@ pub(super) fn run(arguments: &ReplayArguments) -> Ending {
     };
     if arguments.is_direct() {
         return super::block_on(direct::run(arguments, manifest.spec)).unwrap_or_else(failed);
+    }
+    if arguments.select.search.is_some() {
+        return match arguments.pipeline.is_some() && !arguments.follow {
+            true => super::block_on(search::run(arguments, manifest)).unwrap_or_else(failed),
+            false => failed("--search selects messages for one new replay: name a pipeline, without --all, --selector and --follow".to_owned()),
+        };
     }
     if arguments.pipeline.is_none() {
         return super::block_on(batch::run(arguments, manifest.spec)).unwrap_or_else(failed);

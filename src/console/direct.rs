@@ -12,11 +12,14 @@ use super::filter::replay_flags;
 use super::scans::{QueueSource, Scans};
 use crate::actions::create::direct::flag_names::name_form_fields;
 use crate::actions::create::direct::{DirectReplay, DirectReplayError};
+use crate::actions::edit_examples::EditExample;
 use crate::actions::error::ActionError;
 use crate::api::conditions::ReplayReason::{
     self, Cancelled, Completed, CompletedWithFailures, MessagesReturned, PreflightFailed,
 };
-use crate::api::{DlqReplay, ReplayOperation, Time};
+use crate::api::{DlqReplay, ReplayEdit, Time};
+use crate::replay::json_difference::compact;
+use crate::topology::names::shell_word;
 
 const MAX_REPLAYS: usize = 32;
 const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);
@@ -40,8 +43,10 @@ pub(super) struct ConsoleReplayState {
     pub(super) parts: Vec<watch::Sender<DlqReplay>>,
     pub(super) warnings: Vec<String>,
     pub(super) new_exchanges: Vec<String>,
-    /// The audit file and the archive, which only a discard writes.
-    pub(super) files: Option<[PathBuf; 2]>,
+    pub(super) audit_file: Option<PathBuf>,
+    /// One for each part of a discard or an edit.
+    pub(super) archives: Vec<PathBuf>,
+    pub(super) examples: Option<Vec<EditExample>>,
 }
 
 pub(super) struct ConsoleReplay {
@@ -77,7 +82,8 @@ impl ConsoleReplay {
         let spec = &self.request.spec;
         match error {
             DirectReplayError::HasPipeline(refusal) => {
-                refusal.with_advice(spec, replay_flags(spec).as_deref())
+                let edit = spec.edit.as_ref().map(edit_flags).unwrap_or_default();
+                refusal.with_advice(spec, replay_flags(spec).map(|flags| flags + &edit).as_deref())
             }
             DirectReplayError::Invalid(error) => name_form_fields(&error.to_string()),
             _ => error.to_string(),
@@ -92,8 +98,8 @@ impl ConsoleReplay {
             let (count, message) = (summary.replayed, name_form_fields(&summary.message));
             report(&format!("{queue}: {count} {}: {message}", operation.participle()));
         }
-        let Some([audit, archive]) = state.files else { return };
-        if operation == ReplayOperation::Discard {
+        let Some(audit) = state.audit_file else { return };
+        for archive in state.archives {
             report(&format!("Archive       {}, for `redrive restore`", archive.display()));
         }
         report(&format!("Audit records {}", audit.display()));
@@ -116,7 +122,9 @@ impl ConsoleReplay {
                 .filter_map(|part| part.new_exchange())
                 .map(str::to_owned)
                 .collect(),
-            files: Some([audit.clone(), archive.clone()]),
+            audit_file: Some(audit.clone()),
+            archives: direct.archives(&archive),
+            examples: direct.examples.clone(),
             ..ConsoleReplayState::default()
         };
         if direct.has_error() {
@@ -149,6 +157,15 @@ impl ConsoleReplay {
         }
         Ok(worst)
     }
+}
+
+/// The flags of `redrive replay` for an edit, each after a space.
+fn edit_flags(ReplayEdit { set_headers, remove_headers, patch }: &ReplayEdit) -> String {
+    (set_headers.iter().map(|header| ("set-header", format!("{}={}", header.name, header.value))))
+        .chain(remove_headers.iter().map(|name| ("remove-header", name.clone())))
+        .chain(patch.iter().map(|patch| ("patch", compact(patch))))
+        .map(|(flag, value)| format!(" --{flag}={}", shell_word(&value)))
+        .collect()
 }
 
 /// The command that restores an archive to a vhost and a queue.
@@ -205,7 +222,7 @@ impl ConsoleReplays {
         scans.reads.clone().spawn(async move {
             let (result, refusal) = match replay.run(&source, &directory).await {
                 Ok(result) => {
-                    scans.forget(&source);
+                    scans.mark_outdated(&source);
                     replay.report_result(report);
                     (result, None)
                 }

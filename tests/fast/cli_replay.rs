@@ -46,6 +46,16 @@ fn adaptive_flag_sets_its_field() {
 }
 
 #[test]
+fn edit_flags_keep_the_text_of_the_patch_and_wrap_the_target() {
+    let patch = r#"[{"op": "add", "path": "/a", "value": 123456789012345678901234567890.10}]"#;
+    let flags = "replay orders --dry-run --print -o json --to origin --set-header a=b,c=d --remove-header e --patch-file -";
+    let ended = redrive_with(&Vec::from_iter(flags.split(' ')), format!("\u{feff}{patch}\n").as_bytes(), &[]);
+    let spec = &serde_json::from_str::<serde_json::Value>(&ended.out).unwrap()["spec"];
+    let edit = serde_json::json!({"setHeaders": [{"name": "a", "value": "b,c=d"}], "removeHeaders": ["e"], "patch": patch});
+    assert_eq!((&spec["edit"], &spec["to"]), (&edit, &serde_json::json!({"edited": {"origin": {}}})));
+}
+
+#[test]
 fn a_ramp_needs_only_its_beginning() {
     let ended = replay(&["--print", "--name", "a", "--ramp-from", "1"]);
     assert!(ended.out.contains("ramp:\n      every: 30s\n      factor: 2\n      from: 1\n"), "{}", ended.out);
@@ -84,6 +94,11 @@ fn a_replay_without_a_name_gets_one_with_the_time() {
 #[case::queue_and_resource(&["replay", "--queue", "dead", "--suspend"], "cannot be used with")]
 #[case::queue_and_target(&["replay", "--queue", "dead", "--to", "parking-lot"], "without a pipeline, write")]
 #[case::archive(&["replay", "--queue", "dead", "--archive", "a"], "--archive needs --to discard")]
+#[case::empty_patch(&["replay", "orders", "--dry-run", "--patch", ""], "--patch: ")]
+#[case::patch_file(&["replay", "orders", "--dry-run", "--patch-file", "nowhere"], "--patch-file: the input does not exist")]
+#[case::protected_header(&["replay", "orders", "--dry-run", "--set-header", "x-death=1"], "--set-header: \"x-death\"")]
+#[case::edited_discard(&["replay", "orders", "--dry-run", "--remove-header", "a", "--to", "discard"], "can't be edited")]
+#[case::edited_batch(&["replay", "--all", "--dry-run", "--remove-header", "a"], "cannot be used with")]
 #[case::kubeconfig(&["approve", "orders-1", "--kubeconfig", "nowhere"], "nowhere")]
 #[case::most(&["approve", "orders-1", "--max-messages", "0"], "0 is not in 1..")]
 fn a_flag_that_can_not_be_used_is_explained(#[case] arguments: &[&str], #[case] why: &str) {

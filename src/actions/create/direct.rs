@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::assignment::{AssignedMessages, TargetAssignment};
 use super::generated_name;
+use crate::actions::edit_examples::{EditExample, EditExampleCollector};
 use crate::actions::missing::suggest_nearest;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
@@ -40,6 +41,7 @@ use crate::topology::names::is_replay_lock;
 use crate::topology::read_safety::ReaderOptions;
 
 pub(crate) use assignment::UnplannedMessages;
+pub(crate) use files::needs_archive;
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
 const NAMESPACE: &str = "redrive.cli";
@@ -68,6 +70,8 @@ pub(crate) struct DirectReplay {
     pub(crate) parts: Vec<DirectReplayPart>,
     pub(crate) in_queue: u64,
     pub(crate) unplanned: UnplannedMessages,
+    /// `None` without an edit.
+    pub(crate) examples: Option<Vec<EditExample>>,
     from: ReplayedQueue,
     reader: ReaderOptions,
 }
@@ -80,7 +84,7 @@ pub(crate) struct DirectReplayPart {
     plan: NewPlan,
     /// Whether the target lacks the exchange through which messages keep their routing key.
     needs_exchange: bool,
-    /// The archive of a discard, once it is complete.
+    /// The archive of a discard or an edit, once it is complete.
     archive: OnceLock<PathBuf>,
 }
 
@@ -105,6 +109,7 @@ impl DirectReplay {
             name: generated_name(&stem, Timestamp::now()).trim_start_matches('-').to_owned(),
             parts: Vec::new(),
             in_queue: 0,
+            examples: None,
             unplanned: UnplannedMessages::default(),
             from: ReplayedQueue { endpoint, guard, vhost: queue.vhost.clone(), queue: queue.name.clone() },
             reader: ReaderOptions { is_periodic: spec.is_adaptive(), ..queue.reader },
@@ -113,7 +118,7 @@ impl DirectReplay {
         let locked =
             ReadableQueue { lock_policy: LockPolicy::Required, reader: direct.reader, ..queue.clone() };
         let scanner = locked.open(broker, "redrive plan of a replay", stop).await?;
-        let planned = Box::pin(direct.plan_parts(&scanner, spec, whole, stop)).await;
+        let planned = Box::pin(direct.plan_parts(&scanner, queue, spec, whole, stop)).await;
         scanner.close().await;
         planned.map(|()| direct)
     }
@@ -127,6 +132,7 @@ impl DirectReplay {
     async fn plan_parts(
         &mut self,
         scanner: &Scanner,
+        queue: &ReadableQueue,
         spec: &DlqReplaySpec,
         whole: ReplayRun,
         stop: &CancellationToken,
@@ -140,18 +146,21 @@ impl DirectReplay {
             Criteria { queues: PipelineQueues { routes, ..PipelineQueues::default() }, ..whole.criteria };
         let selection = CompiledSelection::new(criteria, true).map_err(ScanError::from)?;
         let queues = observed.queues.keys().filter(|name| *name != dlq).cloned().collect();
-        let assignment = TargetAssignment::new(selection, spec.to(), queues, whole.limits.messages);
+        let mut assignment = TargetAssignment::new(selection, spec.to(), queues, whole.limits.messages);
+        assignment.edit = EditExampleCollector::new(spec, queue);
         let assignment = scanner.scan(whole.limits.scan, stop, assignment).await?;
         routes::refuse_external_queue(&observed, dlq, &assignment)?;
         self.in_queue = scanner.queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
         self.unplanned = assignment.unplanned(self.in_queue);
+        self.examples = assignment.edit.map(|collector| collector.examples);
         let spec = DlqReplaySpec { requested_by: Some(management.whoami().await?.name), ..spec.clone() };
         for (target, messages) in assignment.targets.into_iter().filter(|(_, all)| all.within_limit > 0) {
             let (causes, work_queues) = (messages.causes(), messages.work_queues_finding(&target));
+            let variants = messages.variants(&causes);
             let (mut replay, run) = self.part(&spec, &target, messages)?;
             let lacks_exchange = !routes::has_replay_exchange(&observed, &target);
             let plan = plan_with(scanner, &run, lacks_exchange, stop).await?;
-            let mut shown = ReplayPlan { for_review: true, causes, ..plan.shown.clone() };
+            let mut shown = ReplayPlan { for_review: true, causes, variants, ..plan.shown.clone() };
             shown
                 .findings
                 .extend(work_queues.into_iter().chain(routes::check_temporary_target(&observed, &target)));
@@ -210,6 +219,7 @@ impl DirectReplay {
             max_rate: Some(i32::MAX),
             allowed_targets: Some(vec![replay.spec.to().kind()]),
             allow_body: true,
+            allow_edit: true,
             ..ReplayPolicy::default()
         };
         let name = RunName {
@@ -217,6 +227,6 @@ impl DirectReplay {
             name: &replay.name_any(),
             uid: &replay.uid().unwrap_or_default(),
         };
-        Ok(replay.spec.to_run(name, &pipeline, &[], &policy).map_err(InvalidRun::Replay)?)
+        Ok(replay.spec.to_archived_run(name, &pipeline, &[], &policy).map_err(InvalidRun::Replay)?)
     }
 }

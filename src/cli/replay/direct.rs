@@ -9,10 +9,11 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use super::edit::describe_examples;
 use super::interactive::confirm_start;
 use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::create::direct::flag_names::{name_flags, with_renamed_fields};
-use crate::actions::create::direct::{DirectReplay, DirectReplayError, UnplannedMessages};
+use crate::actions::create::direct::{DirectReplay, DirectReplayError, UnplannedMessages, needs_archive};
 use crate::actions::overview::only_work_queue;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, TargetKind};
@@ -63,7 +64,7 @@ pub(super) struct DirectArguments {
     #[arg(long, value_name = "FILE", group = "direct")]
     audit_file: Option<PathBuf>,
 
-    /// The new file in which --to discard first saves the messages. Default: QUEUE-TIME.archive.jsonl.
+    /// The new file in which a discard or an edit first saves the messages. Default: QUEUE-TIME.archive.jsonl.
     #[arg(long, value_name = "FILE", group = "direct")]
     archive: Option<PathBuf>,
 
@@ -86,9 +87,10 @@ fn check_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Result<(), 
     if !matches!(spec.to().kind(), TargetKind::WorkQueue | TargetKind::Queue | TargetKind::Discard) {
         return Err("--to: without a pipeline, write work-queue, queue:NAME or discard".to_owned());
     }
-    if arguments.direct.archive.is_some() && spec.operation() != ReplayOperation::Discard {
+    if arguments.direct.archive.is_some() && !needs_archive(spec) {
         return Err(
-            "--archive needs --to discard: to save messages before a replay, use redrive export".to_owned()
+            "--archive needs --to discard or an edit: to save messages before a replay, use redrive export"
+                .to_owned(),
         );
     }
     if spec.guard.is_some() && spec.operation() == ReplayOperation::Discard {
@@ -105,6 +107,7 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
         return Ok(refused(&format!("--archive: {path:?} exists already: name a new file")));
     }
     let chosen = choose_queue(arguments).await?;
+    let spec = super::search::select_matches(arguments, spec, &chosen).await?;
     let direct = match DirectReplay::plan(&chosen.queue, &chosen.broker, &spec, &chosen.stop).await {
         Ok(direct) => direct,
         Err(DirectReplayError::Scan(error)) if !matches!(error, ScanError::Unsafe(_)) => {
@@ -184,6 +187,7 @@ fn describe_plans(arguments: &ReplayArguments, direct: &DirectReplay) -> String 
             out.push('\n');
         }
     }
+    out.extend(direct.examples.as_deref().map(describe_examples));
     out
 }
 
@@ -210,7 +214,7 @@ async fn prepare(
     let audit = arguments.audit_file.clone().unwrap_or_else(|| direct.default_file("audit"));
     let archive = arguments.archive.clone().unwrap_or_else(|| direct.default_file("archive"));
     let audit_file = direct.prepare(&audit, &archive, &chosen.queue, &chosen.broker, &chosen.stop).await?;
-    if direct.parts.iter().any(|part| part.replay.spec.operation() == ReplayOperation::Discard) {
+    for archive in direct.archives(&archive) {
         print(&format!("Archive       {}, for `redrive restore`\n", text::clean(&archive.to_string_lossy())));
     }
     print(&format!("Audit records {}\n", text::clean(&audit.to_string_lossy())));

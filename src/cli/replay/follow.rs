@@ -11,6 +11,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use kube::runtime::WatchStreamExt as _;
 use kube::runtime::watcher::{self, watch_object};
 
+use super::edit::print_examples;
 use super::ending::Ending;
 use super::text;
 use crate::actions::cluster::Connected;
@@ -108,6 +109,10 @@ impl Screen {
         until: Until,
     ) -> Result<Ending, String> {
         let (last, ending) = self.watch(cluster, replay, until).await?;
+        self.clear_bar();
+        if self.output == OutputFormat::Text {
+            print_examples(cluster, &last).await?;
+        }
         self.end(&last);
         Ok(ending)
     }
@@ -192,10 +197,13 @@ impl Screen {
         bar.set_message(fit_to_bar(message));
     }
 
-    fn end(&self, replay: &DlqReplay) {
+    fn clear_bar(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
         }
+    }
+
+    fn end(&self, replay: &DlqReplay) {
         let summary = replay.status.as_ref().and_then(|status| status.summary.as_ref());
         let text = match summary {
             Some(summary) => text::summary(replay, summary),

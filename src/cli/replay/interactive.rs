@@ -3,6 +3,7 @@
 use kube::ResourceExt;
 use kube::api::DeleteParams;
 
+use super::edit::print_examples;
 use super::follow::Until;
 use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::cluster::Connected;
@@ -32,10 +33,7 @@ pub(super) async fn run(
     let mut interrupted = Box::pin(interruption()?);
     let mut replay = create(cluster, manifest, arguments.name.is_none()).await?;
     let name = replay.name_any();
-    let reviewed = tokio::select! {
-        reviewed = review(arguments, cluster, &mut replay) => reviewed,
-        () = &mut interrupted => Err("interrupted before the start".to_owned()),
-    };
+    let reviewed = review(arguments, cluster, &mut replay, &mut interrupted).await;
     if let Some(ended) = reviewed.transpose() {
         if let Err(error) = delete_unstarted(cluster, &name).await {
             eprintln!("warning: dlqreplay/{name} was not deleted: {}", String::from(error));
@@ -58,22 +56,36 @@ async fn review(
     arguments: &ReplayArguments,
     cluster: &Connected,
     replay: &mut DlqReplay,
+    interrupted: &mut (impl Future<Output = ()> + Unpin),
 ) -> Result<Option<Ending>, String> {
     let ending;
-    (*replay, ending) = arguments.screen(replay).watch(cluster, replay, Until::Planned).await?;
+    (*replay, ending) =
+        unless(&mut *interrupted, arguments.screen(replay).watch(cluster, replay, Until::Planned)).await?;
     let operation = replay.spec.operation();
     if ending == Ending::Good && replay.finding(NO_SUCH_CAUSE_CHECK).is_some() {
         return Ok(Some(refused(
             "--cause selects no message: `redrive inspect` shows the causes in the queue",
         )));
     }
+    print_examples(cluster, replay).await?;
     if let Some(summary) = replay.summary() {
         let is_preview = replay.spec.dry_run && ending == Ending::Good;
         let result = if is_preview { text::dry_run(operation) } else { text::summary(replay, summary) };
         print(&text::wrap_for(&std::io::stdout(), result));
         return Ok(Some(ending));
     }
-    confirm_start(arguments, &[replay]).await.map(|()| None)
+    unless(interrupted, confirm_start(arguments, &[replay])).await.map(|()| None)
+}
+
+async fn unless<T>(
+    interrupted: impl Future<Output = ()>,
+    step: impl Future<Output = Result<T, String>>,
+) -> Result<T, String> {
+    tokio::select! {
+        biased;
+        () = interrupted => Err("interrupted before the start".to_owned()),
+        result = step => result,
+    }
 }
 
 /// Fails unless the user or `--yes` confirms the plans, which have the same operation.

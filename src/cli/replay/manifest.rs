@@ -30,7 +30,7 @@ pub(super) fn manifest(
                 .to_owned(),
         );
     }
-    let spec = DlqReplaySpec {
+    let mut spec = DlqReplaySpec {
         pipeline_ref: PipelineRef { name: pipeline.to_owned() },
         from: arguments.from.clone().map(from).transpose()?,
         to: arguments.to.clone().map(|place| to(place, arguments.to_key.as_deref())).transpose()?,
@@ -58,6 +58,7 @@ pub(super) fn manifest(
         cancel: false,
         ttl_after_finished: arguments.ttl,
         recovery: None,
+        edit: None,
     };
     if arguments.to_key.is_some() && !matches!(spec.to, Some(ReplayTo::Exchange(_))) {
         return Err("--to-key needs --to exchange:NAME".to_owned());
@@ -67,6 +68,7 @@ pub(super) fn manifest(
             "--adaptive needs a target with consumers: leave it out to set aside or discard".to_owned()
         );
     }
+    arguments.edit.add_to(&mut spec)?;
     let name = arguments.name.clone().unwrap_or_else(|| generated_name(pipeline, now));
     let mut manifest = DlqReplay::new(&name, spec);
     manifest.metadata.namespace.clone_from(&arguments.cluster.namespace);

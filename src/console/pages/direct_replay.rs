@@ -12,7 +12,7 @@ use serde::Deserialize;
 use super::layout::{PageLayout, PageRefresh};
 use super::parts::{ago, badge, capitalized, command, counted, facts, phase_badge, plain_text, seconds};
 use super::replay::ReplayPageQuery;
-use super::{ConsoleState, PageResult, replay_sections as sections};
+use super::{ConsoleState, PageResult, edit, replay_sections as sections};
 use crate::actions::create::direct::flag_names::{name_form_fields, with_renamed_fields};
 use crate::actions::error::ActionError;
 use crate::api::conditions::ReplayReason;
@@ -42,8 +42,12 @@ pub(in crate::console) async fn show(
     let (operation, queue, title) = (spec.operation(), &spec.pipeline_ref.name, title(&replay));
     let stage = stage(console.own_replays()?, &replay, &state);
     let queue_path = console.queue_path(&replay.vhost, queue);
-    let (class, verb) =
-        if operation == ReplayOperation::Discard { ("destructive", "delete") } else { ("primary", "replay") };
+    let (class, verb) = match operation {
+        ReplayOperation::Discard => ("destructive", "delete"),
+        _ if spec.edit.is_some() => ("primary", "edit and replay"),
+        _ => ("primary", "replay"),
+    };
+    let examples = state.examples.as_deref().map(edit::examples).unwrap_or_default();
     let content = html! {
         div #state .stack data-live {
             div { div.title { h1 { (title) } (stage_badge(&state)) } p.lead { (spec.justification) } }
@@ -59,6 +63,7 @@ pub(in crate::console) async fn show(
         div #progress .stack data-live {
             @if matches!(state.stage, Running | Ended(_)) && state.refusal.is_none() { @for part in &parts { (progress(part)) } }
         }
+        div #edit data-live { (edit::section(spec.edit.as_ref(), &examples)) }
         div #plan .columns data-live { @for part in &parts { (sections::plan(part)) } (sections::request(&replay.request)) }
     };
     let refresh = match state.stage {
@@ -71,7 +76,8 @@ pub(in crate::console) async fn show(
 }
 
 fn title(ConsoleReplay { request, .. }: &ConsoleReplay) -> String {
-    format!("{} from {}", capitalized(request.spec.operation().noun()), request.spec.pipeline_ref.name)
+    let noun = if request.spec.edit.is_some() { "edit and replay" } else { request.spec.operation().noun() };
+    format!("{} from {}", capitalized(noun), request.spec.pipeline_ref.name)
 }
 
 fn stage_badge(state: &ConsoleReplayState) -> Markup {
@@ -91,8 +97,10 @@ fn stage_badge(state: &ConsoleReplayState) -> Markup {
 fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplayState) -> Markup {
     let (operation, queue) = (replay.request.spec.operation(), &replay.request.spec.pipeline_ref.name);
     let is_discard = operation == ReplayOperation::Discard;
-    let has_deleted = is_discard
-        && state.parts.iter().any(|part| part.borrow().summary().is_some_and(|summary| summary.replayed > 0));
+    let restores: Vec<String> = (state.parts.iter().zip(&state.archives))
+        .filter(|(part, _)| part.borrow().summary().is_some_and(|summary| summary.replayed > 0))
+        .map(|(_, archive)| (replays.restore_command)(&archive.to_string_lossy(), &replay.vhost, queue))
+        .collect();
     html! { section.card {
         @match state.stage {
             Planning => { p { "The console reads the queue and checks the targets. It waits while another reader has the queue." } }
@@ -101,19 +109,19 @@ fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplay
                 @if is_discard { p.notice.bad { b { "No consumer gets these messages." } " The discard saves them in the archive, and then deletes them from the queue." } }
                 @for exchange in &state.new_exchanges { p.muted { "The replay adds the exchange " code { (exchange) } ", so that messages keep their routing key." } }
             }
-            Preparing if is_discard => { p { "The console writes the archive. No message is deleted until the archive is complete." } }
+            Preparing if !state.archives.is_empty() => { p { "The console writes the archive. No message is " (operation.participle()) " until the archive is complete." } }
             Preparing | Running => { p { "You can close this page. If you stop the console, the remaining messages stay in the queue." } }
             Ended(_) => {}
         }
         @if let Some(why) = &state.refusal {
             p { b { "No message was " (operation.participle()) "." } }
             @for line in why.lines() { @if let Some(line) = line.strip_prefix("  ") { (command(line)) } @else { p { (capitalized(line)) } } }
-        } @else if let Some([audit, archive]) = &state.files {
+        } @else if let Some(audit) = &state.audit_file {
             (facts([
                 ("Vhost", Some(html! { (replay.vhost) })),
                 ("Audit records", Some(html! { code #audit { (audit.display()) } })),
-                ("Archive", is_discard.then(|| html! { code #archive { (archive.display()) } })),
-                ("To undo", has_deleted.then(|| command(&(replays.restore_command)(&archive.to_string_lossy(), &replay.vhost, queue)))),
+                ("Archive", (!state.archives.is_empty()).then(|| html! { div #archive { @for archive in &state.archives { div { code { (archive.display()) } } } } })),
+                (if is_discard { "To undo" } else { "To restore the originals" }, (!restores.is_empty()).then(|| command(&restores.join("\n")))),
             ]))
         }
     } }

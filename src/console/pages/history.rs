@@ -15,13 +15,15 @@ use super::layout::{PageLayout, PageRefresh, with_visible_controls};
 use super::parts::{ago, badge, number, operation_badge, phase_badge, seconds};
 use super::{ConsoleState, PageResult};
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, ReplayOperation, ReplayRecord, ReplayTo, RetryPipeline, Selection, Time};
+use crate::api::{
+    DlqReplay, ReplayEdit, ReplayOperation, ReplayRecord, ReplayTo, RetryPipeline, Selection, Time,
+};
 use crate::console::error::PageError;
 use crate::console::state::Console;
 
 /// The replays on the page. The downloads have all.
 const MAX_SHOWN: usize = 200;
-const COLUMNS: [&str; 16] = [
+const COLUMNS: [&str; 17] = [
     "namespace",
     "name",
     "pipeline",
@@ -38,6 +40,7 @@ const COLUMNS: [&str; 16] = [
     "deleted",
     "operation",
     "failedAgain",
+    "edit",
 ];
 
 #[derive(Default, Serialize)]
@@ -62,6 +65,7 @@ struct HistoryRow {
     /// The records of earlier operators have none.
     operation: Option<ReplayOperation>,
     failed_again: Option<i64>,
+    edit: Option<ReplayEdit>,
 }
 
 impl HistoryRow {
@@ -82,6 +86,7 @@ impl HistoryRow {
             approved_by: replay.spec.approval.map(|approval| approval.approved_by),
             justification: Some(replay.spec.justification),
             select: replay.spec.select,
+            edit: replay.spec.edit,
             dry_run: replay.spec.dry_run,
             deleted: false,
         }
@@ -144,7 +149,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
                         (number(row.moved)) @if let Some(operation) = row.operation { small { (operation.participle()) } }
                         @if let Some(count @ 1..) = row.failed_again { small { (number(count)) " failed again" } }
                     }
-                    td { @if let Some(operation) = row.operation { (operation_badge(operation)) " " } (row.result.map_or_else(|| badge("plain", "New"), phase_badge)) }
+                    td { @if let Some(operation) = row.operation { (operation_badge(operation)) " " } @if row.edit.is_some() { (badge("plain", "Edit")) " " } (row.result.map_or_else(|| badge("plain", "New"), phase_badge)) }
                 } } }
             } }
             @if rows.len() > MAX_SHOWN { p.muted { "The downloads have all " (number(rows.len())) " replays." } }

@@ -2,6 +2,7 @@
 
 use axum::Form;
 use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect};
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -9,17 +10,22 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
+use super::edit::EditFields;
 use super::layout::PageLayout;
-use super::parts::{NO_REQUESTER, command, counted, facts};
+use super::parts::{NO_REQUESTER, capitalized, command, counted, facts};
 use super::replay_sections::selection;
 use super::search::from_flag;
 use super::{ConsoleState, PageResult, replay, rest};
 use crate::actions::create::{self, generated_name};
 use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
-use crate::api::{DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayTo, Selection, TargetQueue};
+use crate::api::{
+    DlqReplay, DlqReplaySpec, EffectiveReplayPolicy, ReplayPolicy, ReplayTo, Selection, TargetKind,
+    TargetQueue,
+};
 use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, ShownSelection};
+use crate::console::index::MessageDetails;
 use crate::console::state::{Console, ShownQueue};
 
 /// The messages of a test replay.
@@ -28,7 +34,7 @@ const DEFAULT_RATE: i32 = 10;
 /// The operator cancels a plan that is not started within this time.
 const PLAN_LIFETIME: &str = "1h";
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(in crate::console) struct ReplayForm {
     /// Chosen when the form is shown, so that a second click finds the replay of the first.
@@ -48,82 +54,178 @@ pub(in crate::console) struct ReplayForm {
     target_queue: String,
     #[serde(default)]
     without_consumers: bool,
+    #[serde(flatten)]
+    edit: EditFields,
+}
+
+impl ReplayForm {
+    fn selection(&self) -> Result<Selection, PageError> {
+        serde_json::from_str(&self.select).map_err(invalid_form)
+    }
+}
+
+fn invalid_form(why: impl std::fmt::Display) -> PageError {
+    PageError::invalid(format!("the form is invalid: {why}"))
 }
 
 pub(in crate::console) async fn show(
     State(console): ConsoleState,
-    Path((namespace, name)): Path<(String, String)>,
+    Path(names): Path<(String, String)>,
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
+    show_new_form(&console, names, &filter, false).await
+}
+
+pub(in crate::console) async fn show_with_edit(
+    State(console): ConsoleState,
+    Path(names): Path<(String, String)>,
+    Query(filter): Query<MessageFilter>,
+) -> PageResult {
+    if !filter.to.is_empty() || !filter.after.is_empty() {
+        return Err(PageError::invalid(
+            "an edit starts a new replay to the work queue: remove to and after from the address",
+        ));
+    }
+    show_new_form(&console, names, &filter, true).await
+}
+
+async fn show_new_form(
+    console: &Console,
+    (scope, name): (String, String),
+    filter: &MessageFilter,
+    is_edit: bool,
+) -> PageResult {
+    if !console.has_cluster() {
+        console.own_replays()?;
+    }
+    let queue = console.queue(scope, name, filter).await?;
+    let (ShownSelection { select, count, example }, tested) = selected(console, &queue, filter).await?;
+    let form = ReplayForm {
+        name: generated_name(&queue.name, Timestamp::now()),
+        select: json!(select).to_string(),
+        shown: count,
+        rate: policy(&queue).map_or(DEFAULT_RATE, |policy| policy.resolved().max_rate.min(DEFAULT_RATE)),
+        edit: if is_edit { EditFields::new(only_message(console, &queue, &select)) } else { tested },
+        ..ReplayForm::default()
+    };
+    render(console, &queue, filter, &form, example, None).await
+}
+
+/// `example` is the error of the first message, and `problem` the reason why the form is shown again.
+async fn render(
+    console: &Console,
+    queue: &ShownQueue,
+    filter: &MessageFilter,
+    form: &ReplayForm,
+    example: Option<String>,
+    problem: Option<String>,
+) -> PageResult {
     let is_direct = !console.has_cluster();
-    let may_create = if is_direct {
-        console.own_replays().map(|_| true)?
-    } else {
-        is_permitted(&console.cluster_for(&namespace, &name)?, "create", None).await?
+    let may_create =
+        is_direct || is_permitted(&console.cluster_for(&queue.scope, &queue.name)?, "create", None).await?;
+    let (select, policy, is_edit) = (form.selection()?, policy(queue), form.edit.is_present());
+    let limits = policy.as_ref().map(ReplayPolicy::resolved);
+    let kind = target(console, filter, "")?.map_or(TargetKind::WorkQueue, |to| to.kind());
+    let replay_title = if is_edit { "Edit and replay" } else { "Replay messages" };
+    let (title, to, destination) = match (kind, is_direct) {
+        (TargetKind::Discard, true) => ("Discard messages", "", "an archive on this machine"),
+        (TargetKind::Discard, false) => ("Discard messages", " --to discard", "no queue"),
+        (TargetKind::ParkingLot, _) => ("Set messages aside", " --to parking-lot", "its parking lot"),
+        (_, true) => (replay_title, "", "the queue in which each message has failed"),
+        (_, false) => (replay_title, "", "its work queue"),
     };
-    let queue = console.queue(namespace, name, &filter).await?;
-    let ShownSelection { select, count, example } = selected(&console, &queue, &filter).await?;
-    let status = queue.source.pipeline().and_then(|pipeline| pipeline.status.as_ref());
-    let policy = status.and_then(|status| Some(&status.effective.as_ref()?.replay_policy));
-    let rate = policy.map_or(DEFAULT_RATE, |policy| policy.max_rate.min(DEFAULT_RATE));
-    let is_aside = target(&console, &filter, "")?.is_some();
-    let (title, to, destination) = match (is_aside, is_direct) {
-        (true, true) => ("Discard messages", "", "an archive on this machine"),
-        (true, false) => ("Set messages aside", " --to parking-lot", "its parking lot"),
-        (false, true) => ("Replay messages", "", "the queue in which each message has failed"),
-        (false, false) => ("Replay messages", "", "its work queue"),
-    };
-    let flags = filter
-        .flags(&select)
-        .map(|select| format!("{}{}{to}{select}", console.flags(&queue.scope), from_flag(&filter.from)));
-    let form_address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
+    let flags = filter.flags(&select).filter(|_| !is_direct && !is_edit);
+    let address = MessageFilter { to: filter.to.clone(), ..filter.cleared() }
         .address(&format!("{}/replay", queue.path));
     let content = html! {
         h1 { (title) }
-        form.card.form method="post" action=(form_address) {
-            input type="hidden" name="name" value=(generated_name(&queue.name, Timestamp::now()));
-            input type="hidden" name="select" value=(json!(select));
-            @if let Some(count) = count { input type="hidden" name="shown" value=(count); }
+        @if let Some(refusal) = policy_refusal(queue, filter, kind, is_edit) { (refusal) } @else { form.card.form method="post" action=(address) {
+            @if let Some(problem) = problem { p.notice.bad role="alert" { (capitalized(&problem)) } }
+            @if kind == TargetKind::Discard && !is_direct { p.notice.bad { b { "A discard deletes messages permanently." } " To keep a copy, export them first." } }
+            input type="hidden" name="name" value=(form.name);
+            input type="hidden" name="select" value=(form.select);
+            @if let Some(count) = form.shown { input type="hidden" name="shown" value=(count); }
             (facts([
                 ("Messages", Some(html! {
-                    @if let Some(count) = count { b { (counted(count, "message")) } @if filter.after.is_empty() { " at the last read" } @else { " left by the test" } }
+                    @if let Some(count) = form.shown { b { (counted(count, "message")) } @if filter.after.is_empty() { " at the last read" } @else { " left by the test" } }
                     small { @if select.fingerprints.is_empty() { "The plan applies the selection to the queue, and counts the messages." } @else { "The plan takes no other message." } }
                 })),
                 ("Selection", Some(selection(Some(&select)))),
                 ("First message", example.map(|error| html! { span.error { (error) } })),
                 ("From", Some(html! { @if !is_direct { @if filter.from.is_empty() { "the dead-letter queue" } @else { (filter.from) } " of " } (queue.name) })),
                 ("To", Some(html! { (destination) })),
-                ("Approval", policy.and_then(approval)),
+                ("Approval", limits.as_ref().and_then(|limits| approval(limits, kind))),
             ]))
-            (fields(is_aside, is_direct, count, rate, policy))
+            (form.edit.render(policy.as_ref(), form.shown == Some(1)))
+            (fields(form, kind != TargetKind::WorkQueue, limits.as_ref()))
             div.actions {
                 button.button.primary disabled[!may_create] { "Make the plan" }
-                span.muted { @if may_create { "No message moves until you have seen the plan and start it." } @else { (NO_REQUESTER) } }
+                span.muted { @if may_create { "No message leaves the queue until you have seen the plan and start it." } @else { (NO_REQUESTER) } }
             }
-            @if let Some(flags) = flags.filter(|_| !is_direct) {
-                div { h2.label { "Command with the same filter" } (command(&format!("redrive replay {}{flags} --rate {rate} --watch -j JUSTIFICATION", queue.name))) }
-            }
-        }
+            @if let Some(flags) = flags { div {
+                h2.label { "Command with the same filter" }
+                (command(&format!("redrive replay {}{}{}{to}{flags} --rate {} --watch -j JUSTIFICATION", queue.name, console.flags(&queue.scope), from_flag(&filter.from), form.rate)))
+            } }
+        } }
     };
     let parents = &[(&*queue.name, &*filter.cleared().address(&queue.path))];
     Ok(PageLayout { title, parents, has_history: !is_direct, ..PageLayout::default() }.render(&content))
 }
 
+/// `None` without a cluster.
+fn policy(queue: &ShownQueue) -> Option<ReplayPolicy> {
+    Some(queue.source.pipeline()?.spec.replay_policy.clone().unwrap_or_default())
+}
+
+/// The settings that the pipeline lacks for this form.
+fn policy_refusal(
+    queue: &ShownQueue,
+    filter: &MessageFilter,
+    kind: TargetKind,
+    is_edit: bool,
+) -> Option<Markup> {
+    let policy = policy(queue)?;
+    let (targets, lacks_edit) = (policy.resolved().allowed_targets, is_edit && !policy.allow_edit);
+    let lacks_queue = is_edit && filter.from == "parking-lot" && policy.originals_queue.is_none();
+    (lacks_edit || lacks_queue || !targets.contains(&kind)).then(|| html! { section.card.form {
+        p { b { "The pipeline " (queue.name) " does not allow this." } " Its owner can add these settings to the spec of the RetryPipeline:" }
+        @if lacks_queue {
+            pre { "replayPolicy:\n  allowEdit: true\n  originalsQueue: QUEUE" }
+            p.muted { "To edit messages of the parking lot, another existing queue has to keep the originals." }
+        } @else if lacks_edit {
+            pre { "replayPolicy:\n  allowEdit: true\n  allowBody: true   # only to edit bodies\ndeadLetter:\n  parkingLot: true  # keeps the originals" }
+            p.muted { "Instead of a parking lot, " code { "replayPolicy.originalsQueue" } " can name an existing queue. An External dead-letter queue needs that." }
+        } @else {
+            pre { "replayPolicy:\n  allowedTargets: " (format!("{:?}", [targets, vec![kind]].concat())) }
+        }
+    } })
+}
+
+fn only_message(console: &Console, queue: &ShownQueue, select: &Selection) -> Option<MessageDetails> {
+    let [fingerprint] = select.fingerprints.as_slice() else { return None };
+    let scan = console.scans.last(&queue.source)?;
+    let progress = scan.progress();
+    let index = progress.index.as_ref()?;
+    index.details(index.position(fingerprint.parse().ok()?)?)
+}
+
+/// The rest of a test comes with the edit of that test.
 async fn selected(
     console: &Console,
     queue: &ShownQueue,
     filter: &MessageFilter,
-) -> Result<ShownSelection, PageError> {
+) -> Result<(ShownSelection, EditFields), PageError> {
     if filter.after.is_empty() {
-        return console.selection(&queue.source, filter);
+        return Ok((console.selection(&queue.source, filter)?, EditFields::default()));
     }
     let test =
         console.cluster_for(&queue.scope, &filter.after)?.api::<DlqReplay>().get(&filter.after).await?;
-    rest::after_test(&test).ok_or_else(|| {
+    let rest = rest::after_test(&test).ok_or_else(|| {
         PageError::invalid(
             "this replay is no completed test, or has settings that the form lacks: use redrive replay",
         )
-    })
+    })?;
+    Ok((rest, test.spec.edit.as_ref().map(EditFields::after_test).unwrap_or_default()))
 }
 
 fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Option<ReplayTo>, PageError> {
@@ -131,57 +233,53 @@ fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Opti
         ("", "", _) => Ok(None),
         ("", name, false) => Ok(Some(ReplayTo::Queue(TargetQueue { name: name.to_owned() }))),
         ("parking-lot", "", true) => Ok(Some(ReplayTo::ParkingLot {})),
-        ("discard", "", false) => Ok(Some(ReplayTo::Discard {})),
+        ("discard", "", _) => Ok(Some(ReplayTo::Discard {})),
         (other, "", _) | (_, other, _) => Err(PageError::invalid(format!(
             "the console can't move messages to {other:?}: use redrive replay --to"
         ))),
     }
 }
 
-fn approval(policy: &EffectiveReplayPolicy) -> Option<Markup> {
+fn approval(policy: &EffectiveReplayPolicy, kind: TargetKind) -> Option<Markup> {
     match policy.messages_without_approval {
+        _ if kind == TargetKind::Discard => Some(html! { "always, by another user" }),
         Some(free @ 1..) => Some(html! { "by another user, above " (counted(free, "message")) " a day" }),
         Some(_) => Some(html! { "by another user" }),
         None => policy.require_approval.then(|| html! { "by another user" }),
     }
 }
 
-fn fields(
-    is_aside: bool,
-    is_direct: bool,
-    count: Option<usize>,
-    rate: i32,
-    policy: Option<&EffectiveReplayPolicy>,
-) -> Markup {
-    let offers_test = !is_aside && count.is_none_or(|count| count as u64 > TEST_MESSAGES.unsigned_abs());
+fn fields(form: &ReplayForm, is_aside: bool, policy: Option<&EffectiveReplayPolicy>) -> Markup {
+    let is_direct = policy.is_none();
+    let offers_test = !is_aside && form.shown.is_none_or(|count| count as u64 > TEST_MESSAGES.unsigned_abs());
     let max_rate = policy.map(|policy| policy.max_rate);
     html! {
         @if offers_test { fieldset {
             legend { "How many" }
-            label.choice { input type="radio" name="is_test" value="false" checked; span {
+            label.choice { input type="radio" name="is_test" value="false" checked[!form.is_test]; span {
                 "All selected messages"
                 small { "The replay pauses if they fail again, unless its pace is adaptive." }
             } }
-            label.choice { input type="radio" name="is_test" value="true"; span {
+            label.choice { input type="radio" name="is_test" value="true" checked[form.is_test]; span {
                 (TEST_MESSAGES) " test messages first" small { @if is_direct { "The rest stays in the queue." } @else { "The result offers to replay the rest." } }
             } }
         } }
-        label { "Messages per second" input.short type="number" name="rate" value=(rate) min="1" max=[max_rate] required;
+        label { "Messages per second" input.short type="number" name="rate" value=(form.rate) min="1" max=[max_rate] required;
             @if let Some(max_rate) = max_rate { small { "The pipeline permits up to " (max_rate) "." } }
         }
-        @if !is_aside { label.choice { input type="checkbox" name="is_adaptive" value="true"; span {
+        @if !is_aside { label.choice { input type="checkbox" name="is_adaptive" value="true" checked[form.is_adaptive]; span {
             "Adaptive pace"
             small { "Tests each cause first, and speeds up to this rate while messages succeed. A cause that still fails stays in the queue." }
         } } }
         @if is_direct && !is_aside {
-            label.choice { input type="checkbox" name="without_consumers" value="true"; span {
+            label.choice { input type="checkbox" name="without_consumers" value="true" checked[form.without_consumers]; span {
                 "Without consumers" small { "Moves messages even if their target has no consumer. Otherwise the replay waits for one." }
             } }
-            label { "Target queue, optional" input name="target_queue" autocomplete="off";
+            label { "Target queue, optional" input name="target_queue" value=(form.target_queue) autocomplete="off";
                 small { "Sends all selected messages to this queue instead, even if their work queue is unknown." }
             }
         }
-        label { "Justification" input name="justification" minlength="5" required autofocus autocomplete="off";
+        label { "Justification" input name="justification" value=(form.justification) minlength="5" required autofocus[!form.edit.is_present()] autocomplete="off";
             small { "For " @if !is_direct { "the approver and " } "the audit records, such as the fix that is deployed. At least 5 characters." }
         }
     }
@@ -194,10 +292,16 @@ pub(in crate::console) async fn create(
     Form(form): Form<ReplayForm>,
 ) -> PageResult {
     let has_cluster = console.has_cluster();
-    let invalid = |error: serde_json::Error| PageError::invalid(format!("the form is invalid: {error}"));
-    let select: Selection = serde_json::from_str(&form.select).map_err(invalid)?;
-    let select = Selection { limit: form.is_test.then_some(TEST_MESSAGES), ..select };
-    let spec: DlqReplaySpec = serde_json::from_value(json!({
+    let edit = match form.edit.to_edit() {
+        Ok(edit) => edit,
+        Err(problem) => {
+            let queue = console.queue(namespace, pipeline, &filter).await?;
+            let page = render(&console, &queue, &filter, &form, None, Some(problem)).await?;
+            return Ok((StatusCode::BAD_REQUEST, page).into_response());
+        }
+    };
+    let select = Selection { limit: form.is_test.then_some(TEST_MESSAGES), ..form.selection()? };
+    let mut spec: DlqReplaySpec = serde_json::from_value(json!({
         "pipelineRef": {"name": pipeline},
         "from": (has_cluster && !filter.from.is_empty()).then_some(filter.queue()?),
         "to": target(&console, &filter, &form.target_queue)?,
@@ -209,7 +313,10 @@ pub(in crate::console) async fn create(
         "suspend": has_cluster,
         "planExpiresAfter": has_cluster.then_some(PLAN_LIFETIME),
     }))
-    .map_err(invalid)?;
+    .map_err(invalid_form)?;
+    if let Some(edit) = edit {
+        spec.set_edit(edit).map_err(invalid_form)?;
+    }
     let wanted = DlqReplay::new(&form.name, spec);
     let query = form.shown.map(|count| format!("?shown={count}")).unwrap_or_default();
     if !has_cluster {

@@ -8,8 +8,8 @@ use maud::{Markup, html};
 use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
-use super::parts::{NO_REQUESTER, capitalized, command, counted, operation_badge, replay_phase};
-use super::{ConsoleState, PageResult, replay_sections as sections, rest};
+use super::parts::{NO_REQUESTER, badge, capitalized, command, counted, operation_badge, replay_phase};
+use super::{ConsoleState, PageResult, edit, replay_sections as sections, rest};
 use crate::actions::approve::{approvable, approve, review};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
@@ -17,6 +17,7 @@ use crate::actions::error::ActionError;
 use crate::actions::rights::is_permitted;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo};
+use crate::console::edit_reads::EditRead;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 
@@ -57,14 +58,17 @@ pub(in crate::console) async fn show(
     } else {
         html! {}
     };
+    let read = console.edit_reads.of_replay(&console.scans, &cluster, &replay).await;
+    let is_reading = read.as_ref().is_some_and(|read| read.get().is_none());
     let content = html! {
         div #state .stack data-live {
-            div { div.title { h1 { (name) } (operation_badge(replay.spec.operation())) (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
+            div { div.title { h1 { (name) } (operation_badge(replay.spec.operation())) @if replay.spec.edit.is_some() { (badge("plain", "Edit")) } (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
             (sections::progress(&replay))
             (sections::difference(&replay, query.shown))
             (deletion_warning(&replay))
         }
         div #controls data-live { (buttons) }
+        div #edit data-live { (edit::section(replay.spec.edit.as_ref(), &examples(&replay, read.as_ref()))) }
         div #plan .columns data-live { (sections::request(&replay)) (sections::plan(&replay)) }
         div #approval data-live { (approval) }
         div #records data-live { (sections::records(&replay, &flags).await?) }
@@ -72,12 +76,25 @@ pub(in crate::console) async fn show(
     let is_moving = !matches!(replay.phase(), Some(ReplayReason::AwaitingApproval | ReplayReason::Scheduled))
         && !is_held(&replay);
     let refresh = match (is_open, is_moving) {
+        _ if is_reading => PageRefresh::Fast,
         (false, _) => PageRefresh::Never,
         (true, true) => PageRefresh::Fast,
         (true, false) => PageRefresh::Normal,
     };
     Ok(PageLayout { title: &name, parents: &[(pipeline, &pipeline_path)], has_history: true, refresh }
         .render(&content))
+}
+
+fn examples(replay: &DlqReplay, read: Option<&EditRead>) -> Markup {
+    html! { @match read.map(|read| read.get()) {
+        None => { p.muted { "Before and after are shown between the plan and the start." } }
+        Some(None) => { p.muted { "The console reads the messages, to show their values before and after." } }
+        Some(Some(Ok(examples))) => { (edit::examples(examples)) }
+        Some(Some(Err(why))) => {
+            p.notice.plain { b { "Before and after are not shown. " } (capitalized(why)) }
+            form method="post" action={ (path(replay)) "/read" } { button.button.small { "Read again" } }
+        }
+    } }
 }
 
 fn is_held(replay: &DlqReplay) -> bool {
@@ -145,6 +162,7 @@ async fn approval(cluster: &Connected, replay: &DlqReplay, flags: &str) -> Resul
         form.card method="post" action={ (path(replay)) "/approve" } {
             h2 { "Approval" }
             (deletion_warning(replay))
+            @if replay.spec.edit.is_some() { p.notice.warn { b { "This replay changes its messages." } " Your approval covers " a href="#edit" { "the edit" } "." } }
             input type="hidden" name="plan" value=(plan.hash);
             fieldset.search disabled[obstacle.is_some()] aria-label="Approval" {
                 label { (capitalized(replay.spec.operation().verb())) " at most" input type="number" name="messages" value=(sections::expected(replay, plan)) min="1" required; }
@@ -212,6 +230,10 @@ pub(in crate::console) async fn change(
             control(&cluster, &name, ReplayAction::Resume).await?
         }
         "cancel" => control(&cluster, &name, ReplayAction::Cancel).await?,
+        "read" => {
+            console.edit_reads.forget_failures();
+            return Ok(Redirect::to(&path_of(&namespace, &name)).into_response());
+        }
         "approve" => {
             let pending = review(&cluster, &name, Some(&form.plan)).await?;
             let comment = Some(form.comment.trim()).filter(|comment| !comment.is_empty());
@@ -219,7 +241,7 @@ pub(in crate::console) async fn change(
         }
         other => {
             return Err(PageError::invalid(format!(
-                "{other:?} is none of suspend, resume, cancel and approve"
+                "{other:?} is none of suspend, resume, cancel, read and approve"
             )));
         }
     };

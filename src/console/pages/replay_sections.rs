@@ -13,6 +13,7 @@ use crate::api::{
     AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, ReplayProgress, Selection, Severity, Time,
 };
 use crate::console::error::PageError;
+use crate::replay::edit::EditRecord;
 use crate::replay::message::truncate;
 
 /// The audit records on the page.
@@ -144,6 +145,7 @@ pub(super) fn request(replay: &DlqReplay) -> Markup {
         "from",
         "to",
         "select",
+        "edit",
         "pace",
         "adaptivePace",
         "guard",
@@ -206,11 +208,14 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
     html! {
         section.card { h2 { "Plan" } @if let Some(plan) = plan {
             (facts([
-                ("Operation", Some(html! { b { (capitalized(replay.spec.operation().verb())) " " (counted(expected(replay, plan), "message")) } })),
+                ("Operation", Some(html! { b { @if replay.spec.edit.is_some() { "Edit and replay" } @else { (capitalized(replay.spec.operation().verb())) } " " (counted(expected(replay, plan), "message")) } })),
                 ("Selected", Some(html! { b { (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) " in the queue" small { (scope(replay, plan)) } })),
                 ("Made", Some(ago(Some(seconds(&plan.made))))),
                 ("Expires", expiry(replay, plan)),
-                ("Causes", (!plan.causes.is_empty()).then(|| html! { @for cause in &plan.causes { div { (number(cause.count)) " " (cause.summary) " " code { (cause.id) } } } })),
+                ("Causes", (!plan.causes.is_empty()).then(|| html! { @for cause in &plan.causes { div {
+                    (number(cause.count)) " " (cause.summary) " " code { (cause.id) }
+                    @for variant in plan.variants_of(&cause.id) { small { (number(variant.count)) " " (variant.description()) " " code { (variant.id) } } }
+                } } })),
                 ("Target", (!plan.routes.is_empty()).then(|| html! { (plan.routes.join(", ")) })),
                 ("Duration", plan.expected_duration.map(|duration| html! { @if replay.spec.is_adaptive() { "at least " } @else { "about " } (duration) })),
                 ("Hash", Some(html! { code title=(plan.hash) { (truncate(&plan.hash, 12)) } })),
@@ -221,6 +226,15 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
             }
         } @else if replay.summary().is_some() { p.muted { "The " (replay.spec.operation().noun()) " has ended without a plan." } }
         @else { p.muted { "The operator reads the queue and checks the target." } } }
+    }
+}
+
+fn edit_record(edit: &EditRecord) -> Markup {
+    let hash = |hash: &str| html! { code title=(hash) { (truncate(hash, 12)) } };
+    html! {
+        " with the edit"
+        @if let (Some(before), Some(after)) = (&edit.original_body_sha256, &edit.edited_body_sha256) { small { "SHA-256 of the body: " (hash(before)) " → " (hash(after)) } }
+        @if let Some(queue) = &edit.originals_queue { small { "Original copied to " (queue) } }
     }
 }
 
@@ -238,7 +252,8 @@ pub(super) async fn records(replay: &DlqReplay, flags: &str) -> Result<Markup, P
             @if !records.is_empty() { table {
                 thead { tr { th { "Id or fingerprint" } th { "Outcome" } th.wide { "Routing key" } th.wide { "Time" } } }
                 tbody { @for record in &records { tr {
-                    td.id { (record.message_id.as_deref().or(record.fingerprint.as_deref()).unwrap_or("–")) } td { (words(&format!("{:?}", record.outcome))) }
+                    td.id { (record.message_id.as_deref().or(record.fingerprint.as_deref()).unwrap_or("–")) }
+                    td { (words(&format!("{:?}", record.outcome))) @if let Some(edit) = &record.edit { (edit_record(edit)) } }
                     td.wide.id { (record.origin.routing_key) } td.wide { (record.time) }
                 } } }
             } }

@@ -66,11 +66,20 @@ impl Wire {
 
     /// Publishes messages, all of which must find a queue.
     pub(crate) async fn publish(&self, exchange: &str, key: &str, messages: Vec<BasicProperties>) {
+        self.publish_with_body(exchange, key, messages, &[b'x'; 1_024]).await;
+    }
+
+    pub(crate) async fn publish_with_body(
+        &self,
+        exchange: &str,
+        key: &str,
+        messages: Vec<BasicProperties>,
+        body: &[u8],
+    ) {
         let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
-        let body = [b'x'; 1_024];
         for chunk in messages.chunks(AT_ONCE) {
             let sent = chunk.iter().map(|properties| {
-                self.channel.basic_publish(exchange.into(), key.into(), options, &body, properties.clone())
+                self.channel.basic_publish(exchange.into(), key.into(), options, body, properties.clone())
             });
             for confirm in futures::future::join_all(sent).await {
                 assert_eq!(confirm.unwrap().await.unwrap(), Confirmation::Ack(None), "{exchange} {key}");

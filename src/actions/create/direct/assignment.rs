@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
+use crate::actions::edit_examples::EditExampleCollector;
 use crate::api::conditions::cut;
-use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity};
+use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
 use crate::broker::replay::scanner::MessageVisitor;
 use crate::replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
 use crate::replay::failure::{Failure, return_queue};
@@ -74,6 +75,13 @@ impl AssignedMessages {
         self.causes.largest(MAX_PLAN_ITEMS, &[]).0.iter().map(with_text).collect()
     }
 
+    pub(super) fn variants(&self, causes: &[CauseCount]) -> Vec<VariantCount> {
+        let variants = causes.iter().flat_map(|cause| self.causes.variants(&cause.id));
+        variants
+            .map(|variant| VariantCount { label: Some(variant.label.clone()), ..(&variant).into() })
+            .collect()
+    }
+
     /// Names the queues in which the messages have failed, unless all have failed in `target`.
     pub(super) fn work_queues_finding(&self, target: &str) -> Option<Finding> {
         self.by_work_queue.keys().find(|queue| queue.as_deref() != Some(target))?;
@@ -96,6 +104,7 @@ pub(super) struct TargetAssignment {
     pub(super) targets: BTreeMap<String, AssignedMessages>,
     /// The queues in which selected messages have failed; `None` for an unknown one.
     pub(super) work_queues: BTreeSet<Option<String>>,
+    pub(super) edit: Option<EditExampleCollector>,
     selection: CompiledSelection,
     to: ReplayTo,
     existing_queues: BTreeSet<String>,
@@ -116,7 +125,19 @@ impl TargetAssignment {
         let (targets, work_queues, read, assigned, unplanned) = Default::default();
         let selection = selection.for_discard(matches!(to, ReplayTo::Discard {}));
         let (fence, limit) = (RunFence::at(0, Timestamp::now()), limit.unwrap_or(u64::MAX));
-        Self { targets, work_queues, selection, to, existing_queues, fence, limit, read, assigned, unplanned }
+        Self {
+            targets,
+            work_queues,
+            edit: None,
+            selection,
+            to,
+            existing_queues,
+            fence,
+            limit,
+            read,
+            assigned,
+            unplanned,
+        }
     }
 
     pub(super) fn unplanned(&self, in_queue: u64) -> UnplannedMessages {
@@ -145,12 +166,15 @@ impl TargetAssignment {
             _ => String::new(),
         };
         self.assigned += 1;
+        if let Some(collector) = &mut self.edit {
+            collector.add(message, fingerprint);
+        }
         // A discard archives all of its messages.
         let is_surplus = self.assigned > self.limit && matches!(self.to, ReplayTo::Discard {});
         if self.assigned <= MAX_EXACT_PLAN as u64 && !is_surplus {
             let messages = self.targets.entry(target).or_default();
             messages.fingerprints.push(fingerprint);
-            messages.causes.add(CauseValues::of(message, self.selection.queues()), &[]);
+            messages.causes.add(CauseValues::of(message, self.selection.queues()).with_variant(message), &[]);
             *messages.by_work_queue.entry(recorded.map(|queue| cut(&queue, MAX_PLAN_VALUE))).or_default() +=
                 1;
             messages.within_limit += usize::from(self.assigned <= self.limit);

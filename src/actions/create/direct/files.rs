@@ -1,4 +1,4 @@
-//! The audit file and the archive of a discard. Only their owner can read them.
+//! The audit file and the archive of a discard or an edit. Only their owner can read them.
 
 use std::fmt::Display;
 use std::fs::{self, File, OpenOptions};
@@ -14,7 +14,7 @@ use super::{DirectReplay, DirectReplayError, DirectReplayPart};
 use crate::actions::export::MessageExport;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{ReplayOperation, Selection};
+use crate::api::{DlqReplaySpec, ReplayOperation, Selection};
 use crate::replay::export::{ExportedMessage, UnfinishedDiscard};
 
 #[derive(Serialize)]
@@ -33,7 +33,19 @@ pub(super) fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<Fil
     Ok(Arc::new(file))
 }
 
+/// Whether the messages would otherwise be lost in their present form.
+pub(crate) fn needs_archive(spec: &DlqReplaySpec) -> bool {
+    spec.operation() == ReplayOperation::Discard || spec.edit.is_some()
+}
+
 impl DirectReplay {
+    /// One file for each part, or none: `first`, and then `first` with the suffixes `.2`, `.3` and so on.
+    pub(crate) fn archives(&self, first: &Path) -> Vec<PathBuf> {
+        let count = self.parts.iter().filter(|part| needs_archive(&part.replay.spec)).count();
+        let further = (2_usize..).map(|number| first.with_added_extension(number.to_string()));
+        std::iter::once(first.to_owned()).chain(further).take(count).collect()
+    }
+
     /// `kind` is `audit` or `archive`.
     pub(crate) fn default_file(&self, kind: &str) -> PathBuf {
         format!("{}.{kind}.jsonl", self.name).into()
@@ -54,17 +66,18 @@ impl DirectReplay {
             DirectReplayError::Unprepared(format!("the audit file {audit:?} can't be written: {error}"))
         })?;
         let prepare = async {
-            for part in
-                self.parts.iter().filter(|part| part.replay.spec.operation() == ReplayOperation::Discard)
-            {
-                part.write_archive(archive, audit, queue, broker, stop).await?;
-                part.archive.get_or_init(|| archive.to_owned());
+            for (part, archive) in self.parts.iter().zip(self.archives(archive)) {
+                part.write_archive(&archive, audit, queue, broker, stop).await?;
+                part.archive.get_or_init(|| archive);
             }
             self.declare_exchanges().await
         };
         let prepared = prepare.await;
         if prepared.is_err() && is_new && audit_file.metadata().is_ok_and(|file| file.len() == 0) {
             drop(fs::remove_file(audit));
+        }
+        for archive in self.parts.iter().filter_map(|part| part.archive.get()).filter(|_| prepared.is_err()) {
+            drop(fs::remove_file(archive));
         }
         prepared.map(|()| audit_file)
     }
@@ -102,7 +115,8 @@ impl DirectReplayPart {
             match (select.fingerprints.len() as u64).saturating_sub(summary.exported) {
                 0 => file.sync_all().map_err(|error| failed(&error)),
                 missing => Err(DirectReplayError::Unprepared(format!(
-                    "{missing} planned messages are no longer in the queue, so plan the discard again"
+                    "{missing} planned messages are no longer in the queue, so plan the {} again",
+                    self.run.operation().noun()
                 ))),
             }
         };

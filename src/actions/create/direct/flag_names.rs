@@ -22,6 +22,9 @@ pub(crate) const REPLACEMENTS: &[(&str, &str)] = &[
     ("from", "--queue"),
     ("to.queue.name", "--to"),
     ("to", "--to"),
+    ("edit.patch", "--patch"),
+    ("edit.removeHeaders", "--remove-header"),
+    ("edit.setHeaders", "--set-header"),
     ("idempotency.header", "--idempotency-header"),
     ("guard.canary.after", "--canary-after"),
     ("guard.minReturns", "--min-returns"),
@@ -62,6 +65,9 @@ pub(crate) fn name_flags(text: &str) -> String {
 pub(crate) fn name_form_fields(text: &str) -> String {
     replace_fields(text, |flag| match flag {
         "--to" | "--to queue:NAME" => "the field \"Target queue\"".to_owned(),
+        "--patch" => "the patch".to_owned(),
+        "--remove-header" => "\"Headers to remove\"".to_owned(),
+        "--set-header" => "\"Headers to set\"".to_owned(),
         "--rate" => "\"Messages per second\"".to_owned(),
         "--without-consumers" => "\"Without consumers\"".to_owned(),
         _ if flag.contains("--") => format!("{flag} (a flag of redrive replay)"),

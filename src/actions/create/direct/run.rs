@@ -103,14 +103,15 @@ impl DirectReplay {
         if let Some(path) = part.archive.get() {
             let (path, recorded) = (path.clone(), recorded.lock().await.clone());
             let reduced = spawn_blocking(move || reduce_archive(&path, recorded, deleted)).await;
+            let gone = run.operation().participle();
             summary.message += &match reduced.unwrap_or_else(|error| Err(error.into())) {
                 Ok(_) if deleted == run.criteria.fingerprints.len() as u64 => String::new(),
-                Ok(kept) if kept == deleted => "; the archive now has only the deleted messages".to_owned(),
+                Ok(kept) if kept == deleted => format!("; the archive now has only the {gone} messages"),
                 Ok(kept) => {
-                    format!("; the archive now has only the messages that may have been deleted ({kept})")
+                    format!("; the archive now has only the messages that may have been {gone} ({kept})")
                 }
                 Err(error) => format!(
-                    "; the archive can't be reduced to the deleted messages ({error}), so keep the audit file for a restore"
+                    "; the archive can't be reduced to the {gone} messages ({error}), so keep the audit file for a restore"
                 ),
             };
         }

@@ -1,0 +1,101 @@
+//! The flags that edit messages, and their values before and after as text.
+
+use std::fmt::Write as _;
+
+use tokio_util::sync::CancellationToken;
+
+use super::flags::Header;
+use crate::actions::cluster::Connected;
+use crate::actions::create::direct::flag_names::name_flags;
+use crate::actions::edit_examples::{EditExample, read_examples};
+use crate::api::{DlqReplay, DlqReplaySpec, EditedHeader, ReplayEdit};
+use crate::cli::escape::clean;
+use crate::cli::input_files::{SizeLimit, read_text};
+use crate::cli::print;
+use crate::cli::signals::stop_on_signals;
+
+const PATCH_LIMIT: SizeLimit = SizeLimit { mebibytes: 1, explanation: " and can't be a patch" };
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Edit")]
+#[group(conflicts_with = "pipelines")]
+pub(super) struct EditArguments {
+    /// Set this header in each replayed message. Repeat the flag for several. With a pipeline, each edit needs
+    /// replayPolicy.allowEdit, and is visible to all users who can read the DlqReplay.
+    #[arg(long, value_name = "NAME=VALUE")]
+    set_header: Vec<Header>,
+
+    /// Remove this header. Repeat the flag for several.
+    #[arg(long, value_name = "NAME")]
+    remove_header: Vec<String>,
+
+    /// Apply this JSON Patch (RFC 6902) to each body. A message to which it does not apply stays in the queue.
+    #[arg(long, value_name = "JSON")]
+    patch: Option<String>,
+
+    /// Read the patch from a file, or from standard input for -.
+    #[arg(long, value_name = "FILE", conflicts_with = "patch")]
+    patch_file: Option<String>,
+}
+
+impl EditArguments {
+    pub(super) fn add_to(&self, spec: &mut DlqReplaySpec) -> Result<(), String> {
+        let file = self.patch_file.as_ref().map(|file| read_text(file, PATCH_LIMIT)).transpose();
+        let file = file.map_err(|why| format!("--patch-file: the input {why}"))?;
+        let headers =
+            self.set_header.iter().cloned().map(|Header { name, value }| EditedHeader { name, value });
+        let edit = ReplayEdit {
+            set_headers: headers.collect(),
+            remove_headers: self.remove_header.clone(),
+            patch: file
+                .as_ref()
+                .or(self.patch.as_ref())
+                .map(|text| text.trim_start_matches('\u{feff}').trim().to_owned()),
+        };
+        if edit == ReplayEdit::default() {
+            return Ok(());
+        }
+        if let Err(problems) = edit.compile() {
+            return Err(clean(&name_flags(
+                &Vec::from_iter(problems.iter().map(ToString::to_string)).join("; "),
+            )));
+        }
+        spec.set_edit(edit).map_err(|why| format!("--to: {why}"))
+    }
+}
+
+pub(super) fn describe_examples(examples: &[EditExample]) -> String {
+    if examples.is_empty() {
+        return "The edit applies to no selected message in the queue.\n\n".to_owned();
+    }
+    let mut out = "Before (-) and after (+), in the first messages\n".to_owned();
+    for EditExample { message, changes, note } in examples {
+        let _ = writeln!(out, "  {}", clean(message));
+        for [field, before, after] in changes {
+            let _ =
+                writeln!(out, "    {}\n      - {}\n      + {}", clean(field), clean(before), clean(after));
+        }
+        out.extend(note.iter().map(|note| format!("    {note}\n")));
+    }
+    out + "\n"
+}
+
+/// Prints the examples of a planned edit that has not started, or why the user can't see them.
+///
+/// A killed read would reorder the queue. From the read on, Ctrl-C therefore only cancels the returned token.
+pub(in crate::cli) async fn print_examples(
+    cluster: &Connected,
+    replay: &DlqReplay,
+) -> Result<CancellationToken, String> {
+    let stop = CancellationToken::new();
+    let is_pending = replay.spec.dry_run || replay.admission().is_none() && replay.summary().is_none();
+    if replay.spec.edit.is_some() && replay.plan().is_some() && is_pending {
+        stop_on_signals(stop.clone())?;
+        print(&match Box::pin(read_examples(cluster, replay, &stop)).await {
+            _ if stop.is_cancelled() => return Err("interrupted before the start".to_owned()),
+            Ok(examples) => describe_examples(&examples),
+            Err(why) => format!("Before and after are not shown: {}\n\n", clean(&why)),
+        });
+    }
+    Ok(stop)
+}

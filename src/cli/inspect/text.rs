@@ -33,7 +33,13 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
         let used = [&out, &advice, &next_step].iter().map(|text| text.lines().count()).sum();
         out.extend([causes::describe(report, is_short.then(|| SCREEN_LINES.saturating_sub(used))), advice]);
     }
-    for CountsBy { by, at_least, values } in report.counts.iter().filter(|_| !is_short) {
+    // Causes don't list the values of headers such as x-error-message, but --show-header can name them.
+    let is_listed = |name: &str| report.rows.iter().flat_map(|row| &row.headers).any(|one| one.name == name);
+    let is_requested =
+        |by: &str| !commands.has_pipeline && by.strip_prefix("header ").is_some_and(|name| !is_listed(name));
+    for CountsBy { by, at_least, values } in
+        report.counts.iter().filter(|one| !is_short || is_requested(&one.by))
+    {
         buckets(&mut out, &format!("{by}{}", if *at_least { " (at least)" } else { "" }), values);
     }
     if !report.oldest.is_empty() {

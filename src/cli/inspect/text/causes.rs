@@ -83,12 +83,12 @@ fn blocks(cause: &CauseReport, is_short: bool) -> Vec<(BlockPriority, Vec<String
         (Rest, labelled("attempts", range(cause.min_attempts, cause.max_attempts))),
         (Rest, labelled("example", (!example.is_empty()).then(|| example.join(": ")))),
         (Rest, labelled("typical", typical)),
+        (Rest, labelled("replay", cause.replay_command.iter().filter(|_| !is_short))),
         (Context, labelled("trace", trace)),
     ];
     blocks.extend(
         cause.headers.iter().map(|header| (Context, labelled("header", header_lines(header, max_items)))),
     );
-    blocks.push((Rest, labelled("replay", cause.replay_command.iter().filter(|_| !is_short))));
     blocks
 }
 

@@ -145,6 +145,10 @@ pub struct ReplayPlan {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 20), extend("x-kubernetes-list-type" = "atomic"))]
     pub causes: Vec<CauseCount>,
+    /// The 5 largest variants of each of these causes that has several.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100), extend("x-kubernetes-list-type" = "atomic"))]
+    pub variants: Vec<VariantCount>,
     /// Statistics of the matching messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub histogram: Option<Histogram>,
@@ -222,6 +226,24 @@ pub struct CauseCount {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
     pub since: Option<Time>,
+}
+
+/// One of the different faults within a cause. `redrive inspect` describes it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct VariantCount {
+    /// The id for select.causes. It begins with the id of the cause.
+    #[schemars(length(max = 17))]
+    pub id: String,
+    /// The type of the innermost exception, if the error wraps another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 128))]
+    pub inner_type: Option<String>,
+    /// The number of messages.
+    pub count: i64,
+    /// Error text, which only a plan without a cluster has.
+    #[serde(skip)]
+    pub(crate) label: Option<String>,
 }
 
 /// How often a value occurs.

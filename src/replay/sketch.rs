@@ -41,6 +41,7 @@ pub struct TopValues {
 pub struct ValueSketch {
     total: u64,
     counters: HashMap<Arc<str>, SketchCounter>,
+    /// Empty until the first eviction.
     by_count: BTreeSet<(u64, Arc<str>)>,
     replaced: bool,
 }
@@ -57,15 +58,17 @@ impl ValueSketch {
         self.total += 1;
         let value = truncate(value, MAX_CHARACTERS);
         if let Some(counter) = self.counters.get_mut(value) {
-            let (_, name) = self.by_count.take(&(counter.count, Arc::from(value)))?;
             counter.count += 1;
-            self.by_count.insert((counter.count, name));
+            if self.replaced {
+                let (_, name) = self.by_count.take(&(counter.count - 1, Arc::from(value)))?;
+                self.by_count.insert((counter.count, name));
+            }
             return None;
         }
         let (error, evicted) = self.make_room().unzip();
         let (error, name) = (error.unwrap_or_default(), Arc::<str>::from(value));
         self.counters.insert(Arc::clone(&name), SketchCounter { count: error + 1, error });
-        self.by_count.insert((error + 1, name));
+        self.by_count.extend(self.replaced.then_some((error + 1, name)));
         evicted
     }
 
@@ -74,7 +77,9 @@ impl ValueSketch {
         if self.counters.len() < MAX_VALUES {
             return None;
         }
-        self.replaced = true;
+        if !std::mem::replace(&mut self.replaced, true) {
+            self.by_count = self.counters.iter().map(|(name, one)| (one.count, Arc::clone(name))).collect();
+        }
         let (count, name) = self.by_count.pop_first()?;
         self.counters.remove(&name);
         Some((count, name))

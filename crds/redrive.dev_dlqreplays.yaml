@@ -134,60 +134,6 @@ spec:
               dryRun:
                 description: Only make the plan; move no messages. Default false.
                 type: boolean
-              edit:
-                description: 'Changes the headers or the JSON body of each message. Needs to.edited, and the pipeline''s replayPolicy.allowEdit. All users who can read this resource see these values. Default: none.'
-                properties:
-                  patch:
-                    description: A JSON Patch (RFC 6902) for the body, with at most 100 operations. It is a string, because the API server would round large numbers. Needs the pipeline's replayPolicy.allowBody.
-                    maxLength: 32768
-                    minLength: 1
-                    type: string
-                  removeHeaders:
-                    description: Headers to remove, at most 16.
-                    items:
-                      maxLength: 127
-                      minLength: 1
-                      type: string
-                      x-kubernetes-validations:
-                      - message: a header's name has 1 to 127 bytes, and no control characters
-                        rule: size(bytes(self)) <= 127 && !self.matches('\\p{Cc}')
-                      - message: 'Redrive or the broker manages this header: leave it out'
-                        rule: '!self.matches(''^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$'')'
-                    maxItems: 16
-                    type: array
-                    x-kubernetes-list-type: set
-                  setHeaders:
-                    description: Headers to add or replace, at most 16.
-                    items:
-                      description: A header with its new value.
-                      properties:
-                        name:
-                          description: The header's name.
-                          maxLength: 127
-                          minLength: 1
-                          type: string
-                          x-kubernetes-validations:
-                          - message: a header's name has 1 to 127 bytes, and no control characters
-                            rule: size(bytes(self)) <= 127 && !self.matches('\\p{Cc}')
-                          - message: 'Redrive or the broker manages this header: leave it out'
-                            rule: '!self.matches(''^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$'')'
-                        value:
-                          description: The value. A new header is a string, and an existing header keeps its type.
-                          maxLength: 1024
-                          type: string
-                      required:
-                      - name
-                      - value
-                      type: object
-                    maxItems: 16
-                    type: array
-                    x-kubernetes-list-type: atomic
-                type: object
-                x-kubernetes-validations:
-                - message: 'the edit changes nothing: write setHeaders, removeHeaders or patch'
-                  rule: has(self.patch) || has(self.setHeaders) && self.setHeaders.size() > 0 || has(self.removeHeaders) && self.removeHeaders.size() > 0
-                - message: 'a header is set or removed twice: name it once'
-                  rule: '!has(self.setHeaders) || self.setHeaders.all(one, self.setHeaders.exists_one(other, other.name == one.name) && !(has(self.removeHeaders) && one.name in self.removeHeaders))'
               expiration:
                 description: 'What happens to a message''s own expiration, including that of its framework: Drop (default) or Keep.'
                 enum:
@@ -632,69 +578,123 @@ spec:
                     description: 'No target: the messages are deleted, and each is recorded. Always needs approval.'
                     type: object
                   edited:
-                    description: The target of a replay with an edit. Versions of Redrive that would ignore the edit refuse this target.
+                    description: Changes the headers or the JSON body of each message, and then replays it. Needs the pipeline's replayPolicy.allowEdit. All users who can read this resource see these values.
                     properties:
-                      exchange:
-                        description: An exchange by name.
+                      patch:
+                        description: A JSON Patch (RFC 6902) for the body, with at most 100 operations. It is a string, because the API server would round large numbers. Needs the pipeline's replayPolicy.allowBody.
+                        maxLength: 32768
+                        minLength: 1
+                        type: string
+                      removeHeaders:
+                        description: Headers to remove, at most 16.
+                        items:
+                          maxLength: 127
+                          minLength: 1
+                          type: string
+                          x-kubernetes-validations:
+                          - message: a header's name has 1 to 127 bytes, and no control characters
+                            rule: size(bytes(self)) <= 127 && !self.matches('\\p{Cc}')
+                          - message: 'Redrive or the broker manages this header: leave it out'
+                            rule: '!self.matches(''^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$'')'
+                        maxItems: 16
+                        type: array
+                        x-kubernetes-list-type: set
+                      setHeaders:
+                        description: Headers to add or replace, at most 16.
+                        items:
+                          description: A header with its new value.
+                          properties:
+                            name:
+                              description: The header's name.
+                              maxLength: 127
+                              minLength: 1
+                              type: string
+                              x-kubernetes-validations:
+                              - message: a header's name has 1 to 127 bytes, and no control characters
+                                rule: size(bytes(self)) <= 127 && !self.matches('\\p{Cc}')
+                              - message: 'Redrive or the broker manages this header: leave it out'
+                                rule: '!self.matches(''^(B?CC|x-(cc|death|delay|delivery-count|acquired-count|deduplication-header|received-from|(redrive-|opt-|first-death-|last-death-|stream-|amqp-|shovelled).*))$'')'
+                            value:
+                              description: The value. A new header is a string, and an existing header keeps its type.
+                              maxLength: 1024
+                              type: string
+                          required:
+                          - name
+                          - value
+                          type: object
+                        maxItems: 16
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      target:
+                        description: 'Where the edited messages move to. Default: the work queue.'
                         properties:
-                          name:
-                            description: Its name. It must exist in the pipeline's vhost.
-                            maxLength: 255
-                            minLength: 1
-                            type: string
-                            x-kubernetes-validations:
-                            - message: 'the name is longer than 255 bytes, the broker''s limit: shorten it'
-                              rule: size(bytes(self)) <= 255
-                            - message: 'the name contains a control character: remove it'
-                              rule: '!self.matches(''\\p{Cc}'')'
-                            - message: 'the name starts or ends with whitespace: remove it'
-                              rule: self == self.trim()
-                            - message: 'the management API can''t address . and ..: choose another name'
-                              rule: self != '.' && self != '..'
-                          routingKey:
-                            description: 'The routing key. Default: empty.'
-                            maxLength: 255
-                            type: string
-                            x-kubernetes-validations:
-                            - message: 'the routing key is longer than 255 bytes, the broker''s limit: shorten it'
-                              rule: size(bytes(self)) <= 255
-                            - message: 'the routing key contains a control character: remove it'
-                              rule: '!self.matches(''\\p{Cc}'')'
-                        required:
-                        - name
+                          exchange:
+                            description: An exchange by name.
+                            properties:
+                              name:
+                                description: Its name. It must exist in the pipeline's vhost.
+                                maxLength: 255
+                                minLength: 1
+                                type: string
+                                x-kubernetes-validations:
+                                - message: 'the name is longer than 255 bytes, the broker''s limit: shorten it'
+                                  rule: size(bytes(self)) <= 255
+                                - message: 'the name contains a control character: remove it'
+                                  rule: '!self.matches(''\\p{Cc}'')'
+                                - message: 'the name starts or ends with whitespace: remove it'
+                                  rule: self == self.trim()
+                                - message: 'the management API can''t address . and ..: choose another name'
+                                  rule: self != '.' && self != '..'
+                              routingKey:
+                                description: 'The routing key. Default: empty.'
+                                maxLength: 255
+                                type: string
+                                x-kubernetes-validations:
+                                - message: 'the routing key is longer than 255 bytes, the broker''s limit: shorten it'
+                                  rule: size(bytes(self)) <= 255
+                                - message: 'the routing key contains a control character: remove it'
+                                  rule: '!self.matches(''\\p{Cc}'')'
+                            required:
+                            - name
+                            type: object
+                          origin:
+                            description: The exchange and routing key that each message was first published with.
+                            type: object
+                          queue:
+                            description: A queue by name.
+                            properties:
+                              name:
+                                description: Its name. It must exist in the pipeline's vhost.
+                                maxLength: 255
+                                minLength: 1
+                                type: string
+                                x-kubernetes-validations:
+                                - message: 'the name is longer than 255 bytes, the broker''s limit: shorten it'
+                                  rule: size(bytes(self)) <= 255
+                                - message: 'the name contains a control character: remove it'
+                                  rule: '!self.matches(''\\p{Cc}'')'
+                                - message: 'the name starts or ends with whitespace: remove it'
+                                  rule: self == self.trim()
+                                - message: 'the management API can''t address . and ..: choose another name'
+                                  rule: self != '.' && self != '..'
+                                - message: 'names that start with amq. or redrive. are reserved: choose another name'
+                                  rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
+                            required:
+                            - name
+                            type: object
+                          workQueue:
+                            description: The pipeline's work queue.
+                            type: object
                         type: object
-                      origin:
-                        description: The exchange and routing key that each message was first published with.
-                        type: object
-                      queue:
-                        description: A queue by name.
-                        properties:
-                          name:
-                            description: Its name. It must exist in the pipeline's vhost.
-                            maxLength: 255
-                            minLength: 1
-                            type: string
-                            x-kubernetes-validations:
-                            - message: 'the name is longer than 255 bytes, the broker''s limit: shorten it'
-                              rule: size(bytes(self)) <= 255
-                            - message: 'the name contains a control character: remove it'
-                              rule: '!self.matches(''\\p{Cc}'')'
-                            - message: 'the name starts or ends with whitespace: remove it'
-                              rule: self == self.trim()
-                            - message: 'the management API can''t address . and ..: choose another name'
-                              rule: self != '.' && self != '..'
-                            - message: 'names that start with amq. or redrive. are reserved: choose another name'
-                              rule: '!self.startsWith(''amq.'') && !self.startsWith(''redrive.'')'
-                        required:
-                        - name
-                        type: object
-                      workQueue:
-                        description: The pipeline's work queue.
-                        type: object
+                        x-kubernetes-validations:
+                        - message: set exactly one of exchange, origin, queue, workQueue
+                          rule: '[has(self.exchange), has(self.origin), has(self.queue), has(self.workQueue)].filter(set, set).size() == 1'
                     type: object
                     x-kubernetes-validations:
-                    - message: set exactly one of exchange, origin, queue, workQueue
-                      rule: '[has(self.exchange), has(self.origin), has(self.queue), has(self.workQueue)].filter(set, set).size() == 1'
+                    - message: 'the edit changes nothing: write setHeaders, removeHeaders or patch'
+                      rule: has(self.patch) || has(self.setHeaders) && self.setHeaders.size() > 0 || has(self.removeHeaders) && self.removeHeaders.size() > 0
+                    - message: 'a header is set or removed twice: name it once'
+                      rule: '!has(self.setHeaders) || self.setHeaders.all(one, self.setHeaders.exists_one(other, other.name == one.name) && !(has(self.removeHeaders) && one.name in self.removeHeaders))'
                   exchange:
                     description: An exchange by name.
                     properties:
@@ -789,7 +789,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
-              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.edit) ? has(oldSelf.edit) && self.edit == oldSelf.edit : !has(oldSelf.edit)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.adaptivePace) ? has(oldSelf.adaptivePace) && self.adaptivePace == oldSelf.adaptivePace : !has(oldSelf.adaptivePace)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.planExpiresAfter) ? has(oldSelf.planExpiresAfter) && self.planExpiresAfter == oldSelf.planExpiresAfter : !has(oldSelf.planExpiresAfter)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
+              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.adaptivePace) ? has(oldSelf.adaptivePace) && self.adaptivePace == oldSelf.adaptivePace : !has(oldSelf.adaptivePace)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.planExpiresAfter) ? has(oldSelf.planExpiresAfter) && self.planExpiresAfter == oldSelf.planExpiresAfter : !has(oldSelf.planExpiresAfter)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
             - message: 'a DlqReplay can''t be created with its approval: leave it out, and let another user add it to the plan'
               optionalOldSelf: true
               rule: oldSelf.hasValue() || !has(self.approval)
@@ -807,8 +807,6 @@ spec:
               rule: '!(has(self.adaptivePace) && self.adaptivePace && has(self.guard)) || !(has(self.guard.stopOnReturnPercent) || has(self.guard.sample) || has(self.guard.minReturns) || has(self.guard.canary))'
             - message: 'adaptivePace needs a target with consumers: leave it out to set aside or discard'
               rule: '!(has(self.adaptivePace) && self.adaptivePace && has(self.to)) || !(has(self.to.quarantine) || has(self.to.parkingLot) || has(self.to.discard))'
-            - message: 'edit and to.edited need each other, so that older versions of Redrive refuse the replay: write an edit and to: {edited: {workQueue: {}}}. Messages that are set aside or deleted can''t be edited'
-              rule: has(self.edit) == (has(self.to) && has(self.to.edited))
           status:
             description: The status of a replay, written by the operator and the replay worker.
             nullable: true
@@ -1380,7 +1378,6 @@ spec:
                           - HeldBack
                           - NotReached
                           - Unchecked
-                          - EditNotApplicable
                           type: string
                       required:
                       - count
@@ -1526,7 +1523,6 @@ spec:
                           - HeldBack
                           - NotReached
                           - Unchecked
-                          - EditNotApplicable
                           type: string
                       required:
                       - count

@@ -45,10 +45,10 @@ pub(crate) async fn create(
             }
             // An older CRD drops `to.edited`, and then misses a target.
             Err(kube::Error::Api(status))
-                if replay.spec.edit.is_some() && status.message.contains("set exactly one of") =>
+                if replay.spec.edit().is_some() && status.message.contains("set exactly one of") =>
             {
                 return Err(ActionError::Invalid(
-                    "the cluster's CRDs have no spec.edit: upgrade Redrive first".to_owned(),
+                    "the cluster's CRDs have no spec.to.edited: upgrade Redrive first".to_owned(),
                 ));
             }
             Ok(stored) if dry_run => {

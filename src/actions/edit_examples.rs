@@ -12,7 +12,7 @@ use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, DlqReplaySpec, Expiration, ReplayEdit, RetryPipeline};
 use crate::broker::replay::scanner::MessageVisitor;
-use crate::replay::edit::{EditPreview, MessageEdit};
+use crate::replay::edit::{EditFailure, EditPreview, MessageEdit};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::json_difference::{compact, differences};
 use crate::replay::message::{Message, truncate};
@@ -28,7 +28,9 @@ const MAX_VALUE: usize = 500;
 const ABSENT: &str = "(none)";
 
 /// One statement for each header and each operation of the patch, unabridged.
-pub(crate) fn describe_edit(ReplayEdit { set_headers, remove_headers, patch }: &ReplayEdit) -> Vec<String> {
+pub(crate) fn describe_edit(
+    ReplayEdit { set_headers, remove_headers, patch, .. }: &ReplayEdit,
+) -> Vec<String> {
     let operations = patch.iter().flat_map(|patch| match serde_json::from_str::<Vec<&RawValue>>(patch) {
         Ok(operations) => operations.iter().map(|operation| compact(operation.get())).collect(),
         Err(_) => vec![patch.clone()],
@@ -63,7 +65,7 @@ pub(crate) struct EditExampleCollector {
 impl EditExampleCollector {
     /// `None` without a valid edit.
     pub(crate) fn new(spec: &DlqReplaySpec, queue: &ReadableQueue) -> Option<Self> {
-        let edit = spec.edit.as_ref()?;
+        let edit = spec.edit()?;
         let names = edit.set_headers.iter().map(|header| &header.name).chain(&edit.remove_headers);
         let is_shown = |name| queue.headers.as_ref().is_none_or(|listed| listed.contains(name));
         let limit = spec.select.as_ref().and_then(|select| usize::try_from(select.limit?).ok());
@@ -81,12 +83,14 @@ impl EditExampleCollector {
         self.examples.len() >= self.limit
     }
 
-    pub(crate) fn add(&mut self, message: &Message, fingerprint: Fingerprint) {
-        if self.is_full() {
-            return;
+    /// Returns the reason if the edit does not apply to the message.
+    pub(crate) fn add(&mut self, message: &Message, fingerprint: Fingerprint) -> Option<EditFailure> {
+        if failure::Failure::of(message, &self.queue.queues).is_foreign(&self.queue.queues) {
+            return Some(EditFailure::OtherQueue);
         }
-        let Ok(EditPreview { before, after }) = self.edit.preview(message, self.keeps_expiration) else {
-            return;
+        let EditPreview { before, after } = match self.edit.preview(message, self.keeps_expiration) {
+            Ok(preview) if !self.is_full() => preview,
+            other => return other.err(),
         };
         let header = |(name, is_shown): (&String, &bool)| {
             let [old, new] = [&before, &after].map(|message| {
@@ -123,6 +127,7 @@ impl EditExampleCollector {
             changes,
             note,
         });
+        None
     }
 }
 
@@ -147,6 +152,7 @@ impl MessageVisitor for EditExampleScan {
         self.selection.queues().remove_foreign_headers(&mut message);
         if !death::is_after(&message, self.fence.time)
             && self.selection.select_next(&message, fingerprint, self.fence) == SelectionAnswer::Yes
+            && !self.selection.criteria().leaves_superseded(&message)
         {
             self.collector.add(&message, fingerprint);
         }
@@ -194,12 +200,16 @@ mod tests {
 
     fn examples(headers: Option<Vec<String>>, allows_bodies: bool) -> Vec<EditExample> {
         let patch = Some(r#"[{"op":"replace","path":"/a","value":1.10}]"#.to_owned());
-        let edit =
-            Some(ReplayEdit { patch, remove_headers: vec!["token".to_owned()], ..ReplayEdit::default() });
+        let mut spec = DlqReplaySpec::default();
+        spec.set_edit(ReplayEdit {
+            patch,
+            remove_headers: vec!["token".to_owned()],
+            ..ReplayEdit::default()
+        })
+        .unwrap();
         let queue = ReadableQueue::without_pipeline("/".to_owned(), "dead".to_owned());
         let queue = ReadableQueue { headers, allows_bodies, ..queue };
-        let mut collector =
-            EditExampleCollector::new(&DlqReplaySpec { edit, ..DlqReplaySpec::default() }, &queue).unwrap();
+        let mut collector = EditExampleCollector::new(&spec, &queue).unwrap();
         for body in ["{}", r#"{"a":"secret","b":2}"#].repeat(5) {
             let mut message = Message { body: body.into(), ..Message::default() };
             message.properties.headers = Some([("token".to_owned(), "secret".into())].into());

@@ -345,10 +345,9 @@ pub(super) fn select() -> Value {
 }
 
 /// The fields of a DlqReplay that never change and may be left out.
-const REPLAY_IMMUTABLE: [&str; 19] = [
+const REPLAY_IMMUTABLE: [&str; 18] = [
     "from",
     "to",
-    "edit",
     "select",
     "adaptivePace",
     "onFailure",
@@ -369,7 +368,6 @@ const REPLAY_IMMUTABLE: [&str; 19] = [
 ];
 
 pub(crate) const EDIT_NEEDS_QUEUE: &str = "replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue";
-pub(super) const EDIT_NEEDS_TARGET: &str = "edit and to.edited need each other, so that older versions of Redrive refuse the replay: write an edit and to: {edited: {workQueue: {}}}. Messages that are set aside or deleted can't be edited";
 pub(super) const EMPTY_EDIT: &str = "the edit changes nothing: write setHeaders, removeHeaders or patch";
 pub(super) const HEADER_NAME: &str = "a header's name has 1 to 127 bytes, and no control characters";
 pub(super) const HEADER_TWICE: &str = "a header is set or removed twice: name it once";
@@ -441,6 +439,5 @@ pub(super) fn dlq_replay() -> Value {
             "rule": "!(has(self.adaptivePace) && self.adaptivePace && has(self.to)) || !(has(self.to.quarantine) || has(self.to.parkingLot) || has(self.to.discard))",
             "message": ADAPTIVE_NEEDS_CONSUMERS,
         },
-        {"rule": "has(self.edit) == (has(self.to) && has(self.to.edited))", "message": EDIT_NEEDS_TARGET},
     ])
 }

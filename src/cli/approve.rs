@@ -93,7 +93,7 @@ fn wording(PendingApproval { replay, plan, .. }: &PendingApproval, most: i64) ->
     let operation = replay.spec.operation();
     if operation == ReplayOperation::Replay {
         let most = text::number(most);
-        let verb = if replay.spec.edit.is_some() { "editing and moving" } else { "moving" };
+        let verb = if replay.spec.edit().is_some() { "editing and moving" } else { "moving" };
         return (format!("{verb} at most {most} messages"), format!("at most {most} messages move"));
     }
     // A higher limit adds no message to an exact plan.

@@ -222,7 +222,7 @@ impl QueueRestore<'_> {
             .for_each(|(text, count)| eprintln!("warning: {count} of {total} messages: {text}"));
         if let Some(skipped) = self.undeleted_lines.as_ref().map(BTreeSet::len) {
             eprintln!(
-                "warning: the discard has not finished: skipping the messages that it has not deleted, according to its \
+                "warning: the discard or edit has not finished: skipping the messages that it has not removed, according to its \
                  audit file ({skipped} in all). Messages that were in flight can be duplicated"
             );
         }

@@ -82,7 +82,7 @@ impl ConsoleReplay {
         let spec = &self.request.spec;
         match error {
             DirectReplayError::HasPipeline(refusal) => {
-                let edit = spec.edit.as_ref().map(edit_flags).unwrap_or_default();
+                let edit = spec.edit().map(edit_flags).unwrap_or_default();
                 refusal.with_advice(spec, replay_flags(spec).map(|flags| flags + &edit).as_deref())
             }
             DirectReplayError::Invalid(error) => name_form_fields(&error.to_string()),
@@ -160,7 +160,7 @@ impl ConsoleReplay {
 }
 
 /// The flags of `redrive replay` for an edit, each after a space.
-fn edit_flags(ReplayEdit { set_headers, remove_headers, patch }: &ReplayEdit) -> String {
+fn edit_flags(ReplayEdit { set_headers, remove_headers, patch, .. }: &ReplayEdit) -> String {
     (set_headers.iter().map(|header| ("set-header", format!("{}={}", header.name, header.value))))
         .chain(remove_headers.iter().map(|name| ("remove-header", name.clone())))
         .chain(patch.iter().map(|patch| ("patch", compact(patch))))

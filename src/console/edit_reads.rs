@@ -34,7 +34,7 @@ impl EditReads {
         cluster: &Connected,
         replay: &DlqReplay,
     ) -> Option<EditRead> {
-        let plan = replay.spec.edit.as_ref().and(replay.plan())?.hash.clone();
+        let plan = replay.spec.edit().and(replay.plan())?.hash.clone();
         let pipeline = cluster.api::<RetryPipeline>().get_metadata(&replay.spec.pipeline_ref.name).await;
         let pipeline_generation = pipeline.ok().and_then(|pipeline| pipeline.metadata.generation);
         let key = EditReadKey { replay: replay.uid()?, plan, pipeline_generation };

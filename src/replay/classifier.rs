@@ -5,13 +5,13 @@ use std::cell::Cell;
 use jiff::{SignedDuration, Timestamp};
 
 use super::compatibility::{CompatibilityRules, ConsumerPreparation, IncompatibleFormat, check_amqp10};
-use super::edit::{AppliedEdit, MessageEdit};
+use super::edit::{AppliedEdit, EditFailure, MessageEdit};
 use super::fingerprint::Fingerprint;
 use super::message::{HeaderValue, Message, Outgoing};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
 use super::rewrite::{
-    DeadLetterIdentity, PublishAddress, Purpose, Unmovable, Wire, header, replays, rewrite, rewrite_edited,
+    DeadLetterIdentity, PublishAddress, Purpose, Unmovable, Wire, header, replays, rewrite_edited,
 };
 use super::run::{KeptReason, MessageDecision, ReplayTarget, Rewriting, RunFence};
 use super::selection::schedule::{MessageSchedule, recoveries};
@@ -221,13 +221,13 @@ impl ReplayClassifier {
             return MessageDecision::Discard;
         }
         if let (ReplayTarget::Queue(queue), true) = (&self.target, self.compatibility.only_stores) {
-            return self.publish_to(
-                message,
-                PublishAddress { exchange: "", routing_key: queue },
-                Purpose::Quarantine,
-            );
+            let to = PublishAddress { exchange: "", routing_key: queue };
+            return self.publish_to(message, to, Purpose::Quarantine);
         }
         let criteria = self.selection.criteria();
+        if criteria.leaves_superseded(&message) {
+            return MessageDecision::Leave(KeptReason::Superseded);
+        }
         let is_over_limit = match &criteria.recovery {
             None => {
                 replays(&message).saturating_sub(recoveries(&message))
@@ -281,6 +281,9 @@ impl ReplayClassifier {
         let (identity, now) = (DeadLetterIdentity::of(&message, &self.rewriting), (self.clock)());
         let edit =
             self.edit.as_ref().filter(|_| purpose == Purpose::Replay).map(|edit| (edit, message.clone()));
+        if edit.is_some() && failure::Failure::of(&message, self.queues()).is_foreign(self.queues()) {
+            return MessageDecision::Leave(KeptReason::EditNotApplicable(EditFailure::OtherQueue));
+        }
         let mut incompatibility = check_amqp10(&message.properties);
         if purpose == Purpose::Replay {
             let (queues, keep_expiration) = (self.queues(), self.rewriting.keep_expiration);
@@ -293,6 +296,7 @@ impl ReplayClassifier {
             return MessageDecision::Leave(KeptReason::Incompatible);
         }
         if let Some(Err(why)) = edit.as_ref().map(|(edit, _)| edit.apply(&mut message)) {
+            self.incompatibility.set(None);
             return MessageDecision::Leave(KeptReason::EditNotApplicable(why));
         }
         let edit = edit.map(|(edit, original)| (edit, original, message.clone()));
@@ -308,11 +312,11 @@ impl ReplayClassifier {
         decision.unwrap_or(MessageDecision::Leave(KeptReason::Unmovable))
     }
 
-    /// The original is set aside, without an expiration.
+    /// The original is set aside as superseded, without an expiration.
     fn to_applied_edit(
         &self,
         edit: &MessageEdit,
-        original: Message,
+        mut original: Message,
         edited: Message,
         Outgoing { exchange, routing_key, properties, body }: Outgoing,
         now: u64,
@@ -322,7 +326,15 @@ impl ReplayClassifier {
         let rewriting = Rewriting { keep_expiration: false, idempotency: None, ..self.rewriting.clone() };
         let to =
             edit.originals_queue.as_deref().map(|routing_key| PublishAddress { exchange: "", routing_key });
-        let original = to.map(|to| rewrite(original, to, Purpose::Quarantine, &rewriting, self.wire, now));
+        let identity = DeadLetterIdentity::of(&original, &rewriting);
+        original
+            .properties
+            .headers
+            .get_or_insert_default()
+            .insert(header::SUPERSEDED.to_owned(), "true".into());
+        let original = to.map(|to| {
+            rewrite_edited(original, identity, to, Purpose::Quarantine, &rewriting, self.wire, now)
+        });
         Ok(AppliedEdit { original: original.transpose()?, edited, record })
     }
 }
@@ -371,6 +383,7 @@ mod tests {
     use crate::replay::message::{HeaderTable, Outgoing, Properties};
     use crate::replay::run::FailureHandling;
     use crate::replay::selection::Criteria;
+    use crate::replay::selection::schedule::RecoverySchedule;
 
     const FENCE: RunFence = RunFence { count: 5, time: 500_500 };
     const WIRE: Wire = Wire { frame_max: 131_072, max_body: Some(100) };
@@ -461,6 +474,45 @@ mod tests {
         published(classifier.classify(back("shop/run", 500_499), FENCE));
         published(classifier.classify(back("shop/other", 900_000), FENCE));
         published(classifier.classify(with([(header::REQUEST, HeaderValue::from("shop/run"))]), FENCE));
+    }
+
+    #[test]
+    fn original_of_an_edit_reaches_consumers_only_if_it_is_selected_by_its_header() {
+        let edit = MessageEdit { originals_queue: Some("kept".to_owned()), ..MessageEdit::default() };
+        let mut editing = classifier(queue(), Criteria::default(), None).with_edit(Some(edit));
+        let (edited, _) = published(editing.classify(with([]), FENCE));
+        let properties = editing.take_edit().unwrap().original.unwrap().properties;
+        assert_eq!(properties.header(header::ID), edited.properties.header(header::ID));
+        let original = Message { properties, ..Message::default() };
+        let decide = |target, criteria, only_stores| {
+            let rules = CompatibilityRules { only_stores, ..CompatibilityRules::default() };
+            classifier(target, criteria, None).with_compatibility(rules).classify(original.clone(), FENCE)
+        };
+        let is_marked = |decision| published(decision).0.properties.header(header::SUPERSEDED).is_some();
+
+        let recovery = RecoverySchedule { delays: Vec::new(), others_succeed: true, has_quarantine: false };
+        assert_eq!(recovery.of(&original, &Criteria::default(), 0), MessageSchedule::Excluded);
+        let listed = Criteria { fingerprints: vec![Fingerprint::of(&original)], ..Criteria::default() };
+        assert_eq!(decide(queue(), listed, false), MessageDecision::Leave(KeptReason::Superseded));
+        assert_eq!(decide(ReplayTarget::Discard, Criteria::default(), false), MessageDecision::Discard);
+        assert!(is_marked(decide(queue(), Criteria::default(), true)));
+        let headers = [(header::SUPERSEDED.to_owned(), "true".to_owned())].into();
+        assert!(!is_marked(decide(queue(), Criteria { headers, ..Criteria::default() }, false)));
+    }
+
+    #[test]
+    fn edit_leaves_a_selected_message_of_another_work_queue() {
+        let death = HeaderTable::from([
+            ("queue".to_owned(), "bills".into()),
+            ("reason".to_owned(), "rejected".into()),
+        ]);
+        let message = with([("x-death", HeaderValue::Array(vec![HeaderValue::Table(death)]))]);
+        let queues = PipelineQueues { work_queue: Some("orders".to_owned()), ..PipelineQueues::default() };
+        let criteria =
+            Criteria { queues, first_death_queues: ["bills".to_owned()].into(), ..Criteria::default() };
+        let mut editing = classifier(queue(), criteria, None).with_edit(Some(MessageEdit::default()));
+        let left = KeptReason::EditNotApplicable(EditFailure::OtherQueue);
+        assert_eq!(editing.classify(message, FENCE), MessageDecision::Leave(left));
     }
 
     #[test]

@@ -4,6 +4,8 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, thiserror::Error)]
 #[allow(missing_docs, reason = "each variant has its message")]
 pub enum EditFailure {
+    #[error("the message has failed in another work queue, so only its own pipeline may edit it")]
+    OtherQueue,
     #[error("the body is not JSON in UTF-8")]
     NotJson,
     #[error("the compressed body is not valid gzip or deflate, or expands to more than 1 MiB")]

@@ -39,13 +39,20 @@ pub mod header {
     pub const SET_ASIDE_AT: &str = "x-redrive-set-aside-at";
     /// The `DlqReplay` that has set it aside, as `namespace/name`. A replay removes this header.
     pub const SET_ASIDE_BY: &str = "x-redrive-set-aside-by";
+    /// `true` on the kept original of an edited message. A replay removes this header.
+    pub const SUPERSEDED: &str = "x-redrive-superseded";
 }
 
 /// Headers that would route a copy to further queues, and the counters of the queue that the message was in.
 pub(super) const DELIVERY_HEADERS: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
 
-const SET_ASIDE_HEADERS: [&str; 4] =
-    [header::SET_ASIDE_AT, header::SET_ASIDE_BY, origin::ARRIVAL_EXCHANGE, origin::ARRIVAL_KEY];
+const SET_ASIDE_HEADERS: [&str; 5] = [
+    header::SET_ASIDE_AT,
+    header::SET_ASIDE_BY,
+    header::SUPERSEDED,
+    origin::ARRIVAL_EXCHANGE,
+    origin::ARRIVAL_KEY,
+];
 
 /// Headers that record how the message got here, or that would misroute it.
 pub const STRIPPED: [&str; 16] = [

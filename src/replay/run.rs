@@ -238,20 +238,15 @@ pub enum KeptReason {
     Incompatible,
     /// The edit does not apply to it.
     EditNotApplicable(EditFailure),
+    /// It is the original of an edited message, and the selection does not ask for originals.
+    Superseded,
 }
 
 impl KeptReason {
     /// Whether the message counts as selected although it stays.
     #[must_use]
     pub fn is_selected(self) -> bool {
-        matches!(
-            self,
-            Self::UnknownOrigin
-                | Self::TooManyReplays
-                | Self::Unmovable
-                | Self::Incompatible
-                | Self::EditNotApplicable(_)
-        )
+        matches!(self, Self::UnknownOrigin | Self::TooManyReplays | Self::Unmovable | Self::Incompatible)
     }
 }
 

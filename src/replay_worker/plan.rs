@@ -189,7 +189,9 @@ async fn check_originals(
 ) -> Result<Option<Finding>, BrokerError> {
     let Some(queue) = run.originals_queue() else { return Ok(None) };
     let is_target = facts.target.routes().contains(queue).then_some("is also the target: correct spec.to");
-    let (severity, check, message) = match reader.originals_queue_problem(queue).await?.or(is_target) {
+    let is_own = run.edit.as_ref().is_some_and(|edit| edit.uses_parking_lot);
+    let problem = reader.originals_queue_problem(queue, is_own).await?;
+    let (severity, check, message) = match problem.or(is_target) {
         Some(why) => {
             (Severity::Error, "OriginalsQueue", format!("the queue for the originals, {queue:?}, {why}"))
         }

@@ -22,9 +22,29 @@ fn edit() -> Value {
     let patch = r#"[{"op": "replace", "path": "/currency", "value": [null, 98765432109876543210.10]}]"#;
     json!({
         "guard": {"waitForReturns": "1s"},
-        "to": {"edited": {"workQueue": {}}},
-        "edit": {"patch": patch, "setHeaders": [{"name": "tenant", "value": "acme"}], "removeHeaders": ["debug"]},
+        "to": {"edited": {"patch": patch, "setHeaders": [{"name": "tenant", "value": "acme"}], "removeHeaders": ["debug"]}},
     })
+}
+
+#[tokio::test]
+async fn edit_is_refused_if_it_applies_to_no_message_or_uses_a_queue_of_another_pipeline() {
+    let mut world = World::for_replays("re-refused").await;
+    world.start();
+    let policy = json!({"allowEdit": true, "allowBody": true});
+    world.create_ready("orders", json!({"replayPolicy": policy, "deadLetter": {"parkingLot": true}})).await;
+    world
+        .create_ready(
+            "bills",
+            json!({"replayPolicy": {"allowEdit": true, "allowBody": true, "originalsQueue": SOURCE}}),
+        )
+        .await;
+    publish(&world, "{}").await;
+    for (pipeline, why) in [("orders", "lacks the path"), ("bills", "belongs to a pipeline")] {
+        world.replay(pipeline, json!({"pipelineRef": {"name": pipeline}, "to": edit()["to"]})).await;
+        let result = text_of(&world.until_phase(pipeline, "PreflightFailed").await, "Succeeded");
+        assert!(result.contains(why), "{result}");
+    }
+    world.leave().await;
 }
 
 #[tokio::test]
@@ -63,7 +83,9 @@ async fn edited_message_moves_only_after_its_original_is_kept() {
 
     let ended = world.until_replay("r", "the end", |replay| replay.summary().is_some()).await;
     let summary = json!(ended.summary());
-    assert_eq!(summary["stayedBecause"], json!([{"reason": "EditNotApplicable", "count": 1}]));
+    let plan = &json!(ended.status)["plan"];
+    assert_eq!(plan["matching"], 1);
+    assert!(plan["findings"].to_string().contains("lacks the path of operation 1 (1 in all)"), "{plan}");
     assert_eq!((&summary["replayed"], &summary["returned"]), (&json!(1), &json!(1)), "{summary}");
     let kept = amqp.drain("originals").await;
     assert_eq!((&kept[0].data[..], header(&kept[0], "debug").as_deref()), (ORIGINAL.as_bytes(), Some("on")));

@@ -150,6 +150,7 @@ async fn no_field_of_a_pipeline_reaches_another_tenants_names() {
         ("tapped", json!({"source": {"bindings": [{"exchange": "amq.topic"}]}}), "exchange \"amq.topic\""),
         ("retry", json!({"retry": {"naming": {"template": "bills.{attempt}"}}}), "(retry.naming.template)"),
         ("dlq", json!({"deadLetter": {"name": "bills.queue"}}), "queue \"bills.queue\" (deadLetter.name)"),
+        ("kept", json!({"replayPolicy": {"originalsQueue": "bills.queue"}}), "originalsQueue)"),
         ("vhost", json!({"vhost": "/"}), "nothing on the vhost \"/\""),
     ];
     for (name, spec, _) in &attempts {

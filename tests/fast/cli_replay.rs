@@ -51,8 +51,8 @@ fn edit_flags_keep_the_text_of_the_patch_and_wrap_the_target() {
     let flags = "replay orders --dry-run --print -o json --to origin --set-header a=b,c=d --remove-header e --patch-file -";
     let ended = redrive_with(&Vec::from_iter(flags.split(' ')), format!("\u{feff}{patch}\n").as_bytes(), &[]);
     let spec = &serde_json::from_str::<serde_json::Value>(&ended.out).unwrap()["spec"];
-    let edit = serde_json::json!({"setHeaders": [{"name": "a", "value": "b,c=d"}], "removeHeaders": ["e"], "patch": patch});
-    assert_eq!((&spec["edit"], &spec["to"]), (&edit, &serde_json::json!({"edited": {"origin": {}}})));
+    let edit = serde_json::json!({"setHeaders": [{"name": "a", "value": "b,c=d"}], "removeHeaders": ["e"], "patch": patch, "target": {"origin": {}}});
+    assert_eq!(spec["to"], serde_json::json!({"edited": edit}));
 }
 
 #[test]

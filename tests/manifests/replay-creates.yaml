@@ -242,50 +242,38 @@ manifest: {spec: {select: {failedAfter: "2026-11-29T22:00:00Z", failedBefore: "2
 refused:
   - 'spec.select: no message fails after failedAfter and before failedBefore: make failedBefore the later time'
 ---
-case: an edit with the default target
-base: replay
-manifest: {spec: {edit: {removeHeaders: [a]}}}
-refused:
-  - 'spec: edit and to.edited need each other, so that older versions of Redrive refuse the replay: write an edit and to: {edited: {workQueue: {}}}. Messages that are set aside or deleted can''t be edited'
----
-case: the target of an edit without an edit
-base: replay
-manifest: {spec: {to: {edited: {workQueue: {}}}}}
-refused:
-  - 'spec: edit and to.edited need each other, so that older versions of Redrive refuse the replay: write an edit and to: {edited: {workQueue: {}}}. Messages that are set aside or deleted can''t be edited'
----
 case: an empty edit
 base: replay
-manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {}}}
+manifest: {spec: {to: {edited: {}}}}
 refused:
-  - 'spec.edit: the edit changes nothing: write setHeaders, removeHeaders or patch'
+  - 'spec.to.edited: the edit changes nothing: write setHeaders, removeHeaders or patch'
 ---
 case: an edit that routes copies
 base: replay
-manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {setHeaders: [{name: BCC, value: q}]}}}
+manifest: {spec: {to: {edited: {setHeaders: [{name: BCC, value: q}]}}}}
 refused:
-  - 'spec.edit.setHeaders[0].name: Redrive or the broker manages this header: leave it out'
+  - 'spec.to.edited.setHeaders[0].name: Redrive or the broker manages this header: leave it out'
 ---
 case: an edit that resets the count of replays
 base: replay
-manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {removeHeaders: [x-redrive-replay-count]}}}
+manifest: {spec: {to: {edited: {removeHeaders: [x-redrive-replay-count]}}}}
 refused:
-  - 'spec.edit.removeHeaders[0]: Redrive or the broker manages this header: leave it out'
+  - 'spec.to.edited.removeHeaders[0]: Redrive or the broker manages this header: leave it out'
 ---
 case: an edit that sets and removes a header
 base: replay
-manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {setHeaders: [{name: a, value: b}], removeHeaders: [a]}}}
+manifest: {spec: {to: {edited: {setHeaders: [{name: a, value: b}], removeHeaders: [a]}}}}
 refused:
-  - 'spec.edit: a header is set or removed twice: name it once'
+  - 'spec.to.edited: a header is set or removed twice: name it once'
 ---
 case: an edit of a header with a control character
 base: replay
-manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {removeHeaders: ["a\tb"]}}}
+manifest: {spec: {to: {edited: {removeHeaders: ["a\tb"]}}}}
 refused:
-  - 'spec.edit.removeHeaders[0]: a header''s name has 1 to 127 bytes, and no control characters'
+  - 'spec.to.edited.removeHeaders[0]: a header''s name has 1 to 127 bytes, and no control characters'
 ---
-case: an edit without a target below edited
+case: an edit with an empty target
 base: replay
-manifest: {spec: {to: {edited: {}}, edit: {removeHeaders: [a]}}}
+manifest: {spec: {to: {edited: {target: {}, removeHeaders: [a]}}}}
 refused:
-  - 'spec.to.edited: set exactly one of exchange, origin, queue, workQueue'
+  - 'spec.to.edited.target: set exactly one of exchange, origin, queue, workQueue'

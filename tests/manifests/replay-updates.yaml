@@ -427,8 +427,8 @@ refused:
 ---
 case: an edit changes
 base: replay
-manifest: {spec: {to: {edited: {workQueue: {}}}, edit: {removeHeaders: [a]}}}
+manifest: {spec: {to: {edited: {removeHeaders: [a]}}}}
 updates:
-  - {spec: {edit: {removeHeaders: [b]}}}
+  - {spec: {to: {edited: {removeHeaders: [b]}}}}
 refused:
   - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'

@@ -34,6 +34,7 @@ use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, Scanner};
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
+use crate::replay::rewrite::header;
 use crate::replay::selection::{CompiledSelection, Criteria};
 use crate::replay::vhost_routes::VhostRoutes;
 use crate::replay_worker::plan::{NewPlan, plan_with};
@@ -198,7 +199,9 @@ impl DirectReplay {
         } else {
             PipelineQueues::default()
         };
-        run.criteria = Criteria { queues, fingerprints, ..Criteria::default() };
+        let mut headers = run.criteria.headers;
+        headers.retain(|name, _| name == header::SUPERSEDED);
+        run.criteria = Criteria { queues, headers, fingerprints, ..Criteria::default() };
         Ok((replay, run))
     }
 

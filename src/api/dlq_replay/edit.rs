@@ -1,7 +1,7 @@
-//! `spec.edit`, and the target `edited` that must accompany it.
+//! `spec.to.edited`.
 //!
-//! Older CRDs, operators and workers ignore an unknown field, and would replay without the edit. They all refuse an
-//! unknown target.
+//! An edit is a target, because older CRDs, operators and workers refuse an unknown target. They would ignore an unknown
+//! field, and replay without the edit.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,7 @@ const MAX_VALUE: usize = 1_024;
 const MAX_PATCH: usize = 32_768;
 
 /// Changes to each replayed message.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = schema::rules(&rules::EDIT)))]
 pub struct ReplayEdit {
@@ -35,10 +35,14 @@ pub struct ReplayEdit {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = MAX_PATCH))]
     pub patch: Option<String>,
+
+    /// Where the edited messages move to. Default: the work queue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target: Option<EditedTarget>,
 }
 
 /// A header with its new value.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct EditedHeader {
     /// The header's name.
     #[schemars(schema_with = "header_name")]
@@ -76,44 +80,42 @@ pub enum EditedTarget {
     Exchange(TargetExchange),
 }
 
-impl From<EditedTarget> for ReplayTo {
-    fn from(target: EditedTarget) -> Self {
-        match target {
-            EditedTarget::WorkQueue {} => Self::WorkQueue {},
-            EditedTarget::Origin {} => Self::Origin {},
-            EditedTarget::Queue(queue) => Self::Queue(queue),
-            EditedTarget::Exchange(exchange) => Self::Exchange(exchange),
-        }
-    }
-}
-
 impl DlqReplaySpec {
-    /// Sets the edit, and moves the current target below `to.edited`.
+    pub(crate) fn edit(&self) -> Option<&ReplayEdit> {
+        if let Some(ReplayTo::Edited(edit)) = &self.to { Some(edit) } else { None }
+    }
+
+    /// Sets the changes of `edit`, and keeps the current target.
     pub(crate) fn set_edit(&mut self, edit: ReplayEdit) -> Result<(), &'static str> {
         let target = match self.to() {
-            ReplayTo::WorkQueue {} => EditedTarget::WorkQueue {},
-            ReplayTo::Origin {} => EditedTarget::Origin {},
-            ReplayTo::Queue(queue) => EditedTarget::Queue(queue),
-            ReplayTo::Exchange(exchange) => EditedTarget::Exchange(exchange),
+            ReplayTo::WorkQueue {} => None,
+            ReplayTo::Origin {} => Some(EditedTarget::Origin {}),
+            ReplayTo::Queue(queue) => Some(EditedTarget::Queue(queue)),
+            ReplayTo::Exchange(exchange) => Some(EditedTarget::Exchange(exchange)),
             _ => return Err("messages that are set aside or deleted can't be edited: choose another target"),
         };
-        (self.to, self.edit) = (Some(ReplayTo::Edited(target)), Some(edit));
+        self.to = Some(ReplayTo::Edited(ReplayEdit { target, ..edit }));
         Ok(())
     }
 
     pub(super) fn to_edit(&self, policy: &ReplayPolicy) -> Result<Option<MessageEdit>, Vec<Problem>> {
-        let refusal = match self.edit.is_some() == matches!(self.to, Some(ReplayTo::Edited(_))) {
-            true => self.edit.as_ref().and_then(|edit| edit.why_forbidden(policy)),
-            false => Some(rules::EDIT_NEEDS_TARGET),
-        };
-        match refusal {
-            Some(why) => Err(vec![Problem { field: "edit".to_owned(), message: why.to_owned() }]),
-            None => self.edit.as_ref().map(ReplayEdit::compile).transpose(),
+        match self.edit().and_then(|edit| edit.why_forbidden(policy)) {
+            Some(why) => Err(vec![Problem { field: "to.edited".to_owned(), message: why.to_owned() }]),
+            None => self.edit().map(ReplayEdit::compile).transpose(),
         }
     }
 }
 
 impl ReplayEdit {
+    pub(super) fn target(&self) -> ReplayTo {
+        match self.target.clone() {
+            None | Some(EditedTarget::WorkQueue {}) => ReplayTo::WorkQueue {},
+            Some(EditedTarget::Origin {}) => ReplayTo::Origin {},
+            Some(EditedTarget::Queue(queue)) => ReplayTo::Queue(queue),
+            Some(EditedTarget::Exchange(exchange)) => ReplayTo::Exchange(exchange),
+        }
+    }
+
     pub(crate) fn why_forbidden(&self, policy: &ReplayPolicy) -> Option<&'static str> {
         if !policy.allow_edit {
             return Some(
@@ -129,14 +131,15 @@ impl ReplayEdit {
     pub(crate) fn compile(&self) -> Result<MessageEdit, Vec<Problem>> {
         let (mut edit, mut problems) = (MessageEdit::default(), Vec::new());
         let mut add = |field: &str, message| problems.push(Problem { field: field.to_owned(), message });
-        if *self == Self::default() {
-            add("edit", rules::EMPTY_EDIT.to_owned());
+        if self.set_headers.is_empty() && self.remove_headers.is_empty() && self.patch.is_none() {
+            add("to.edited", rules::EMPTY_EDIT.to_owned());
         }
         if self.set_headers.len().max(self.remove_headers.len()) > MAX_HEADERS {
-            add("edit", format!("set at most {MAX_HEADERS} headers, and remove at most {MAX_HEADERS}"));
+            add("to.edited", format!("set at most {MAX_HEADERS} headers, and remove at most {MAX_HEADERS}"));
         }
-        let set = self.set_headers.iter().map(|one| ("edit.setHeaders", &one.name, Some(one.value.clone())));
-        let removed = self.remove_headers.iter().map(|name| ("edit.removeHeaders", name, None));
+        let set =
+            self.set_headers.iter().map(|one| ("to.edited.setHeaders", &one.name, Some(one.value.clone())));
+        let removed = self.remove_headers.iter().map(|name| ("to.edited.removeHeaders", name, None));
         for (field, name, value) in set.chain(removed) {
             if !(1..=127).contains(&name.len()) || name.contains(char::is_control) {
                 add(field, format!("{name:?}: {}", rules::HEADER_NAME));
@@ -150,9 +153,9 @@ impl ReplayEdit {
         }
         match self.patch.as_deref() {
             Some(text) if text.chars().count() > MAX_PATCH => {
-                add("edit.patch", format!("has more than {MAX_PATCH} characters: shorten it"));
+                add("to.edited.patch", format!("has more than {MAX_PATCH} characters: shorten it"));
             }
-            Some(text) => edit.patch = JsonPatch::parse(text).map_err(|why| add("edit.patch", why)).ok(),
+            Some(text) => edit.patch = JsonPatch::parse(text).map_err(|why| add("to.edited.patch", why)).ok(),
             None => {}
         }
         if problems.is_empty() { Ok(edit) } else { Err(problems) }

@@ -75,11 +75,6 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "deserialize_selection")]
     pub select: Option<Selection>,
 
-    /// Changes the headers or the JSON body of each message. Needs to.edited, and the pipeline's replayPolicy.allowEdit.
-    /// All users who can read this resource see these values. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub edit: Option<ReplayEdit>,
-
     /// The speed. Can change while the replay runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pace: Option<Pace>,
@@ -261,9 +256,9 @@ impl DlqReplaySpec {
 
     /// Where messages move to, with or without an edit. Never [`ReplayTo::Edited`].
     pub fn to(&self) -> ReplayTo {
-        match self.to.clone() {
-            Some(ReplayTo::Edited(target)) => target.into(),
-            to => to.unwrap_or(ReplayTo::WorkQueue {}),
+        match &self.to {
+            Some(ReplayTo::Edited(edit)) => edit.target(),
+            to => to.clone().unwrap_or(ReplayTo::WorkQueue {}),
         }
     }
 
@@ -339,21 +334,28 @@ pub enum ReplayTo {
     Exchange(TargetExchange),
     /// No target: the messages are deleted, and each is recorded. Always needs approval.
     Discard {},
-    /// The target of a replay with an edit. Versions of Redrive that would ignore the edit refuse this target.
-    Edited(EditedTarget),
+    /// Changes the headers or the JSON body of each message, and then replays it. Needs the pipeline's
+    /// replayPolicy.allowEdit. All users who can read this resource see these values.
+    Edited(ReplayEdit),
 }
 
 impl ReplayTo {
     /// The kind of target, as a pipeline's `replayPolicy.allowedTargets` names it.
     pub const fn kind(&self) -> TargetKind {
         match self {
-            Self::WorkQueue {} | Self::Edited(EditedTarget::WorkQueue {}) => TargetKind::WorkQueue,
-            Self::Origin {} | Self::Edited(EditedTarget::Origin {}) => TargetKind::Origin,
+            Self::WorkQueue {} => TargetKind::WorkQueue,
+            Self::Origin {} => TargetKind::Origin,
             Self::Quarantine(_) => TargetKind::Quarantine,
             Self::ParkingLot {} => TargetKind::ParkingLot,
-            Self::Queue(_) | Self::Edited(EditedTarget::Queue(_)) => TargetKind::Queue,
-            Self::Exchange(_) | Self::Edited(EditedTarget::Exchange(_)) => TargetKind::Exchange,
+            Self::Queue(_) => TargetKind::Queue,
+            Self::Exchange(_) => TargetKind::Exchange,
             Self::Discard {} => TargetKind::Discard,
+            Self::Edited(edit) => match edit.target {
+                None | Some(EditedTarget::WorkQueue {}) => TargetKind::WorkQueue,
+                Some(EditedTarget::Origin {}) => TargetKind::Origin,
+                Some(EditedTarget::Queue(_)) => TargetKind::Queue,
+                Some(EditedTarget::Exchange(_)) => TargetKind::Exchange,
+            },
         }
     }
 }

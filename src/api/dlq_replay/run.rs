@@ -137,8 +137,10 @@ impl DlqReplaySpec {
         let mut run = self.to_archived_run(name, pipeline, listed, policy)?;
         if let Some(edit) = &mut run.edit {
             let queue = places::originals_queue(&run.from, pipeline, policy);
+            edit.uses_parking_lot =
+                pipeline.spec.dead_letter.parking_lot && queue == Ok(pipeline.names().parking_lot());
             edit.originals_queue =
-                Some(queue.map_err(|message| vec![Problem { field: "edit".to_owned(), message }])?);
+                Some(queue.map_err(|message| vec![Problem { field: "to.edited".to_owned(), message }])?);
         }
         Ok(run)
     }

@@ -33,8 +33,6 @@ pub enum StayReason {
     NotReached,
     /// The queue could not be read at the end, so the message may have left it.
     Unchecked,
-    /// The edit does not apply to it.
-    EditNotApplicable,
 }
 
 impl StayReason {
@@ -45,7 +43,6 @@ impl StayReason {
             Self::TooManyReplays => "replayed too often",
             Self::UnknownOrigin => "unknown origin",
             Self::Incompatible => "incompatible with the consumer",
-            Self::EditNotApplicable => "the edit does not apply",
             Self::Unmovable => "can't be published again",
             Self::Unroutable => "routed to no queue",
             Self::HeldBack => {

@@ -45,6 +45,7 @@ impl EditArguments {
         let headers =
             self.set_header.iter().cloned().map(|Header { name, value }| EditedHeader { name, value });
         let edit = ReplayEdit {
+            target: None,
             set_headers: headers.collect(),
             remove_headers: self.remove_header.clone(),
             patch: file
@@ -89,7 +90,7 @@ pub(in crate::cli) async fn print_examples(
 ) -> Result<CancellationToken, String> {
     let stop = CancellationToken::new();
     let is_pending = replay.spec.dry_run || replay.admission().is_none() && replay.summary().is_none();
-    if replay.spec.edit.is_some() && replay.plan().is_some() && is_pending {
+    if replay.spec.edit().is_some() && replay.plan().is_some() && is_pending {
         stop_on_signals(stop.clone())?;
         print(&match Box::pin(read_examples(cluster, replay, &stop)).await {
             _ if stop.is_cancelled() => return Err("interrupted before the start".to_owned()),

@@ -58,7 +58,6 @@ pub(super) fn manifest(
         cancel: false,
         ttl_after_finished: arguments.ttl,
         recovery: None,
-        edit: None,
     };
     if arguments.to_key.is_some() && !matches!(spec.to, Some(ReplayTo::Exchange(_))) {
         return Err("--to-key needs --to exchange:NAME".to_owned());

@@ -35,7 +35,7 @@ pub(super) async fn run(arguments: &ReplayArguments, mut manifest: DlqReplay) ->
     if arguments.print {
         return Ok(super::show(&manifest, arguments.output));
     }
-    let delay = if manifest.spec.edit.is_some() { REQUEUE_TIMEOUT } else { Duration::ZERO };
+    let delay = if manifest.spec.edit().is_some() { REQUEUE_TIMEOUT } else { Duration::ZERO };
     let create = Box::pin(super::create(arguments, manifest));
     if arguments.is_interactive() {
         return create.await;

@@ -170,7 +170,7 @@ fn overview(replay: &DlqReplay, plan: &ReplayPlan) -> String {
     if operation != ReplayOperation::Discard {
         row(&mut out, "Reaches", &routes(plan));
     }
-    for (index, statement) in replay.spec.edit.iter().flat_map(describe_edit).enumerate() {
+    for (index, statement) in replay.spec.edit().into_iter().flat_map(describe_edit).enumerate() {
         row(&mut out, if index == 0 { "Edit" } else { "" }, &clean(&statement));
     }
     out

@@ -15,16 +15,15 @@ use super::file::ExportFile;
 use super::unreadable;
 use crate::replay::export::UnfinishedDiscard;
 
-const ONLY_UNFINISHED: &str =
-    "only the archive of an unfinished discard needs --audit-file or --allow-duplicates: remove the flag";
+const ONLY_UNFINISHED: &str = "only the archive of an unfinished discard or edit needs --audit-file or --allow-duplicates: remove the flag";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct UnfinishedArchiveArguments {
-    /// For the archive of a killed discard: its audit file, if you have moved it.
+    /// For the archive of a killed discard or edit: its audit file, if you have moved it.
     #[arg(long, value_name = "FILE")]
     audit_file: Option<String>,
 
-    /// For the archive of a killed discard: also restore the messages that it has not deleted.
+    /// For the archive of a killed discard or edit: also restore the messages that it has not removed.
     #[arg(long, conflicts_with = "audit_file")]
     allow_duplicates: bool,
 }
@@ -67,11 +66,11 @@ impl UnfinishedArchiveArguments {
         let path = self.audit_file.as_ref().unwrap_or(&discard.audit_file);
         let problem = match count_records(path.as_ref(), &discard.uid) {
             Ok(recorded) if !recorded.is_empty() => return Ok(recorded),
-            Ok(_) => "lists no message that it has deleted".to_owned(),
+            Ok(_) => "lists no message that it has removed".to_owned(),
             Err(error) => format!("can't be read: {error}"),
         };
         Err(format!(
-            "the discard of this archive has not finished, and the audit file {path:?} {problem}. If its audit file is \
+            "the discard or edit of this archive has not finished, and the audit file {path:?} {problem}. If its audit file is \
              elsewhere, add --audit-file FILE. To restore all messages, even those that are still in the queue, add \
              --allow-duplicates"
         ))

@@ -44,7 +44,7 @@ pub(in crate::console) async fn show(
     let queue_path = console.queue_path(&replay.vhost, queue);
     let (class, verb) = match operation {
         ReplayOperation::Discard => ("destructive", "delete"),
-        _ if spec.edit.is_some() => ("primary", "edit and replay"),
+        _ if spec.edit().is_some() => ("primary", "edit and replay"),
         _ => ("primary", "replay"),
     };
     let examples = state.examples.as_deref().map(edit::examples).unwrap_or_default();
@@ -63,7 +63,7 @@ pub(in crate::console) async fn show(
         div #progress .stack data-live {
             @if matches!(state.stage, Running | Ended(_)) && state.refusal.is_none() { @for part in &parts { (progress(part)) } }
         }
-        div #edit data-live { (edit::section(spec.edit.as_ref(), &examples)) }
+        div #edit data-live { (edit::section(spec.edit(), &examples)) }
         div #plan .columns data-live { @for part in &parts { (sections::plan(part)) } (sections::request(&replay.request)) }
     };
     let refresh = match state.stage {
@@ -76,7 +76,8 @@ pub(in crate::console) async fn show(
 }
 
 fn title(ConsoleReplay { request, .. }: &ConsoleReplay) -> String {
-    let noun = if request.spec.edit.is_some() { "edit and replay" } else { request.spec.operation().noun() };
+    let noun =
+        if request.spec.edit().is_some() { "edit and replay" } else { request.spec.operation().noun() };
     format!("{} from {}", capitalized(noun), request.spec.pipeline_ref.name)
 }
 

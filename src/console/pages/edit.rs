@@ -63,6 +63,7 @@ impl EditFields {
             (!found.is_empty()).then(|| to_patch(&found))
         };
         let edit = ReplayEdit {
+            target: None,
             set_headers: filled_lines(set_headers).map(header).collect::<Result<_, _>>()?,
             remove_headers: filled_lines(&self.remove_headers).map(str::to_owned).collect(),
             patch,

@@ -81,12 +81,12 @@ impl HistoryRow {
             operation: Some(replay.spec.operation()),
             failed_again: progress.and_then(|progress| progress.returned),
             to: Some(replay.spec.to()),
+            edit: replay.spec.edit().cloned(),
             pipeline: replay.spec.pipeline_ref.name,
             requested_by: replay.spec.requested_by,
             approved_by: replay.spec.approval.map(|approval| approval.approved_by),
             justification: Some(replay.spec.justification),
             select: replay.spec.select,
-            edit: replay.spec.edit,
             dry_run: replay.spec.dry_run,
             deleted: false,
         }

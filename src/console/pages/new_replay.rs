@@ -225,7 +225,7 @@ async fn selected(
             "this replay is no completed test, or has settings that the form lacks: use redrive replay",
         )
     })?;
-    Ok((rest, test.spec.edit.as_ref().map(EditFields::after_test).unwrap_or_default()))
+    Ok((rest, test.spec.edit().map(EditFields::after_test).unwrap_or_default()))
 }
 
 fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Option<ReplayTo>, PageError> {

@@ -62,13 +62,13 @@ pub(in crate::console) async fn show(
     let is_reading = read.as_ref().is_some_and(|read| read.get().is_none());
     let content = html! {
         div #state .stack data-live {
-            div { div.title { h1 { (name) } (operation_badge(replay.spec.operation())) @if replay.spec.edit.is_some() { (badge("plain", "Edit")) } (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
+            div { div.title { h1 { (name) } (operation_badge(replay.spec.operation())) @if replay.spec.edit().is_some() { (badge("plain", "Edit")) } (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
             (sections::progress(&replay))
             (sections::difference(&replay, query.shown))
             (deletion_warning(&replay))
         }
         div #controls data-live { (buttons) }
-        div #edit data-live { (edit::section(replay.spec.edit.as_ref(), &examples(&replay, read.as_ref()))) }
+        div #edit data-live { (edit::section(replay.spec.edit(), &examples(&replay, read.as_ref()))) }
         div #plan .columns data-live { (sections::request(&replay)) (sections::plan(&replay)) }
         div #approval data-live { (approval) }
         div #records data-live { (sections::records(&replay, &flags).await?) }
@@ -162,7 +162,7 @@ async fn approval(cluster: &Connected, replay: &DlqReplay, flags: &str) -> Resul
         form.card method="post" action={ (path(replay)) "/approve" } {
             h2 { "Approval" }
             (deletion_warning(replay))
-            @if replay.spec.edit.is_some() { p.notice.warn { b { "This replay changes its messages." } " Your approval covers " a href="#edit" { "the edit" } "." } }
+            @if replay.spec.edit().is_some() { p.notice.warn { b { "This replay changes its messages." } " Your approval covers " a href="#edit" { "the edit" } "." } }
             input type="hidden" name="plan" value=(plan.hash);
             fieldset.search disabled[obstacle.is_some()] aria-label="Approval" {
                 label { (capitalized(replay.spec.operation().verb())) " at most" input type="number" name="messages" value=(sections::expected(replay, plan)) min="1" required; }

@@ -145,7 +145,6 @@ pub(super) fn request(replay: &DlqReplay) -> Markup {
         "from",
         "to",
         "select",
-        "edit",
         "pace",
         "adaptivePace",
         "guard",
@@ -208,7 +207,7 @@ pub(super) fn plan(replay: &DlqReplay) -> Markup {
     html! {
         section.card { h2 { "Plan" } @if let Some(plan) = plan {
             (facts([
-                ("Operation", Some(html! { b { @if replay.spec.edit.is_some() { "Edit and replay" } @else { (capitalized(replay.spec.operation().verb())) } " " (counted(expected(replay, plan), "message")) } })),
+                ("Operation", Some(html! { b { @if replay.spec.edit().is_some() { "Edit and replay" } @else { (capitalized(replay.spec.operation().verb())) } " " (counted(expected(replay, plan), "message")) } })),
                 ("Selected", Some(html! { b { (number(plan.matching)) } " of " (counted(plan.in_queue, "message")) " in the queue" small { (scope(replay, plan)) } })),
                 ("Made", Some(ago(Some(seconds(&plan.made))))),
                 ("Expires", expiry(replay, plan)),

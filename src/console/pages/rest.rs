@@ -1,12 +1,10 @@
 //! The messages that a test replay has planned and left in the queue.
 
-use std::collections::BTreeSet;
-
 use jiff::SignedDuration;
 use serde_json::json;
 
 use crate::api::conditions::ReplayReason;
-use crate::api::{DlqReplay, Duration, ReplayPlan, ReplaySummary, Selection, StayReason, Time};
+use crate::api::{DlqReplay, Duration, ReplayPlan, Selection, Time};
 use crate::console::filter::ShownSelection;
 
 /// `None` unless the replay has completed at its limit, and the form for a new replay can express its settings.
@@ -27,21 +25,10 @@ pub(super) fn after_test(test: &DlqReplay) -> Option<ShownSelection> {
         // Only the console is known to list fingerprints in the order of the queue.
         && (select.fingerprints.is_empty() || spec.plan_expires_after.is_some());
     let moved = test.progress()?.moved();
-    if !is_supported || !has_passed(summary) || moved >= plan.matching {
+    if !is_supported || summary.result != ReplayReason::Completed || moved >= plan.matching {
         return None;
     }
     remaining(select, plan, moved)
-}
-
-/// Messages to which an edit does not apply don't fail the test: a patch can skip them on purpose.
-fn has_passed(summary: &ReplaySummary) -> bool {
-    let reasons = BTreeSet::from_iter(summary.stayed_because.iter().map(|stayed| stayed.reason));
-    summary.result == ReplayReason::Completed
-        || summary.result == ReplayReason::CompletedWithFailures
-            && reasons == BTreeSet::from([StayReason::AboveLimit, StayReason::EditNotApplicable])
-            && [summary.returned, summary.disappeared, summary.uncounted]
-                .iter()
-                .all(|count| *count <= Some(0))
 }
 
 fn remaining(select: &Selection, plan: &ReplayPlan, moved: i64) -> Option<ShownSelection> {

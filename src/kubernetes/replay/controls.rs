@@ -121,7 +121,7 @@ pub(crate) fn is_checked_by_operator(pipeline: &RetryPipeline) -> bool {
 /// What the pipeline does not allow any more.
 fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> Option<&'static str> {
     let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
-    if replay.spec.edit.as_ref().is_some_and(|edit| edit.why_forbidden(&policy).is_some()) {
+    if replay.spec.edit().is_some_and(|edit| edit.why_forbidden(&policy).is_some()) {
         return Some("the pipeline's replayPolicy no longer allows its edit");
     }
     let (policy, to) = (policy.resolved(), replay.spec.to());
@@ -193,7 +193,7 @@ mod tests {
 
     #[test]
     fn running_edit_ends_when_the_policy_no_longer_allows_it() {
-        let edit = replay(json!({"edit": {"removeHeaders": ["a"]}}), admitted("Approval", 1));
+        let edit = replay(json!({"to": {"edited": {"removeHeaders": ["a"]}}}), admitted("Approval", 1));
         for allows in [true, false] {
             assert_eq!(forbidden(&edit, &pipeline(json!({"allowEdit": allows})), false).is_none(), allows);
         }

@@ -31,7 +31,7 @@ pub(crate) fn is_protected_header(name: &str) -> bool {
         || FRAMEWORKS.iter().flat_map(|row| row.retry_state).any(|state| state.is_in_header(name))
 }
 
-/// A checked `spec.edit`.
+/// A checked `spec.to.edited`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MessageEdit {
     /// `None` removes the header.
@@ -39,6 +39,8 @@ pub struct MessageEdit {
     pub(crate) patch: Option<JsonPatch>,
     /// `None` if the caller archives the originals before the run.
     pub(crate) originals_queue: Option<String>,
+    /// Whether that queue is the pipeline's own parking lot.
+    pub(crate) uses_parking_lot: bool,
 }
 
 /// A message without and with an edit: out of its error envelope, and with a decompressed body.

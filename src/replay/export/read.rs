@@ -20,7 +20,7 @@ pub(crate) enum ExportLineError {
     #[error("the export has no body: export again with --broker and --queue, or with replayPolicy.allowBody")]
     MissingBody,
     #[error(
-        "the export lacks the headers {0}: export again with --broker and --queue, or list them in replayPolicy.auditHeaders"
+        "the export lacks the headers {0}: export again with --broker and --queue, or list them in replayPolicy.visibleHeaders"
     )]
     OmittedHeaders(String),
     #[error(

@@ -23,6 +23,7 @@ use super::fingerprint::Fingerprint;
 use super::message::{HeaderValue, Message};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
+use super::rewrite::header::SUPERSEDED;
 use super::run::RunFence;
 
 #[doc(hidden)]
@@ -66,6 +67,12 @@ pub struct Criteria {
 }
 
 impl Criteria {
+    /// Whether a replay to consumers must leave this original of an edited message. A fingerprint does not ask for an
+    /// original, because the console and searches select whole queues by fingerprints.
+    pub(crate) fn leaves_superseded(&self, message: &Message) -> bool {
+        message.properties.header(SUPERSEDED).is_some() && !self.headers.contains_key(SUPERSEDED)
+    }
+
     pub(crate) fn selects_by_time(&self) -> bool {
         self.older_than.or(self.newer_than).is_some() || self.failed_after.or(self.failed_before).is_some()
     }

@@ -50,7 +50,8 @@ impl RecoverySchedule {
         let has_not_failed =
             criteria.reasons.is_empty() && matches!(reason.as_deref(), Some("expired" | "maxlen"));
         let replays = recoveries(message);
-        if has_not_failed || property("x-opt-redrive").and_then(HeaderValue::as_text) == Some("dead") {
+        let is_dead = property("x-opt-redrive").and_then(HeaderValue::as_text) == Some("dead");
+        if has_not_failed || is_dead || criteria.leaves_superseded(message) {
             return MessageSchedule::Excluded;
         }
         let schedule = attempts(message, criteria).schedule(self.rule(criteria, now));

@@ -37,7 +37,6 @@ impl RemainingMessages {
             MessageDecision::Leave(KeptReason::UnknownOrigin) => StayReason::UnknownOrigin,
             MessageDecision::Leave(KeptReason::Incompatible) => StayReason::Incompatible,
             MessageDecision::Leave(KeptReason::Unmovable) => StayReason::Unmovable,
-            MessageDecision::Leave(KeptReason::EditNotApplicable(_)) => StayReason::EditNotApplicable,
             _ if !self.checklist.is_within_limit(position) => StayReason::AboveLimit,
             _ if self.withheld.contains(&position) => StayReason::HeldBack,
             _ => StayReason::NotReached,

@@ -116,6 +116,7 @@ async fn edit_archives_the_moved_originals_of_each_work_queue() {
             (headers.filter(|headers| headers.contains_key("tenant")).count(), messages.len())
         };
         let edit = "replay --yes --without-consumers --limit 3 --set-header tenant=acme --archive kept";
+        assert_ends(&v, r#"replay --yes --patch [{"op":"remove","path":"/a"}]"#, 6, "covers no message");
         assert_ends(&v, &format!("{edit}/file"), 6, "can't be written");
         assert_ends(&v, edit, 3, "header tenant\n      - (none)\n      + acme");
         assert_eq!([edited("mail").await, edited("{queue}").await], [(2, 2), (1, 1)]);

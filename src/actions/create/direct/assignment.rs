@@ -10,10 +10,12 @@ use crate::api::conditions::cut;
 use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
 use crate::broker::replay::scanner::MessageVisitor;
 use crate::replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
+use crate::replay::edit::EditFailure;
 use crate::replay::failure::{Failure, return_queue};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::plan::messages::MAX_EXACT_PLAN;
+use crate::replay::plan::preflight::SUPERSEDED_ADVICE;
 use crate::replay::run::RunFence;
 use crate::replay::selection::{CompiledSelection, SelectionAnswer};
 
@@ -32,11 +34,15 @@ pub(crate) struct UnplannedMessages {
     /// They are behind the scan limit.
     pub(crate) unread: u64,
     pub(crate) missing_fingerprints: u64,
+    superseded: u64,
+    /// The edit does not apply to them, with the reason for the first.
+    uneditable: Option<(u64, EditFailure)>,
 }
 
 impl UnplannedMessages {
     pub(crate) fn warnings(self) -> impl Iterator<Item = String> {
-        let Self { without_queue, unjudged, too_many, unread, missing_fingerprints } = self;
+        let Self { without_queue, unjudged, too_many, unread, missing_fingerprints, superseded, uneditable } =
+            self;
         let reasons = [
             (
                 without_queue,
@@ -46,9 +52,13 @@ impl UnplannedMessages {
             (too_many, "stay, because they don't fit into one plan: run the command again"),
             (unread, "were not read: raise --scan-limit"),
             (missing_fingerprints, "with the listed fingerprints are not in the queue"),
+            (superseded, SUPERSEDED_ADVICE),
         ];
         let reasons = reasons.into_iter().filter(|(count, _)| *count > 0);
-        reasons.map(|(count, why)| format!("some messages {why} ({count} in all)"))
+        let uneditable = uneditable.map(|(count, why)| {
+            format!("some messages can't be edited, and stay ({count} in all): in the first, {why}")
+        });
+        reasons.map(|(count, why)| format!("some messages {why} ({count} in all)")).chain(uneditable)
     }
 }
 
@@ -165,10 +175,15 @@ impl TargetAssignment {
             (ReplayTo::Queue(queue), _) => queue.name.clone(),
             _ => String::new(),
         };
-        self.assigned += 1;
-        if let Some(collector) = &mut self.edit {
-            collector.add(message, fingerprint);
+        if !matches!(self.to, ReplayTo::Discard {}) && self.selection.criteria().leaves_superseded(message) {
+            self.unplanned.superseded += 1;
+            return;
         }
+        if let Some(why) = self.edit.as_mut().and_then(|collector| collector.add(message, fingerprint)) {
+            self.unplanned.uneditable.get_or_insert((0, why)).0 += 1;
+            return;
+        }
+        self.assigned += 1;
         // A discard archives all of its messages.
         let is_surplus = self.assigned > self.limit && matches!(self.to, ReplayTo::Discard {});
         if self.assigned <= MAX_EXACT_PLAN as u64 && !is_surplus {

@@ -35,7 +35,7 @@ pub(super) fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<Fil
 
 /// Whether the messages would otherwise be lost in their present form.
 pub(crate) fn needs_archive(spec: &DlqReplaySpec) -> bool {
-    spec.operation() == ReplayOperation::Discard || spec.edit.is_some()
+    spec.operation() == ReplayOperation::Discard || spec.edit().is_some()
 }
 
 impl DirectReplay {

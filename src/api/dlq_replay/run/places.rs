@@ -68,7 +68,7 @@ pub(super) fn target(
         ReplayTo::Exchange(exchange) => return to_exchange(&exchange.name, &exchange.routing_key, problems),
         ReplayTo::Origin {} => return Some(ReplayTarget::Origin { exchanges: exchanges(pipeline) }),
         ReplayTo::Discard {} => return Some(ReplayTarget::Discard),
-        ReplayTo::Edited(to) => return target(&to.clone().into(), from, pipeline, policy, problems),
+        ReplayTo::Edited(edit) => return target(&edit.target(), from, pipeline, policy, problems),
     };
     let queue = queue?;
     if from == Some(&queue) {

@@ -299,7 +299,7 @@ fn what_may_change_is_no_part_of_the_immutable_form() {
     }
 }
 
-const EDITED: &str = "to: {edited: {workQueue: {}}}\nedit: ";
+const EDITED: &str = "to:\n  edited: ";
 
 #[test]
 fn edit_is_refused_with_its_remedy() {
@@ -315,6 +315,8 @@ fn edit_is_refused_with_its_remedy() {
         (header, "{allowEdit: true, originalsQueue: orders}", "name another queue"),
         ("{removeHeaders: [a]}\nfrom: {parkingLot: {}}", all, "name another queue"),
         ("{setHeaders: [{name: BCC, value: q}]}", all, "leave it out"),
+        ("{removeHeaders: [a], target: {origin: {}}}", all, "and not Origin"),
+        ("{target: {workQueue: {}}}", all, "changes nothing"),
         ("{patch: '{}'}", all, "write a list"),
         (r#"{patch: '[{"op": "add", "path": "/a"}]'}"#, all, "add takes exactly path and value"),
         (r#"{patch: '[{"op": "remove", "path": "a.b"}]'}"#, all, "/items/0/price"),

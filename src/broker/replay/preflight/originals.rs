@@ -2,14 +2,16 @@
 
 use super::{PreflightReader, effective};
 use crate::broker::{BrokerError, ObjectNames};
-use crate::topology::model::QueueType;
+use crate::topology::model::{Destination, QueueType};
+use crate::topology::ownership::owner_of;
 use crate::topology::queue_settings::QueueSettings;
 
 impl PreflightReader<'_> {
-    /// Why the queue may lose a confirmed message, with the remedy. Continues "the queue".
+    /// Why the queue can't keep the originals, with the remedy. Continues "the queue".
     pub(crate) async fn originals_queue_problem(
         &self,
         name: &str,
+        is_own: bool,
     ) -> Result<Option<&'static str>, BrokerError> {
         let names = ObjectNames { queues: [name.to_owned()].into(), ..ObjectNames::default() };
         let observed = self.management.read_objects(self.vhost, &names).await?;
@@ -19,7 +21,13 @@ impl PreflightReader<'_> {
         let policies = effective::policies(&observed);
         let settings = QueueSettings::new(name, queue, &policies, None);
         let has = |key| settings.lowest(key).is_some();
+        let has_owner =
+            observed.bindings_to(&Destination::Queue(name.to_owned())).any(|one| owner_of(one).is_some());
         let problems = [
+            (
+                has_owner && !is_own,
+                "belongs to a pipeline: declare a separate queue for replayPolicy.originalsQueue",
+            ),
             (
                 !queue.durable || queue.auto_delete || queue.exclusive || queue.kind == QueueType::Stream,
                 "is temporary or a stream: use a durable classic or quorum queue",

@@ -14,7 +14,7 @@ use super::super::step::{Decision, ReplayStep, end, end_if, step_if};
 use super::super::{history, refusal};
 use crate::api::conditions::ReplayReason;
 use crate::api::{AdmittedBy, DlqReplay, ReplayOperation, ReplayPlan, RetryPipeline, Time};
-use crate::replay::plan::preflight::{NO_SUCH_MESSAGE_CHECK, SCAN_LIMIT_CHECK, STAYING_CHECKS};
+use crate::replay::plan::preflight::{EDIT_CHECK, NO_SUCH_MESSAGE_CHECK, SCAN_LIMIT_CHECK, STAYING_CHECKS};
 use crate::replay_worker::plan;
 
 /// The interval between checks of a replay that waits for another object, and between attempts to plan.
@@ -210,7 +210,8 @@ pub(super) fn end_if_nothing_is_selected(facts: &ReplayFacts, plan: &ReplayPlan)
     if let Some(finding) = replay.finding(SCAN_LIMIT_CHECK) {
         return end((ReplayReason::ScanLimitReached, format!("no message was selected, but {finding}")));
     }
-    end_if(replay.finding(NO_SUCH_MESSAGE_CHECK).map(|finding| (ReplayReason::PreflightFailed, finding)))?;
+    let mistake = replay.finding(NO_SUCH_MESSAGE_CHECK).or_else(|| replay.finding(EDIT_CHECK));
+    end_if(mistake.map(|finding| (ReplayReason::PreflightFailed, finding)))?;
     let text = "no message is selected, so nothing had to move";
     let text = STAYING_CHECKS.iter().fold(text.to_owned(), |text, check| with_finding(&text, replay, check));
     end((ReplayReason::Completed, text))

@@ -4,7 +4,8 @@ use super::super::counts::SelectionCounts;
 use super::super::facts::{PreflightFacts, TargetFacts};
 use super::{
     COLLIDING_IDS_CHECK, EDIT_CHECK, INCOMPATIBLE_CHECK, NO_SUCH_CAUSE_CHECK, NO_SUCH_MESSAGE_CHECK,
-    OTHER_QUEUES_CHECK, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, UNKNOWN_QUEUE_CHECK,
+    OTHER_QUEUES_CHECK, PreflightFindings, RequestedRun, SCAN_LIMIT_CHECK, SUPERSEDED_ADVICE,
+    SUPERSEDED_CHECK, UNKNOWN_QUEUE_CHECK,
 };
 use crate::replay::classifier::UnjudgedMessages;
 use crate::replay::run::KeptReason;
@@ -120,6 +121,11 @@ fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
         "have failed in a queue other than the pipeline's work queue, and stay: replay them with their own pipeline, or name their queue in select.firstDeathQueues",
     );
     count(
+        SUPERSEDED_CHECK,
+        counts.left.get(&KeptReason::Superseded).copied().unwrap_or_default(),
+        SUPERSEDED_ADVICE,
+    );
+    count(
         "UnknownAge",
         counts.unjudged.without_time,
         "have no time of failure and no timestamp, so their age is unknown and they are not selected: select them without olderThan, newerThan, failedAfter and failedBefore",
@@ -145,8 +151,10 @@ fn check_unselected(counts: &SelectionCounts, found: &mut PreflightFindings) {
         counts.unjudged.failed,
         &format!("make select.expression fail and are not selected; the first error: {error}"),
     );
-    let is_unexplained =
-        counts.unjudged == UnjudgedMessages::default() && !counts.left.contains_key(&KeptReason::OtherQueue);
+    let is_unexplained = counts.unjudged == UnjudgedMessages::default()
+        && !counts.left.keys().any(|why| {
+            matches!(why, KeptReason::OtherQueue | KeptReason::Superseded | KeptReason::EditNotApplicable(_))
+        });
     if counts.selects_causes && counts.matching == 0 && counts.examined > 0 && is_unexplained {
         let message = "no message matches select.causes and the other selectors: redrive inspect PIPELINE prints the current ids";
         found.warning(NO_SUCH_CAUSE_CHECK, message);

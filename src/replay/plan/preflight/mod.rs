@@ -34,8 +34,9 @@ pub(crate) const NO_SUCH_MESSAGE_CHECK: &str = "NoSuchMessage";
 pub(crate) const COLLIDING_IDS_CHECK: &str = "CollidingIds";
 
 /// The findings that explain why messages have stayed. The result of a replay repeats them.
-pub(crate) const STAYING_CHECKS: [&str; 6] = [
+pub(crate) const STAYING_CHECKS: [&str; 7] = [
     EDIT_CHECK,
+    SUPERSEDED_CHECK,
     INCOMPATIBLE_CHECK,
     OTHER_QUEUES_CHECK,
     UNKNOWN_QUEUE_CHECK,
@@ -43,7 +44,11 @@ pub(crate) const STAYING_CHECKS: [&str; 6] = [
     NO_SUCH_MESSAGE_CHECK,
 ];
 
-const EDIT_CHECK: &str = "EditNotApplicable";
+pub(crate) const EDIT_CHECK: &str = "EditNotApplicable";
+const SUPERSEDED_CHECK: &str = "Superseded";
+
+/// Continues "some messages".
+pub(crate) const SUPERSEDED_ADVICE: &str = "are the originals of edited messages, and stay: to replay them, select them with --header x-redrive-superseded=true";
 
 /// What of a run bears on the findings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

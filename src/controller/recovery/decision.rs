@@ -7,8 +7,8 @@ use sha2::{Digest, Sha256};
 use crate::api::annotations::RECOVERY_OF;
 use crate::api::conditions::{ReplayReason, shortened};
 use crate::api::{
-    BreakerMode, DlqReplay, Recovery, RecoveryState, RecoveryStatus, ReplayRecovery, RetryMode,
-    RetryPipeline, Time, timestamp,
+    BreakerMode, DlqReplay, Recovery, RecoveryState, RecoveryStatus, ReplayFrom, ReplayOperation,
+    ReplayRecovery, RetryMode, RetryPipeline, Time, timestamp,
 };
 use crate::controller::dlq_replay::refusal::why_unusable;
 use crate::replay::recovery::signs::UsualTraffic;
@@ -148,10 +148,21 @@ fn needs_turn(replay: &DlqReplay, now: u64) -> bool {
     replay.admission().is_some() || (replay.plan().is_some() && !is_only_a_plan)
 }
 
+/// Whether a user has asked that messages don't reach the consumers as they are, and only the approval is missing.
+fn withholds_messages(replay: &DlqReplay) -> bool {
+    let spec = &replay.spec;
+    replay.phase() == Some(ReplayReason::AwaitingApproval)
+        && !spec.suspend
+        && (spec.operation() != ReplayOperation::Replay || spec.edit().is_some())
+        && spec.from() == (ReplayFrom::DeadLetter {})
+}
+
 /// A user's replay has priority from its start to its end, even if the user pauses it.
 fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
     let open = facts.replays.iter().filter(|replay| {
-        !replay.is_automatic() && replay.summary().is_none() && needs_turn(replay, facts.now)
+        !replay.is_automatic()
+            && replay.summary().is_none()
+            && (needs_turn(replay, facts.now) || withholds_messages(replay))
     });
     let (reason, message) = match open.map(|replay| (replay.name_any(), &replay.spec.pipeline_ref.name)).min()
     {

@@ -153,6 +153,19 @@ fn automatic_replay_yields_only_to_a_replay_that_can_start(
 }
 
 #[rstest]
+#[case::replay(json!({}), false)]
+#[case::discard(json!({"to": {"discard": {}}}), true)]
+#[case::edit(json!({"to": {"edited": {"removeHeaders": ["a"]}}}), true)]
+#[case::unstarted(json!({"to": {"discard": {}}, "suspend": true}), false)]
+#[case::of_another_queue(json!({"to": {"discard": {}}, "from": {"parkingLot": {}}}), false)]
+fn recovery_waits_for_the_approval_of_a_discard_or_an_edit(#[case] spec: Value, #[case] waits: bool) {
+    let (_, pipeline) = recovering(&admitted(), &json!({}));
+    let phase = json!({"type": "Succeeded", "status": "Unknown", "reason": "AwaitingApproval", "message": "", "lastTransitionTime": TIME});
+    let manual = of_user(&json!({"spec": spec, "status": {"conditions": [phase]}}));
+    assert_eq!(decided(&pipeline, &[manual]).0 == RecoveryStep::StandBack, waits);
+}
+
+#[rstest]
 #[case::usual_traffic(json!({}), 40)]
 #[case::pace(json!({"recovery": {"pace": {"messagesPerSecond": 3}}}), 3)]
 #[case::max_rate(json!({"replayPolicy": {"maxRate": 25}}), 25)]

@@ -60,6 +60,8 @@ struct HistoryRow {
     /// The phase, if it has not ended.
     result: Option<ReplayReason>,
     moved: i64,
+    #[serde(skip)]
+    uncounted: Option<i64>,
     /// Only its pipeline's record remains.
     deleted: bool,
     /// The records of earlier operators have none.
@@ -78,6 +80,7 @@ impl HistoryRow {
             finished: replay.summary().map(|summary| summary.finished.clone()),
             result: replay.phase(),
             moved: progress.map_or(0, |progress| progress.moved()),
+            uncounted: replay.summary().and_then(|summary| summary.uncounted),
             operation: Some(replay.spec.operation()),
             failed_again: progress.and_then(|progress| progress.returned),
             to: Some(replay.spec.to()),
@@ -146,7 +149,8 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
                     td.wide { (row.requested_by.as_deref().unwrap_or("–")) @if let Some(user) = &row.approved_by { small { "approved by " (user) } } }
                     td.wide { (row.justification.as_deref().unwrap_or("–")) }
                     td.number {
-                        (number(row.moved)) @if let Some(operation) = row.operation { small { (operation.participle()) } }
+                        (number(row.moved)) @if let Some(more) = row.uncounted { " to " (number(row.moved + more)) }
+                        @if let Some(operation) = row.operation { small { (operation.participle()) } }
                         @if let Some(count @ 1..) = row.failed_again { small { (number(count)) " failed again" } }
                     }
                     td { @if let Some(operation) = row.operation { (operation_badge(operation)) " " } @if row.edit.is_some() { (badge("plain", "Edit")) " " } (row.result.map_or_else(|| badge("plain", "New"), phase_badge)) }

@@ -21,6 +21,8 @@ use crate::console::edit_reads::EditRead;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 
+/// More fingerprints would make the address too long.
+const MAX_LINKED_MESSAGES: usize = 200;
 const NO_APPROVER: &str = "To approve you need the role redrive-approver in this namespace.";
 
 pub(super) fn path(replay: &DlqReplay) -> String {
@@ -66,6 +68,7 @@ pub(in crate::console) async fn show(
             (sections::progress(&replay))
             (sections::difference(&replay, query.shown))
             (deletion_warning(&replay))
+            (messages_link(&replay, &pipeline_path))
         }
         div #controls data-live { (buttons) }
         div #edit data-live { (edit::section(replay.spec.edit(), &examples(&replay, read.as_ref()))) }
@@ -175,26 +178,34 @@ async fn approval(cluster: &Connected, replay: &DlqReplay, flags: &str) -> Resul
     })
 }
 
+fn queue_filter(replay: &DlqReplay) -> MessageFilter {
+    let from = match replay.spec.from() {
+        ReplayFrom::DeadLetter {} => String::new(),
+        ReplayFrom::ParkingLot {} => "parking-lot".to_owned(),
+        ReplayFrom::Quarantine(quarantine) => format!("quarantine:{}", quarantine.category),
+        ReplayFrom::Queue(queue) => format!("queue:{}", queue.name),
+    };
+    MessageFilter { from, ..MessageFilter::default() }
+}
+
+/// Lets an approver read the messages that the request lists by fingerprint.
+fn messages_link(replay: &DlqReplay, pipeline_path: &str) -> Markup {
+    let listed = replay.spec.select.as_ref().map_or(&[][..], |select| &select.fingerprints);
+    html! { @if replay.admission().is_none() && (1..=MAX_LINKED_MESSAGES).contains(&listed.len()) {
+        @let filter = MessageFilter { fingerprint: listed.join(","), ..queue_filter(replay) };
+        p { a href=(filter.address(pipeline_path)) { "Show the " (counted(listed.len(), "message")) " of the request" } }
+    } }
+}
+
 fn next_steps(replay: &DlqReplay, pipeline_path: &str) -> Markup {
     let spec = &replay.spec;
-    let from = match spec.from() {
-        ReplayFrom::DeadLetter {} => Some(String::new()),
-        ReplayFrom::ParkingLot {} => Some("parking-lot".to_owned()),
-        ReplayFrom::Quarantine(quarantine) => Some(format!("quarantine:{}", quarantine.category)),
-        ReplayFrom::Queue(queue) => Some(format!("queue:{}", queue.name)),
-    };
     let to = match spec.to() {
         ReplayTo::WorkQueue {} => Some(String::new()),
         ReplayTo::ParkingLot {} => Some("parking-lot".to_owned()),
         _ => None,
     };
-    let rest = from.zip(to).filter(|_| rest::after_test(replay).is_some());
-    let rest = rest.map(|(from, to)| MessageFilter {
-        from,
-        to,
-        after: replay.name_any(),
-        ..MessageFilter::default()
-    });
+    let rest = to.filter(|_| rest::after_test(replay).is_some());
+    let rest = rest.map(|to| MessageFilter { to, after: replay.name_any(), ..queue_filter(replay) });
     html! {
         div.actions {
             @if let Some(rest) = rest { a.button.primary href=(rest.address(&format!("{pipeline_path}/replay"))) { (capitalized(spec.operation().verb())) " the rest…" } }

@@ -119,7 +119,7 @@ fn counts(plan: &WorkerPlan, progress: &ReplayProgress) -> String {
         .map(|one| (one.count, format!("stayed ({})", one.reason.explanation())));
     let unexplained = if progress.stayed_because.is_empty() { progress.failed + progress.skipped } else { 0 };
     let interrupted = format!(
-        "more may have been {moved} while a worker was interrupted, or may have been purged or taken by another reader: the audit records show which"
+        "more may have been {moved} while a worker was interrupted, or may have been purged or taken by another reader: the worker's log or the audit stream shows which"
     );
     let others = [
         (unexplained, "stayed".to_owned()),

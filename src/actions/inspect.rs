@@ -18,7 +18,7 @@ use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::MessageVisitor;
-use crate::replay::cause::{Cause, cause_of_id};
+use crate::replay::cause::{Cause, CauseVariant, cause_of_id};
 use crate::replay::export::ExportRules;
 use crate::replay::failure::Failure;
 use crate::replay::fingerprint::Fingerprint;
@@ -45,6 +45,8 @@ pub(crate) struct InspectRequest {
     pub(crate) message_id: Option<String>,
     /// Limits the report to the messages whose permitted parts contain this text.
     pub(crate) search: Option<TextSearch>,
+    /// Limits the report to the messages of this cause or variant.
+    pub(crate) cause: Option<String>,
     /// The headers to show if the queue permits all.
     pub(crate) headers: Vec<String>,
     pub(crate) trace_url: Option<TraceUrl>,
@@ -179,6 +181,12 @@ impl MessageVisitor for InspectionCounter {
         }
         if failure::is_hidden(&message, &self.queues) {
             self.report.of_other_queues += 1;
+            return;
+        }
+        if let Some(id) = &self.request.cause
+            && !CauseVariant::of(&message, &Cause::of(&message, &self.queues)).id.starts_with(id)
+        {
+            self.report.without_match += 1;
             return;
         }
         let mut matched = None;

@@ -56,7 +56,7 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
     let select = arguments.select.to_selection()?;
     let chosen = arguments.queue.choose(&arguments.broker, &arguments.cluster, |_| Ok(())).await?;
     let export =
-        MessageExport::new(&chosen.queue, &select, write_line)?.with_search(arguments.select.search.clone());
+        MessageExport::new(&chosen.queue, &select, write_line)?.with_search(arguments.select.to_search());
     let summary = export.run(&chosen.queue, scan_limit(&select), &chosen.broker, &chosen.stop).await;
     let summary = summary.map_err(|error| chosen.explain(&error, &arguments.broker))?;
     eprintln!(

@@ -14,10 +14,12 @@ use super::cluster::Cluster;
 use super::escape::clean;
 use super::output::OutputFormat;
 use super::queue_access::{ChosenQueue, QueueAccess};
+use super::replay::selection::cause_id;
 use super::replay::{Ending, failed};
 use crate::actions::inspect::{self, InspectReport, InspectRequest};
 use crate::actions::overview::only_work_queue;
 use crate::actions::readable_queue::ReadableQueue;
+use crate::replay::cause::cause_of_id;
 use crate::replay::search::TextSearch;
 use crate::replay::trace_link::TraceUrl;
 
@@ -41,7 +43,7 @@ REDRIVE_BROKER_PASSWORD. Without either, let the operator read the queue:
 
 Exit codes:
   0  the queue was read
-  1  an error, or no message matches --message-id or --search
+  1  an error, or no message matches --cause, --message-id or --search
 
 Examples:
   redrive inspect --broker http://ann@localhost:15672 --vhost shop \\
@@ -93,6 +95,14 @@ pub(super) struct InspectArguments {
     #[arg(long, value_name = "TEXT", value_parser = |text: &str| TextSearch::new(text).map(|_| text.to_owned()))]
     search: Option<String>,
 
+    /// With --search: match only whole words, so that 4711 finds order-4711, but not 47110.
+    #[arg(long, requires = "search")]
+    whole_word: bool,
+
+    /// Show only this cause or variant, with its own header values and samples.
+    #[arg(long, value_name = "ID", value_parser = cause_id, conflicts_with_all = ["search", "message_id"])]
+    cause: Option<String>,
+
     /// On a terminal, show the full output: more causes, whole error texts, counts and sample messages.
     #[arg(long)]
     details: bool,
@@ -136,6 +146,9 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
     if let Some(id) = arguments.message_id.as_ref().filter(|_| report.with_other_ids == report.read) {
         return Err(explain_missing_id(id, &report));
     }
+    if let Some(id) = arguments.cause.as_ref().filter(|_| report.shown() == 0) {
+        return Err(format!("none of the {} messages that were read has the cause {id}", report.read));
+    }
     if report.search.is_some() && report.shown() == 0 {
         let (searched, gaps) = (report.without_match, text::not_searched(&report));
         return Err(format!("--search: no match among {searched} messages\n{gaps}").trim_end().to_owned());
@@ -163,12 +176,14 @@ impl InspectArguments {
         };
         let policy = chosen.pipeline.as_ref().and_then(|pipeline| pipeline.spec.replay_policy.as_ref());
         let of_pipeline = policy.and_then(|policy| policy.trace_url.as_deref()).map(str::parse).transpose();
+        let search = self.search.as_deref().map(TextSearch::new).transpose()?;
         Ok(InspectRequest {
             scan_limit: self.scan_limit,
             samples: self.samples.unwrap_or(default_samples) as usize,
             with_bodies: self.show_bodies,
             message_id: self.message_id.clone(),
-            search: self.search.as_deref().map(TextSearch::new).transpose()?,
+            search: search.map(|search| search.with_whole_word(self.whole_word)),
+            cause: self.cause.clone(),
             headers: self.headers.clone(),
             trace_url: of_pipeline
                 .map_err(|error| format!("replayPolicy.traceUrl: {error}"))?
@@ -194,6 +209,8 @@ impl InspectArguments {
             client: self.queue.client_command(&chosen.queue, &self.cluster),
             replay: self.queue.replay_command(&chosen.queue, &self.broker, &self.cluster),
             filters: filters.into_iter().filter_map(|(flag, value)| Some((flag, value?))).collect(),
+            is_whole_word: self.whole_word,
+            variant: self.cause.clone().filter(|id| cause_of_id(id) != id),
             has_pipeline,
             work_queue,
             without_queue,

@@ -28,7 +28,7 @@ pub(crate) struct InspectReport {
     /// Messages that lack the requested id.
     #[serde(skip_serializing_if = "is_zero")]
     pub(crate) with_other_ids: u64,
-    /// Messages in which the search has not found its text.
+    /// Messages without the requested text or cause.
     #[serde(skip_serializing_if = "is_zero")]
     pub(crate) without_match: u64,
     #[serde(skip_serializing_if = "Option::is_none")]

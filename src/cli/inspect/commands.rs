@@ -18,6 +18,9 @@ pub(super) struct InspectCommands {
     pub(super) replay: SuggestedCommand,
     /// The flags that have limited the report.
     pub(super) filters: Vec<(&'static str, String)>,
+    pub(super) is_whole_word: bool,
+    /// The only variant in the report. The id of its cause would select more messages.
+    pub(super) variant: Option<String>,
     pub(super) has_pipeline: bool,
     /// The target for messages that don't show in which queue they have failed, and their number by cause id.
     pub(super) work_queue: Option<String>,
@@ -33,12 +36,12 @@ impl InspectCommands {
         expression: Option<&str>,
     ) -> SuggestedCommand {
         let without_queue: u64 = row.ids.iter().filter_map(|id| self.without_queue.get(id)).sum();
+        let ids = self.variant.as_ref().map_or(ids, std::slice::from_ref);
         let command = (self.replay.clone())
             .with(ids.chunks(CAUSES_PER_FLAG).map(|ids| ("--cause", ids.join(","))))
             .with(expression.map(|expression| ("--expression", expression)))
-            .with(self.target(without_queue == row.count))
-            .with(self.filters.clone());
-        self.with_reason(command)
+            .with(self.target(without_queue == row.count));
+        self.with_reason(self.with_filters(command))
     }
 
     /// The commands that replay and that discard the matches of a search.
@@ -50,7 +53,7 @@ impl InspectCommands {
                 .replay
                 .clone()
                 .with(listed.chunks(FINGERPRINTS_PER_FLAG).map(|all| ("--fingerprint", all.join(",")))),
-            false => self.replay.clone().with(self.filters.clone()),
+            false => self.with_filters(self.replay.clone()),
         };
         let target = self.target(self.without_queue.values().sum::<u64>() == report.shown());
         [command.clone().with(target), command.with([("--to", "discard")])]
@@ -79,6 +82,10 @@ impl InspectCommands {
     /// `--to` would also redirect the messages whose work queue is known.
     fn target(&self, all_lack_a_queue: bool) -> Option<(&'static str, String)> {
         self.work_queue.as_ref().filter(|_| all_lack_a_queue).map(|queue| ("--to", format!("queue:{queue}")))
+    }
+
+    fn with_filters(&self, command: SuggestedCommand) -> SuggestedCommand {
+        command.with(self.filters.clone()).with_switch("--whole-word", self.is_whole_word)
     }
 
     fn with_reason(&self, command: SuggestedCommand) -> SuggestedCommand {

@@ -39,6 +39,8 @@ fn output(messages: Vec<Message>, allows_bodies: bool, search: Option<&str>) -> 
         client: SuggestedCommand::new(&["client"]),
         replay: SuggestedCommand::new(&["replay", "orders"]),
         filters: Vec::from_iter(search.map(|text| ("--search", text.to_owned()))),
+        is_whole_word: false,
+        variant: None,
         has_pipeline: true,
         work_queue: None,
         without_queue: HashMap::new(),

@@ -19,6 +19,10 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
     if report.search.is_some() {
         return out + &matches(report, commands, is_short);
     }
+    if report.without_match > 0 {
+        let _ =
+            writeln!(out, "{} not shown: they have other causes or variants", count(report.without_match));
+    }
     if report.later > 0 {
         let later = count(report.later);
         let _ = writeln!(

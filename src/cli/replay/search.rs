@@ -57,7 +57,7 @@ pub(super) async fn select_matches(
     spec: DlqReplaySpec,
     chosen: &ChosenQueue,
 ) -> Result<DlqReplaySpec, String> {
-    let Some(search) = arguments.select.search.clone() else { return Ok(spec) };
+    let Some(search) = arguments.select.to_search() else { return Ok(spec) };
     let select = spec.select.clone().unwrap_or_default();
     let scan =
         MessageExport::new(&chosen.queue, &select, |_: &ExportedMessage| Ok(()))?.with_search(Some(search));

@@ -27,6 +27,10 @@ pub(in crate::cli) struct SelectionArguments {
     #[arg(long, value_name = "TEXT", value_parser = TextSearch::new, help_heading = "Selection")]
     pub(in crate::cli) search: Option<TextSearch>,
 
+    /// With --search: match only whole words, so that 4711 finds order-4711, but not 47110.
+    #[arg(long, requires = "search", help_heading = "Selection")]
+    whole_word: bool,
+
     /// Select messages with this header value. Repeat the flag for several headers: all must match.
     #[arg(long = "header", value_name = "NAME=VALUE", help_heading = "Selection")]
     headers: Vec<Header>,
@@ -93,6 +97,10 @@ pub(in crate::cli) struct SelectionArguments {
 }
 
 impl SelectionArguments {
+    pub(in crate::cli) fn to_search(&self) -> Option<TextSearch> {
+        self.search.clone().map(|search| search.with_whole_word(self.whole_word))
+    }
+
     /// All flags except `--search`, which the caller applies.
     pub(in crate::cli) fn to_selection(&self) -> Result<Selection, String> {
         let mut headers = BTreeMap::new();
@@ -170,6 +178,6 @@ fn failure_time(text: &str) -> Result<Timestamp, String> {
     moment(text)?.round(whole_seconds).map_err(|error| error.to_string())
 }
 
-fn cause_id(text: &str) -> Result<String, &'static str> {
+pub(in crate::cli) fn cause_id(text: &str) -> Result<String, &'static str> {
     cause::is_id(text).then(|| text.to_owned()).ok_or(NO_CAUSE_ID)
 }

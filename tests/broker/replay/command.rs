@@ -89,6 +89,12 @@ async fn messages_of_a_shared_dlq_return_to_their_own_queues_with_their_routing_
         assert_ends(&v, "replay --yes --without-consumers --search absent", 1, "selects none of the 5");
         assert_ends(&v, "replay --dry-run --to queue:mail --search KEY.mail", 0, "Selected      2");
         assert_ends(&v, "export --search KEY.mail", 0, "2 of 5 messages exported");
+        assert_ends(&v, "inspect --search KEY.mai --whole-word", 1, "no match among 5");
+        assert_ends(&v, "replay --dry-run --search KEY.mai --whole-word", 1, "selects none of the 5");
+        let found = Ended::from(command(&v, "export --search KEY.mail").output().unwrap()).out;
+        let variant = found.split(r#""variant":""#).nth(1).unwrap().split('"').next().unwrap();
+        assert_ends(&v, &format!("inspect --cause {variant}"), 0, "3 not shown");
+        assert_ends(&v, &format!("inspect --cause {variant} -o json"), 0, &format!("--cause {variant}"));
         assert!(
             !v.management.declarations(&v.name).await.unwrap().exchanges.contains_key("mail.return.replay")
         );

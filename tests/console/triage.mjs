@@ -36,10 +36,10 @@ async function discardThree(page, approver) {
   await button(page, "Start when approved: delete 3 messages").click();
   await button(page, "Pause").waitFor();
   await follow(approver, page);
-  await link(approver, "Show the 3 messages of the request").click();
-  await link(approver, "Replay 3 messages…").waitFor();
-  await orderRow(approver, 4703).waitFor();
-  await approver.goBack();
+  await link(page, "Show the 3 messages of the request").click();
+  await link(page, "Replay 3 messages…").waitFor();
+  await orderRow(page, 4703).waitFor();
+  await page.goBack();
   await button(approver, "Approve this plan: delete 3 messages").click();
   await finish(page, 18);
 }

@@ -32,6 +32,7 @@ async fn what_changes_while_nothing_is_heard_is_found_once_something_is_again(#[
     let event = scene.world.until_event("orders", "queue orders.queue.dlq is missing").await;
     assert!(!event.contains("by the user"), "nobody has told who it was: {event}");
     scene.hears("orders").await;
+    scene.is_quiet().await;
     // And from here on all is heard again.
     alice.delete(&["queues", &vhost, "orders.queue.retry.0"]).await;
     scene.repairs("queue orders.queue.retry.0 is missing").await;
@@ -76,6 +77,7 @@ async fn events_are_not_read_with_the_credentials_of_a_tenant() {
     scene.world.create(stock).await;
     scene.hears("stock").await;
     scene.hears("orders").await;
+    scene.is_quiet().await;
     scene.alice.delete(&["queues", &scene.world.vhost, "orders.queue.dlq"]).await;
     scene.repairs("queue orders.queue.dlq is missing").await;
     scene.listens(&scene.listener, 1).await;
@@ -218,6 +220,7 @@ async fn events_are_read_over_tls_with_the_clusters_authority() {
     scene.world.start();
     scene.world.create(scene.world.on_cluster(&scene.owner, "orders", json!({}))).await;
     scene.hears("orders").await;
+    scene.is_quiet().await;
     scene.alice.delete(&["queues", &scene.world.vhost, "orders.queue.dlq"]).await;
     scene.repairs("queue orders.queue.dlq is missing").await;
     scene.leave().await;

@@ -4,7 +4,8 @@ use serde_json::json;
 
 use crate::deletion::{deletion, nothing_is_left, queue_names};
 use crate::support::eventually;
-use crate::support::world::{World, describe, inventory, message};
+use crate::support::proxy::Action;
+use crate::support::world::{POLL, World, describe, inventory, message};
 
 #[tokio::test]
 async fn retain_leaves_everything_and_lists_it() {
@@ -130,6 +131,18 @@ async fn an_exchange_that_others_use_stays() {
     world.start();
     world.create_ready("orders", deletion("Delete")).await;
     world.broker.put(&["queues", &world.vhost, "audit"], json!({"durable": true})).await;
+    // The deletion arrives during a poll that has missed the binding.
+    world.proxy.rule(|request| match request.path.starts_with("/api/operator-policies/") {
+        true => Action::Delay(POLL),
+        false => Action::Pass,
+    });
+    world.proxy.forget();
+    eventually("a poll has read the bindings", async || {
+        let mut answered = world.proxy.seen().into_iter().filter(|request| request.answer.is_some());
+        answered.find(|request| request.path.starts_with("/api/bindings/")).ok_or_else(String::new)
+    })
+    .await;
+    world.proxy.heal();
     world.broker.bind(&world.vhost, "orders.exchange", "q", "audit", "#").await;
     world.delete("orders").await;
     world.until_gone("orders").await;

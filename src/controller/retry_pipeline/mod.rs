@@ -301,6 +301,8 @@ impl Reconciliation<'_> {
                 own
             }),
             is_settled: self.pipeline.settled,
+            is_changed: object.status.as_ref().and_then(|status| status.observed_generation)
+                != object.metadata.generation,
             deletes: false,
         };
         let observation = self.context.vhosts.observe(&self.endpoint, object.spec.vhost(), reader).await?;

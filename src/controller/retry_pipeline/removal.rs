@@ -105,6 +105,7 @@ impl Deletion<'_> {
             known: PipelineObjects::default(),
             own_objects: None,
             is_settled: false,
+            is_changed: true,
             deletes: true,
         };
         self.context.vhosts.observe(&self.endpoint, self.object.spec.vhost(), reader).await

@@ -32,6 +32,8 @@ pub(crate) struct VhostReader {
     pub(crate) own_objects: Option<OwnObjects>,
     /// Whether its specification was applied before: it is read for drift.
     pub(crate) is_settled: bool,
+    /// Whether it was created, edited or deleted since its status was written.
+    pub(crate) is_changed: bool,
     /// Whether it is being deleted.
     pub(crate) deletes: bool,
 }

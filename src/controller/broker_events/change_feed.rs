@@ -93,6 +93,11 @@ impl ChangeFeed {
         }
     }
 
+    /// Adds a change that Redrive has made.
+    pub(super) fn record_own_change(&self, change: &BrokerChange) {
+        self.state().authors.forget(change);
+    }
+
     /// Has all pipelines of the vhost reconciled.
     pub(crate) fn mark_all_changed(&self) {
         let mut state = self.state();
@@ -169,6 +174,11 @@ impl ChangeFeed {
     /// The user who changed an object last, if the broker has reported it.
     pub(crate) fn author_of(&self, object: &str) -> Option<String> {
         self.state().authors.of(object)
+    }
+
+    /// The user who removed an object, if the broker has reported it.
+    pub(crate) fn author_of_missing(&self, object: &str) -> Option<String> {
+        self.state().authors.of_missing(object)
     }
 
     /// The user who last wrote a policy that this text names.

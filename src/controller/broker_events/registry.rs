@@ -189,15 +189,15 @@ impl ListenedBroker {
         }
     }
 
-    /// Passes on changes that are not our own.
+    /// Passes changes on to the feeds of their vhosts.
     pub(super) fn publish_changes(&self, events: &[BrokerEvent]) {
         let state = self.state();
         for event in events {
             let Some(vhost) = state.vhosts.get(&event.vhost) else { continue };
             let now: Duration = vhost.began.elapsed();
             let is_own = vhost.own.lock().unwrap_or_else(PoisonError::into_inner).is_own(&event.change, now);
-            if !is_own {
-                vhost.feeds.iter().filter_map(Weak::upgrade).for_each(|feed| feed.record_change(event));
+            for feed in vhost.feeds.iter().filter_map(Weak::upgrade) {
+                if is_own { feed.record_own_change(&event.change) } else { feed.record_change(event) }
             }
         }
     }

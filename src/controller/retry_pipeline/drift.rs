@@ -4,7 +4,7 @@ use super::state::DetectedDrift;
 use crate::api::DriftAction;
 use crate::controller::broker_events::ChangeFeed;
 use crate::topology::diff::Diff;
-use crate::topology::drift::Difference;
+use crate::topology::drift::{Difference, MISSING};
 use crate::topology::plan::{Blocked, BlockedBy};
 use crate::topology::queue_troubles::QueueTrouble;
 
@@ -23,8 +23,12 @@ pub(super) fn repairable_drift(
     action: DriftAction,
     changes: &ChangeFeed,
 ) -> Vec<DetectedDrift> {
-    let drift = |Difference { object, what }| {
-        let by = changes.author_of(&object);
+    let drift = |Difference { object, what }: Difference| {
+        let by = if what.starts_with(MISSING) {
+            changes.author_of_missing(&object)
+        } else {
+            changes.author_of(&object)
+        };
         DetectedDrift { object, what, by, action }
     };
     found.into_iter().map(drift).collect()

@@ -15,15 +15,24 @@ const MOST: usize = 1_024;
 /// changes may have been missed, forget all.
 #[derive(Clone, Debug, Default)]
 pub struct ChangeAuthors {
-    last: HashMap<String, (Arc<str>, u64)>,
+    last: HashMap<String, (Author, u64)>,
     changes: u64,
+}
+
+#[derive(Clone, Debug)]
+struct Author {
+    name: Arc<str>,
+    is_creation: bool,
 }
 
 impl ChangeAuthors {
     /// Notes a change.
     pub fn record(&mut self, event: &BrokerEvent) {
         let Some(user) = &event.by else { return };
-        let user = Arc::<str>::from(user.as_str());
+        // A binding that the same user has replaced by one with other arguments is still missing.
+        let is_creation = matches!(event.change, BrokerChange::Declared(_) | BrokerChange::Bound(_))
+            && self.of_missing(&event.change.to_string()).as_ref() != Some(user);
+        let user = Author { name: user.as_str().into(), is_creation };
         // An object without its marker is found by its own name, and many by that of the exchange.
         if let BrokerChange::Unbound(binding) = &event.change
             && binding.source == OWNER_EXCHANGE
@@ -35,7 +44,7 @@ impl ChangeAuthors {
         }
     }
 
-    fn put(&mut self, object: String, user: &Arc<str>) {
+    fn put(&mut self, object: String, user: &Author) {
         if self.last.len() >= MOST && !self.last.contains_key(&object) {
             let middle = self.changes.saturating_sub(u64::try_from(MOST / 2).unwrap_or_default());
             self.last.retain(|_, (_, change)| *change > middle);
@@ -44,12 +53,27 @@ impl ChangeAuthors {
         self.last.insert(object, (user.clone(), self.changes));
     }
 
-    /// Who changed an object last. A binding's arguments, at the end of its name, were not reported.
+    /// Who changed an object last.
     #[must_use]
     pub fn of(&self, object: &str) -> Option<String> {
+        self.find(object).map(|user| user.name.to_string())
+    }
+
+    /// Who removed an object. A read can show that before the event arrives.
+    pub(crate) fn of_missing(&self, object: &str) -> Option<String> {
+        self.find(object).filter(|user| !user.is_creation).map(|user| user.name.to_string())
+    }
+
+    /// Forgets the author of an object that Redrive has written since.
+    pub(crate) fn forget(&mut self, change: &BrokerChange) {
+        self.last.remove(&change.to_string());
+    }
+
+    /// A binding's arguments, at the end of its name, were not reported.
+    fn find(&self, object: &str) -> Option<&Author> {
         let ends = object.match_indices(" {").map(|(end, _)| end).filter(|_| object.starts_with("binding "));
         let names = std::iter::once(object.len()).chain(ends).map(|end| &object[..end]);
-        names.filter_map(|name| self.last.get(name)).map(|(user, _)| user.to_string()).next()
+        names.filter_map(|name| self.last.get(name)).map(|(user, _)| user).next()
     }
 
     /// Who last wrote a policy that a text names in quotes.
@@ -58,7 +82,7 @@ impl ChangeAuthors {
         let policies =
             self.last.iter().filter_map(|(object, last)| Some((object.strip_prefix("policy ")?, last)));
         let named = policies.filter(|(name, _)| text.contains(&format!("policy {name:?}")));
-        named.max_by_key(|(_, (_, change))| *change).map(|(_, (user, _))| user.to_string())
+        named.max_by_key(|(_, (_, change))| *change).map(|(_, (user, _))| user.name.to_string())
     }
 
     /// Forgets all.
@@ -78,6 +102,18 @@ mod tests {
 
     fn deleted(queue: &str, by: &str) -> BrokerEvent {
         event(BrokerChange::Deleted(Destination::Queue(queue.to_owned())), by)
+    }
+
+    #[test]
+    fn missing_object_is_attributed_neither_to_its_creator_nor_to_a_repaired_deletion() {
+        let mut authors = ChangeAuthors::default();
+        let declared = BrokerChange::Declared(Destination::Queue("q".to_owned()));
+        authors.record(&event(declared.clone(), "first"));
+        assert_eq!(authors.of_missing("queue q"), None);
+        authors.record(&deleted("q", "second"));
+        assert_eq!(authors.of_missing("queue q").as_deref(), Some("second"));
+        authors.forget(&declared);
+        assert_eq!(authors.of_missing("queue q"), None);
     }
 
     #[test]

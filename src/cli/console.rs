@@ -1,6 +1,9 @@
 //! `redrive console`: starts the web console, and prints its address.
 
+mod team;
+
 use std::net::Ipv4Addr;
+use std::path::PathBuf;
 
 use kube::config::Kubeconfig;
 use tokio::net::TcpListener;
@@ -18,7 +21,7 @@ use crate::replay::trace_link::TraceUrl;
 use crate::topology::names::shell_word;
 
 const AFTER_HELP: &str = "\
-The console runs on this machine, and only this machine can reach it. It acts
+Without --team-config, only this machine can reach the console. It acts
 with your kubeconfig, and has no rights of its own. Each printed address works
 once. Ctrl-C stops the console; the replays of a cluster continue.
 
@@ -51,6 +54,14 @@ pub(super) struct ConsoleArguments {
     #[arg(long, value_name = "TEMPLATE")]
     trace_url: Option<TraceUrl>,
 
+    /// Run the team console with these settings: a server for several users, who sign in with OpenID Connect. The
+    /// chart sets this flag if console.enabled is true.
+    #[arg(long, value_name = "FILE", conflicts_with_all = [
+        "port", "allow_unknown_settings", "allow_writes", "trace_url", "namespace", "impersonated",
+        "broker", "amqp", "username", "password_file", "token_file", "ca",
+    ])]
+    team_config: Option<PathBuf>,
+
     #[command(flatten)]
     broker: BrokerAccess,
 
@@ -63,6 +74,9 @@ pub(super) fn run(arguments: &ConsoleArguments) -> CommandOutcome {
 }
 
 async fn serve(arguments: &ConsoleArguments) -> Result<(), String> {
+    if let Some(file) = &arguments.team_config {
+        return team::serve(file, &arguments.cluster).await;
+    }
     let (source, port) = (source(arguments).await?, arguments.port.unwrap_or_default());
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
         .await

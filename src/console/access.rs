@@ -87,10 +87,13 @@ pub(super) async fn check(
     request: Request,
     next: Next,
 ) -> Response {
-    let mut response = match access.intercept(&request) {
+    with_security_headers(match access.intercept(&request) {
         Some(response) => response,
         None => next.run(request).await,
-    };
+    })
+}
+
+pub(super) fn with_security_headers(mut response: Response) -> Response {
     for (name, value) in RESPONSE_HEADERS {
         response.headers_mut().insert(name, HeaderValue::from_static(value));
     }

@@ -9,9 +9,13 @@ mod error;
 mod filter;
 mod identity;
 mod index;
+mod login;
 mod pages;
 mod scans;
+mod server;
+mod settings;
 mod state;
+mod team;
 
 use std::io;
 use std::sync::Arc;
@@ -25,7 +29,9 @@ use tokio_util::sync::CancellationToken;
 use self::access::BrowserAccess;
 pub(crate) use self::direct::ConsoleReplays;
 use self::error::PageError;
+pub(crate) use self::login::TeamLogin;
 use self::pages::{cause, direct_replay, export, history, message, new_replay, overview, queue, replay};
+pub(crate) use self::settings::TeamSettings;
 use self::state::Console;
 pub(crate) use self::state::ConsoleSource;
 use crate::actions::error::ActionError;
@@ -40,26 +46,42 @@ pub(crate) async fn serve(
 ) -> io::Result<()> {
     let access = Arc::new(BrowserAccess::new(listener.local_addr()?.port(), announce)?);
     let console = Arc::new(Console::new(source, stop.clone()));
-    let router = router(&console).layer(axum::middleware::from_fn_with_state(access, access::check));
+    let router = router(&console).merge(assets()).layer(axum::middleware::from_fn_with_state(access, access::check));
     let served = stop.run_until_cancelled(axum::serve(listener, router).into_future()).await;
     console.scans.finish().await;
     served.unwrap_or(Ok(()))
 }
 
+/// Serves the team console until `stop`, and returns when its scans have requeued their messages.
+pub(crate) async fn serve_team(
+    listener: TcpListener,
+    source: ConsoleSource,
+    login: TeamLogin,
+    stop: CancellationToken,
+) {
+    let console = Arc::new(Console::new(source, stop.clone()));
+    // The probes ignore the identity provider, because sessions continue while it is down.
+    let probe = get(async || "ok\n");
+    let router = login.protect(router(&console), assets()).route("/healthz", probe.clone()).route("/readyz", probe);
+    server::serve(listener, router, &stop).await;
+    console.scans.finish().await;
+}
+
 fn router(console: &Arc<Console>) -> Router {
-    let asset =
-        |kind: &'static str, text: &'static str| get(move || async move { ([(CONTENT_TYPE, kind)], text) });
     let queue = format!("{}/{{scope}}/{{name}}", console.queue_prefix());
     let missing =
         || async { PageError(ActionError::NotFound("the console has no page at this address".to_owned())) };
+    // Other sites can link to the team console, and a link must not start an export.
+    let export = if console.team().is_some() { post(export::download) } else { get(export::download) };
     Router::new()
         .route("/", get(overview::show))
         .route(&queue, get(queue::show).post(queue::scan_again))
         .route(&format!("{queue}/causes/{{id}}"), get(cause::show).post(queue::scan_again))
         .route(&format!("{queue}/messages/{{id}}"), get(message::show).post(queue::scan_again))
         .route(&format!("{queue}/messages/{{id}}/{{position}}"), get(message::redirect_from_position))
+        .route(&format!("{queue}/causes/{{id}}/note"), get(pages::note_form::show).post(pages::note_form::save))
         .route(&format!("{queue}/checked"), get(pages::message_list::open_checked))
-        .route(&format!("{queue}/export"), get(export::download))
+        .route(&format!("{queue}/export"), export)
         .route(&format!("{queue}/replay"), get(new_replay::show).post(new_replay::create))
         .route(&format!("{queue}/edit"), get(new_replay::show_with_edit))
         .route("/replays/{namespace}/{name}", get(replay::show))
@@ -70,11 +92,17 @@ fn router(console: &Arc<Console>) -> Router {
         .route("/history.json", get(history::json))
         .fallback(missing)
         .layer(axum::middleware::from_fn_with_state(console.clone(), identity::provide))
+        .with_state(console.clone())
+}
+
+fn assets() -> Router {
+    let asset =
+        |kind: &'static str, text: &'static str| get(move || async move { ([(CONTENT_TYPE, kind)], text) });
+    Router::new()
         .route("/assets/console.css", asset("text/css; charset=utf-8", include_str!("assets/console.css")))
         .route(
             "/assets/console.js",
             asset("text/javascript; charset=utf-8", include_str!("assets/console.js")),
         )
         .route("/assets/icon.svg", asset("image/svg+xml", include_str!("assets/icon.svg")))
-        .with_state(console.clone())
 }

@@ -16,6 +16,7 @@ mod cli_input;
 mod cli_replay;
 #[path = "../support/command.rs"]
 mod command;
+mod console_login;
 mod crds;
 mod docs;
 #[path = "../support/fake.rs"]
@@ -31,6 +32,8 @@ mod imports;
 #[path = "../support/lab.rs"]
 mod lab;
 mod machine_check;
+#[path = "../support/patience.rs"]
+mod patience;
 #[path = "../support/promtool.rs"]
 mod promtool;
 mod recovery;

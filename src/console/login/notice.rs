@@ -1,0 +1,85 @@
+//! The pages of the login. Anyone can open them, so they show nothing of the cluster.
+
+use axum::http::StatusCode;
+use axum::response::{Html, IntoResponse, Response};
+use maud::{DOCTYPE, html};
+
+use super::provider::ProviderError;
+
+pub(super) enum LoginNotice {
+    WrongHost,
+    ForeignOrigin,
+    SessionEnded,
+    Redirecting,
+    UnknownLogin,
+    /// With the provider's error code.
+    Declined(String),
+    Failed(ProviderError),
+    NotAdmitted(String),
+    AddressTooLong,
+    SignedOut,
+}
+
+impl LoginNotice {
+    /// Status, title, and the label of the link.
+    fn heading(&self) -> (StatusCode, &'static str, &'static str) {
+        match self {
+            Self::WrongHost => (StatusCode::FORBIDDEN, "Wrong address", "Open the console"),
+            Self::ForeignOrigin => (StatusCode::FORBIDDEN, "Request from another site", "Open the console"),
+            Self::SessionEnded => (StatusCode::UNAUTHORIZED, "Your session has ended", "Sign in"),
+            Self::Redirecting => (StatusCode::OK, "Signing in", "Continue"),
+            Self::UnknownLogin => (StatusCode::BAD_REQUEST, "Sign-in expired", "Start again"),
+            Self::Declined(_) | Self::NotAdmitted(_) => (StatusCode::FORBIDDEN, "No access", "Try again"),
+            Self::Failed(_) => (StatusCode::BAD_GATEWAY, "Sign-in failed", "Try again"),
+            Self::AddressTooLong => (StatusCode::OK, "You are signed in", "Overview"),
+            Self::SignedOut => (StatusCode::OK, "You are signed out", "Sign in"),
+        }
+    }
+
+    fn text(&self) -> &str {
+        match self {
+            Self::WrongHost => {
+                "The console answers only at console.url. A proxy must pass on the Host header."
+            }
+            Self::ForeignOrigin => "The console accepts only links from other sites. Nothing was changed.",
+            Self::SessionEnded => "Nothing was changed. Sign in, and repeat your last step.",
+            Self::Redirecting => "The console is opening your identity provider.",
+            Self::UnknownLogin => {
+                "This sign-in is too old, was already used, or began in another browser. The console needs cookies."
+            }
+            Self::Declined(_) => "The identity provider did not sign you in.",
+            Self::Failed(error) => error.summary,
+            Self::NotAdmitted(why) => why,
+            Self::AddressTooLong => "Your link was too long to keep during the sign-in. Open it again.",
+            Self::SignedOut => "On a shared computer, also sign out of your identity provider.",
+        }
+    }
+
+    pub(super) fn render(&self, link: &str) -> Response {
+        let (status, title, label) = self.heading();
+        let page = html! {
+            (DOCTYPE)
+            html lang="en" {
+                head {
+                    meta charset="utf-8";
+                    meta name="viewport" content="width=device-width, initial-scale=1";
+                    title { (title) " · Redrive" }
+                    link rel="icon" href="/assets/icon.svg";
+                    link rel="stylesheet" href="/assets/console.css";
+                }
+                body { main { section.card.empty {
+                    img src="/assets/icon.svg" alt="Redrive" width="40" height="40";
+                    h1 { (title) }
+                    p { (self.text()) }
+                    @if let Self::Declined(error) = self { p.muted { "It reports " code { (error) } "." } }
+                    @if let Self::Failed(_) = self { p.muted {
+                        "The console's log has the details. With a kubeconfig, you can run "
+                        code { "redrive console" } " on your machine instead."
+                    } }
+                    a.button href=(link) { (label) }
+                } } }
+            }
+        };
+        (status, Html(page.0)).into_response()
+    }
+}

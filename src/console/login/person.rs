@@ -1,0 +1,98 @@
+//! The name and the groups of a user, from verified claims.
+
+use serde_json::Value;
+
+use crate::console::settings::TeamSettings;
+
+const MAX_NAME_BYTES: usize = 200;
+
+/// The signed-in user: an extension of each request that reaches a page of the team console.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Person {
+    /// With `usernamePrefix`.
+    pub(crate) name: String,
+    /// Only groups that the settings list, and at least one.
+    pub(crate) groups: Vec<String>,
+}
+
+impl Person {
+    /// The first source that has a claim decides it. The error is a sentence for the user.
+    pub(super) fn from_claims(sources: &[Value], settings: &TeamSettings) -> Result<Self, String> {
+        let (name_claim, groups_claim) = (&settings.oidc.username_claim, &settings.oidc.groups_claim);
+        let claim = |name: &str| sources.iter().map(|claims| &claims[name]).find(|value| !value.is_null());
+        let missing = |claim: &str, setting: &str| {
+            format!(
+                "The provider reports no value for the claim {claim:?}. Ask your administrator to check your account, \
+                 console.oidc.{setting} and console.oidc.scopes."
+            )
+        };
+        let given = claim(name_claim).and_then(Value::as_str).filter(|name| !name.trim().is_empty());
+        let name = settings.oidc.username_prefix.clone()
+            + given.ok_or_else(|| missing(name_claim, "usernameClaim"))?;
+        // HTTP removes the spaces around a header's value, which would give another user's name.
+        let is_plain =
+            name == name.trim() && !name.contains(char::is_control) && name.len() <= MAX_NAME_BYTES;
+        if !is_plain || name.starts_with("system:") || name == "redrive:console" {
+            return Err(format!(
+                "Your name is reserved, is longer than {MAX_NAME_BYTES} bytes, or has control characters or spaces \
+                 around it. Ask your administrator to check console.oidc.usernameClaim."
+            ));
+        }
+        let is_unverified =
+            |claims: &Value| claims["email_verified"] == false || claims["email_verified"] == "false";
+        if name_claim == "email" && sources.iter().any(is_unverified) {
+            return Err(format!("The email address of {name} is not verified. Verify it at the provider."));
+        }
+        let given = claim(groups_claim).ok_or_else(|| missing(groups_claim, "groupsClaim"))?;
+        let given = given.as_array().map_or(std::slice::from_ref(given), Vec::as_slice);
+        let mut groups = settings.groups.clone();
+        groups.retain(|listed| given.iter().any(|group| group == listed));
+        if groups.is_empty() {
+            return Err(format!(
+                "{name} is in no group that may use this console. Ask your administrator to add you to a group in \
+                 console.groups."
+            ));
+        }
+        Ok(Self { name, groups })
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test fails by panicking
+mod tests {
+    use rstest::rstest;
+    use serde_json::json;
+
+    use super::*;
+    use crate::console::settings::tests::MINIMAL;
+
+    fn person(prefix: &str, id_token: Value) -> Result<Person, String> {
+        let mut settings = TeamSettings::from_yaml(MINIMAL).unwrap();
+        settings.oidc.username_prefix = prefix.to_owned();
+        Person::from_claims(
+            &[id_token, json!({"email": "ann", "groups": ["system:masters", "leads"]})],
+            &settings,
+        )
+    }
+
+    #[test]
+    fn a_person_has_the_prefix_and_only_listed_groups() {
+        assert_eq!(
+            person("id:", json!({})),
+            Ok(Person { name: "id:ann".into(), groups: vec!["leads".into()] })
+        );
+    }
+
+    #[rstest]
+    #[case::only_the_prefix("id:", json!({"email": ""}), "no value")]
+    #[case::list_as_name("", json!({"email": ["ann"]}), "no value")]
+    #[case::system_name("", json!({"email": "system:admin"}), "reserved")]
+    #[case::padded_name("", json!({"email": "ann "}), "spaces")]
+    #[case::line_break("", json!({"email": "a\nb"}), "control")]
+    #[case::unverified_as_string("", json!({"email_verified": "false"}), "not verified")]
+    #[case::similar_group("", json!({"groups": "oncall,x"}), "no group")]
+    fn unusable_claims_are_refused(#[case] prefix: &str, #[case] claims: Value, #[case] expected: &str) {
+        let error = person(prefix, claims).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+}

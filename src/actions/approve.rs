@@ -4,7 +4,7 @@ use kube::ResourceExt;
 use kube::api::Patch;
 use serde_json::json;
 
-use super::cluster::Connected;
+use super::cluster::{Connected, UNMAPPED_SUFFIX};
 use super::error::ActionError;
 use crate::api::{DlqReplay, ReplayPlan, Severity};
 
@@ -77,6 +77,11 @@ fn require_unchanged(pending: &PendingApproval, current: &DlqReplay) -> Result<(
     approvable(current, approver).map(drop)
 }
 
+/// Whether the requester's name in the cluster is unknown, so that any approver could be the requester.
+pub(crate) fn has_unmapped_requester(replay: &DlqReplay) -> bool {
+    replay.spec.requested_by.as_ref().is_some_and(|requester| requester.ends_with(UNMAPPED_SUFFIX))
+}
+
 /// The plan, if this user can approve it.
 pub(crate) fn approvable<'a>(replay: &'a DlqReplay, approver: &str) -> Result<&'a ReplayPlan, ActionError> {
     let conflict = |why: &str| Err(ActionError::Conflict(why.to_owned()));
@@ -99,7 +104,17 @@ pub(crate) fn approvable<'a>(replay: &'a DlqReplay, approver: &str) -> Result<&'
         let (by, limit) = (&approval.approved_by, approval.max_messages);
         return conflict(&format!("{by} has already approved the {noun}, for at most {limit} messages"));
     }
-    if replay.spec.requested_by.as_deref() == Some(approver) {
+    if has_unmapped_requester(replay) {
+        return conflict(&format!(
+            "no user can approve this {noun}, because it was requested in the team console without the chart value console.approvals.names: request it again with redrive replay, or after that value is set"
+        ));
+    }
+    if replay
+        .spec
+        .requested_by
+        .as_ref()
+        .is_some_and(|requester| requester.to_lowercase() == approver.to_lowercase())
+    {
         let why =
             format!("{approver} requested this {noun} and can't approve it: ask another user to approve it");
         return Err(ActionError::Forbidden(why));

@@ -6,6 +6,15 @@ use kube::{Api, Client};
 
 use super::error::ActionError;
 
+/// The Kubernetes user that the team console impersonates.
+pub(crate) const CONSOLE_USER: &str = "redrive:console";
+/// The extra field of that user with the name of the signed-in user.
+const USER_FIELD: &str = "redrive.dev/user";
+/// The extra field that is present if the administrator has stated how those names correspond to the cluster's.
+const NAMES_FIELD: &str = "redrive.dev/names";
+/// Ends a name without that statement. The admission policies refuse any approval that involves it.
+pub(crate) const UNMAPPED_SUFFIX: &str = " (team console)";
+
 /// A client for the cluster, and the namespace to work in.
 pub(crate) struct Connected {
     pub(crate) client: Client,
@@ -22,14 +31,21 @@ impl Connected {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
-    /// The user name under which the API server knows the caller.
+    /// The user name under which the admission policies know the caller.
     pub(crate) async fn own_name(&self) -> Result<String, ActionError> {
         let reviews = Api::<SelfSubjectReview>::all(self.client.clone());
         let review = reviews.create(&PostParams::default(), &SelfSubjectReview::default()).await?;
         review
             .status
             .and_then(|status| status.user_info)
-            .and_then(|user| user.username)
+            .and_then(|user| match user.username.as_deref() {
+                Some(CONSOLE_USER) => {
+                    let extra = user.extra?;
+                    let suffix = if extra.contains_key(NAMES_FIELD) { "" } else { UNMAPPED_SUFFIX };
+                    Some(format!("{}{suffix}", extra.get(USER_FIELD)?.first()?))
+                }
+                _ => user.username,
+            })
             .filter(|name| !name.is_empty())
             .ok_or_else(|| {
                 ActionError::Forbidden(

@@ -85,7 +85,9 @@ impl EditExampleCollector {
 
     /// Returns the reason if the edit does not apply to the message.
     pub(crate) fn add(&mut self, message: &Message, fingerprint: Fingerprint) -> Option<EditFailure> {
-        if failure::Failure::of(message, &self.queue.queues).is_foreign(&self.queue.queues) {
+        if failure::Failure::of(message, &self.queue.queues).is_foreign(&self.queue.queues)
+            || self.queue.withholds(message)
+        {
             return Some(EditFailure::OtherQueue);
         }
         let EditPreview { before, after } = match self.edit.preview(message, self.keeps_expiration) {
@@ -105,7 +107,7 @@ impl EditExampleCollector {
         let note = match differences(&before.body, &after.body) {
             _ if before.body == after.body => Some("the body is unchanged".to_owned()),
             _ if !self.queue.allows_bodies => {
-                Some("the body is hidden: set replayPolicy.allowBody".to_owned())
+                Some(format!("the body is hidden: {}", self.queue.body_remedy("set replayPolicy.allowBody")))
             }
             _ if failure::has_unknown_queue(message, &self.queue.queues) => {
                 Some("the body is hidden, because its work queue is unknown".to_owned())
@@ -166,22 +168,33 @@ pub(crate) async fn read_examples(
     replay: &DlqReplay,
     stop: &CancellationToken,
 ) -> Result<Vec<EditExample>, String> {
-    let plan = replay.plan().ok_or("there is no plan")?;
     let open = async {
         let pipeline = cluster.api::<RetryPipeline>().get(&replay.spec.pipeline_ref.name).await;
         let pipeline = pipeline.map_err(ActionError::from)?;
-        let run = replay.to_run(&pipeline).map_err(|error| error.to_string())?;
         let queue = ReadableQueue::of_pipeline(cluster, &pipeline, &replay.spec.from()).await;
         let queue = queue.map_err(|error| error.to_string())?;
         let endpoint = credentials::of_broker(cluster, &pipeline, &pipeline.spec.broker_for_replays()).await;
         let endpoint =
             endpoint.map_err(|error| format!("reading messages needs the broker's Secret: {error}"))?;
-        Ok::<_, String>((run, queue, ReachedBroker::through(cluster, endpoint).await?))
+        Ok::<_, String>((pipeline, queue, ReachedBroker::through(cluster, endpoint).await?))
     };
-    let (run, mut queue, broker) = stop.run_until_cancelled(Box::pin(open)).await.ok_or("interrupted")??;
+    let (pipeline, queue, broker) = stop.run_until_cancelled(Box::pin(open)).await.ok_or("interrupted")??;
+    scan_examples(replay, &pipeline, queue, &broker, stop).await
+}
+
+/// As [`read_examples`], for a caller that has the queue and its broker.
+pub(crate) async fn scan_examples(
+    replay: &DlqReplay,
+    pipeline: &RetryPipeline,
+    mut queue: ReadableQueue,
+    broker: &ReachedBroker,
+    stop: &CancellationToken,
+) -> Result<Vec<EditExample>, String> {
+    let plan = replay.plan().ok_or("there is no plan")?;
+    let run = replay.to_run(pipeline).map_err(|error| error.to_string())?;
     let mut selection =
         CompiledSelection::new(run.criteria, run.allow_body).map_err(|error| error.to_string())?;
-    let scanner = queue.open(&broker, "redrive examples of an edit", stop).await;
+    let scanner = queue.open(broker, "redrive examples of an edit", stop).await;
     let scanner = scanner.map_err(|error| broker.explain(error))?;
     let (scanner, queues) =
         scanner.read_routes(&queue.queues, &queue.name).await.map_err(|error| error.to_string())?;

@@ -75,6 +75,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()>> ExportOutput<W> {
 pub(crate) struct MessageExport<W> {
     selection: CompiledSelection,
     search: Option<TextSearch>,
+    queue: ReadableQueue,
     rules: ExportRules,
     fence: RunFence,
     limit: u64,
@@ -95,6 +96,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         Ok(Self {
             selection: selection.ok_or_else(invalid)?,
             search: None,
+            queue: readable.clone(),
             rules: readable.export_rules(),
             fence: RunFence { count: 0, time: Timestamp::now().as_millisecond().unsigned_abs() },
             limit: select.limit.map_or(u64::MAX, i64::unsigned_abs),
@@ -119,7 +121,8 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
     ) -> Result<ExportSummary, ScanError> {
         let scanner = readable.open(broker, "redrive export", stop).await?;
         let (scanner, queues) = scanner.read_routes(&readable.queues, &readable.name).await?;
-        self.selection.set_queues(queues);
+        self.selection.set_queues(queues.clone());
+        self.queue.queues = queues;
         let (ready, is_unlocked) = (scanner.queue.as_ref().and_then(|queue| queue.ready), !scanner.has_lock);
         let has_consumers = scanner
             .queue
@@ -159,6 +162,9 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageVisit
         // The selection sees the message as a replay does; the export keeps all its headers.
         let mut selected = message.clone();
         self.selection.queues().remove_foreign_headers(&mut selected);
+        if self.queue.withholds(&selected) {
+            return;
+        }
         let fingerprint = Fingerprint::of(&message);
         let answer = self.selection.select_next(&selected, fingerprint, self.fence);
         if let Some(search) = self.search.as_ref().filter(|_| !is_full)

@@ -1,5 +1,6 @@
 //! Lists the resources that the user may see.
 
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 use futures::{StreamExt, TryStreamExt, stream};
@@ -33,15 +34,24 @@ pub(crate) async fn in_namespace<K: Listable>(cluster: &Connected) -> Result<Vec
 
 /// Those of all namespaces in which the user may list them. A user who may not list namespaces gets those of their own.
 pub(crate) async fn everywhere<K: Listable>(cluster: &Connected) -> Result<Vec<K>, ActionError> {
+    everywhere_or_in(cluster, None).await
+}
+
+/// As [`everywhere`]. With `known` namespaces, it tries these instead of the user's own.
+pub(crate) async fn everywhere_or_in<K: Listable>(
+    cluster: &Connected,
+    known: Option<&BTreeSet<String>>,
+) -> Result<Vec<K>, ActionError> {
     match list(Api::all(cluster.client.clone())).await {
         Err(ActionError::Forbidden(_)) => {}
         all => return all,
     }
     let namespaces = Api::<Namespace>::all(cluster.client.clone());
-    let Ok(namespaces) = namespaces.list_metadata(&ListParams::default()).await else {
-        return in_namespace(cluster).await;
+    let names: Vec<String> = match (namespaces.list_metadata(&ListParams::default()).await, known) {
+        (Ok(namespaces), _) => namespaces.iter().map(ResourceExt::name_any).collect(),
+        (Err(_), Some(known)) => known.iter().cloned().collect(),
+        (Err(_), None) => return in_namespace(cluster).await,
     };
-    let names: Vec<String> = namespaces.iter().map(ResourceExt::name_any).collect();
     let lists = stream::iter(names).map(|name| {
         let api = Api::namespaced(cluster.client.clone(), &name);
         async move {

@@ -16,6 +16,8 @@ use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, Scanner};
 use crate::replay::export::ExportRules;
+use crate::replay::failure::Failure;
+use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::trace_link::TraceUrl;
 use crate::topology::read_safety::ReaderOptions;
@@ -24,6 +26,9 @@ use crate::topology::read_safety::ReaderOptions;
 const SILENT_WAIT: Duration = Duration::from_secs(2);
 /// How long it waits after that. A survey, a plan or a round of an adaptive replay usually ends within this time.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
+
+pub(crate) const ASK_FOR_BODIES: &str =
+    "ask for the role redrive-body-reader, which has the verb read-bodies";
 
 /// Why a queue of a pipeline can't be read.
 #[derive(Debug, thiserror::Error)]
@@ -45,6 +50,10 @@ pub(crate) struct ReadableQueue {
     /// The headers that may be shown in addition to those of failures; `None` for all. Audit records permit fewer.
     pub(crate) headers: Option<Vec<String>>,
     pub(crate) allows_bodies: bool,
+    /// Whether bodies are hidden only because the user lacks the verb `read-bodies`.
+    pub(crate) lacks_body_right: bool,
+    /// Whether the user's rights cover only the pipeline, and not the whole queue.
+    pub(crate) is_isolated: bool,
     pub(crate) trace_url: Option<TraceUrl>,
     pub(crate) reader: ReaderOptions,
     pub(crate) lock_policy: LockPolicy,
@@ -61,6 +70,8 @@ impl ReadableQueue {
             queues: PipelineQueues::default(),
             headers: None,
             allows_bodies: true,
+            lacks_body_right: false,
+            is_isolated: false,
             trace_url: None,
             reader: ReaderOptions::default(),
             lock_policy: LockPolicy::IfPermitted,
@@ -103,12 +114,27 @@ impl ReadableQueue {
             queues: PipelineQueues::of(&checked),
             headers: Some(policy.shown_headers()),
             allows_bodies: policy.allow_body,
+            lacks_body_right: false,
+            is_isolated: false,
             trace_url: policy.trace_url.and_then(|template| template.parse().ok()),
             reader: pipeline.spec.reader_options(),
             // A read without the lock would hide messages from the replay.
             lock_policy: if reading.is_empty() { LockPolicy::IfPermitted } else { LockPolicy::Required },
             on_wait: |_| (),
         })
+    }
+
+    /// Whether no part of a message may be shown, even if a selection names it.
+    pub(crate) fn withholds(&self, message: &Message) -> bool {
+        self.is_isolated && {
+            let failure = Failure::of(message, &self.queues);
+            failure.is_foreign(&self.queues) || failure.is_ambiguous(&self.queues)
+        }
+    }
+
+    /// How to get hidden bodies: the missing right, or else the `setting` of the pipeline.
+    pub(crate) fn body_remedy(&self, setting: &'static str) -> &'static str {
+        if self.lacks_body_right { ASK_FOR_BODIES } else { setting }
     }
 
     pub(crate) fn export_rules(&self) -> ExportRules {

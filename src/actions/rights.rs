@@ -1,4 +1,4 @@
-//! What the API server permits the user to do with replays, so that a page can show it before the user tries.
+//! What the API server permits the user to do, so that a page can show it before the user tries.
 
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,
@@ -16,9 +16,18 @@ pub(crate) async fn is_permitted(
     verb: &str,
     name: Option<&str>,
 ) -> Result<bool, ActionError> {
+    is_permitted_on::<DlqReplay>(cluster, verb, name).await
+}
+
+/// As [`is_permitted`], for any kind of resource.
+pub(crate) async fn is_permitted_on<K: Resource<DynamicType = ()>>(
+    cluster: &Connected,
+    verb: &str,
+    name: Option<&str>,
+) -> Result<bool, ActionError> {
     let attributes = ResourceAttributes {
-        group: Some(DlqReplay::group(&()).into_owned()),
-        resource: Some(DlqReplay::plural(&()).into_owned()),
+        group: Some(K::group(&()).into_owned()),
+        resource: Some(K::plural(&()).into_owned()),
         namespace: Some(cluster.namespace.clone()),
         name: name.map(str::to_owned),
         verb: Some(verb.to_owned()),

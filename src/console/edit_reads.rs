@@ -4,9 +4,10 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use kube::ResourceExt;
 
-use super::scans::Scans;
+use super::scans::{QueueSource, Scans};
+use super::team::ReadScope;
 use crate::actions::cluster::Connected;
-use crate::actions::edit_examples::{EditExample, read_examples};
+use crate::actions::edit_examples::{EditExample, read_examples, scan_examples};
 use crate::api::{DlqReplay, RetryPipeline};
 
 const MAX_READS: usize = 32;
@@ -20,6 +21,8 @@ struct EditReadKey {
     plan: String,
     /// An edit of the pipeline can change what may be shown.
     pipeline_generation: Option<i64>,
+    /// `None` in the local console.
+    scope: Option<ReadScope>,
 }
 
 /// The newest is the first.
@@ -28,16 +31,19 @@ pub(super) struct EditReads(Mutex<Vec<(EditReadKey, EditRead)>>);
 
 impl EditReads {
     /// No read starts after the replay has, because the first messages are then gone.
+    /// The team console reads through `granted`, the local console with the user's own access to the Secret.
     pub(super) async fn of_replay(
         &self,
         scans: &Scans,
         cluster: &Connected,
         replay: &DlqReplay,
+        granted: Option<QueueSource>,
     ) -> Option<EditRead> {
         let plan = replay.spec.edit().and(replay.plan())?.hash.clone();
         let pipeline = cluster.api::<RetryPipeline>().get_metadata(&replay.spec.pipeline_ref.name).await;
         let pipeline_generation = pipeline.ok().and_then(|pipeline| pipeline.metadata.generation);
-        let key = EditReadKey { replay: replay.uid()?, plan, pipeline_generation };
+        let scope = granted.as_ref().and_then(|source| source.access().scope().cloned());
+        let key = EditReadKey { replay: replay.uid()?, plan, pipeline_generation, scope };
         let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, read)) = recent.iter().find(|(known, _)| *known == key) {
             return Some(read.clone());
@@ -50,14 +56,25 @@ impl EditReads {
         recent.truncate(MAX_READS);
         let cluster = Connected { client: cluster.client.clone(), namespace: cluster.namespace.clone() };
         let (result, replay, stop) = (read.clone(), replay.clone(), scans.stop.clone());
-        scans.reads.spawn(async move { result.set(Box::pin(read_examples(&cluster, &replay, &stop)).await) });
+        let turns = scans.other_turns.clone();
+        scans.reads.spawn(async move {
+            let _turn = turns.acquire().await;
+            let read = async {
+                let Some(source @ QueueSource::Pipeline { pipeline, .. }) = &granted else {
+                    return read_examples(&cluster, &replay, &stop).await;
+                };
+                let (queue, broker) =
+                    stop.run_until_cancelled(source.open()).await.ok_or("interrupted")??;
+                scan_examples(&replay, pipeline, queue, &broker, &stop).await
+            };
+            result.set(Box::pin(read).await)
+        });
         Some(read)
     }
 
-    pub(super) fn forget_failures(&self) {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .retain(|(_, read)| !matches!(read.get(), Some(Err(_))));
+    pub(super) fn forget_failures(&self, replay: &DlqReplay) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).retain(|(key, read)| {
+            Some(&key.replay) != replay.metadata.uid.as_ref() || !matches!(read.get(), Some(Err(_)))
+        });
     }
 }

@@ -4,10 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Request, State};
+use axum::http::StatusCode;
 use axum::middleware::Next;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 
+use super::login::Person;
 use super::state::{Console, ConsoleSource};
+use super::team::TeamUser;
 
 /// How long a page waits for the user's name.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -32,6 +35,17 @@ pub(super) async fn provide(State(console): State<Arc<Console>>, request: Reques
             let user = console.user.get_or_try_init(|| cluster.own_name());
             let user = tokio::time::timeout(TIMEOUT, user).await.ok().and_then(Result::ok).cloned();
             ConsoleIdentity { kind: "Cluster", name: name.clone(), user }
+        }
+        ConsoleSource::Team(team) => {
+            let person = request.extensions().get::<Person>();
+            let Some(user) = person.and_then(|person| TeamUser::new(team, &person.name, &person.groups))
+            else {
+                let why = "The request has no user name and groups that Kubernetes accepts.\n";
+                return (StatusCode::FORBIDDEN, why).into_response();
+            };
+            let identity =
+                ConsoleIdentity { kind: "Cluster", name: team.name.clone(), user: Some(user.name.clone()) };
+            return user.scope(IDENTITY.scope(identity, next.run(request))).await;
         }
         ConsoleSource::Broker { broker, .. } => ConsoleIdentity {
             kind: "Broker",

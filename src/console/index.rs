@@ -64,6 +64,12 @@ impl MessageRow {
     }
 }
 
+/// The counters can take many times the memory of their results, so only a running scan has them.
+enum IndexStatistics {
+    Counting(Box<MessageStatistics>, BodyStatistics),
+    Finished(Vec<CauseSummary>, HashMap<Arc<str>, Vec<TraitCount>>),
+}
+
 pub(super) struct MessageIndex {
     pub(super) queue: ReadableQueue,
     /// In the order of the queue.
@@ -78,8 +84,10 @@ pub(super) struct MessageIndex {
     pub(super) gaps: SearchGaps,
     /// Whether it has each body as an expression reads it, so that a trait's expression selects the same rows.
     pub(super) has_exact_bodies: bool,
-    statistics: MessageStatistics,
-    body_statistics: BodyStatistics,
+    /// A further limit of its memory. Contents end at five eighths of it and rows at seven, which leaves room for the
+    /// last message and the statistics.
+    pub(super) max_bytes: usize,
+    statistics: IndexStatistics,
     causes: HashMap<Arc<str>, Cause>,
     variants: HashMap<Arc<str>, CauseVariant>,
     /// Rows share equal strings.
@@ -95,12 +103,10 @@ pub(super) struct MessageIndex {
 impl MessageIndex {
     /// `now` is in milliseconds since 1970.
     pub(super) fn new(queue: ReadableQueue, now: u64) -> Self {
+        let counters =
+            MessageStatistics::new(queue.queues.clone(), queue.headers.as_deref().unwrap_or_default(), now);
         Self {
-            statistics: MessageStatistics::new(
-                queue.queues.clone(),
-                queue.headers.as_deref().unwrap_or_default(),
-                now,
-            ),
+            statistics: IndexStatistics::Counting(Box::new(counters), BodyStatistics::default()),
             queue,
             rows: Vec::new(),
             read: 0,
@@ -109,7 +115,7 @@ impl MessageIndex {
             redelivery_warning: None,
             gaps: SearchGaps::default(),
             has_exact_bodies: true,
-            body_statistics: BodyStatistics::default(),
+            max_bytes: usize::MAX,
             causes: HashMap::new(),
             variants: HashMap::new(),
             recent_strings: HashSet::new(),
@@ -126,19 +132,23 @@ impl MessageIndex {
         self.redelivery_warning = self.redelivery_warning.take().or_else(|| redelivery_warning(&message));
         let fingerprint = Fingerprint::of(&message);
         self.queue.queues.remove_foreign_headers(&mut message);
-        if failure::is_hidden(&message, &self.queue.queues) {
+        if failure::is_hidden(&message, &self.queue.queues) || self.queue.withholds(&message) {
             self.of_other_queues += 1;
             return;
         }
-        if self.rows.len() >= MAX_ROWS || self.row_bytes >= MAX_ROW_BYTES {
+        if self.rows.len() >= MAX_ROWS
+            || self.row_bytes >= MAX_ROW_BYTES
+            || self.bytes() >= self.max_bytes / 8 * 7
+        {
             return;
         }
-        let values = self.statistics.values(&message);
+        let IndexStatistics::Counting(counters, _) = &mut self.statistics else { return };
+        let values = counters.values(&message);
         let cause = values.cause().clone();
-        self.statistics.add(values);
+        counters.add(values);
         let variant = CauseVariant::of(&message, &cause);
         let mut row = self.new_row(&message, fingerprint, &cause, &variant);
-        if self.content_bytes() < MAX_CONTENT_BYTES {
+        if self.content_bytes() < MAX_CONTENT_BYTES && self.bytes() < self.max_bytes / 8 * 5 {
             self.add_contents(message, &mut row, &cause, &variant);
         } else {
             self.has_exact_bodies = false;
@@ -151,6 +161,20 @@ impl MessageIndex {
             self.variants.insert(row.variant.clone(), variant);
         }
         self.rows.push(row);
+    }
+
+    /// Frees the memory that only [`Self::add`] needs, and that [`Self::bytes`] does not count.
+    pub(super) fn finish(&mut self) {
+        let traits = self.causes.keys().map(|id| (id.clone(), self.traits(id)));
+        let traits: HashMap<_, _> = traits.filter(|(_, traits)| !traits.is_empty()).collect();
+        self.row_bytes +=
+            traits.values().flatten().map(|one| size_of_val(one) + one.description().len()).sum::<usize>();
+        self.statistics = IndexStatistics::Finished(self.summaries(), traits);
+        (self.queue.queues.routes, self.recent_strings) = (None, HashSet::new());
+        self.rows.shrink_to_fit();
+        [&mut self.bodies, &mut self.fields, &mut self.details]
+            .into_iter()
+            .for_each(CompressedRecords::shrink_to_fit);
     }
 
     fn new_row(
@@ -210,7 +234,7 @@ impl MessageIndex {
         cause: &Cause,
         variant: &CauseVariant,
     ) {
-        let limit = if self.content_bytes() < LARGE_CONTENT_BYTES {
+        let limit = if self.content_bytes() < LARGE_CONTENT_BYTES.min(self.max_bytes / 8) {
             body::MAX_DECODED_BYTES
         } else {
             SHOWN_BODY_BYTES
@@ -227,8 +251,11 @@ impl MessageIndex {
         self.fields.push(text.fields.as_bytes());
         let details = MessageDetails::new(message, variant, &text, &self.queue);
         self.details.push(&serde_json::to_vec(&details).unwrap_or_default());
-        if row.has_whole_body && matches!(cause, Cause::Unreported { .. }) {
-            self.body_statistics.add(&row.cause, &Message { body: text.body, ..Message::default() });
+        if row.has_whole_body
+            && matches!(cause, Cause::Unreported { .. })
+            && let IndexStatistics::Counting(_, bodies) = &mut self.statistics
+        {
+            bodies.add(&row.cause, &Message { body: text.body, ..Message::default() });
         }
     }
 
@@ -251,7 +278,10 @@ impl MessageIndex {
 
     /// The largest causes of all rows.
     pub(super) fn summaries(&self) -> Vec<CauseSummary> {
-        self.statistics.histogram().causes
+        match &self.statistics {
+            IndexStatistics::Counting(counters, _) => counters.histogram().causes,
+            IndexStatistics::Finished(summaries, _) => summaries.clone(),
+        }
     }
 
     pub(super) fn cause(&self, id: &str) -> Option<&Cause> {
@@ -263,11 +293,14 @@ impl MessageIndex {
     }
 
     pub(super) fn traits(&self, cause_id: &str) -> Vec<TraitCount> {
-        self.body_statistics.traits(cause_id)
+        match &self.statistics {
+            IndexStatistics::Counting(_, bodies) => bodies.traits(cause_id),
+            IndexStatistics::Finished(_, traits) => traits.get(cause_id).cloned().unwrap_or_default(),
+        }
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.row_bytes + self.content_bytes()
+        self.row_bytes + self.content_bytes() + self.rows.len() * search::MAX_KEPT_SEARCHES
     }
 
     fn content_bytes(&self) -> usize {
@@ -326,6 +359,16 @@ mod tests {
         let details = index.details(0).unwrap();
         assert_eq!((details.message["body"].as_str().unwrap().len(), details.body_bytes), (65_535, 90_000));
         assert!(details.body_note.is_some());
+    }
+
+    #[test]
+    fn index_with_a_limit_leaves_out_contents_and_then_rows() {
+        let mut index = MessageIndex { max_bytes: 64 << 10, ..MessageIndex::new(any_queue(), 0) };
+        (0..1_000).for_each(|number| index.add(message(number, &[], b"body")));
+        index.finish();
+        assert!(index.bytes() <= index.max_bytes && index.rows.len() < 1_000);
+        assert!(index.details(0).is_some() && index.rows_without_contents() > 0);
+        assert_eq!(index.summaries()[0].count, index.rows.len() as u64);
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! One scan of a queue serves all its pages. It runs in the background, and pages show it while it grows.
 
+mod memory;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -10,7 +12,9 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use self::memory::ScanUse;
 use super::index::MessageIndex;
+use super::team::{QueueAccess, ScanLimits};
 use crate::actions::cluster::Connected;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
@@ -27,6 +31,10 @@ const SCAN_LIMIT: u64 = 1_000_000;
 /// The memory of the earlier scans that is kept when a queue is read.
 const MAX_KEPT_BYTES: usize = 16 << 20;
 const MAX_SCANS: usize = 64;
+/// The parallel scans of the team console, and its parallel exports and previews of edits.
+const TEAM_READS: usize = 2;
+/// The time without a request after which no page counts as showing a scan.
+const IDLE_AFTER: SignedDuration = SignedDuration::from_mins(5);
 /// The time after which a page repeats a scan that has failed before it has read a message.
 const RETRY_DELAY: SignedDuration = SignedDuration::from_secs(30);
 /// The age at which a page reads the depths and the replays again.
@@ -70,13 +78,17 @@ impl QueueChange {
 /// Where a queue and its rules come from.
 #[derive(Clone)]
 pub(super) enum QueueSource {
-    Pipeline { cluster: Arc<Connected>, pipeline: Arc<RetryPipeline>, from: ReplayFrom },
+    Pipeline { cluster: Arc<Connected>, pipeline: Arc<RetryPipeline>, from: ReplayFrom, access: QueueAccess },
     Broker { broker: Arc<ReachedBroker>, vhost: String, queue: String, allows_unknown: bool },
 }
 
 impl QueueSource {
     pub(super) fn pipeline(&self) -> Option<&RetryPipeline> {
         if let Self::Pipeline { pipeline, .. } = self { Some(pipeline) } else { None }
+    }
+
+    pub(super) fn access(&self) -> &QueueAccess {
+        if let Self::Pipeline { access, .. } = self { access } else { &QueueAccess::Local }
     }
 
     /// Fails while a replay without an adaptive pace reads the queue.
@@ -87,10 +99,15 @@ impl QueueSource {
                 queue.reader.allows_unknown = *allows_unknown;
                 Ok((queue, broker.clone()))
             }
-            Self::Pipeline { cluster, pipeline, from } => {
+            Self::Pipeline { access: QueueAccess::Refused(why), .. } => Err(why.clone()),
+            Self::Pipeline { cluster, pipeline, from, access } => {
                 let queue = ReadableQueue::of_pipeline(cluster, pipeline, from)
                     .await
                     .map_err(|error| error.to_string())?;
+                if let QueueAccess::Granted(grant) = access {
+                    let (queue, broker) = grant.open(queue).await?;
+                    return Ok((queue, Arc::new(broker)));
+                }
                 let reach = async {
                     let endpoint =
                         credentials::of_broker(cluster, pipeline, &pipeline.spec.broker_for_replays())
@@ -108,13 +125,13 @@ impl QueueSource {
             |pipeline: &RetryPipeline| (pipeline.metadata.uid.clone(), pipeline.metadata.generation);
         match (self, other) {
             (
-                Self::Pipeline { pipeline, from, .. },
-                Self::Pipeline { pipeline: other, from: other_from, .. },
+                Self::Pipeline { pipeline, from, access: QueueAccess::Local, .. },
+                Self::Pipeline { pipeline: other, from: other_from, access: QueueAccess::Local, .. },
             ) => version(pipeline) == version(other) && from == other_from,
             (Self::Broker { vhost, queue, .. }, Self::Broker { vhost: other_vhost, queue: other, .. }) => {
                 (vhost, queue) == (other_vhost, other)
             }
-            _ => false,
+            _ => self.access().scope().is_some_and(|scope| Some(scope) == other.access().scope()),
         }
     }
 
@@ -158,6 +175,10 @@ pub(super) struct ScanProgress {
     /// The scan that pages show until this one reads. A replay can prevent that for hours.
     previous: Option<Arc<QueueScan>>,
     is_outdated: bool,
+    /// The team console does not repeat the scan before this time.
+    not_before: Option<Timestamp>,
+    /// When a page has last requested it.
+    used: Option<Timestamp>,
     checked: Option<Timestamp>,
     /// When a page repeats the failed scan. Without it only the user does.
     retry: Option<Timestamp>,
@@ -168,6 +189,15 @@ impl ScanProgress {
     /// Whether its rows are about to change.
     pub(super) fn is_pending(&self) -> bool {
         self.result.is_none() || self.next == Some(NextScan::Waiting)
+    }
+
+    /// The earliest time of the next scan, if that is still ahead.
+    pub(super) fn postponed_until(&self, now: Timestamp) -> Option<Timestamp> {
+        self.not_before.filter(|time| now < *time)
+    }
+
+    fn is_idle(&self, now: Timestamp) -> bool {
+        self.used.is_some_and(|used| now.duration_since(used) >= IDLE_AFTER)
     }
 
     fn depth_change(&self) -> Option<QueueChange> {
@@ -214,6 +244,18 @@ impl QueueScan {
         self.progress().previous.clone().unwrap_or_else(|| self.clone())
     }
 
+    fn memory_use(self: &Arc<Self>, now: Timestamp) -> (ScanUse, usize) {
+        let progress = self.progress();
+        let usage = match (&progress.result, &progress.index) {
+            (None, Some(index)) => return (ScanUse::Reading, index.max_bytes),
+            (None, None) => ScanUse::Waiting,
+            _ if progress.is_idle(now) => ScanUse::Idle,
+            _ => ScanUse::Shown,
+        };
+        drop(progress);
+        (usage, self.shown().progress().index.as_ref().map_or(0, MessageIndex::bytes))
+    }
+
     pub(super) fn progress(&self) -> MutexGuard<'_, ScanProgress> {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -224,7 +266,8 @@ impl QueueScan {
     }
 
     /// Reads the depths and the replays, unless they are recent. A slow answer serves later pages.
-    pub(super) async fn check_for_changes(self: &Arc<Self>) {
+    /// `source` is that of the request, because the user who has started the scan may have lost their rights.
+    pub(super) async fn check_for_changes(self: &Arc<Self>, source: QueueSource) {
         let (scan, now) = (self.clone(), Timestamp::now());
         let broker = {
             let mut progress = self.progress();
@@ -235,7 +278,7 @@ impl QueueScan {
             broker
         };
         let check = tokio::spawn(async move {
-            let (depths, replays) = tokio::join!(scan.read_depths(&broker), scan.source.replays());
+            let (depths, replays) = tokio::join!(scan.read_depths(&broker), source.replays());
             let mut progress = scan.progress();
             (progress.depths, progress.checked) = (depths.unwrap_or_default(), Some(Timestamp::now()));
             let by_depth =
@@ -294,11 +337,10 @@ impl QueueScan {
             Err(format!("the queue {why}: choose Read again to read it anyway"))
         } else {
             self.progress().previous = None;
-            scans.free_memory();
+            scans.admit(self, MessageIndex::new(queue, self.id().unsigned_abs()));
             {
                 let mut progress = self.progress();
                 (progress.in_queue, progress.is_unlocked) = (ready.unwrap_or_default(), !scanner.has_lock);
-                progress.index = Some(MessageIndex::new(queue, self.id().unsigned_abs()));
             }
             scanner
                 .scan(SCAN_LIMIT, &scans.stop, self.clone())
@@ -310,13 +352,16 @@ impl QueueScan {
         result
     }
 
-    fn end(&self, result: Result<(), String>) {
+    fn end(&self, result: Result<(), String>, limits: Option<ScanLimits>) {
         let progress = &mut *self.progress();
+        progress.not_before =
+            limits.filter(|_| progress.index.is_some()).map(|limits| Timestamp::now() + limits.interval);
         let has_read = progress.index.as_ref().is_some_and(|index| index.read > 0);
         progress.retry = (result.is_err() && !has_read).then(|| Timestamp::now() + RETRY_DELAY);
         progress.index.take_if(|_| result.is_err());
         if let Some(index) = &mut progress.index {
             index.is_complete = index.rows.len() as u64 + index.of_other_queues >= progress.in_queue;
+            index.finish();
         }
         if let Some(previous) = &progress.previous {
             previous.progress().next = result.clone().err().map(NextScan::Failed);
@@ -337,16 +382,29 @@ impl MessageVisitor for Arc<QueueScan> {
 pub(super) struct Scans {
     /// The one that a page has used last is the first.
     recent: Mutex<Vec<Arc<QueueScan>>>,
-    /// One queue is read at a time.
+    /// The local console reads one queue at a time.
     turn: Semaphore,
+    /// For exports and previews of edits, so that a slow download delays no scan of another queue.
+    pub(super) other_turns: Arc<Semaphore>,
+    /// `None` in the local console.
+    limits: Option<ScanLimits>,
     /// A read must not be dropped with its request, because that reorders the queue.
     pub(super) reads: TaskTracker,
     pub(super) stop: CancellationToken,
 }
 
 impl Scans {
-    pub(super) fn new(stop: CancellationToken) -> Self {
-        Self { recent: Mutex::default(), turn: Semaphore::new(1), reads: TaskTracker::new(), stop }
+    pub(super) fn new(stop: CancellationToken, limits: Option<ScanLimits>) -> Self {
+        let (scans, others) =
+            if limits.is_some() { (TEAM_READS, TEAM_READS) } else { (1, Semaphore::MAX_PERMITS) };
+        Self {
+            recent: Mutex::default(),
+            turn: Semaphore::new(scans),
+            other_turns: Arc::new(Semaphore::new(others)),
+            limits,
+            reads: TaskTracker::new(),
+            stop,
+        }
     }
 
     /// The last scan of a queue, without starting one.
@@ -355,13 +413,22 @@ impl Scans {
     }
 
     /// The last scan of a queue. A new one starts if the user requests it, if a replay has ended since, if an empty
-    /// queue has got messages, or some time after a failure.
+    /// queue has got messages, or some time after a failure. A refused user gets a failed scan that is not shared.
     pub(super) fn current(self: &Arc<Self>, source: &QueueSource, is_requested: bool) -> Arc<QueueScan> {
+        if let Some(why) = source.access().refusal() {
+            let scan = QueueScan::new(source.clone(), Timestamp::now(), None);
+            scan.end(Err(why.to_owned()), None);
+            return scan;
+        }
         let (mut recent, now) = (self.lock(), Timestamp::now());
         let is_current = |scan: &Arc<QueueScan>| {
             let progress = scan.progress();
-            let is_due = progress.needs_repeat(now);
-            progress.result.is_none() || !(is_requested || is_due || source.was_replayed_since(scan.started))
+            // The team console runs for weeks, and the link of an alert must not show the last incident.
+            let is_abandoned = self.limits.is_some() && progress.is_idle(now);
+            let is_due = progress.needs_repeat(now) || is_abandoned;
+            progress.result.is_none()
+                || progress.postponed_until(now).is_some()
+                || !(is_requested || is_due || source.was_replayed_since(scan.started))
         };
         let last = recent
             .iter()
@@ -372,12 +439,15 @@ impl Scans {
             let (running, scans) = (scan.clone(), self.clone());
             self.reads.spawn(async move {
                 let _turn = scans.turn.acquire().await;
-                running.end(running.read(is_requested, &scans).await);
+                running.end(running.read(is_requested, &scans).await, scans.limits);
             });
             scan
         });
         recent.insert(0, scan.clone());
-        recent.truncate(MAX_SCANS);
+        scan.progress().used = Some(now);
+        // A scan that has not ended still needs memory.
+        let first_excess = recent.len().min(MAX_SCANS);
+        recent.extract_if(first_excess.., |scan| scan.progress().result.is_some()).for_each(drop);
         scan.shown()
     }
 
@@ -388,10 +458,33 @@ impl Scans {
         }
     }
 
+    /// Gives a scan its index, and drops other indexes to make room.
+    fn admit(&self, scan: &Arc<QueueScan>, mut index: MessageIndex) {
+        let (recent, now) = (self.lock(), Timestamp::now());
+        if let Some(limits) = self.limits {
+            let others: Vec<_> = recent.iter().filter(|other| !Arc::ptr_eq(other, scan)).collect();
+            let (limit, dropped) = memory::allot(
+                limits.bytes,
+                &Vec::from_iter(others.iter().map(|other| other.memory_use(now))),
+            );
+            index.max_bytes = limit;
+            for other in dropped.into_iter().map(|position| others[position].shown()) {
+                let mut progress = other.progress();
+                if progress.index.take().is_some() {
+                    let why = "their memory was needed for another queue. The console will read them again";
+                    (progress.result, progress.is_outdated) = (Some(Err(why.to_owned())), true);
+                }
+            }
+        } else {
+            Self::free_memory(&recent);
+        }
+        scan.progress().index = Some(index);
+    }
+
     /// The pages of a dropped index don't read their queue again, or two of them would take turns for ever.
-    fn free_memory(&self) {
+    fn free_memory(recent: &[Arc<QueueScan>]) {
         let mut bytes = 0;
-        for scan in self.lock().iter().map(QueueScan::shown) {
+        for scan in recent.iter().map(QueueScan::shown) {
             let mut progress = scan.progress();
             bytes += progress.index.as_ref().map_or(0, MessageIndex::bytes);
             if progress.index.take_if(|_| bytes > MAX_KEPT_BYTES).is_some() {
@@ -436,12 +529,12 @@ mod tests {
         let mut first = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, None);
         first.progress().index = Some(index);
         first.visit(Message::default());
-        first.end(Ok(()));
+        first.end(Ok(()), None);
         let mut last = first.clone();
         for why in ["a replay is reading", "the broker is down"] {
             last = QueueScan::new(source.clone(), Timestamp::UNIX_EPOCH, Some(&last));
             assert!(first.progress().is_pending());
-            last.end(Err(why.to_owned()));
+            last.end(Err(why.to_owned()), None);
             assert!(Arc::ptr_eq(&last.shown(), &first));
             assert_eq!(first.progress().next, Some(NextScan::Failed(why.to_owned())));
         }

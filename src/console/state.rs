@@ -1,5 +1,6 @@
 //! What all pages share: the cluster or the broker, and the scans.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -12,11 +13,13 @@ use super::edit_reads::EditReads;
 use super::error::PageError;
 use super::filter::{MessageFilter, ShownSelection};
 use super::scans::{QueueSource, Scans};
+use super::settings::{ApprovalNames, TeamSettings};
+use super::team::{QueueAccess, TeamCluster, TeamUser};
 use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
 use crate::actions::list::{self, Listable};
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::RetryPipeline;
+use crate::api::{ReplayFrom, RetryPipeline};
 use crate::replay::trace_link::TraceUrl;
 
 pub(super) const READ_ONLY: &str =
@@ -34,6 +37,8 @@ pub(crate) enum ConsoleSource {
         /// The flags that choose the cluster in a command, each after a space.
         flags: String,
     },
+    /// A cluster, with the rights of each request's user.
+    Team(Arc<TeamCluster>),
     /// The queues of a broker.
     Broker {
         broker: Arc<ReachedBroker>,
@@ -44,11 +49,18 @@ pub(crate) enum ConsoleSource {
     },
 }
 
+impl ConsoleSource {
+    /// `client` has the console's own account. No broker may have an address of the `api_servers`.
+    pub(crate) fn team(client: kube::Client, api_servers: Vec<IpAddr>, settings: &TeamSettings) -> Self {
+        Self::Team(Arc::new(TeamCluster::new(client, api_servers, settings)))
+    }
+}
+
 pub(super) struct Console {
     pub(super) source: ConsoleSource,
     pub(super) scans: Arc<Scans>,
     pub(super) edit_reads: EditReads,
-    /// The name under which the API server knows the user.
+    /// The name under which the API server knows the user of a local console.
     pub(super) user: OnceCell<String>,
 }
 
@@ -65,16 +77,25 @@ pub(super) struct ShownQueue {
 
 impl Console {
     pub(super) fn new(source: ConsoleSource, stop: CancellationToken) -> Self {
+        let limits = if let ConsoleSource::Team(team) = &source { Some(team.limits) } else { None };
         Self {
             source,
-            scans: Arc::new(Scans::new(stop)),
+            scans: Arc::new(Scans::new(stop, limits)),
             edit_reads: EditReads::default(),
             user: OnceCell::new(),
         }
     }
 
     pub(super) fn has_cluster(&self) -> bool {
-        matches!(self.source, ConsoleSource::Cluster { .. })
+        !matches!(self.source, ConsoleSource::Broker { .. })
+    }
+
+    pub(super) fn team(&self) -> Option<&Arc<TeamCluster>> {
+        if let ConsoleSource::Team(team) = &self.source { Some(team) } else { None }
+    }
+
+    pub(super) fn allows_approval(&self) -> bool {
+        self.team().is_none_or(|team| team.names != ApprovalNames::Unset)
     }
 
     pub(super) fn own_replays(&self) -> Result<&ConsoleReplays, PageError> {
@@ -93,9 +114,13 @@ impl Console {
         format!("{}/{scope}/{name}", self.queue_prefix())
     }
 
-    /// The cluster, for a resource whose namespace and name come from an address.
+    /// The cluster with the user's rights, for a resource whose namespace and name come from an address.
     pub(super) fn cluster_for(&self, namespace: &str, name: &str) -> Result<Connected, PageError> {
-        let ConsoleSource::Cluster { cluster, .. } = &self.source else { return Err(no_cluster()) };
+        let client = match &self.source {
+            ConsoleSource::Cluster { cluster, .. } => cluster.client.clone(),
+            ConsoleSource::Team(_) => TeamUser::current()?.client,
+            ConsoleSource::Broker { .. } => return Err(no_cluster()),
+        };
         // Both become part of the path of a call.
         let is_name = |text: &str| {
             text.starts_with(|letter: char| letter.is_ascii_alphanumeric())
@@ -104,7 +129,7 @@ impl Console {
         if !is_name(namespace) || !is_name(name) {
             return Err(PageError::invalid(format!("{namespace}/{name} is not the name of a resource")));
         }
-        Ok(Connected { client: cluster.client.clone(), namespace: namespace.to_owned() })
+        Ok(Connected { client, namespace: namespace.to_owned() })
     }
 
     pub(super) async fn list<K: Listable>(&self) -> Result<Vec<K>, PageError> {
@@ -113,6 +138,10 @@ impl Console {
                 list::in_namespace(cluster).await?
             }
             ConsoleSource::Cluster { cluster, .. } => list::everywhere(cluster).await?,
+            ConsoleSource::Team(team) => {
+                let cluster = Connected { client: TeamUser::current()?.client, namespace: String::new() };
+                list::everywhere_or_in(&cluster, Some(&team.namespaces)).await?
+            }
             ConsoleSource::Broker { .. } => return Err(no_cluster()),
         })
     }
@@ -121,6 +150,7 @@ impl Console {
     pub(super) fn flags(&self, namespace: &str) -> String {
         match &self.source {
             ConsoleSource::Cluster { flags, .. } => format!(" -n {namespace}{flags}"),
+            ConsoleSource::Team(_) => format!(" -n {namespace}"),
             ConsoleSource::Broker { .. } => String::new(),
         }
     }
@@ -131,6 +161,9 @@ impl Console {
         source: &QueueSource,
         filter: &MessageFilter,
     ) -> Result<ShownSelection, PageError> {
+        if filter.scan.is_some() || filter.has_text() {
+            source.access().require_messages()?;
+        }
         let scan = self.scans.last(source).filter(|scan| filter.scan.is_none_or(|id| id == scan.id()));
         let progress = scan.as_ref().map(|scan| scan.progress()).filter(|progress| progress.result.is_some());
         let index = progress.as_ref().and_then(|progress| progress.index.as_ref());
@@ -142,6 +175,21 @@ impl Console {
     }
 
     /// Reads the pipeline for each page, so that the user's current rights and its current rules apply.
+    pub(super) async fn pipeline_queue(
+        &self,
+        namespace: &str,
+        name: &str,
+        from: ReplayFrom,
+    ) -> Result<QueueSource, PageError> {
+        let cluster = Arc::new(self.cluster_for(namespace, name)?);
+        let pipeline = Arc::new(cluster.api::<RetryPipeline>().get(name).await?);
+        let access = match self.team() {
+            Some(team) => Box::pin(QueueAccess::check(team, &pipeline, &from)).await?,
+            None => QueueAccess::Local,
+        };
+        Ok(QueueSource::Pipeline { cluster, pipeline, from, access })
+    }
+
     pub(super) async fn queue(
         &self,
         scope: String,
@@ -156,13 +204,14 @@ impl Console {
                 allows_unknown: *allows_unknown,
             }
         } else {
-            let cluster = self.cluster_for(&scope, &name)?;
-            let pipeline = Arc::new(cluster.api::<RetryPipeline>().get(&name).await?);
-            QueueSource::Pipeline { cluster: Arc::new(cluster), pipeline, from: filter.queue()? }
+            self.pipeline_queue(&scope, &name, filter.queue()?).await?
         };
+        if !filter.body.is_empty() {
+            source.access().require_bodies()?;
+        }
         let trace_url = match &self.source {
             ConsoleSource::Broker { trace_url, .. } => trace_url.clone(),
-            ConsoleSource::Cluster { .. } => source
+            ConsoleSource::Cluster { .. } | ConsoleSource::Team(_) => source
                 .pipeline()
                 .and_then(|pipeline| pipeline.spec.replay_policy.as_ref()?.trace_url.as_ref()?.parse().ok()),
         };

@@ -43,6 +43,10 @@ function replace(live, fresh) {
 
 async function update() {
   const response = await fetch(location.href);
+  if (response.status === 401) {
+    document.body.dataset.refresh = "0";
+    document.getElementById("stale")?.replaceChildren("This page is out of date, because your session has ended. Reload it to continue.");
+  }
   if (!response.ok) throw new Error(response.statusText);
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   for (const live of document.querySelectorAll("[data-live]")) {

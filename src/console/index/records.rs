@@ -36,6 +36,11 @@ impl CompressedRecords {
         }
     }
 
+    pub(super) fn shrink_to_fit(&mut self) {
+        self.ends.shrink_to_fit();
+        self.open_block.shrink_to_fit();
+    }
+
     pub(super) fn count(&self) -> usize {
         self.ends.len()
     }

@@ -5,7 +5,7 @@ use crate::replay::body_traits::BodyTrait;
 use crate::replay::search::{SearchableText, TextSearch};
 
 /// The number of searches whose results are kept. Each open page repeats its search with every update.
-const MAX_KEPT_SEARCHES: usize = 8;
+pub(super) const MAX_KEPT_SEARCHES: usize = 8;
 
 /// The part of a filter that needs more than a row.
 #[derive(Clone, PartialEq)]

@@ -7,6 +7,7 @@ use super::cause_groups::{CauseOrder, MessageGroup};
 use super::layout::PageLayout;
 use super::lists::{self, cause_path, pattern};
 use super::message_list::{self, message_path};
+use super::notes::ShownNotes;
 use super::parts::{ago, chart, chart_start, counted, date, facts, figure, now, number};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult, header_values, message, stack_trace};
@@ -24,6 +25,7 @@ pub(in crate::console) async fn show(
     let order = CauseOrder::from_query(&filter.sort)?;
     let search =
         QueueSearch::open(&console, scope, name, MessageFilter { cause: id.clone(), ..filter }).await?;
+    let notes = ShownNotes::read(&search).await;
     let progress = search.scan.progress();
     let index = progress.index.as_ref();
     let rows = index
@@ -47,19 +49,20 @@ pub(in crate::console) async fn show(
                 p.error.lead { (pattern(&text)) }
             }
             @if let Some(index) = index { (restriction(&search, index, rows.len())) }
+            (notes.cause_section())
             @if let Some(index) = index.filter(|_| !rows.is_empty()) {
                 div { (search.actions(&progress)) }
                 (failures(index, &rows))
                 @if !parts.is_empty() { section.card #causes {
                     h2 { @if id.contains(',') { "Causes" } @else { "Variants" } }
-                    (lists::causes(&search, &progress, index, parts, order))
+                    (lists::causes(&search, &progress, index, parts, order, &notes))
                 } }
                 (lists::trait_section(&search, &progress, index))
                 (header_values::section(&search, index, &rows))
                 (example(&search, index, rows[0]))
             } @else if progress.result == Some(Ok(())) {
                 p.card.empty { "No message of the last read matches this cause and search." }
-            }
+            } @else if search.queue.source.access().refusal().is_some() { (surveyed(&search, &notes)) }
         }
         (search.form())
         div #results data-live {
@@ -69,6 +72,17 @@ pub(in crate::console) async fn show(
     let parents = &[(&*search.queue.name, &*search.address("", &search.filter.cleared()))];
     let refresh = QueueSearch::refresh(&progress);
     Ok(PageLayout { title: &title, parents, has_history: console.has_cluster(), refresh }.render(&content))
+}
+
+/// What the status reports of the cause, for a user who can't read the queue.
+fn surveyed(search: &QueueSearch, notes: &ShownNotes<'_>) -> Markup {
+    let pipeline = search.queue.source.pipeline().filter(|_| search.filter.from.is_empty());
+    let survey = pipeline.and_then(|pipeline| pipeline.status.as_ref()?.dead_letters.as_ref());
+    let cause = survey.and_then(|survey| survey.causes.iter().find(|cause| cause.id == search.filter.cause));
+    html! { @if let Some(cause) = cause { section.card {
+        h2 { "The operator's last survey" }
+        (lists::surveyed_causes(search, std::slice::from_ref(cause), notes))
+    } } }
 }
 
 /// A notice if the page shows only a part of its cause. The search form is far below.
@@ -128,7 +142,7 @@ fn example(search: &QueueSearch, index: &MessageIndex, (position, row): (usize, 
             ]))
             @if let Some(trace) = details.as_ref().and_then(stack_trace::find) { h3 { "Stack trace" } (stack_trace::folded(trace)) }
             @if is_unreported && !index.queue.allows_bodies {
-                p.muted { "The consumer reports no error. To see what sets the bodies apart, set replayPolicy.allowBody: true in the pipeline." }
+                p.muted { "The consumer reports no error. To see what sets the bodies apart, " (index.queue.body_remedy("set replayPolicy.allowBody: true in the pipeline")) "." }
             }
         }
     }

@@ -7,8 +7,9 @@ use super::body::FormattedBody;
 use super::parts::capitalized;
 use crate::actions::create::direct::flag_names::name_form_fields;
 use crate::actions::edit_examples::{EditExample, describe_edit};
-use crate::api::{EditedHeader, ReplayEdit, ReplayPolicy};
+use crate::api::{DlqReplaySpec, EditedHeader, ReplayEdit, ReplayPolicy};
 use crate::console::index::MessageDetails;
+use crate::console::team::QueueAccess;
 use crate::replay::edit::MessageEdit;
 use crate::replay::export::ExportReader;
 use crate::replay::json_difference::{differences, to_patch};
@@ -80,7 +81,12 @@ impl EditFields {
     }
 
     /// `policy` is `None` without a cluster.
-    pub(super) fn render(&self, policy: Option<&ReplayPolicy>, is_single: bool) -> Markup {
+    pub(super) fn render(
+        &self,
+        policy: Option<&ReplayPolicy>,
+        access: &QueueAccess,
+        is_single: bool,
+    ) -> Markup {
         html! {
             @if let Ok(edit) = serde_json::from_str::<ReplayEdit>(&self.tested_edit) {
                 input type="hidden" name="tested_edit" value=(self.tested_edit);
@@ -88,6 +94,8 @@ impl EditFields {
             } @else if let Some(set_headers) = &self.set_headers {
                 @if policy.is_some_and(|policy| !policy.allow_body) {
                     p.notice.plain { "To edit bodies too, set " code { "replayPolicy.allowBody: true" } " in the pipeline." }
+                } @else if let Err(why) = access.require_bodies() {
+                    p.notice.plain { "You can edit only headers. " (capitalized(&why.to_string())) "." }
                 } @else if self.original.is_empty() {
                     label { "JSON Patch" textarea name="patch" rows="5" spellcheck="false" { (self.patch) }
                         @if is_single { small { "This body can't be edited as text, because it is not JSON, is hidden, or is too large." } }
@@ -105,6 +113,12 @@ impl EditFields {
             }
         }
     }
+}
+
+/// Whether the messages that a replay takes can depend on their bodies.
+pub(super) fn may_read_bodies(spec: &DlqReplaySpec) -> bool {
+    spec.edit().is_some_and(|edit| edit.patch.is_some())
+        || spec.select.as_ref().is_some_and(|select| select.expression.is_some())
 }
 
 fn filled_lines(text: &str) -> impl Iterator<Item = &str> {

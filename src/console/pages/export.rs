@@ -30,12 +30,20 @@ pub(in crate::console) async fn download(
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
     let source = console.queue(scope, name, &filter).await?.source;
+    source.access().require_messages()?;
     // An address that names no scan exports the messages that match now.
     let select = if filter.scan.is_none() && !filter.has_text() {
         filter.selection(None, Timestamp::now()).map_err(PageError::invalid)?.select
     } else {
         console.selection(&source, &filter)?.select
     };
+    let busy = "the console is at its limit of parallel exports and previews: try again in a moment";
+    let turn = console
+        .scans
+        .other_turns
+        .clone()
+        .try_acquire_owned()
+        .map_err(|_| ActionError::Conflict(busy.to_owned()))?;
     let (queue, broker) = source.open().await.map_err(ActionError::Conflict)?;
     let (sender, mut receiver) = mpsc::channel::<Result<Vec<u8>, String>>(BUFFERED_LINES);
     let (lines, runtime, stop) = (sender.clone(), Handle::current(), console.scans.stop.clone());
@@ -45,8 +53,11 @@ pub(in crate::console) async fn download(
             .block_on(lines.send_timeout(Ok(line), SEND_TIMEOUT))
             .map_err(|_| io::ErrorKind::BrokenPipe.into())
     })?;
+    source.access().log_read("export", filter.fingerprint.parse().ok());
     console.scans.reads.spawn(async move {
-        let error = match export.run(&queue, u64::MAX, &broker, &stop).await {
+        let result = export.run(&queue, u64::MAX, &broker, &stop).await;
+        drop(turn);
+        let error = match result {
             Ok(summary) if summary.unread > 0 || summary.has_consumers => {
                 "the export is incomplete, because consumers of the queue hold messages: stop them".to_owned()
             }

@@ -6,9 +6,12 @@ use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
 
+use crate::actions::cluster::CONSOLE_USER;
 use crate::actions::error::ActionError;
 use crate::console::error::PageError;
 use crate::console::identity::IDENTITY;
+use crate::console::login::SIGN_OUT_PATH;
+use crate::console::team::TeamUser;
 
 /// How often the script fetches a page again, to replace its elements with `data-live`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,6 +37,7 @@ pub(super) struct PageLayout<'a> {
 impl PageLayout<'_> {
     pub(super) fn render(&self, content: &Markup) -> Response {
         let identity = IDENTITY.try_with(Clone::clone).ok();
+        let is_team = TeamUser::current().is_ok();
         let page = html! {
             (DOCTYPE)
             html lang="en" {
@@ -50,8 +54,9 @@ impl PageLayout<'_> {
                     header.top {
                         @if let Some(identity) = &identity { div #identity { p {
                             span { (identity.kind) " " b { (identity.name) } }
-                            span { "User " b { (identity.user.as_deref().unwrap_or("unknown")) } }
+                            span { "User " b { (identity.user.as_deref().unwrap_or("unknown")) } @if is_team { " " button.button.small form="sign-out" { "Sign out" } } }
                         } } }
+                        @if is_team { form #sign-out method="post" action=(SIGN_OUT_PATH) {} }
                         nav aria-label="Main" {
                             a.brand href="/" { img src="/assets/icon.svg" alt="" width="22" height="22"; "Redrive" }
                             @for (name, address) in self.parents { a.parent href=(address) { (name) } }
@@ -112,8 +117,16 @@ impl IntoResponse for PageError {
                 "Check your network and your credentials, and reload the page.",
             ),
         };
+        let (why, next) = match (TeamUser::current(), self.0) {
+            (Ok(user), ActionError::Forbidden(why)) => (
+                why.replace(&format!("User {CONSOLE_USER:?}"), &user.name),
+                format!("You have the roles that are bound to your groups: {}.", user.groups.join(", ")),
+            ),
+            (Ok(_), ActionError::Unavailable(why)) => (why, "Reload the page in a moment.".to_owned()),
+            (_, error) => (error.to_string(), next.to_owned()),
+        };
         let content = html! {
-            section.card.empty { h1 { (title) } p { (self.0) } p.muted { (next) } a.button href="/" { "Overview" } }
+            section.card.empty { h1 { (title) } p { (why) } p.muted { (next) } a.button href="/" { "Overview" } }
         };
         (status, PageLayout { title, ..PageLayout::default() }.render(&content)).into_response()
     }

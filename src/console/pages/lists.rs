@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::cause_groups::{CauseOrder, MessageGroup};
+use super::notes::ShownNotes;
 use super::parts::{ago, chart, chart_start, counted, link_button, now, number, seconds};
 use super::search::QueueSearch;
 use crate::api::CauseCount;
@@ -46,6 +47,7 @@ pub(super) fn causes(
     index: &MessageIndex,
     mut groups: Vec<MessageGroup<'_>>,
     order: CauseOrder,
+    notes: &ShownNotes<'_>,
 ) -> Markup {
     order.sort(&mut groups, index);
     let (total, summaries) = (groups.iter().map(|group| group.rows.len()).sum::<usize>(), index.summaries());
@@ -82,6 +84,7 @@ pub(super) fn causes(
                     span.error { (pattern(truncate(&group.description(index), MAX_ERROR))) }
                     @for shared in summary.iter().flat_map(|summary| &summary.shared_values) { span.tag { (shared.name) " = " (shared.value) } }
                     @if group.ids.len() > 1 { span.tag { (group.ids.len()) " similar causes" } } @else { (subgroups(search, index, group)) }
+                    (notes.excerpts(&group.ids))
                 }
                 td.wide { @if let Some(since) = since { (chart(group.times(), since)) } }
                 td.wide { (ago(group.times().min())) }
@@ -145,7 +148,7 @@ pub(super) fn trait_section(search: &QueueSearch, progress: &ScanProgress, index
 }
 
 /// The causes of the operator's survey, for a user who can't read the queue.
-pub(super) fn surveyed_causes(search: &QueueSearch, causes: &[CauseCount]) -> Markup {
+pub(super) fn surveyed_causes(search: &QueueSearch, causes: &[CauseCount], notes: &ShownNotes<'_>) -> Markup {
     html! {
         table {
             thead { tr { th.number { "Messages" } th { "Cause" } th.wide { "Since" } th { span.hidden { "Actions" } } } }
@@ -153,9 +156,9 @@ pub(super) fn surveyed_causes(search: &QueueSearch, causes: &[CauseCount]) -> Ma
                 @let filter = MessageFilter { cause: cause.id.clone(), ..search.filter.cleared() };
                 tr {
                     td.number { b { (number(cause.count)) } }
-                    td.main { (cause.summary) small { (cause.id) } }
+                    td.main { (cause.summary) small { (cause.id) } (notes.excerpts(&[&cause.id])) }
                     td.wide { (ago(cause.since.as_ref().map(seconds))) }
-                    td { (link_button("small", "Replay…", search.may_replay.map(|()| search.address("/replay", &filter)))) }
+                    td { (link_button("small", "Replay…", search.may_replay.map(|()| search.address("/replay", &filter)))) (notes.form_button(&cause.id)) }
                 }
             } }
         }

@@ -95,7 +95,7 @@ fn sections(search: &QueueSearch, index: &MessageIndex, position: usize) -> Mark
                 div.heading { h2 { "Timeline" } @if let Some(link) = trace_link(search, details) { (link) } }
                 (timeline(details, &index.rows[position], &index.queue.name))
             }
-            section.card #body { h2 { "Body" } (body(details)) }
+            section.card #body { h2 { "Body" } (body(index, details)) }
         }
         @if let Some(trace) = stack_trace::find(details) { section.card { h2 { "Stack trace" } (stack_trace::folded(trace)) } }
         section.card { h2 { "Properties and headers" } (headers(details)) }
@@ -149,7 +149,7 @@ fn headers(details: &MessageDetails) -> Markup {
     }
 }
 
-fn body(details: &MessageDetails) -> Markup {
+fn body(index: &MessageIndex, details: &MessageDetails) -> Markup {
     let (body, properties) = (&details.message["body"], &details.message["properties"]);
     let binary = || base64::engine::general_purpose::STANDARD.decode(body["base64"].as_str()?).ok();
     let bytes = body.as_str().map(Vec::from).or_else(binary);
@@ -173,7 +173,7 @@ fn body(details: &MessageDetails) -> Markup {
             @if !original.is_empty() { (scrollable(&formatted.text)) }
             @if original != formatted.text { details { summary { "Unformatted" } (scrollable(&original)) } }
         } @else if details.body_note.is_none() {
-            p.notice.plain { "The body is hidden. To show and search bodies, set replayPolicy.allowBody: true in the pipeline." }
+            p.notice.plain { "The body is hidden. To show and search bodies, " (index.queue.body_remedy("set replayPolicy.allowBody: true in the pipeline")) "." }
         }
     }
 }

@@ -71,7 +71,7 @@ pub(super) fn messages(
                 @if end < rows.len() { a.button.small href=(link(Some(end), &filter.order)) { "Next" } }
             }
             @if wanted.is_none() && index.gaps.hidden_bodies + index.gaps.hidden_headers > 0 { p.muted {
-                @if index.gaps.hidden_bodies > 0 { "To see and search bodies, set replayPolicy.allowBody. " }
+                @if index.gaps.hidden_bodies > 0 { "To see and search bodies, " (index.queue.body_remedy("set replayPolicy.allowBody")) ". " }
                 @if index.gaps.hidden_headers > 0 { "To see and search more headers, list them in replayPolicy.visibleHeaders." }
             } }
         }

@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::edit::EditFields;
+use super::edit::{EditFields, may_read_bodies};
 use super::layout::PageLayout;
 use super::parts::{NO_REQUESTER, capitalized, command, counted, facts};
 use super::replay_sections::selection;
@@ -100,6 +100,7 @@ async fn show_new_form(
     }
     let queue = console.queue(scope, name, filter).await?;
     let (ShownSelection { select, count, example }, tested) = selected(console, &queue, filter).await?;
+    queue.source.access().log_read("form", select.fingerprints.join(",").parse().ok());
     let form = ReplayForm {
         name: generated_name(&queue.name, Timestamp::now()),
         select: json!(select).to_string(),
@@ -154,9 +155,9 @@ async fn render(
                 ("First message", example.map(|error| html! { span.error { (error) } })),
                 ("From", Some(html! { @if !is_direct { @if filter.from.is_empty() { "the dead-letter queue" } @else { (filter.from) } " of " } (queue.name) })),
                 ("To", Some(html! { (destination) })),
-                ("Approval", limits.as_ref().and_then(|limits| approval(limits, kind))),
+                ("Approval", limits.as_ref().and_then(|limits| approval(console, limits, kind))),
             ]))
-            (form.edit.render(policy.as_ref(), form.shown == Some(1)))
+            (form.edit.render(policy.as_ref(), queue.source.access(), form.shown == Some(1)))
             (fields(form, kind != TargetKind::WorkQueue, limits.as_ref()))
             div.actions {
                 button.button.primary disabled[!may_create] { "Make the plan" }
@@ -240,13 +241,17 @@ fn target(console: &Console, filter: &MessageFilter, queue: &str) -> Result<Opti
     }
 }
 
-fn approval(policy: &EffectiveReplayPolicy, kind: TargetKind) -> Option<Markup> {
-    match policy.messages_without_approval {
+fn approval(console: &Console, policy: &EffectiveReplayPolicy, kind: TargetKind) -> Option<Markup> {
+    let rule = match policy.messages_without_approval {
         _ if kind == TargetKind::Discard => Some(html! { "always, by another user" }),
         Some(free @ 1..) => Some(html! { "by another user, above " (counted(free, "message")) " a day" }),
         Some(_) => Some(html! { "by another user" }),
         None => policy.require_approval.then(|| html! { "by another user" }),
-    }
+    }?;
+    Some(html! { (rule) @if !console.allows_approval() { p.notice.warn {
+        "A request from this form can't be approved until an administrator sets the chart value console.approvals.names. "
+        "If it needs an approval, use redrive replay."
+    } } })
 }
 
 fn fields(form: &ReplayForm, is_aside: bool, policy: Option<&EffectiveReplayPolicy>) -> Markup {
@@ -283,6 +288,30 @@ fn fields(form: &ReplayForm, is_aside: bool, policy: Option<&EffectiveReplayPoli
             small { "For " @if !is_direct { "the approver and " } "the audit records, such as the fix that is deployed. At least 5 characters." }
         }
     }
+}
+
+/// The selection comes from the browser, and its plan must not reveal what the team console hides.
+async fn check_team_request(
+    console: &Console,
+    namespace: &str,
+    spec: &DlqReplaySpec,
+) -> Result<(), PageError> {
+    if console.team().is_none() {
+        return Ok(());
+    }
+    if spec.select.as_ref().is_some_and(|select| !select.first_death_queues.is_empty()) {
+        return Err(invalid_form(
+            "firstDeathQueues can select messages of another pipeline: use redrive replay",
+        ));
+    }
+    if may_read_bodies(spec) {
+        console
+            .pipeline_queue(namespace, &spec.pipeline_ref.name, spec.from())
+            .await?
+            .access()
+            .require_bodies()?;
+    }
+    Ok(())
 }
 
 pub(in crate::console) async fn create(
@@ -326,6 +355,7 @@ pub(in crate::console) async fn create(
     }
     let cluster = console.cluster_for(&namespace, &pipeline)?;
     console.cluster_for(&namespace, &form.name)?;
+    check_team_request(&console, &namespace, &wanted.spec).await?;
     let created = match create::create(&cluster, wanted.clone(), false).await {
         Err(ActionError::Conflict(_)) => {
             let existing = cluster.api::<DlqReplay>().get(&wanted.name_any()).await?;

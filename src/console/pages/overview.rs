@@ -19,6 +19,7 @@ use crate::actions::overview::{
 use crate::actions::port_forward::ReachedBroker;
 use crate::api::{DlqReplay, RetryPipeline};
 use crate::console::state::{Console, ConsoleSource};
+use crate::console::team::TeamUser;
 use crate::topology::names::is_replay_lock;
 
 pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult {
@@ -39,7 +40,13 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
                 (figure("Awaiting approval", number(replays.iter().filter(|replay| is_awaiting_approval(replay)).count())))
             }
             @if !replays.is_empty() { (open_replays(&replays)) }
-            @if pipelines.is_empty() {
+            @if let Some(user) = TeamUser::current().ok().filter(|_| pipelines.is_empty()) {
+                section.card.empty {
+                    h2 { "You can see no pipeline" }
+                    p { "One of your groups (" (user.groups.join(", ")) ") needs the role redrive-viewer or redrive-inspector in the namespace of a pipeline." }
+                    p.muted { "If it has that role, an administrator has to list the namespace in the chart value console.namespaces." }
+                }
+            } @else if pipelines.is_empty() {
                 section.card.empty {
                     h2 { "No pipelines yet" }
                     p { "You can see no RetryPipeline. Describe the queues that you already have, without changing them:" }

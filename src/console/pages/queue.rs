@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use super::cause_groups::{CauseOrder, MessageGroup};
 use super::layout::PageLayout;
+use super::notes::ShownNotes;
 use super::parts::{ago, external_link, readiness, seconds};
 use super::search::QueueSearch;
 use super::{ConsoleState, PageResult, diagram, lists, message_list, overview, recovery};
@@ -25,6 +26,7 @@ pub(in crate::console) async fn show(
     let order = CauseOrder::from_query(&filter.sort)?;
     let search = QueueSearch::open(&console, scope, name, filter).await?;
     let replays = open_replays(&search).await;
+    let notes = ShownNotes::read(&search).await;
     let (queue, progress) = (&search.queue, search.scan.progress());
     let pipeline = queue.source.pipeline();
     let owner = pipeline.and_then(|pipeline| pipeline.spec.owner.as_ref());
@@ -48,7 +50,7 @@ pub(in crate::console) async fn show(
             (replays)
         }
         (search.form())
-        div #results .stack data-live { (results(&search, &progress, order)) }
+        div #results .stack data-live { (results(&search, &progress, order, &notes)) }
     };
     let refresh = QueueSearch::refresh(&progress);
     Ok(PageLayout { title: &queue.name, has_history: console.has_cluster(), refresh, parents: &[] }
@@ -67,7 +69,12 @@ async fn open_replays(search: &QueueSearch) -> Markup {
     }
 }
 
-fn results(search: &QueueSearch, progress: &ScanProgress, order: CauseOrder) -> Markup {
+fn results(
+    search: &QueueSearch,
+    progress: &ScanProgress,
+    order: CauseOrder,
+    notes: &ShownNotes<'_>,
+) -> Markup {
     let rows = progress.index.as_ref().map(|index| (index, search.filter.rows(index, search.now)));
     let status = search.queue.source.pipeline().and_then(|pipeline| pipeline.status.as_ref());
     let survey =
@@ -78,7 +85,7 @@ fn results(search: &QueueSearch, progress: &ScanProgress, order: CauseOrder) -> 
             @match &rows {
                 Some((_, Err(why))) => { p.notice.bad { b { "The search is invalid: " } (why) } }
                 Some((index, Ok(rows))) if !rows.is_empty() => {
-                    (lists::causes(search, progress, index, MessageGroup::of_causes(index, rows), order))
+                    (lists::causes(search, progress, index, MessageGroup::of_causes(index, rows), order, notes))
                     (search.actions(progress))
                 }
                 _ if progress.is_pending() => { p.empty { "The causes appear while the queue is read." } }
@@ -90,7 +97,7 @@ fn results(search: &QueueSearch, progress: &ScanProgress, order: CauseOrder) -> 
                 None => {
                     @if let Some(survey) = survey.filter(|_| search.filter.from.is_empty()) {
                         p.muted { "The operator found these causes " (ago(Some(seconds(&survey.surveyed)))) ". The search does not apply to them." }
-                        (lists::surveyed_causes(search, &survey.causes))
+                        (lists::surveyed_causes(search, &survey.causes, notes))
                     } @else if status.is_some() && search.may_replay.is_ok() {
                         p.muted { "The plan of a replay lists the causes too, before any message moves." }
                     }
@@ -98,6 +105,7 @@ fn results(search: &QueueSearch, progress: &ScanProgress, order: CauseOrder) -> 
                 }
             }
         }
+        (notes.pipeline_section(progress.index.as_ref()))
         @if let Some((_, Ok(rows))) = &rows { @if !rows.is_empty() { (message_list::messages(search, progress, &search.queue.path, rows)) } }
     }
 }
@@ -117,6 +125,7 @@ pub(in crate::console) async fn scan_again(
     Query(filter): Query<MessageFilter>,
 ) -> PageResult {
     let queue = console.queue(scope, name, &filter).await?;
+    queue.source.access().require_messages()?;
     console.scans.current(&queue.source, true);
     Ok(Redirect::to(&filter.address(page.path())).into_response())
 }

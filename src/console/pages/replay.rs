@@ -8,9 +8,11 @@ use maud::{Markup, html};
 use serde::Deserialize;
 
 use super::layout::{PageLayout, PageRefresh};
-use super::parts::{NO_REQUESTER, badge, capitalized, command, counted, operation_badge, replay_phase};
+use super::parts::{
+    NO_REQUESTER, badge, capitalized, command, counted, link_button, operation_badge, replay_phase,
+};
 use super::{ConsoleState, PageResult, edit, replay_sections as sections, rest};
-use crate::actions::approve::{approvable, approve, review};
+use crate::actions::approve::{approvable, approve, has_unmapped_requester, review};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
 use crate::actions::error::ActionError;
@@ -20,10 +22,14 @@ use crate::api::{DlqReplay, ReplayFrom, ReplayOperation, ReplayTo};
 use crate::console::edit_reads::EditRead;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
+use crate::console::scans::QueueSource;
+use crate::console::state::Console;
 
 /// More fingerprints would make the address too long.
 const MAX_LINKED_MESSAGES: usize = 200;
 const NO_APPROVER: &str = "To approve you need the role redrive-approver in this namespace.";
+const APPROVAL_IS_OFF: &str = "Approval in the team console is off, because a user with another name in the cluster \
+    could approve their own request. An administrator turns it on with the chart value console.approvals.names.";
 
 pub(super) fn path(replay: &DlqReplay) -> String {
     path_of(&replay.namespace().unwrap_or_default(), &replay.name_any())
@@ -52,16 +58,16 @@ pub(in crate::console) async fn show(
     let buttons = if is_open {
         controls(&cluster, &replay, &flags).await?
     } else {
-        next_steps(&replay, &pipeline_path)
+        let may_create = console.team().is_none() || is_permitted(&cluster, "create", None).await?;
+        next_steps(&replay, &pipeline_path, may_create)
     };
     let is_waiting = replay.phase() == Some(ReplayReason::AwaitingApproval);
     let approval = if is_waiting {
-        approval(&cluster, &replay, &flags).await?
+        approval(&console, &cluster, &replay, &flags).await?
     } else {
         html! {}
     };
-    let read = console.edit_reads.of_replay(&console.scans, &cluster, &replay).await;
-    let is_reading = read.as_ref().is_some_and(|read| read.get().is_none());
+    let (preview, is_reading) = Box::pin(edit_preview(&console, &cluster, &replay)).await;
     let content = html! {
         div #state .stack data-live {
             div { div.title { h1 { (name) } (operation_badge(replay.spec.operation())) @if replay.spec.edit().is_some() { (badge("plain", "Edit")) } (replay_phase(&replay)) } p.lead { (replay.spec.justification) } }
@@ -71,7 +77,7 @@ pub(in crate::console) async fn show(
             (messages_link(&replay, &pipeline_path))
         }
         div #controls data-live { (buttons) }
-        div #edit data-live { (edit::section(replay.spec.edit(), &examples(&replay, read.as_ref()))) }
+        div #edit data-live { (edit::section(replay.spec.edit(), &preview)) }
         div #plan .columns data-live { (sections::request(&replay)) (sections::plan(&replay)) }
         div #approval data-live { (approval) }
         div #records data-live { (sections::records(&replay, &flags).await?) }
@@ -88,13 +94,45 @@ pub(in crate::console) async fn show(
         .render(&content))
 }
 
+/// The examples of an edit, and whether they are still being read.
+async fn edit_preview(console: &Console, cluster: &Connected, replay: &DlqReplay) -> (Markup, bool) {
+    let granted = match granted_queue(console, replay).await {
+        Ok(granted) => granted,
+        Err(PageError(why)) => return (missing_examples(&why.to_string()), false),
+    };
+    let read = console.edit_reads.of_replay(&console.scans, cluster, replay, granted.clone()).await;
+    if let Some(source) = granted.filter(|_| read.is_some()) {
+        source.access().log_read("edit", None);
+    }
+    let is_reading = read.as_ref().is_some_and(|read| read.get().is_none());
+    (examples(replay, read.as_ref()), is_reading)
+}
+
+/// The queue of an edit in the team console. Fails unless the user may see its examples.
+async fn granted_queue(console: &Console, replay: &DlqReplay) -> Result<Option<QueueSource>, PageError> {
+    let (spec, namespace) = (&replay.spec, replay.namespace().unwrap_or_default());
+    if console.team().is_none() || spec.edit().is_none() {
+        return Ok(None);
+    }
+    let source = console.pipeline_queue(&namespace, &spec.pipeline_ref.name, spec.from()).await?;
+    source.access().require_messages()?;
+    if edit::may_read_bodies(spec) {
+        source.access().require_bodies()?;
+    }
+    Ok(Some(source))
+}
+
+fn missing_examples(why: &str) -> Markup {
+    html! { p.notice.plain { b { "Before and after are not shown. " } (capitalized(why)) } }
+}
+
 fn examples(replay: &DlqReplay, read: Option<&EditRead>) -> Markup {
     html! { @match read.map(|read| read.get()) {
         None => { p.muted { "Before and after are shown between the plan and the start." } }
         Some(None) => { p.muted { "The console reads the messages, to show their values before and after." } }
         Some(Some(Ok(examples))) => { (edit::examples(examples)) }
         Some(Some(Err(why))) => {
-            p.notice.plain { b { "Before and after are not shown. " } (capitalized(why)) }
+            (missing_examples(why))
             form method="post" action={ (path(replay)) "/read" } { button.button.small { "Read again" } }
         }
     } }
@@ -153,12 +191,22 @@ async fn controls(cluster: &Connected, replay: &DlqReplay, flags: &str) -> Resul
     })
 }
 
-async fn approval(cluster: &Connected, replay: &DlqReplay, flags: &str) -> Result<Markup, PageError> {
+fn require_approvals(console: &Console) -> Result<(), ActionError> {
+    console.allows_approval().then_some(()).ok_or_else(|| ActionError::Forbidden(APPROVAL_IS_OFF.to_owned()))
+}
+
+async fn approval(
+    console: &Console,
+    cluster: &Connected,
+    replay: &DlqReplay,
+    flags: &str,
+) -> Result<Markup, PageError> {
     let name = replay.name_any();
     let (may_approve, user) =
         tokio::try_join!(is_permitted(cluster, "approve", Some(&name)), cluster.own_name())?;
     let Some(plan) = replay.plan() else { return Ok(html! {}) };
-    let obstacle = approvable(replay, &user).err().map(|error| error.to_string());
+    let obstacle =
+        approvable(replay, &user).and(require_approvals(console)).err().map(|error| error.to_string());
     let obstacle = obstacle.or_else(|| (!may_approve).then(|| NO_APPROVER.to_owned()));
     let (class, label) = proceed_button(replay, "Approve this plan");
     Ok(html! {
@@ -173,7 +221,7 @@ async fn approval(cluster: &Connected, replay: &DlqReplay, flags: &str) -> Resul
                 button class={ "button " (class) } { (label) }
             }
             @if let Some(why) = obstacle { p.muted { (why) } }
-            (command(&format!("redrive approve {name}{flags}")))
+            @if !has_unmapped_requester(replay) { (command(&format!("redrive approve {name}{flags}"))) }
         }
     })
 }
@@ -197,7 +245,7 @@ fn messages_link(replay: &DlqReplay, pipeline_path: &str) -> Markup {
     } }
 }
 
-fn next_steps(replay: &DlqReplay, pipeline_path: &str) -> Markup {
+fn next_steps(replay: &DlqReplay, pipeline_path: &str, may_create: bool) -> Markup {
     let spec = &replay.spec;
     let to = match spec.to() {
         ReplayTo::WorkQueue {} => Some(String::new()),
@@ -208,7 +256,10 @@ fn next_steps(replay: &DlqReplay, pipeline_path: &str) -> Markup {
     let rest = rest.map(|to| MessageFilter { to, after: replay.name_any(), ..queue_filter(replay) });
     html! {
         div.actions {
-            @if let Some(rest) = rest { a.button.primary href=(rest.address(&format!("{pipeline_path}/replay"))) { (capitalized(spec.operation().verb())) " the rest…" } }
+            @if let Some(rest) = rest {
+                @let address = may_create.then(|| rest.address(&format!("{pipeline_path}/replay"))).ok_or(NO_REQUESTER);
+                (link_button("primary", &format!("{} the rest…", capitalized(spec.operation().verb())), address))
+            }
             a.button href=(pipeline_path) { "Back to " (spec.pipeline_ref.name) }
         }
     }
@@ -242,10 +293,13 @@ pub(in crate::console) async fn change(
         }
         "cancel" => control(&cluster, &name, ReplayAction::Cancel).await?,
         "read" => {
-            console.edit_reads.forget_failures();
-            return Ok(Redirect::to(&path_of(&namespace, &name)).into_response());
+            let replay = cluster.api::<DlqReplay>().get(&name).await?;
+            granted_queue(&console, &replay).await?;
+            console.edit_reads.forget_failures(&replay);
+            replay
         }
         "approve" => {
+            require_approvals(&console)?;
             let pending = review(&cluster, &name, Some(&form.plan)).await?;
             let comment = Some(form.comment.trim()).filter(|comment| !comment.is_empty());
             approve(&cluster, &pending, form.messages, comment).await?

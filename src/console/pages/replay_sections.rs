@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::parts::{
     ago, capitalized, command, counted, date, facts, figure, number, plain_text, seconds, words,
 };
+use crate::actions::approve::has_unmapped_requester;
 use crate::actions::audit::{needs_stream, read_records};
 use crate::api::conditions::ReplayReason;
 use crate::api::{
@@ -87,7 +88,7 @@ pub(super) fn progress(replay: &DlqReplay) -> Markup {
                 li.done[is_done] aria-current=[(current == Some(index)).then_some("step")] { (name) }
             } }
             p #message { @if is_unstarted { "The plan is ready, and no message was " (operation.participle()) ". Read the plan, then start the " (operation.noun()) "." }
-            @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No message was " (operation.participle()) ". Another user has to read the plan and approve it." }
+            @else if replay.phase() == Some(ReplayReason::AwaitingApproval) { "No message was " (operation.participle()) ". " @if has_unmapped_requester(replay) { "It needs an approval, " a href="#approval" { "which no user can give" } "." } @else { "Another user has to read the plan and approve it." } }
             @else {
                 (plain_text(replay.succeeded().map_or("The operator has not seen this replay yet. If this persists, run redrive check.", |condition| &condition.message)))
             } }

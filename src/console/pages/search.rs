@@ -9,6 +9,7 @@ use maud::{Markup, html};
 use super::layout::PageRefresh;
 use super::parts::{NO_REQUESTER, ago, command, counted, link_button, number, plain_text};
 use super::replay::path_of;
+use crate::actions::readable_queue::ASK_FOR_BODIES;
 use crate::actions::rights::is_permitted;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
@@ -50,6 +51,7 @@ pub(super) struct QueueSearch {
     /// The time from which the ages of the filter count.
     pub(super) now: Timestamp,
     flags: String,
+    is_team: bool,
 }
 
 impl QueueSearch {
@@ -61,9 +63,12 @@ impl QueueSearch {
     ) -> Result<Self, PageError> {
         let queue = console.queue(scope, name, &filter).await?;
         if let Some(last) = console.scans.last(&queue.source) {
-            last.check_for_changes().await;
+            last.check_for_changes(queue.source.clone()).await;
         }
         let scan = console.scans.current(&queue.source, false);
+        let fingerprint = filter.fingerprint.parse().ok();
+        let list = if filter.has_text() { "search" } else { "list" };
+        queue.source.access().log_read(if fingerprint.is_some() { "message" } else { list }, fingerprint);
         let may_replay = match &queue.source {
             QueueSource::Pipeline { cluster, .. } => {
                 is_permitted(cluster, "create", None).await?.then_some(()).ok_or(NO_REQUESTER)
@@ -72,6 +77,7 @@ impl QueueSearch {
         };
         Ok(Self {
             flags: console.flags(&queue.scope),
+            is_team: console.team().is_some(),
             queue,
             scan,
             filter,
@@ -174,14 +180,16 @@ impl QueueSearch {
                     Some(Ok(())) => { span { (counted(read, "message")) " read " (self.age()) } }
                     Some(Err(_)) => {}
                 }
-                @if !progress.is_pending() { button.button.small { "Read again" } }
+                @if let Some(time) = progress.postponed_until(self.now) {
+                    button.button.small disabled { "Read again from " (time.strftime("%H:%M:%S")) }
+                } @else if !progress.is_pending() && self.queue.source.access().refusal().is_none() { button.button.small { "Read again" } }
             }
             (self.change(progress))
             @if let Some(Err(why)) = &progress.result { p.notice.warn { b { "The messages can't be read: " } (why) } }
             @if progress.result == Some(Ok(())) && listed + others < progress.in_queue {
                 p.notice.warn { "This page and its search cover the oldest " (number(listed + others)) " of " (number(progress.in_queue)) " messages. The command redrive replay can select the others." }
             }
-            @if others > 0 { p.notice.plain { (counted(others, "message")) " in this queue belong to other work queues, and are not shown." } }
+            @if others > 0 { p.notice.plain { (counted(others, "message")) " in this queue belong to other " @if self.is_team { "or unknown " } "work queues, and are not shown." } }
             @if let Some(warning) = progress.index.as_ref().and_then(|index| index.redelivery_warning.as_ref()) { p.notice.warn { (warning) } }
             @if progress.is_unlocked { p.notice.plain { "The broker user has no configure permission on redrive.lock.*, so messages that a replay holds may be missing." } }
             @if let Some(index) = &progress.index { (unknown_queues(index)) (self.search_gaps(index)) }
@@ -193,7 +201,9 @@ impl QueueSearch {
         let mut gaps = Vec::new();
         if self.filter.has_text() || !self.filter.body.is_empty() {
             let hidden_headers = if self.filter.has_text() { index.gaps.hidden_headers } else { 0 };
-            gaps = SearchGaps { hidden_headers, ..index.gaps }.describe();
+            let hidden_bodies = if index.queue.lacks_body_right { 0 } else { index.gaps.hidden_bodies };
+            gaps.extend(index.queue.lacks_body_right.then(|| format!("the bodies ({ASK_FOR_BODIES})")));
+            gaps.extend(SearchGaps { hidden_bodies, hidden_headers, ..index.gaps }.describe());
             gaps.extend(Some(index.rows_without_contents()).filter(|count| *count > 0).map(|count| {
                 format!("the body, properties and stack trace of the newest {} (beyond the console's memory: use redrive export --search)", counted(count, "message"))
             }));
@@ -258,9 +268,13 @@ impl QueueSearch {
             div.actions.all-matching {
                 (link_button("primary replay", &label, address(MessageAction::REPLAY)))
                 @for action in self.offered_actions().skip(1) { (link_button("", &format!("{}…", action.label), address(action))) }
-                @if rules.is_some() { (link_button("", "Export", export)) }
+                @if rules.is_some() { @match export {
+                    Ok(address) if self.is_team => { form method="post" action=(address) { button.button { "Export" } } }
+                    export => { (link_button("", "Export", export)) }
+                } }
                 @if let Some(why) = self.offered_actions().find_map(|action| address(action).err()) { span.muted { (why) } }
-                @if rules.is_some_and(|rules| !rules.allows_bodies) { span.muted { "An export has no bodies, because replayPolicy.allowBody is false." } }
+                @if rules.is_some_and(|rules| rules.lacks_body_right) { span.muted { "An export has no bodies: " (ASK_FOR_BODIES) "." } }
+                @else if rules.is_some_and(|rules| !rules.allows_bodies) { span.muted { "An export has no bodies, because replayPolicy.allowBody is false." } }
             }
             @if let (Some(flags), Some(_)) = (shown.and_then(|shown| self.filter.flags(&shown.select)), self.queue.source.pipeline()) {
                 @let (pipeline, from) = (&self.queue.name, self.filter.from.as_str());

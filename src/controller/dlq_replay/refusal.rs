@@ -25,35 +25,7 @@ pub(super) fn usable_pipeline<'a>(
         );
         return Err((ReplayReason::PipelineNotFound, text));
     };
-    why_unusable(pipeline).map_or(Ok(pipeline), |text| Err((ReplayReason::PreflightFailed, text)))
-}
-
-/// Why the dead letters of a pipeline can't be replayed at present.
-pub(in crate::controller) fn why_unusable(pipeline: &RetryPipeline) -> Option<String> {
-    let name = pipeline.name_any();
-    if pipeline.metadata.deletion_timestamp.is_some() {
-        return Some(format!("the pipeline {name:?} is being deleted"));
-    }
-    if pipeline.spec.suspend {
-        return Some(format!("the pipeline {name:?} is suspended: set its spec.suspend to false"));
-    }
-    let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
-    let ready = conditions.find(|one| one.type_ == PipelineCondition::Ready.as_str());
-    // Stuck dead letters wait for room in their target queue, and a removed queue waits to be emptied.
-    let needs_replay =
-        [PipelineReason::DeadLettersStuck, PipelineReason::QueueNotEmpty].map(PipelineReason::as_str);
-    match ready {
-        Some(ready)
-            if (ready.status == "True" || needs_replay.contains(&ready.reason.as_str()))
-                && ready.observed_generation == pipeline.metadata.generation =>
-        {
-            None
-        }
-        Some(ready) if ready.status != "True" => {
-            Some(format!("the pipeline {name:?} is not Ready ({}): {}", ready.reason, ready.message))
-        }
-        _ => Some(format!("the pipeline {name:?} is not Ready yet")),
-    }
+    pipeline.why_unusable().map_or(Ok(pipeline), |text| Err((ReplayReason::PreflightFailed, text)))
 }
 
 /// Whether a pipeline is not Ready because its broker is down or has just come back, or its credentials are late.

@@ -10,7 +10,6 @@ use crate::api::{
     BreakerMode, DlqReplay, Recovery, RecoveryState, RecoveryStatus, ReplayFrom, ReplayOperation,
     ReplayRecovery, RetryMode, RetryPipeline, Time, timestamp,
 };
-use crate::controller::dlq_replay::refusal::why_unusable;
 use crate::replay::recovery::signs::UsualTraffic;
 use crate::replay::recovery::timing::{RecoveryAction, RecoveryTiming};
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
@@ -181,7 +180,7 @@ fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
 }
 
 fn by_pipeline(pipeline: &RetryPipeline) -> Option<Blockage> {
-    let (reason, message) = match why_unusable(pipeline) {
+    let (reason, message) = match pipeline.why_unusable() {
         Some(why) => (if pipeline.spec.suspend { "Suspended" } else { "PipelineNotReady" }, why),
         None => {
             let problems =

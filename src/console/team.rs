@@ -1,0 +1,54 @@
+//! The cluster of the team console. Its own account only impersonates users and reads the listed Secrets.
+
+mod grant;
+mod user;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use kube::Client;
+
+use self::grant::RecentReads;
+pub(super) use self::grant::{QueueAccess, ReadScope};
+pub(super) use self::user::TeamUser;
+use super::settings::{ApprovalNames, TeamSettings};
+use crate::broker::AddressGuard;
+
+pub(crate) struct TeamCluster {
+    pub(super) name: String,
+    /// Where lists are read for a user who may list neither the whole cluster nor its namespaces.
+    pub(super) namespaces: BTreeSet<String>,
+    pub(super) names: ApprovalNames,
+    pub(super) limits: ScanLimits,
+    /// Private, so that no page can call the API server as the console.
+    own_client: Client,
+    secrets: BTreeMap<String, Vec<String>>,
+    guard: AddressGuard,
+    recent_reads: RecentReads,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct ScanLimits {
+    /// The memory of all scans together.
+    pub(super) bytes: usize,
+    /// The minimum time from the end of a scan to its repetition.
+    pub(super) interval: jiff::SignedDuration,
+}
+
+impl TeamCluster {
+    pub(super) fn new(own_client: Client, api_servers: Vec<IpAddr>, settings: &TeamSettings) -> Self {
+        Self {
+            name: settings.cluster_name.clone(),
+            namespaces: settings.namespaces.iter().chain(settings.secrets.keys()).cloned().collect(),
+            names: settings.approvals.names,
+            limits: ScanLimits {
+                bytes: usize::try_from(settings.scan_memory_mib << 20).unwrap_or(usize::MAX),
+                interval: jiff::SignedDuration::from_secs(settings.min_scan_interval_seconds.cast_signed()),
+            },
+            own_client,
+            secrets: settings.secrets.clone(),
+            guard: AddressGuard::new(settings.allow_local_brokers, api_servers),
+            recent_reads: RecentReads::default(),
+        }
+    }
+}

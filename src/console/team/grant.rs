@@ -1,0 +1,208 @@
+//! The proof that a user may read a queue. Only a grant opens the console's Secrets and finds a cached read.
+
+use std::collections::HashSet;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use jiff::Timestamp;
+use kube::ResourceExt;
+
+use super::{TeamCluster, TeamUser};
+use crate::actions::cluster::Connected;
+use crate::actions::credentials;
+use crate::actions::error::ActionError;
+use crate::actions::port_forward::ReachedBroker;
+use crate::actions::readable_queue::{ASK_FOR_BODIES, ReadableQueue};
+use crate::actions::rights::{is_permitted, is_permitted_on};
+use crate::api::{Broker, ReplayFrom, RetryPipeline};
+use crate::broker::replay::scanner::LockPolicy;
+use crate::replay::fingerprint::Fingerprint;
+
+const MAX_RECENT_READS: usize = 4_096;
+
+/// How one request may read the queue of a pipeline.
+#[derive(Clone)]
+pub(in crate::console) enum QueueAccess {
+    /// The local console reads the Secret as its only user.
+    Local,
+    Granted(Arc<ReadGrant>),
+    Refused(String),
+}
+
+/// Everything that decides what a read shows. Users share a read only if their scopes are equal.
+#[derive(Clone, PartialEq, Eq)]
+pub(in crate::console) struct ReadScope {
+    pipeline_uid: Option<String>,
+    generation: Option<i64>,
+    queue: String,
+    is_shared: bool,
+    with_bodies: bool,
+}
+
+pub(in crate::console) struct ReadGrant {
+    team: Arc<TeamCluster>,
+    user: String,
+    namespace: String,
+    pipeline: String,
+    secret: String,
+    scope: ReadScope,
+    /// The pipeline allows bodies, but the user lacks the verb.
+    lacks_body_right: bool,
+}
+
+/// The current minute, and the reads that were logged in it. An open page repeats its request every few seconds.
+#[derive(Default)]
+pub(super) struct RecentReads(Mutex<(i64, HashSet<String>)>);
+
+impl RecentReads {
+    fn is_first(&self, read: String, now: Timestamp) -> bool {
+        let (minute, reads) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if *minute != now.as_second() / 60 || reads.len() >= MAX_RECENT_READS {
+            (*minute, *reads) = (now.as_second() / 60, HashSet::new());
+        }
+        reads.insert(read)
+    }
+}
+
+impl QueueAccess {
+    /// Asks the API server for the rights of the current user. No answer is cached.
+    pub(in crate::console) async fn check(
+        team: &Arc<TeamCluster>,
+        pipeline: &RetryPipeline,
+        from: &ReplayFrom,
+    ) -> Result<Self, ActionError> {
+        let (user, name) = (TeamUser::current()?, pipeline.name_any());
+        let cluster = Connected { client: user.client, namespace: pipeline.namespace().unwrap_or_default() };
+        let has_verb = |verb| is_permitted_on::<RetryPipeline>(&cluster, verb, Some(&name));
+        // A read lists the replays, and its result can name one.
+        let rights = tokio::try_join!(
+            has_verb("inspect"),
+            is_permitted(&cluster, "list", None),
+            has_verb("read-bodies")
+        )?;
+        let missing = |right| {
+            format!(
+                "you need the verb {right} in the namespace {}: ask for the role redrive-inspector",
+                cluster.namespace
+            )
+        };
+        let grant = match rights {
+            (false, ..) => Err(missing("inspect on retrypipelines")),
+            (_, false, _) => Err(missing("list on dlqreplays")),
+            (true, true, may_read_bodies) => ReadGrant::new(team, user.name, pipeline, from, may_read_bodies),
+        };
+        Ok(grant.map(Arc::new).map_or_else(Self::Refused, Self::Granted))
+    }
+
+    pub(in crate::console) fn refusal(&self) -> Option<&str> {
+        if let Self::Refused(why) = self { Some(why) } else { None }
+    }
+
+    pub(in crate::console) fn scope(&self) -> Option<&ReadScope> {
+        if let Self::Granted(grant) = self { Some(&grant.scope) } else { None }
+    }
+
+    pub(in crate::console) fn require_messages(&self) -> Result<(), ActionError> {
+        self.refusal().map_or(Ok(()), |why| Err(ActionError::Forbidden(why.to_owned())))
+    }
+
+    /// For expressions and patches, whose matches reveal what bodies contain.
+    pub(in crate::console) fn require_bodies(&self) -> Result<(), ActionError> {
+        match self {
+            Self::Granted(grant) if grant.lacks_body_right => {
+                Err(ActionError::Forbidden(format!("patches and expressions read bodies: {ASK_FOR_BODIES}")))
+            }
+            _ => self.require_messages(),
+        }
+    }
+
+    /// Logs who reads. It omits the filter, which can quote a body.
+    pub(in crate::console) fn log_read(&self, view: &'static str, fingerprint: Option<Fingerprint>) {
+        let Self::Granted(grant) = self else { return };
+        let ReadGrant { team, user, namespace, pipeline, scope, .. } = &**grant;
+        let (queue, bodies, fingerprint) =
+            (&scope.queue, scope.with_bodies, fingerprint.map(|one| one.to_string()));
+        let read = format!("{:?}", (user, namespace, pipeline, queue, bodies, view, &fingerprint));
+        if view == "export" || team.recent_reads.is_first(read, Timestamp::now()) {
+            tracing::info!(user, namespace, pipeline, queue, bodies, view, fingerprint, "messages are read");
+        }
+    }
+}
+
+impl ReadGrant {
+    fn new(
+        team: &Arc<TeamCluster>,
+        user: String,
+        pipeline: &RetryPipeline,
+        from: &ReplayFrom,
+        may_read_bodies: bool,
+    ) -> Result<Self, String> {
+        let namespace = pipeline.namespace().unwrap_or_default();
+        let Broker::SecretRef(secret) = pipeline.spec.broker_for_replays() else {
+            return Err("the team console does not use the default user of a RabbitmqCluster: set \
+                        replayPolicy.secretRef, and list that Secret in the chart value console.secrets"
+                .to_owned());
+        };
+        let secret = secret.name;
+        if !team.secrets.get(&namespace).is_some_and(|listed| listed.contains(&secret)) {
+            return Err(format!(
+                "the team console may not use the Secret {secret}: list it in the chart value console.secrets.{namespace}"
+            ));
+        }
+        // A spec can name any queue. Only the operator checks grants and ownership.
+        if let Some(why) = pipeline.why_unusable() {
+            return Err(why);
+        }
+        let checked = pipeline.to_pipeline().map_err(|_| "the pipeline's spec is invalid")?;
+        let allows_bodies = pipeline.spec.replay_policy.as_ref().is_some_and(|policy| policy.allow_body);
+        let scope = ReadScope {
+            pipeline_uid: pipeline.uid(),
+            generation: pipeline.metadata.generation,
+            queue: from.queue(&checked, &pipeline.dead_letter_queues())?,
+            is_shared: checked.shares_dlq,
+            with_bodies: allows_bodies && may_read_bodies,
+        };
+        let lacks_body_right = allows_bodies && !may_read_bodies;
+        Ok(Self {
+            team: team.clone(),
+            user,
+            namespace,
+            pipeline: pipeline.name_any(),
+            secret,
+            scope,
+            lacks_body_right,
+        })
+    }
+
+    /// Limits the pipeline's queue to the user's rights, and reads the Secret as the console.
+    pub(in crate::console) async fn open(
+        &self,
+        queue: ReadableQueue,
+    ) -> Result<(ReadableQueue, ReachedBroker), ActionError> {
+        let own = Connected { client: self.team.own_client.clone(), namespace: self.namespace.clone() };
+        let mut broker =
+            ReachedBroker::direct(credentials::from_secret(&own, &self.namespace, &self.secret).await?);
+        broker.guard = self.team.guard.clone();
+        let queue = ReadableQueue {
+            allows_bodies: self.scope.with_bodies,
+            lacks_body_right: self.lacks_body_right,
+            is_isolated: true,
+            // The reads of two users would hide messages from each other.
+            lock_policy: LockPolicy::Required,
+            ..queue
+        };
+        Ok((queue, broker))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repeated_read_is_logged_once_a_minute() {
+        let recent = RecentReads::default();
+        let logged = [("ann", 0), ("ann", 59), ("bob", 59), ("ann", 60)]
+            .map(|(read, second)| recent.is_first(read.to_owned(), Timestamp::constant(second, 0)));
+        assert_eq!(logged, [true, false, true, true]);
+    }
+}

@@ -46,7 +46,8 @@ pub(crate) async fn serve(
 ) -> io::Result<()> {
     let access = Arc::new(BrowserAccess::new(listener.local_addr()?.port(), announce)?);
     let console = Arc::new(Console::new(source, stop.clone()));
-    let router = router(&console).merge(assets()).layer(axum::middleware::from_fn_with_state(access, access::check));
+    let router =
+        router(&console).merge(assets()).layer(axum::middleware::from_fn_with_state(access, access::check));
     let served = stop.run_until_cancelled(axum::serve(listener, router).into_future()).await;
     console.scans.finish().await;
     served.unwrap_or(Ok(()))
@@ -62,7 +63,8 @@ pub(crate) async fn serve_team(
     let console = Arc::new(Console::new(source, stop.clone()));
     // The probes ignore the identity provider, because sessions continue while it is down.
     let probe = get(async || "ok\n");
-    let router = login.protect(router(&console), assets()).route("/healthz", probe.clone()).route("/readyz", probe);
+    let router =
+        login.protect(router(&console), assets()).route("/healthz", probe.clone()).route("/readyz", probe);
     server::serve(listener, router, &stop).await;
     console.scans.finish().await;
 }
@@ -79,7 +81,10 @@ fn router(console: &Arc<Console>) -> Router {
         .route(&format!("{queue}/causes/{{id}}"), get(cause::show).post(queue::scan_again))
         .route(&format!("{queue}/messages/{{id}}"), get(message::show).post(queue::scan_again))
         .route(&format!("{queue}/messages/{{id}}/{{position}}"), get(message::redirect_from_position))
-        .route(&format!("{queue}/causes/{{id}}/note"), get(pages::note_form::show).post(pages::note_form::save))
+        .route(
+            &format!("{queue}/causes/{{id}}/note"),
+            get(pages::note_form::show).post(pages::note_form::save),
+        )
         .route(&format!("{queue}/checked"), get(pages::message_list::open_checked))
         .route(&format!("{queue}/export"), export)
         .route(&format!("{queue}/replay"), get(new_replay::show).post(new_replay::create))

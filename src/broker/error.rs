@@ -152,7 +152,7 @@ pub enum BrokerError {
     /// No member of a new quorum queue could start, or the node has lost its dead-letter workers: from
     /// then on it can start no queue that dead-letters at least once (seen on 4.0.5 and 4.3.6).
     #[error(
-        "can't {action}: the broker could not start it. If this continues, its dead-letter workers may have ended: docs/runbooks/RedriveDeadLetteringStuck.md explains how to start them again"
+        "can't {action}: the broker could not start it. If this continues, its dead-letter workers may have ended: docs/runbooks/stuck-messages.md explains how to start them again"
     )]
     NotStarted {
         /// What was tried.

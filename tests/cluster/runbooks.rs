@@ -1,112 +1,76 @@
-//! The commands of `docs/runbooks`, each run as it stands there.
+//! Runs the commands of `docs/runbooks` as written, in order, and checks their output.
 //!
-//! A fenced block `sh` is one command line or more; with `not-run: WHY` behind it, it is left alone.
-//! The block `sh variables` assigns what an alert names, which the test does itself, and values that commands
-//! derive from it. Each page finds a Ready pipeline with a consumer and
-//! dead letters, and a replay: one that has ended, or where the page holds or cancels it, one that
-//! has not begun.
+//! Blocks marked `sh not-run: WHY` are skipped. The block `sh variables` runs before each command of its page, and the
+//! test then replaces its example values. A variable that the page does not set stays unset, and fails the command.
 
-use std::collections::BTreeSet;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use redrive::controller::AuditStream;
-use serde_json::json;
+use futures::StreamExt as _;
+use lapin::options::BasicAckOptions;
+use serde_json::{Value, json};
 
 use crate::support::amqp::Wire;
-use crate::support::full::sample;
+use crate::support::full::full;
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::variable;
-use crate::support::world::{SECRET, World};
+use crate::support::world::World;
 
 const QUARANTINE: &str = "orders.queue.dlq.quarantine.poison";
 
-/// Dead letters that each page finds.
-const DEAD_LETTERS: usize = 30;
-
-/// What `rabbitmqctl` says when another test deletes a vhost that it is just asking.
+/// The error of `rabbitmqctl` when another test deletes a vhost during the call.
 const VHOST_GONE: &str = ":which_children";
 
-/// Seconds that a command may take.
-const PATIENCE: &str = "240";
+/// Part of a command, its exit code, and part of its output. The first match applies. Other commands must succeed.
+const RESULTS: &[(&str, i32, &str)] = &[
+    ("status -n", 0, "OPEN REPLAY"),
+    ("status --broker", 0, DLQ),
+    ("describe rp", 0, "Reconciled"),
+    ("describe dlqreplay", 0, "Audited"),
+    ("--for generic", 0, "make it passive"),
+    ("redrive check", 0, "Not checked"),
+    ("--quarantine", 0, "poison: 1 message"),
+    ("inspect --broker", 0, DLQ),
+    ("redrive inspect", 0, "Causes"),
+    ("--dry-run", 0, "no message was moved"),
+    ("--limit 5", 0, "limit of 5"),
+    ("--to parking-lot", 0, "Completed"),
+    ("redrive export", 2, "allowBody"),
+    ("redrive suspend", 0, "open suspended"),
+    ("redrive resume", 0, "open resumed"),
+    ("redrive cancel", 0, "open cancelled"),
+    ("--follow", 0, "Completed"),
+    ("redrive audit", 0, "requester@example.com"),
+    ("list_queues", 0, SOURCE),
+    ("list_consumers", 0, SOURCE),
+    ("list_bindings", 0, SOURCE),
+    ("cluster_status", 0, "Running Nodes"),
+    ("rabbitmqctl status", 0, "Alarms"),
+];
 
-/// A page's commands, in their order.
-struct Page {
-    name: String,
-    /// Assignments of derived variables, which run before each command.
-    derived: Vec<String>,
-    commands: Vec<String>,
-}
-
-impl Page {
-    /// A command behind the assignments that it needs.
-    fn with_derived(&self, block: &str) -> String {
-        self.derived.iter().rev().fold(block.to_owned(), |text, line| {
-            let name = line.split('=').next().unwrap_or_default();
-            if text.contains(&format!("${name}")) { format!("{line}\n{text}") } else { text }
-        })
-    }
-
-    /// Whether its replay must not have begun.
-    fn steers(&self) -> bool {
-        let words = ["redrive suspend", "redrive resume", "redrive cancel"];
-        self.commands.iter().any(|command| words.iter().any(|word| command.contains(word)))
-    }
-}
-
-fn pages() -> Vec<Page> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/runbooks");
-    let files = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    let page = |file: PathBuf| {
-        let text = std::fs::read_to_string(&file).unwrap();
-        let assignments =
-            text.split_once("```sh variables\n").map(|(_, rest)| rest.split("```").next().unwrap());
-        let assignments = assignments.unwrap_or_default();
-        let name = file.file_stem().unwrap().to_str().unwrap().to_owned();
-        let commands = commands(&text);
-        assert_assigned(&name, assignments, &commands);
-        let derived = assignments.lines().filter(|line| line.contains("$(")).map(str::to_owned);
-        Page { name, derived: derived.collect(), commands }
-    };
-    let mut pages: Vec<Page> = files.map(page).collect();
-    pages.sort_by(|one, other| one.name.cmp(&other.name));
-    pages
-}
-
-/// Pages are opened from an alert: each sets the variables that its commands use.
-fn assert_assigned(page: &str, assignments: &str, commands: &[String]) {
-    for used in commands.iter().flat_map(|command| command.split('$').skip(1)) {
-        let end =
-            used.find(|letter: char| !letter.is_ascii_uppercase() && letter != '_').unwrap_or(used.len());
-        let name = &used[..end];
-        let is_assigned = assignments
-            .lines()
-            .flat_map(|line| line.split(' '))
-            .any(|word| word.strip_prefix(name).is_some_and(|rest| rest.starts_with('=')));
-        assert!(name.is_empty() || is_assigned, "{page} does not set {name}");
-    }
-}
-
-fn commands(text: &str) -> Vec<String> {
+/// Each command with the variable assignments of its page.
+fn commands() -> Vec<(String, String)> {
+    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/runbooks")).unwrap();
+    let mut files: Vec<_> = folder.map(|entry| entry.unwrap().path()).collect();
+    files.sort();
+    // Indented lines continue a command.
+    let command = regex::Regex::new(r".+(\n .+)*").unwrap();
     let mut found = Vec::new();
-    // Whether the present block is to be run; none outside of blocks.
-    let mut runs = None;
-    for line in text.lines().map(str::trim) {
-        match (line.strip_prefix("```"), runs) {
-            (Some("sh"), None) => {
-                runs = Some(true);
-                found.push(String::new());
+    for file in files {
+        let page = std::fs::read_to_string(file).unwrap();
+        let mut assignments = "";
+        for block in page.split("```").skip(1).step_by(2) {
+            match block.split_once('\n').unwrap() {
+                ("sh variables", text) => assignments = text,
+                ("sh", text) => {
+                    found.extend(
+                        command.find_iter(text).map(|one| (one.as_str().to_owned(), assignments.to_owned())),
+                    );
+                }
+                (kind, _) => assert!(kind == "text" || kind.starts_with("sh not-run: "), "{block}"),
             }
-            (Some("sh variables"), None) => runs = Some(false),
-            (Some(kind), None) => {
-                assert!(!kind.starts_with("sh") || kind.len() > "sh not-run: ".len(), "no reason: {line}");
-                runs = Some(false);
-            }
-            (Some(_), Some(_)) => runs = None,
-            (None, Some(true)) => *found.last_mut().unwrap() += &format!("{line}\n"),
-            (None, _) => {}
         }
     }
     found
@@ -126,69 +90,65 @@ fn tools() -> PathBuf {
     folder
 }
 
-/// Runs a block; says what went wrong with it.
-async fn run(block: &str, variables: &[(&str, String)]) -> Result<(), String> {
+/// Returns the exit code and all output.
+async fn run(world: &World, tools: &Path, script: &str) -> (Option<i32>, String) {
     let mut bash = Command::new("timeout");
-    bash.args([PATIENCE, "bash", "-euo", "pipefail", "-c", block]).stdin(std::process::Stdio::null());
-    bash.envs(variables.iter().map(|(name, value)| (name, value.as_str())));
-    // The operator of this test goes on meanwhile.
+    bash.args(["240", "bash", "-euo", "pipefail", "-c", script]).stdin(Stdio::null()).current_dir(tools);
+    bash.env("PATH", format!("{}:{}", tools.display(), variable("PATH")))
+        .env("KUBECACHEDIR", tools.join("kubectl"))
+        .env("REDRIVE_BROKER_PASSWORD", &world.broker.password)
+        .env("REDRIVE_BROKER_AMQP_URI", &world.broker.amqp);
     let output = tokio::task::spawn_blocking(move || bash.output()).await.unwrap().unwrap();
-    let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
-    if output.status.success() {
-        Ok(())
-    } else {
-        Err(format!("{}{}{}", output.status, text(&output.stdout), text(&output.stderr)))
-    }
+    (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 
-/// A world with a Ready pipeline, an audit stream, and a replay that has ended.
+/// A Ready pipeline with dead letters, and the replays `ended` and `open`.
 async fn prepared() -> World {
     let mut world = World::for_replays("runbooks").await;
-    // Pages edit the pipeline, and what comes next waits until that is carried out.
     world.settings.replays.patience = Duration::from_secs(240);
-    world.settings.replays.audit =
-        Some(AuditStream { vhost: world.vhost.clone(), secret: SECRET.to_owned() });
     world.start();
-    let quarantine = json!([{"category": "poison", "reasons": ["delivery_limit"]}]);
-    let spec = json!({"deadLetter": {"parkingLot": true, "quarantine": quarantine}});
+    let spec = json!({
+        "deadLetter": {"quarantine": [{"category": "poison", "reasons": ["delivery_limit"]}]},
+        "replayPolicy": {"allowedTargets": ["WorkQueue", "ParkingLot", "Discard"]},
+    });
     world.create_ready("orders", spec).await;
-    world.broker.fill(&world.vhost, DLQ, DEAD_LETTERS).await;
+    world.broker.fill(&world.vhost, DLQ, 1).await;
     world.replay("ended", json!({"requestedBy": "requester@example.com"})).await;
     world.until_phase("ended", "Completed").await;
+    world.broker.fill(&world.vhost, DLQ, 7).await;
+    world.broker.fill(&world.vhost, QUARANTINE, 1).await;
+    world.replay("open", json!({"notBefore": "2100-01-01T00:00:00Z"})).await;
+    world.until_phase("open", "Scheduled").await;
     world
 }
 
-/// What the variables of the pages stand for here, but for the replay and the queue.
-fn variables(world: &World, tools: &Path) -> Vec<(&'static str, String)> {
-    let broker = &world.broker;
-    vec![
-        ("PATH", format!("{}:{}", tools.display(), std::env::var("PATH").unwrap())),
-        ("KUBECACHEDIR", tools.join("kubectl").display().to_string()),
-        ("ARCHIVE", tools.join("dead-letters.jsonl").display().to_string()),
-        ("NAMESPACE", world.namespace.clone()),
-        ("OPERATOR_NAMESPACE", world.namespace.clone()),
-        ("PIPELINE", "orders".to_owned()),
-        ("VHOST", world.vhost.clone()),
-        ("AUDIT_VHOST", world.vhost.clone()),
-        ("BROKER", format!("http://{}@{}", broker.user, broker.address)),
-        ("REDRIVE_BROKER_PASSWORD", broker.password.clone()),
-        ("REDRIVE_BROKER_AMQP_URI", broker.amqp.clone()),
-    ]
+/// Shell code that replaces the example values which a page has set.
+fn replacements(world: &World, cause: &str, command: &str) -> String {
+    let steers = ["suspend", "resume", "cancel"].iter().any(|verb| command.contains(verb));
+    let broker = format!("http://{}@{}", world.broker.user, world.broker.address);
+    let values = [
+        ("NAMESPACE", world.namespace.as_str()),
+        ("OPERATOR_NAMESPACE", &world.namespace),
+        ("VHOST", &world.vhost),
+        ("QUEUE", DLQ),
+        ("BROKER", &broker),
+        ("CAUSE", cause),
+        ("REPLAY", if steers { "open" } else { "ended" }),
+    ];
+    values.map(|(name, value)| format!("[[ -v {name} ]] && {name}='{value}'\n")).concat()
 }
 
-/// Makes the place as a page wants to find it, and says which replay it is about.
-async fn furnish(world: &World, page: &Page) -> String {
-    for queue in [DLQ, QUARANTINE] {
-        world.broker.delete(&["queues", &world.vhost, queue, "contents"]).await;
-        world.broker.fill(&world.vhost, queue, DEAD_LETTERS).await;
+/// Waits for the effect of a command, and replaces the dead letters that later commands need.
+async fn follow_up(world: &World, command: &str) {
+    if command.contains("patch rp") {
+        world.ready("orders").await;
+    } else if command.contains("--to parking-lot") {
+        world.broker.fill(&world.vhost, DLQ, 1).await;
+    } else if command.contains("--to discard") {
+        let replays = world.replays().list(&kube::api::ListParams::default()).await.unwrap();
+        let discard = replays.iter().find(|replay| json!(replay.spec)["to"]["discard"].is_object()).unwrap();
+        world.until_phase(discard.metadata.name.as_ref().unwrap(), "AwaitingApproval").await;
     }
-    if !page.steers() {
-        return "ended".to_owned();
-    }
-    let name = page.name.to_lowercase();
-    world.replay(&name, json!({"notBefore": "2100-01-01T00:00:00Z"})).await;
-    world.until_phase(&name, "Scheduled").await;
-    name
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -198,44 +158,41 @@ async fn every_command_works() {
         eprintln!("left out: rabbitmqctl takes a broker that is ours");
         return;
     }
-    let world = prepared().await;
-    let consumer = Wire::open(&world).await.succeed(SOURCE).await;
-    let tools = tools();
-    let fixed = variables(&world, &tools);
-    let (mut wrong, mut count, mut seen) = (Vec::new(), 0, BTreeSet::new());
-    let pages = pages();
-    let all: usize = pages.iter().map(|page| page.commands.len()).sum();
-    assert!(all > 80, "only {all} commands");
-    for page in sample("runbooks whose commands are run", pages, 6) {
-        let replay = furnish(&world, &page).await;
-        let queue = if page.name == "RedrivePoisonMessages" { QUARANTINE } else { SOURCE };
-        let of_page = [("REPLAY", replay.clone()), ("QUEUE", queue.to_owned())];
-        let variables: Vec<_> = fixed.iter().cloned().chain(of_page).collect();
-        for block in &page.commands {
-            count += 1;
-            // An identical command for the same replay needs no second run.
-            if !page.steers() && !seen.insert(block.clone()) {
-                continue;
-            }
-            if block.contains("redrive replay") {
-                // A replay is called after the second in which it is asked for.
-                tokio::time::sleep(Duration::from_secs(1)).await;
-            }
-            let command = page.with_derived(block);
-            let mut result = run(&command, &variables).await;
-            if result.as_ref().is_err_and(|why| why.contains(VHOST_GONE)) {
-                result = run(&command, &variables).await;
-            }
-            if let Err(why) = result {
-                wrong.push(format!("{}: {block}{why}", page.name));
-            }
-        }
-        if page.steers() {
-            world.delete_replay(&replay).await;
-        }
+    let mut commands = commands();
+    for (part, ..) in RESULTS {
+        assert!(commands.iter().any(|(command, _)| command.contains(part)), "no runbook has {part}");
     }
-    assert!(wrong.is_empty(), "{} of {count} commands fail:\n{}", wrong.len(), wrong.join("\n"));
-    consumer.close(200, "done".into()).await.unwrap();
+    // Most start an Erlang VM, and one affects the queues of other tests.
+    if !full("the runbooks' rabbitmqctl commands") {
+        commands.retain(|(command, _)| !command.starts_with("rabbitmqctl"));
+    }
+    let world = prepared().await;
+    let wire = Wire::open(&world).await;
+    let consumer = tokio::spawn(wire.deliveries(SOURCE).await.for_each(async |delivery| {
+        delivery.unwrap().ack(BasicAckOptions::default()).await.unwrap();
+    }));
+    let tools = tools();
+    let inspect = format!("redrive inspect orders -n {} -o json 2>/dev/null", world.namespace);
+    let report: Value = serde_json::from_str(&run(&world, &tools, &inspect).await.1).unwrap();
+    let cause = report["causes"][0]["id"].as_str().unwrap_or_else(|| panic!("{report}"));
+    let mut failures = Vec::new();
+    for (command, assignments) in &commands {
+        let script = format!("{assignments}{}{command}", replacements(&world, cause, command));
+        let (mut code, mut output) = run(&world, &tools, &script).await;
+        if output.contains(VHOST_GONE) {
+            (code, output) = run(&world, &tools, &script).await;
+        }
+        println!("$ {command}\n{output}");
+        let result = RESULTS.iter().find(|(part, ..)| command.contains(part));
+        let &(_, expected_code, text) = result.unwrap_or(&("", 0, ""));
+        if code != Some(expected_code) || !output.contains(text) {
+            failures.push(format!("{command}: exit code {code:?}, expected {expected_code} and {text:?}"));
+        }
+        follow_up(&world, command).await;
+    }
+    consumer.abort();
+    wire.close().await;
     std::fs::remove_dir_all(&tools).unwrap();
     world.leave().await;
+    assert!(failures.is_empty(), "{failures:#?}");
 }

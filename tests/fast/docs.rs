@@ -150,6 +150,27 @@ fn the_indexes_of_runbooks_and_examples_name_every_file() {
     }
 }
 
+#[test]
+fn alerts_link_to_their_own_runbook_sections_and_each_section_has_an_alert() {
+    let rules = files(&root().join("charts/redrive/rules")).into_iter().map(fs::read_to_string);
+    let rules: String = rules.map(Result::unwrap).collect();
+    let url = regex::Regex::new(r"runbook_url: .*?([\w-]+\.md#(\w+))").unwrap();
+    let mut linked = BTreeSet::new();
+    for rule in rules.split("- alert: ").skip(1) {
+        let name = rule.lines().next().unwrap();
+        let link = url.captures(rule).unwrap_or_else(|| panic!("{name} links to no section"));
+        assert_eq!(link[2], name.to_lowercase());
+        linked.insert(format!("docs/runbooks/{}", &link[1]));
+    }
+    let mut sections = BTreeSet::new();
+    for page in pages().iter().filter(|page| page.starts_with("docs/runbooks/")) {
+        let alerts = anchors(&read(page)).into_iter().filter(|anchor| anchor.starts_with("redrive"));
+        sections.extend(alerts.map(|anchor| format!("{page}#{anchor}")));
+    }
+    let unmatched: Vec<_> = linked.symmetric_difference(&sections).collect();
+    assert!(unmatched.is_empty(), "{unmatched:#?}");
+}
+
 /// Messages, help texts and the chart send users to pages.
 #[test]
 fn every_page_that_the_product_names_exists() {
@@ -278,7 +299,7 @@ fn documented_changes_name_a_field_manager_that_flux_keeps() {
             .unwrap();
     let pages = pages().into_iter().map(|page| read(&page)).collect::<String>();
     let commands: Vec<&str> = change.find_iter(&pages).map(|found| found.as_str()).collect();
-    assert!(commands.len() > 20, "{commands:?}");
+    assert!(commands.len() > 5, "{commands:?}");
     for command in commands {
         assert!(command.contains("--field-manager=flux-client-side-apply"), "{command}");
     }

@@ -9,7 +9,7 @@ use crate::support::broker::Broker;
 use crate::support::eventually;
 use crate::trio::Trio;
 
-const PAGE: &str = include_str!("../../../docs/runbooks/RedriveDeadLetteringStuck.md");
+const PAGE: &str = include_str!("../../../docs/runbooks/stuck-messages.md");
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_runbook_moves_the_leader_of_a_queue_to_another_node() {

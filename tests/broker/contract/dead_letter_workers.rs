@@ -10,7 +10,7 @@ use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 use crate::tls_listener::evaluate;
 
-const RUNBOOK: &str = include_str!("../../../docs/runbooks/RedriveDeadLetteringStuck.md");
+const RUNBOOK: &str = include_str!("../../../docs/runbooks/stuck-messages.md");
 
 /// What the runbook hands to `rabbitmqctl eval`.
 fn cure() -> &'static str {
@@ -69,7 +69,7 @@ mod alone {
             let error = v.management.put_queue(&v.name, &queue).await.unwrap_err();
             assert!(matches!(error, BrokerError::NotStarted { .. }), "{error}");
             assert!(
-                error.is_transient() && error.to_string().contains("RedriveDeadLetteringStuck.md"),
+                error.is_transient() && error.to_string().contains("stuck-messages.md"),
                 "{error}"
             );
             assert_eq!(v.ready("dlq").await, 0);

@@ -1,4 +1,6 @@
-# Alerts on the operator's own metrics (docs/reference/metrics.md). Each has a page in docs/runbooks.
+# Alerts on the operator's own metrics (docs/reference/metrics.md). Each has a section in docs/runbooks.
+#
+# Only critical alerts page. Warnings with the label `outage` page together, through RedriveOutage.
 #
 # The expressions drop the labels that Prometheus adds to a scrape, such as the pod. An alert therefore
 # continues when another pod of the operator becomes the leader.
@@ -6,6 +8,62 @@
 # Rules on dead-letter queues use redrive_queue_messages: during a survey or a replay, their messages are
 # unacknowledged instead of ready.
 groups:
+  - name: redrive-outages
+    rules:
+      # Alertmanager notifies again whenever a group gains an alert. This alert therefore has only the team as
+      # its label, and everything that changes during an outage is an annotation. Once it fires, it continues
+      # through gaps between the team's alerts, and while the operator reports nothing.
+      - alert: RedriveOutage
+        expr: |
+          count by (owner) (pipeline:redrive_outage:dead_letters{owner!=""})
+          or count by (resource_namespace) (pipeline:redrive_outage:dead_letters{owner=""})
+          or 0 * max by (owner, resource_namespace) (
+            ALERTS{alertname="RedriveOutage",alertstate="firing"}
+            and on (owner, resource_namespace) max_over_time(team:redrive_outage_alerts:count[20m])
+            or
+            ALERTS{alertname="RedriveOutage",alertstate="firing"}
+            and on () max_over_time(ALERTS{alertname=~"RedriveOperatorDown|RedriveNoLeader",alertstate="firing"}[20m])
+          )
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "Outage in the pipelines of {{ or $labels.owner $labels.resource_namespace }}"
+          description: >-
+            {{ with printf "sort_desc(topk(10, pipeline:redrive_outage:dead_letters{owner=%q,resource_namespace=~%q}))"
+            $labels.owner (or $labels.resource_namespace ".+") | query -}}
+            Messages are not processed in {{ range $i, $_ := . }}{{ if $i }}, {{ end }}{{ .Labels.resource_namespace }}/{{ .Labels.pipeline }}{{ end }}
+            {{- if gt $value 10.0 }} and more pipelines{{ end }}.
+            Run `redrive status -n {{ first . | label "resource_namespace" }}` to find out why.
+            {{- else -}}
+            The outage is subsiding, or the operator reports nothing. This alert ends 20 minutes after the last sign of the outage.
+            {{- end }}
+          top_cause: >-
+            {{ range printf "pipeline:redrive_top_cause:messages and on (resource_namespace, pipeline)
+            topk(1, pipeline:redrive_outage:dead_letters{owner=%q,resource_namespace=~%q} > 0)"
+            $labels.owner (or $labels.resource_namespace ".+") | query }}{{ .Labels.summary }} ({{ .Labels.cause }}){{ end }}
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveoutage
+
+      # Measures the result, so it applies whether recovery is off, waits, is blocked or has given up. Ignores
+      # the usual failures of a busy pipeline: below 2 % of the deliveries, and below one per second.
+      - alert: RedriveOutageUnresolved
+        expr: |
+          (
+            pipeline:redrive_dead_letters:growth1h
+            unless pipeline:redrive_dead_letters:growth1h < clamp_max(
+              0.02 * sum by (resource_namespace, pipeline, owner) (increase(redrive_queue_deliveries_total{role="source"}[1h])),
+              3600
+            )
+          ) > 20
+        for: 30m
+        labels: {severity: warning, outage: "true"}
+        annotations:
+          summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} still has {{ printf "%.0f" $value }} dead letters of the last hour'
+          description: "Retries and recovery have not resolved these failures yet. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}` to see the causes, and whether recovery replays the messages."
+          top_cause: &top_cause >-
+            {{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }} ({{ .Labels.cause }}){{ end }}
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveoutageunresolved
+
   - name: redrive-dead-letters
     rules:
       - alert: RedriveDlqDeep
@@ -15,16 +73,24 @@ groups:
         annotations:
           summary: "{{ $value }} dead letters in {{ $labels.queue }}"
           description: "Messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} have failed for good, and their work is not done. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find out why they failed."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqDeep.md
+          top_cause: *top_cause
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedlqdeep
 
+      # Recovery that works, or that waits for the end of maintenance, has time until RedriveOutageUnresolved.
       - alert: RedriveDlqGrowing
-        expr: pipeline:redrive_dead_letters:rate5m > 1
+        expr: |
+          (
+            pipeline:redrive_dead_letters:rate5m
+            unless on (resource_namespace, pipeline) redrive_recovery_state{state!="Blocked"}
+            unless on (resource_namespace, pipeline) redrive_recovery_state{reason="ForcedOpen"}
+          ) > 1
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: warning, outage: "true"}
         annotations:
           summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} gets {{ $value | humanize }} dead letters per second"
           description: "The consumer or one of its dependencies is failing, and the messages have no retries left. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find the common cause before you replay any messages."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqGrowing.md
+          top_cause: *top_cause
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedlqgrowing
 
       # The age of the oldest dead letter, with the labels of its queue. Without a survey, the time for
       # which the queue has not been empty.
@@ -44,7 +110,8 @@ groups:
         annotations:
           summary: "{{ $labels.queue }} has held dead letters for {{ $value | humanizeDuration }}"
           description: "Messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} have failed for good, and their work is not done. Within the hour, run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find out why, then replay, move or delete them."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqNotEmpty.md
+          top_cause: *top_cause
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedlqnotempty
 
       # The first failure of a cause moves forward when its oldest messages are replayed or expire.
       # min_over_time keeps such a cause from counting as new.
@@ -62,7 +129,7 @@ groups:
         annotations:
           summary: "New cause of dead letters in {{ $labels.resource_namespace }}/{{ $labels.pipeline }}: {{ $labels.summary }}"
           description: "The first message with the cause {{ $labels.cause }} failed {{ $value | humanizeDuration }} ago. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to read the error text, then check what was released or changed at that time."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveNewCause.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivenewcause
 
       - alert: RedriveDeadLettersExpiring
         expr: |
@@ -74,19 +141,22 @@ groups:
         annotations:
           summary: "The oldest dead letter of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} has reached {{ $value | humanizePercentage }} of its retention"
           description: "The broker deletes dead letters at the end of their retention. Run `redrive export {{ $labels.pipeline }} -n {{ $labels.resource_namespace }} > dead-letters.jsonl` to archive them (bodies only with replayPolicy.allowBody), then replay them or move them to the parking lot."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDeadLettersExpiring.md
+          top_cause: *top_cause
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedeadlettersexpiring
 
+      # last_over_time keeps a restart of the operator from paging again.
       - alert: RedriveDlqNearlyFull
         expr: |
           max by (resource_namespace, pipeline, owner, vhost, queue) (
-            redrive_queue_messages{role="dlq"} / redrive_queue_max_messages{role="dlq"}
+            last_over_time(redrive_queue_messages{role="dlq"}[5m]) / last_over_time(redrive_queue_max_messages{role="dlq"}[5m])
           ) > 0.8
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.queue }} is at {{ $value | humanizePercentage }} of its limit"
           description: "A full queue accepts no more dead letters. They are then held in the queue that they come from, which stops dead-lettering once it holds 32. Raise deadLetter.maxLength of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}, or replay or move messages."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqNearlyFull.md
+          top_cause: *top_cause
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedlqnearlyfull
 
       - alert: RedrivePoisonMessages
         expr: |
@@ -98,7 +168,7 @@ groups:
         annotations:
           summary: "New messages in the quarantine queue {{ $labels.queue }}"
           description: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} receives messages that no retry can fix, and that may crash its consumers. Run `kubectl -n {{ $labels.resource_namespace }} get pods` to check whether the consumer restarts, and inspect some of the messages."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedrivePoisonMessages.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivepoisonmessages
 
       - alert: RedriveDlqWithoutOwner
         expr: max by (resource_namespace, pipeline) (redrive_pipeline_info{owner=""}) == 1
@@ -107,18 +177,18 @@ groups:
         annotations:
           summary: "The pipeline {{ $labels.resource_namespace }}/{{ $labels.pipeline }} has no owner"
           description: "The alerts of this pipeline reach no team. Set spec.owner.team, spec.owner.contact and spec.owner.runbook."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqWithoutOwner.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/pipeline.md#redrivedlqwithoutowner
 
   - name: redrive-retries
     rules:
       - alert: RedriveRetryStorm
         expr: pipeline:redrive_retries:rate5m > 10
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries {{ $value | humanize }} messages per second"
-          description: "A dependency of the consumer is probably down. Each retry adds load to it, and after the last retry the messages become dead letters. Repair the dependency, or scale the consumer to 0 until it works again."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetryStorm.md
+          description: "A dependency of the consumer is probably down. Each retry adds load to it, and after the last retry the messages become dead letters. Run `redrive status -n {{ $labels.resource_namespace }}` to check whether the failures continue."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretrystorm
 
       - alert: RedriveRetryRateHigh
         expr: |
@@ -131,7 +201,7 @@ groups:
         annotations:
           summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries more than three times as many messages as in the day before"
           description: "More messages than usual fail at first and are processed late: {{ $value | humanize }} retries per second. Check the consumer's log, and what was released or changed in the last hours."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetryRateHigh.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretryratehigh
 
       # While a retry queue works, its number of messages changes within its delay. The alert therefore
       # waits 15 minutes for delays of up to ten minutes, and six hours for delays of up to five hours.
@@ -154,11 +224,11 @@ groups:
             )
           )
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: warning, outage: "true"}
         annotations:
           summary: "{{ $value }} messages do not leave the retry queue {{ $labels.queue }}"
           description: "The messages have waited longer than their delay, and are not retried. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: the conditions name most causes, such as a work queue that accepts no messages, or a client that consumes from the retry queue."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetryTierStuck.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/stuck-messages.md#redriveretrytierstuck
 
       - alert: RedriveDeadLetteringStuck
         expr: |
@@ -172,11 +242,11 @@ groups:
             redrive_queue_messages_dead_lettering offset 10m
           )
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: warning, outage: "true"}
         annotations:
           summary: "Dead letters of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} do not reach their next queue"
           description: "The next queue accepts no messages. A queue that holds 32 dead letters dead-letters no further messages, so retries stop. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: the condition Ready names the queue that holds them. Make room in the next queue, or start its nodes."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDeadLetteringStuck.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/stuck-messages.md#redrivedeadletteringstuck
 
       - alert: RedriveSourceWithoutConsumers
         expr: |
@@ -185,11 +255,11 @@ groups:
             and redrive_queue_consumers{role="source"} == 0
           )
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: warning, outage: "true"}
         annotations:
           summary: "{{ $labels.queue }} has {{ $value }} messages and no consumer"
           description: "No message of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} is processed. Run `kubectl -n {{ $labels.resource_namespace }} get pods` to check whether the consumer runs, then check whether it reaches the broker."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveSourceWithoutConsumers.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redrivesourcewithoutconsumers
 
       # Seconds until the ready messages are delivered; +Inf without deliveries. After five minutes without
       # a consumer, RedriveSourceWithoutConsumers fires instead.
@@ -209,30 +279,50 @@ groups:
         annotations:
           summary: "{{ $labels.queue }} {{ if gt $value 1e12 }}has a backlog and delivers no messages{{ else }}needs {{ $value | humanizeDuration }} to deliver its backlog{{ end }}"
           description: "The consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} are too slow or blocked, so messages are processed late. Run `kubectl -n {{ $labels.resource_namespace }} get pods` to find the consumer, and check its log before you add consumers."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBacklogSlow.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redrivebacklogslow
 
-      - alert: RedriveConsumerMistake
+      - alert: RedriveConsumersLoseMessages
         expr: |
-          max by (resource_namespace, pipeline, owner, reason) (
-            redrive_pipeline_condition{type="ConsumersHealthy",status="False"}
+          max by (resource_namespace, pipeline, owner) (
+            redrive_pipeline_condition{type="ConsumersHealthy",status="False",reason="AutoAcknowledging"}
+            or ALERTS{alertname="RedriveConsumersLoseMessages",alertstate="firing"}
+            and on (resource_namespace, pipeline) pipeline:redrive_unreported:info
           ) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
+          summary: "Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} lose every message that fails"
+          description: "The consumers use automatic acknowledgement. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to confirm it, and switch them to manual acknowledgement."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redriveconsumerslosemessages
+
+      # Consumers also hang, crash or requeue during a short outage of a dependency.
+      - alert: RedriveConsumerMistake
+        expr: |
+          max by (resource_namespace, pipeline, owner, reason) (
+            redrive_pipeline_condition{type="ConsumersHealthy",status="False",reason!="AutoAcknowledging"}
+          ) == 1
+        for: 15m
+        labels: {severity: warning, outage: "true"}
+        annotations:
           summary: "Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} mishandle failed messages: {{ $labels.reason }}"
-          description: "Messages are lost, are redelivered repeatedly, or are not processed. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` or read the condition ConsumersHealthy to find out what to change."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveConsumerMistake.md
+          description: "Messages are redelivered repeatedly, or are not processed. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` or read the condition ConsumersHealthy to find out what to change."
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redriveconsumermistake
 
   - name: redrive-pipelines
     rules:
       - alert: RedriveBrokerUnreachable
-        expr: max by (broker, vhost) (redrive_broker_up) == 0
+        expr: |
+          max by (broker, vhost) (redrive_broker_up) == 0
+          or max by (broker, vhost) (
+            ALERTS{alertname="RedriveBrokerUnreachable",alertstate="firing"}
+            and on (broker, vhost) (last_over_time(redrive_broker_up[10m]) unless on (broker, vhost) redrive_broker_up)
+          )
         for: 3m
         labels: {severity: critical}
         annotations:
           summary: "The operator can't read vhost {{ $labels.vhost }} of {{ $labels.broker }}"
           description: "Redrive detects and repairs no drift there, and starts no replay. If the broker works, it still retries messages. Run `kubectl get retrypipelines -A -o wide`: the condition Ready names the cause, such as the network, the credentials or the certificate."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerUnreachable.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/broker.md#redrivebrokerunreachable
 
       - alert: RedriveDrift
         expr: |
@@ -244,7 +334,7 @@ groups:
         annotations:
           summary: "The broker differs from {{ $labels.resource_namespace }}/{{ $labels.pipeline }}"
           description: "Another user or tool has changed the broker, and Redrive has not repaired it: messages may be lost or misrouted. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: the condition Drifted names the object and the difference, and status.drift.last the user, if known."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDrift.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/pipeline.md#redrivedrift
 
       - alert: RedriveDriftRepeated
         expr: |
@@ -256,19 +346,21 @@ groups:
         annotations:
           summary: "Redrive has repaired {{ $labels.resource_namespace }}/{{ $labels.pipeline }} {{ $value | humanize }} times in an hour"
           description: "Another user or tool keeps changing the same objects, such as an application that declares them at each start. Messages may be lost before each repair. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: status.drift.last names the user, if known."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDriftRepeated.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/pipeline.md#redrivedriftrepeated
 
       - alert: RedriveDangerousPolicy
         expr: |
           max by (resource_namespace, pipeline, owner, reason) (
             redrive_pipeline_condition{type="Ready",status="False",reason=~"PolicyShadowed|PolicyConflict"}
+            or ALERTS{alertname="RedriveDangerousPolicy",alertstate="firing"}
+            and on (resource_namespace, pipeline) pipeline:redrive_unreported:info
           ) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Another user's policy endangers messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}"
           description: "The policy overrides the pipeline's own policy, or sets a key that loses or misroutes messages. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: the condition Ready names the policy and the key. Narrow the pattern of that policy, or remove the key."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDangerousPolicy.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/pipeline.md#redrivedangerouspolicy
 
       # Ignores the reasons that have an alert of their own.
       - alert: RedrivePipelineNotReady
@@ -285,7 +377,7 @@ groups:
         annotations:
           summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} is not Ready: {{ $labels.reason }}"
           description: "Messages may be lost or misrouted, or Redrive has not applied an edit. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: the message of the condition Ready names the next step."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedrivePipelineNotReady.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/pipeline.md#redrivepipelinenotready
 
   - name: redrive-recovery
     rules:
@@ -294,7 +386,7 @@ groups:
         expr: |
           max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused) == 1
           or (
-            last_over_time((max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused))[1d:1m]) == 1
+            last_over_time(pipeline:redrive_retries_paused:bool[1d]) == 1
             and on () absent(redrive_pipeline_info)
           )
         for: 15m
@@ -302,7 +394,8 @@ groups:
         annotations:
           summary: "Retries of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} are paused"
           description: "The circuit breaker is open, so each rejected message goes straight to the dead-letter queue. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: status.recovery names the reason. Then check the dependency of the consumers, and that the operator runs."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetriesPaused.md
+          top_cause: *top_cause
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretriespaused
 
       - alert: RedriveMessagesGivenUp
         expr: |
@@ -312,7 +405,8 @@ groups:
         annotations:
           summary: "Recovery has given up on {{ $value }} messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}"
           description: "The work of these messages is not done, and Redrive does not replay them again. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find out why they fail, then replay, move or delete them."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveMessagesGivenUp.md
+          top_cause: *top_cause
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redrivemessagesgivenup
 
       # After a failure recovery tries again for a moment, which max_over_time bridges.
       - alert: RedriveRecoveryBlocked
@@ -323,7 +417,8 @@ groups:
         annotations:
           summary: "Recovery of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} is blocked"
           description: "Dead letters are not replayed automatically. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`: status.recovery.message names the cause."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRecoveryBlocked.md
+          top_cause: *top_cause
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriverecoveryblocked
 
   - name: redrive-replays
     rules:
@@ -340,7 +435,7 @@ groups:
         annotations:
           summary: "Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} ended as {{ $labels.phase }}"
           description: "Some of the messages that the replay selected are still dead letters, or failed again. Run `kubectl -n {{ $labels.resource_namespace }} describe dlqreplay {{ $labels.replay }}`: status.summary names the cause. Repair it, and replay ten messages before the rest."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayStopped.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplaystopped
 
       - alert: RedriveReplayPaused
         expr: |
@@ -352,7 +447,7 @@ groups:
         annotations:
           summary: "Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} has waited for half an hour"
           description: "The replay waits for a consumer, for room in the target, for the broker, or until messages no longer fail. Other replays of the pipeline wait for it. Run `kubectl -n {{ $labels.resource_namespace }} describe dlqreplay {{ $labels.replay }}`: status.progress.message names the cause."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayPaused.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplaypaused
 
       - alert: RedriveReplayUnaudited
         expr: |
@@ -365,7 +460,7 @@ groups:
         annotations:
           summary: "Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} moves messages without durable audit records"
           description: "The audit stream accepts no records. They are only in the log of the replay worker, and the first ones in the status of the replay. Run `kubectl -n {{ $labels.resource_namespace }} describe dlqreplay {{ $labels.replay }}`: the condition Audited names the cause, and status.progress.unaudited the number of these messages."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayUnaudited.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplayunaudited
 
       - alert: RedriveReplayAwaitingApproval
         expr: |
@@ -377,7 +472,7 @@ groups:
         annotations:
           summary: "Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} waits for approval"
           description: "The replay moves no messages until a user other than the requester approves it. That user checks the plan and runs `redrive approve {{ $labels.replay }} -n {{ $labels.resource_namespace }}`."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayAwaitingApproval.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplayawaitingapproval
 
       - alert: RedriveReplayStarted
         expr: |
@@ -390,7 +485,7 @@ groups:
         annotations:
           summary: "Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} moves messages"
           description: "The consumers of {{ $labels.pipeline }} receive messages that failed before. Watch their logs for errors. To pause the replay, run `redrive suspend {{ $labels.replay }} -n {{ $labels.resource_namespace }}`."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayStarted.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplaystarted
 
       - alert: RedriveReplayFinished
         expr: |
@@ -402,7 +497,7 @@ groups:
         annotations:
           summary: "Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} is complete"
           description: "The replay has moved every message that it selected, or its dry run has ended. Run `kubectl -n {{ $labels.resource_namespace }} get retrypipeline {{ $labels.pipeline }}` to check that no messages return to the dead-letter queue (column DLQ)."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayFinished.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplayfinished
 
       # Also fires if the replay ended early, because deleted messages can't be recovered.
       - alert: RedriveDiscardDone
@@ -421,7 +516,7 @@ groups:
         annotations:
           summary: "Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} deleted {{ $value }} dead letters"
           description: "These messages of {{ $labels.pipeline }} can't be recovered. The audit trail has a record of each. To print the records, run `redrive audit {{ $labels.replay }} -n {{ $labels.resource_namespace }}` with the options --broker and --audit-vhost."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDiscardDone.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivediscarddone
 
   - name: redrive-operator
     rules:
@@ -432,7 +527,7 @@ groups:
         annotations:
           summary: "Prometheus receives no metrics from the operator"
           description: "All other alerts on its metrics are silent. If the operator does not run, the broker still retries messages, but Redrive repairs nothing and starts no replay. Run `kubectl get pods -A -l app.kubernetes.io/name=redrive,app.kubernetes.io/component=controller` to check whether its pods run, then check whether Prometheus scrapes them."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveOperatorDown.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/operator.md#redriveoperatordown
 
       - alert: RedriveNoLeader
         expr: sum by (namespace, name) (leader_election_master_status and on (instance) redrive_build_info) != 1
@@ -441,7 +536,7 @@ groups:
         annotations:
           summary: "{{ $value }} operator pods hold the Lease {{ $labels.namespace }}/{{ $labels.name }}"
           description: "Without a leader, Redrive repairs no drift, applies no edits and starts no replay. With two leaders, one has lost the Lease and stops writing within seconds. Run `kubectl -n {{ $labels.namespace }} get lease {{ $labels.name }} -o yaml` to find the holder, and check the logs of the pods."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveNoLeader.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/operator.md#redrivenoleader
 
       - alert: RedriveReconcileErrors
         expr: |
@@ -453,7 +548,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the reconciliations of the controller {{ $labels.controller }} fail"
           description: "Redrive applies edits late or not at all. Run `kubectl get retrypipelines,dlqreplays -A -o wide` and read the operator's log to find the cause, often a broker or a missing RBAC permission."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReconcileErrors.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/operator.md#redrivereconcileerrors
 
   # These alerts also need RabbitMQ's exporter: see recording.yaml.
   - name: redrive-budgets
@@ -463,11 +558,12 @@ groups:
           pipeline:redrive_budget_burn:ratio1h > 14.4
           and pipeline:redrive_budget_burn:ratio5m > 14.4
         for: 2m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} uses its error budget {{ $value | humanize }} times as fast as allowed"
           description: "Messages are late or become dead letters. At this rate the monthly budget of the objective {{ $labels.slo }} lasts two days. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}` to find out which queues fill up, then check the consumer and its dependencies."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBudgetBurnsFast.md
+          top_cause: *top_cause
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redrivebudgetburnsfast
 
       - alert: RedriveBudgetBurnsSlowly
         expr: |
@@ -478,4 +574,5 @@ groups:
         annotations:
           summary: "{{ $labels.resource_namespace }}/{{ $labels.pipeline }} uses its error budget {{ $value | humanize }} times as fast as allowed"
           description: "Some messages fail all the time. At this rate the monthly budget of the objective {{ $labels.slo }} lasts five days. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find out which messages fail."
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBudgetBurnsSlowly.md
+          top_cause: *top_cause
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redrivebudgetburnsslowly

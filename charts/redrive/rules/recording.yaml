@@ -38,6 +38,66 @@ groups:
             sum by (vhost, queue) (rate(rabbitmq_detailed_queue_messages_acked_total[5m]))
           )
 
+  - name: redrive-outage-state
+    rules:
+      # The depth of the dead-letter queue, which continues through a restart of the operator.
+      - record: pipeline:redrive_dead_letters:messages
+        expr: |
+          max by (resource_namespace, pipeline, owner) (redrive_queue_messages{role="dlq"})
+          or max by (resource_namespace, pipeline, owner) (last_over_time(redrive_queue_messages{role="dlq"}[5m]))
+      - record: pipeline:redrive_dead_letters:growth1h
+        expr: pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[1h])
+
+      # An outage soon makes the queue too large for a survey. The last known cause then applies.
+      - record: pipeline:redrive_top_cause:messages
+        expr: |
+          topk by (resource_namespace, pipeline) (1,
+            max by (resource_namespace, pipeline, owner, cause, summary) (redrive_dead_letter_cause_messages)
+          )
+          or on (resource_namespace, pipeline) (
+            pipeline:redrive_top_cause:messages
+            and on (resource_namespace, pipeline) pipeline:redrive_dead_letters:messages > 0
+          )
+
+      - record: pipeline:redrive_retries_paused:bool
+        expr: max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused)
+
+      # Critical alerts continue for these pipelines, so that a restart of the operator does not page again.
+      - record: pipeline:redrive_unreported:info
+        expr: |
+          max by (resource_namespace, pipeline) (last_over_time(redrive_pipeline_info[10m]))
+          unless on (resource_namespace, pipeline) redrive_pipeline_info
+
+      # The pipelines that start RedriveOutage, with their new dead letters. The rule reads ALERTS, so that the
+      # chart's values for each alert apply to the page too. A shrinking queue is already being replayed.
+      - record: pipeline:redrive_outage:dead_letters
+        expr: |
+          (
+            pipeline:redrive_dead_letters:growth1h
+            or 0 * max by (resource_namespace, pipeline, owner) (ALERTS{outage="true",pipeline!="",resource_namespace!=""})
+          )
+          and on (resource_namespace, pipeline, owner) (
+            ALERTS{outage="true",alertstate="firing"}
+            unless (
+              ALERTS{alertname="RedriveOutageUnresolved"}
+              and on (resource_namespace, pipeline)
+              pipeline:redrive_dead_letters:messages < max_over_time(pipeline:redrive_dead_letters:messages[10m])
+            )
+          )
+
+      # The alerts that keep RedriveOutage firing. A pending RedriveOutageUnresolved counts, because it would
+      # page later for the same dead letters. The namespace stands for the team of a pipeline without an owner.
+      - record: team:redrive_outage_alerts:count
+        expr: |
+          count by (owner) (
+            ALERTS{outage="true",owner!="",alertstate="firing"}
+            or ALERTS{outage="true",owner!="",alertname="RedriveOutageUnresolved"}
+          )
+          or count by (resource_namespace) (
+            ALERTS{outage="true",owner="",alertstate="firing"}
+            or ALERTS{outage="true",owner="",alertname="RedriveOutageUnresolved"}
+          )
+
   - name: redrive-slo
     rules:
       # Acknowledged messages and dead letters a second. The service levels are shares of this number.

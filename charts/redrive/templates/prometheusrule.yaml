@@ -1,5 +1,6 @@
 {{- if .Values.prometheusRule.enabled }}
 {{- $values := .Values.prometheusRule }}
+{{- $console := include "redrive.consoleUrl" . }}
 {{- $known := list }}
 {{- $groups := list }}
 {{- range $path, $_ := .Files.Glob "rules/*.yaml" }}
@@ -12,7 +13,7 @@
 {{- $known = append $known .alert }}
 {{- $change := get $values.alerts .alert | default dict }}
 {{- if not (or (has .alert $values.disabled) (eq (toString (get $change "enabled")) "false")) }}
-{{- $rules = append $rules (include "redrive.alert" (dict "alert" . "change" $change "labels" $values.alertLabels) | fromYaml) }}
+{{- $rules = append $rules (include "redrive.alert" (dict "alert" . "change" $change "labels" $values.alertLabels "runbooks" $values.runbookBaseUrl "console" $console) | fromYaml) }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -35,7 +36,7 @@ spec:
     {{- concat $groups $values.extraGroups | toYaml | nindent 4 }}
 {{- end }}
 
-{{- /* An alert with its changes from prometheusRule.alerts. Parameters: alert, change, labels. */}}
+{{- /* An alert with its changes from prometheusRule.alerts. Parameters: alert, change, labels, runbooks, console. */}}
 {{- define "redrive.alert" -}}
 {{- $alert := .alert -}}
 {{- $change := .change -}}
@@ -50,8 +51,40 @@ spec:
 {{- with $change.for -}}
 {{- $_ := set $alert "for" . -}}
 {{- end -}}
+{{- /* With a severity from the values, that severity alone decides whether the alert pages. */ -}}
+{{- if or $change.severity ($change.labels).severity -}}
+{{- $_ := unset $alert.labels "outage" -}}
+{{- end -}}
+{{- with .runbooks -}}
+{{- $_ := set $alert.annotations "runbook_url" (printf "%s/%s" (trimSuffix "/" .) (base $alert.annotations.runbook_url)) -}}
+{{- end -}}
+{{- with .console -}}
+{{- $_ := set $alert.annotations "console_url" (print . (include "redrive.alertConsolePath" $alert)) -}}
+{{- end -}}
 {{- $severity := empty $change.severity | ternary dict (dict "severity" $change.severity) -}}
 {{- $_ := set $alert "labels" (mustMerge (dict) $severity ($change.labels | default dict) .labels ($alert.labels | default dict)) -}}
 {{- $_ := set $alert "annotations" (mustMerge (dict) ($change.annotations | default dict) ($alert.annotations | default dict)) -}}
 {{- toYaml $alert -}}
+{{- end -}}
+
+{{- /* The console's page for an alert, as a template for Prometheus. Empty for alerts on brokers and the operator. */}}
+{{- define "redrive.alertConsolePath" -}}
+{{- if eq .alert "RedriveOutage" -}}
+{{- `{{ range printf "topk(1, pipeline:redrive_outage:dead_letters{owner=%q,resource_namespace=~%q})" $labels.owner (or $labels.resource_namespace ".+") | query }}` -}}
+{{- `/pipelines/{{ .Labels.resource_namespace }}/{{ .Labels.pipeline }}{{ if .Value }}` -}}
+{{- include "redrive.alertCausePath" ".Labels" -}}
+{{- `{{ end }}{{ end }}` -}}
+{{- else if contains "$labels.resource_namespace" (print .annotations.summary .annotations.description) -}}
+{{- `/pipelines/{{ $labels.resource_namespace }}/{{ $labels.pipeline }}` -}}
+{{- if eq .alert "RedriveNewCause" -}}
+{{- `/causes/{{ $labels.cause }}` -}}
+{{- else if .annotations.top_cause -}}
+{{- include "redrive.alertCausePath" "$labels" -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- /* The path of a pipeline's top cause, if it has one. Parameter: the Prometheus variable with the pipeline's labels. */}}
+{{- define "redrive.alertCausePath" -}}
+{{- `{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}" LABELS.resource_namespace LABELS.pipeline | query }}/causes/{{ .Labels.cause }}{{ end }}` | replace "LABELS" . -}}
 {{- end -}}

@@ -1,21 +1,18 @@
-//! Alerts are complete: tested both ways, with a severity, a duration, and a page that helps.
+//! Alerts are complete: tested both ways, with a severity, a duration, and a next step.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use fancy_regex::Regex;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::promtool;
 use crate::rules::expression::series;
-use crate::rules::{array, path, read, rules, text, yaml};
+use crate::rules::{array, path, rules, text, yaml};
 
 /// Files of alerts; each has its tests in a file of the same name here.
 const FILES: [&str; 2] = ["alerts.yaml", "broker-alerts.yaml"];
 
-/// Pages that no alert leads to.
-const GENERAL: [&str; 3] = ["README", "replay-gone-wrong", "restore"];
-
-fn alerts() -> impl Iterator<Item = Value> {
+pub(super) fn alerts() -> impl Iterator<Item = Value> {
     FILES.into_iter().flat_map(rules)
 }
 
@@ -56,11 +53,47 @@ fn promtool_accepts_all_rules() {
     }
 }
 
+/// The rules that the queries name, directly or through other rules, in their original order.
+fn needed_rules<'a>(all: &'a [Value], queries: &Value) -> Vec<&'a Value> {
+    if queries.to_string().contains("alertname!") {
+        // A query about all other alerts.
+        return all.iter().collect();
+    }
+    let mut needed: Vec<&Value> = Vec::new();
+    loop {
+        let expressions: String =
+            array(queries).chain(needed.iter().copied()).map(|one| text(&one["expr"])).collect();
+        let is_named =
+            |rule: &&Value| expressions.contains(text(rule.get("alert").unwrap_or(&rule["record"])));
+        let named: Vec<_> = all.iter().filter(is_named).collect();
+        if named.len() == needed.len() {
+            return named;
+        }
+        needed = named;
+    }
+}
+
+/// promtool evaluates every rule in every minute, so each case gets only the rules that it needs.
 #[test]
 fn alerts_fire_when_they_should_and_only_then() {
+    let all: Vec<Value> = rules("recording.yaml").into_iter().chain(alerts()).collect();
+    let mut arguments = vec!["test".to_owned(), "rules".to_owned()];
     for file in FILES {
-        promtool::run(&["test", "rules", path(&format!("tests/fast/rules/{file}")).to_str().unwrap()], "");
+        for (number, case) in array(&yaml(&format!("tests/fast/rules/{file}"))["tests"]).enumerate() {
+            let write = |kind: &str, content: Value| {
+                let written = format!("{}/{kind}-{number}-{file}", env!("CARGO_TARGET_TMPDIR"));
+                std::fs::write(&written, content.to_string()).unwrap();
+                written
+            };
+            let needed = needed_rules(&all, &case["promql_expr_test"]);
+            let rule_file = write("rules", json!({"groups": [{"name": "needed", "rules": needed}]}));
+            arguments.push(write(
+                "case",
+                json!({"rule_files": [rule_file], "evaluation_interval": "1m", "tests": [case]}),
+            ));
+        }
     }
+    promtool::run(&arguments.iter().map(String::as_str).collect::<Vec<_>>(), "");
 }
 
 #[test]
@@ -73,13 +106,15 @@ fn every_alert_is_tested_both_ways() {
         assert!(tests.silent > 0, "no test sees {name} silent");
     }
     let known: BTreeSet<_> = alerts().map(|alert| name(&alert)).collect();
+    assert_eq!(known.len(), alerts().count(), "an alert's name is used twice");
     let unknown: Vec<_> = expected.keys().filter(|name| !known.contains(*name)).collect();
     assert!(unknown.is_empty(), "tests of alerts that are not there: {unknown:?}");
 }
 
 #[test]
 fn every_alert_says_how_bad_it_is_and_what_to_do() {
-    let label = Regex::new(r"\$labels\.(\w+)").unwrap();
+    // The arguments of `or` may be missing.
+    let label = Regex::new(r"\{\{ \$labels\.(\w+)").unwrap();
     let expected = expected();
     for alert in alerts() {
         let name = name(&alert);
@@ -97,25 +132,5 @@ fn every_alert_says_how_bad_it_is_and_what_to_do() {
                 assert!(everywhere, "{name}: {key} names the label {used}, which it does not have");
             }
         }
-        let page = format!("docs/runbooks/{name}.md");
-        let wanted = format!("https://github.com/redrive/redrive/blob/main/{page}");
-        assert_eq!(annotations["runbook_url"], wanted.as_str());
     }
-}
-
-#[test]
-fn every_alert_has_a_runbook_and_every_runbook_an_alert() {
-    let mut names: BTreeSet<String> = alerts().map(|alert| name(&alert)).collect();
-    assert_eq!(names.len(), alerts().count(), "an alert's name is used twice");
-    for name in &names {
-        let page = read(&format!("docs/runbooks/{name}.md"));
-        assert!(page.starts_with(&format!("# {name}\n")), "{name}: another title");
-        let parts: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("## ")).collect();
-        assert_eq!(parts, ["First action", "Meaning", "Impact", "Diagnosis", "Mitigation"], "{name}");
-    }
-    names.extend(GENERAL.map(str::to_owned));
-    let pages = std::fs::read_dir(path("docs/runbooks")).unwrap();
-    let pages: BTreeSet<String> =
-        pages.map(|page| page.unwrap().path().file_stem().unwrap().to_str().unwrap().to_owned()).collect();
-    assert_eq!(pages, names);
 }

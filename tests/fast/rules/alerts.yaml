@@ -10,10 +10,13 @@ evaluation_interval: 1m
 # Left to chance otherwise: alerts on recorded series would be a minute late at times.
 group_eval_order:
   - redrive-rates
+  - redrive-outage-state
   - redrive-slo
+  - redrive-outages
   - redrive-dead-letters
   - redrive-retries
   - redrive-pipelines
+  - redrive-recovery
   - redrive-replays
   - redrive-operator
   - redrive-budgets
@@ -68,7 +71,7 @@ tests:
       - expr: ALERTS{alertname="RedriveDlqGrowing",alertstate="firing"}
         eval_time: 12m
         exp_samples:
-          - labels: 'ALERTS{alertname="RedriveDlqGrowing",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+          - labels: 'ALERTS{alertname="RedriveDlqGrowing",alertstate="firing",severity="warning",outage="true",resource_namespace="shop",pipeline="orders",owner="checkout"}'
             value: 1
 
   # RedriveDlqNotEmpty
@@ -343,31 +346,31 @@ tests:
       - expr: ALERTS{alertname="RedriveRetryStorm",alertstate="firing"}
         eval_time: 10m
         exp_samples:
-          - labels: 'ALERTS{alertname="RedriveRetryStorm",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+          - labels: 'ALERTS{alertname="RedriveRetryStorm",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout"}'
             value: 1
 
-  # RedriveRetryRateHigh: one retry a second after a day with one in ten seconds; and as ever. A
+  # RedriveRetryRateHigh: one retry a second after three hours with one in ten seconds; and as ever. A
   # third pipeline is too quiet for it to matter.
   - interval: 10m
     input_series:
       - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.retry.0",role="retry"}'
-        values: '1x156 10x10'
+        values: '1x18 10x10'
       - series: 'redrive_queue_delay_seconds{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.retry.0",role="retry"}'
-        values: '10x170'
+        values: '10x32'
       - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue.retry.0",role="retry"}'
-        values: '10x170'
+        values: '10x32'
       - series: 'redrive_queue_delay_seconds{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue.retry.0",role="retry"}'
-        values: '10x170'
+        values: '10x32'
       - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue.retry.0",role="retry"}'
-        values: '0x156 30x10'
+        values: '0x18 30x10'
       - series: 'redrive_queue_delay_seconds{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue.retry.0",role="retry"}'
-        values: '600x170'
+        values: '600x32'
     promql_expr_test:
       - expr: ALERTS{alertname="RedriveRetryRateHigh",alertstate="firing"}
-        eval_time: 26h23m
+        eval_time: 3h23m
         exp_samples: []
       - expr: ALERTS{alertname="RedriveRetryRateHigh",alertstate="firing"}
-        eval_time: 27h10m
+        eval_time: 4h10m
         exp_samples:
           - labels: 'ALERTS{alertname="RedriveRetryRateHigh",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="orders",owner="checkout"}'
             value: 1
@@ -401,7 +404,7 @@ tests:
       - expr: ALERTS{alertname="RedriveRetryTierStuck",alertstate="firing"}
         eval_time: 25m
         exp_samples:
-          - labels: 'ALERTS{alertname="RedriveRetryTierStuck",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.retry.3"}'
+          - labels: 'ALERTS{alertname="RedriveRetryTierStuck",alertstate="firing",severity="warning",outage="true",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.retry.3"}'
             value: 1
   - interval: 5m
     input_series:
@@ -424,7 +427,7 @@ tests:
       - expr: ALERTS{alertname="RedriveRetryTierStuck",alertstate="firing"}
         eval_time: 6h15m
         exp_samples:
-          - labels: 'ALERTS{alertname="RedriveRetryTierStuck",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.retry.3"}'
+          - labels: 'ALERTS{alertname="RedriveRetryTierStuck",alertstate="firing",severity="warning",outage="true",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.retry.3"}'
             value: 1
 
   # RedriveDeadLetteringStuck: by the operator's word; by the number held; and some on their way.
@@ -445,14 +448,14 @@ tests:
       - expr: ALERTS{alertname="RedriveDeadLetteringStuck",alertstate="firing"}
         eval_time: 8m
         exp_samples:
-          - labels: 'ALERTS{alertname="RedriveDeadLetteringStuck",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+          - labels: 'ALERTS{alertname="RedriveDeadLetteringStuck",alertstate="firing",severity="warning",outage="true",resource_namespace="shop",pipeline="orders",owner="checkout"}'
             value: 1
       - expr: ALERTS{alertname="RedriveDeadLetteringStuck",alertstate="firing"}
         eval_time: 20m
         exp_samples:
-          - labels: 'ALERTS{alertname="RedriveDeadLetteringStuck",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+          - labels: 'ALERTS{alertname="RedriveDeadLetteringStuck",alertstate="firing",severity="warning",outage="true",resource_namespace="shop",pipeline="orders",owner="checkout"}'
             value: 1
-          - labels: 'ALERTS{alertname="RedriveDeadLetteringStuck",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="bills",owner="checkout"}'
+          - labels: 'ALERTS{alertname="RedriveDeadLetteringStuck",alertstate="firing",severity="warning",outage="true",resource_namespace="shop",pipeline="bills",owner="checkout"}'
             value: 1
 
   # RedriveSourceWithoutConsumers: messages and nobody; nothing to do; and somebody at work.
@@ -477,7 +480,7 @@ tests:
       - expr: ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing"}
         eval_time: 6m
         exp_samples:
-          - labels: 'ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
+          - labels: 'ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing",severity="warning",outage="true",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
             value: 1
 
   # RedriveBacklogSlow: a backlog of 100 minutes (orders), connected consumers that receive nothing (bills),
@@ -578,7 +581,7 @@ tests:
       - expr: ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing"}
         eval_time: 20m
         exp_samples:
-          - labels: 'ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
+          - labels: 'ALERTS{alertname="RedriveSourceWithoutConsumers",alertstate="firing",severity="warning",outage="true",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue"}'
             value: 1
 
   # It continues when the leader changes.
@@ -617,17 +620,17 @@ tests:
   - interval: 1m
     input_series:
       - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="orders",owner="checkout",type="ConsumersHealthy",status="False",reason="Requeueing"}'
-        values: '1x10'
+        values: '1x20'
       - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="bills",owner="checkout",type="ConsumersHealthy",status="True",reason="Healthy"}'
         values: '1x10'
     promql_expr_test:
       - expr: ALERTS{alertname="RedriveConsumerMistake",alertstate="firing"}
-        eval_time: 0m
+        eval_time: 14m
         exp_samples: []
       - expr: ALERTS{alertname="RedriveConsumerMistake",alertstate="firing"}
-        eval_time: 2m
+        eval_time: 15m
         exp_samples:
-          - labels: 'ALERTS{alertname="RedriveConsumerMistake",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout",reason="Requeueing"}'
+          - labels: 'ALERTS{alertname="RedriveConsumerMistake",alertstate="firing",severity="warning",outage="true",resource_namespace="shop",pipeline="orders",owner="checkout",reason="Requeueing"}'
             value: 1
 
   # RedriveBrokerUnreachable
@@ -1007,9 +1010,9 @@ tests:
       - expr: ALERTS{alertname="RedriveBudgetBurnsFast",alertstate="firing"}
         eval_time: 7h
         exp_samples:
-          - labels: 'ALERTS{alertname="RedriveBudgetBurnsFast",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="mails",owner="checkout",slo="half-hour"}'
+          - labels: 'ALERTS{alertname="RedriveBudgetBurnsFast",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="mails",owner="checkout",slo="half-hour"}'
             value: 1
-          - labels: 'ALERTS{alertname="RedriveBudgetBurnsFast",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="texts",owner="checkout",slo="two-minutes"}'
+          - labels: 'ALERTS{alertname="RedriveBudgetBurnsFast",alertstate="firing",severity="warning",resource_namespace="shop",pipeline="texts",owner="checkout",slo="two-minutes"}'
             value: 1
       - expr: ALERTS{alertname="RedriveBudgetBurnsSlowly",alertstate="firing"}
         eval_time: 15m
@@ -1128,4 +1131,87 @@ tests:
         exp_samples: []
       - expr: ALERTS{alertname="RedriveReplayFinished",alertstate="firing"}
         eval_time: 5m
+        exp_samples: []
+
+  # RedriveOutageUnresolved and RedriveOutage: a failed batch (orders), the same number among many deliveries
+  # (bills), old dead letters (mails), and a few new ones (parcels). incidents.rs has whole outages.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq",role="dlq"}'
+        values: '0 500x40'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue",role="source"}'
+        values: '0 2500x40'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue.dlq",role="dlq"}'
+        values: '0 500x40'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.queue",role="source"}'
+        values: '0+6000x40'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.queue.dlq",role="dlq"}'
+        values: '500x40'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="parcels",owner="checkout",vhost="/",queue="parcels.queue.dlq",role="dlq"}'
+        values: '0 20x40'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveOutageUnresolved",alertstate="firing"}
+        eval_time: 30m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveOutage",alertstate="firing"}
+        eval_time: 30m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveOutageUnresolved",alertstate="firing"}
+        eval_time: 32m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveOutageUnresolved",alertstate="firing",severity="warning",outage="true",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveOutage",alertstate="firing"}
+        eval_time: 32m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveOutage",alertstate="firing",severity="critical",owner="checkout"}'
+            value: 1
+
+  # Critical alerts continue through a restart of the operator, and end after the repair.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_pipeline_info{resource_namespace="shop",pipeline="orders",owner="checkout",broker="secret s",vhost="/",source="q",mode="Broker"}'
+        values: '1x4 stale _x2 1x5'
+      - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="orders",owner="checkout",type="ConsumersHealthy",status="False",reason="AutoAcknowledging"}'
+        values: '1x4 stale _x2 1x1 stale'
+      - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="orders",owner="checkout",type="Ready",status="False",reason="PolicyShadowed"}'
+        values: '1x4 stale _x2 1x1 stale'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq",role="dlq"}'
+        values: '90x4 stale _x2 90x1 0'
+      - series: 'redrive_queue_max_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq",role="dlq"}'
+        values: '100x4 stale _x2 100x2'
+      - series: 'redrive_broker_up{broker="b",vhost="/"}'
+        values: '0x4 stale _x2 0x1 1'
+    promql_expr_test:
+      - expr: ALERTS{alertname="RedriveConsumersLoseMessages",alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveConsumersLoseMessages",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveDangerousPolicy",alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveDangerousPolicy",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout",reason="PolicyShadowed"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveDlqNearlyFull",alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveDlqNearlyFull",alertstate="firing",severity="critical",resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.queue.dlq"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveBrokerUnreachable",alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RedriveBrokerUnreachable",alertstate="firing",severity="critical",broker="b",vhost="/"}'
+            value: 1
+      - expr: ALERTS{alertname="RedriveConsumersLoseMessages",alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveDangerousPolicy",alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveDlqNearlyFull",alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS{alertname="RedriveBrokerUnreachable",alertstate="firing"}
+        eval_time: 10m
         exp_samples: []

@@ -77,6 +77,7 @@ fn every_metric_in_rules_and_dashboards_is_documented() {
     let mut known: BTreeSet<String> = ours().into_keys().collect();
     known.extend(of_the_broker());
     known.extend(recorded());
+    known.insert("ALERTS".to_owned());
     let files = ["recording.yaml", "alerts.yaml", "broker-alerts.yaml"];
     let of_rules = files.into_iter().flat_map(rules).map(|rule| text(&rule["expr"]).to_owned());
     for expression in of_rules.chain(dashboards::expressions()) {
@@ -121,6 +122,9 @@ fn the_series_of_these_tests_have_the_documented_labels() {
                 check(text(&one["series"]));
             }
         }
+    }
+    for one in super::outage_model::all_series() {
+        check(text(&one["series"]));
     }
     let shown: BTreeSet<String> =
         array(&yaml("tests/fast/rules/series.yaml")).map(|one| check(text(&one["series"]))).collect();

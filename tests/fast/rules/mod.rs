@@ -7,6 +7,9 @@ mod alerts;
 mod dashboards;
 mod documented;
 mod expression;
+mod incidents;
+mod outage_model;
+mod routing;
 mod scaling;
 
 use std::path::{Path, PathBuf};

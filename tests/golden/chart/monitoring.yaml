@@ -200,6 +200,61 @@ metadata:
     release: prometheus
 spec:
   groups:
+    - name: redrive-outages
+      rules:
+      - alert: RedriveOutage
+        annotations:
+          description: '{{ with printf "sort_desc(topk(10, pipeline:redrive_outage:dead_letters{owner=%q,resource_namespace=~%q}))"
+            $labels.owner (or $labels.resource_namespace ".+") | query -}} Messages are
+            not processed in {{ range $i, $_ := . }}{{ if $i }}, {{ end }}{{ .Labels.resource_namespace
+            }}/{{ .Labels.pipeline }}{{ end }} {{- if gt $value 10.0 }} and more pipelines{{
+            end }}. Run `redrive status -n {{ first . | label "resource_namespace" }}`
+            to find out why. {{- else -}} The outage is subsiding, or the operator reports
+            nothing. This alert ends 20 minutes after the last sign of the outage. {{-
+            end }}'
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveoutage
+          summary: Outage in the pipelines of {{ or $labels.owner $labels.resource_namespace
+            }}
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages and on (resource_namespace,
+            pipeline) topk(1, pipeline:redrive_outage:dead_letters{owner=%q,resource_namespace=~%q}
+            > 0)" $labels.owner (or $labels.resource_namespace ".+") | query }}{{ .Labels.summary
+            }} ({{ .Labels.cause }}){{ end }}'
+        expr: |
+          count by (owner) (pipeline:redrive_outage:dead_letters{owner!=""})
+          or count by (resource_namespace) (pipeline:redrive_outage:dead_letters{owner=""})
+          or 0 * max by (owner, resource_namespace) (
+            ALERTS{alertname="RedriveOutage",alertstate="firing"}
+            and on (owner, resource_namespace) max_over_time(team:redrive_outage_alerts:count[20m])
+            or
+            ALERTS{alertname="RedriveOutage",alertstate="firing"}
+            and on () max_over_time(ALERTS{alertname=~"RedriveOperatorDown|RedriveNoLeader",alertstate="firing"}[20m])
+          )
+        for: 0m
+        labels:
+          severity: critical
+      - alert: RedriveOutageUnresolved
+        annotations:
+          description: Retries and recovery have not resolved these failures yet. Run
+            `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline
+            }}` to see the causes, and whether recovery replays the messages.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveoutageunresolved
+          summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} still has
+            {{ printf "%.0f" $value }} dead letters of the last hour'
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
+        expr: |
+          (
+            pipeline:redrive_dead_letters:growth1h
+            unless pipeline:redrive_dead_letters:growth1h < clamp_max(
+              0.02 * sum by (resource_namespace, pipeline, owner) (increase(redrive_queue_deliveries_total{role="source"}[1h])),
+              3600
+            )
+          ) > 20
+        for: 30m
+        labels:
+          outage: "true"
+          severity: warning
     - name: redrive-dead-letters
       rules:
       - alert: RedriveDlqDeep
@@ -208,8 +263,11 @@ spec:
             }} have failed for good, and their work is not done. Run `redrive inspect
             {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find out why
             they failed.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqDeep.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedlqdeep
           summary: '{{ $value }} dead letters in {{ $labels.queue }}'
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
         expr: max by (resource_namespace, pipeline, owner, vhost, queue) (redrive_queue_messages{role="dlq"})
           > 100
         for: 5m
@@ -220,22 +278,34 @@ spec:
           description: The consumer or one of its dependencies is failing, and the messages
             have no retries left. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace
             }}` to find the common cause before you replay any messages.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqGrowing.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedlqgrowing
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} gets {{ $value
             | humanize }} dead letters per second'
-        expr: pipeline:redrive_dead_letters:rate5m > 1
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
+        expr: |
+          (
+            pipeline:redrive_dead_letters:rate5m
+            unless on (resource_namespace, pipeline) redrive_recovery_state{state!="Blocked"}
+            unless on (resource_namespace, pipeline) redrive_recovery_state{reason="ForcedOpen"}
+          ) > 1
         for: 5m
         labels:
-          severity: critical
+          outage: "true"
+          severity: warning
       - alert: RedriveDlqNotEmpty
         annotations:
           description: Messages of {{ $labels.resource_namespace }}/{{ $labels.pipeline
             }} have failed for good, and their work is not done. Within the hour, run
             `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}`
             to find out why, then replay, move or delete them.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqNotEmpty.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedlqnotempty
           summary: '{{ $labels.queue }} has held dead letters for {{ $value | humanizeDuration
             }}'
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
         expr: |
           time() - min by (resource_namespace, pipeline, owner, vhost, queue) (
             (
@@ -254,7 +324,7 @@ spec:
             $value | humanizeDuration }} ago. Run `redrive inspect {{ $labels.pipeline
             }} -n {{ $labels.resource_namespace }}` to read the error text, then check
             what was released or changed at that time.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveNewCause.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivenewcause
           summary: 'New cause of dead letters in {{ $labels.resource_namespace }}/{{ $labels.pipeline
             }}: {{ $labels.summary }}'
         expr: |
@@ -274,9 +344,12 @@ spec:
             Run `redrive export {{ $labels.pipeline }} -n {{ $labels.resource_namespace
             }} > dead-letters.jsonl` to archive them (bodies only with replayPolicy.allowBody),
             then replay them or move them to the parking lot.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDeadLettersExpiring.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedeadlettersexpiring
           summary: The oldest dead letter of {{ $labels.resource_namespace }}/{{ $labels.pipeline
             }} has reached {{ $value | humanizePercentage }} of its retention
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
         expr: |
           (time() - min by (resource_namespace, pipeline, owner) (redrive_dead_letter_oldest_timestamp_seconds))
             / min by (resource_namespace, pipeline, owner) (redrive_dead_letter_retention_seconds > 0)
@@ -290,12 +363,15 @@ spec:
             the queue that they come from, which stops dead-lettering once it holds 32.
             Raise deadLetter.maxLength of {{ $labels.resource_namespace }}/{{ $labels.pipeline
             }}, or replay or move messages.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqNearlyFull.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivedlqnearlyfull
           summary: '{{ $labels.queue }} is at {{ $value | humanizePercentage }} of its
             limit'
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
         expr: |
           max by (resource_namespace, pipeline, owner, vhost, queue) (
-            redrive_queue_messages{role="dlq"} / redrive_queue_max_messages{role="dlq"}
+            last_over_time(redrive_queue_messages{role="dlq"}[5m]) / last_over_time(redrive_queue_max_messages{role="dlq"}[5m])
           ) > 0.8
         for: 2m
         labels:
@@ -306,7 +382,7 @@ spec:
             messages that no retry can fix, and that may crash its consumers. Run `kubectl
             -n {{ $labels.resource_namespace }} get pods` to check whether the consumer
             restarts, and inspect some of the messages.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedrivePoisonMessages.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivepoisonmessages
           summary: New messages in the quarantine queue {{ $labels.queue }}
         expr: |
           max by (resource_namespace, pipeline, owner, vhost, queue) (
@@ -319,7 +395,7 @@ spec:
         annotations:
           description: The alerts of this pipeline reach no team. Set spec.owner.team,
             spec.owner.contact and spec.owner.runbook.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDlqWithoutOwner.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/pipeline.md#redrivedlqwithoutowner
           summary: The pipeline {{ $labels.resource_namespace }}/{{ $labels.pipeline }}
             has no owner
         expr: max by (resource_namespace, pipeline) (redrive_pipeline_info{owner=""})
@@ -332,21 +408,22 @@ spec:
       - alert: RedriveRetryStorm
         annotations:
           description: A dependency of the consumer is probably down. Each retry adds
-            load to it, and after the last retry the messages become dead letters. Repair
-            the dependency, or scale the consumer to 0 until it works again.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetryStorm.md
+            load to it, and after the last retry the messages become dead letters. Run
+            `redrive status -n {{ $labels.resource_namespace }}` to check whether the
+            failures continue.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretrystorm
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries {{
             $value | humanize }} messages per second'
         expr: pipeline:redrive_retries:rate5m > 10
         for: 5m
         labels:
-          severity: critical
+          severity: warning
       - alert: RedriveRetryRateHigh
         annotations:
           description: 'More messages than usual fail at first and are processed late:
             {{ $value | humanize }} retries per second. Check the consumer''s log, and
             what was released or changed in the last hours.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetryRateHigh.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretryratehigh
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} retries more
             than three times as many messages as in the day before'
         expr: |
@@ -363,7 +440,7 @@ spec:
             retried. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline
             {{ $labels.pipeline }}`: the conditions name most causes, such as a work queue
             that accepts no messages, or a client that consumes from the retry queue.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetryTierStuck.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/stuck-messages.md#redriveretrytierstuck
           summary: '{{ $value }} messages do not leave the retry queue {{ $labels.queue
             }}'
         expr: |
@@ -384,7 +461,8 @@ spec:
           )
         for: 5m
         labels:
-          severity: critical
+          outage: "true"
+          severity: warning
       - alert: RedriveDeadLetteringStuck
         annotations:
           description: 'The next queue accepts no messages. A queue that holds 32 dead
@@ -392,7 +470,7 @@ spec:
             {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline
             }}`: the condition Ready names the queue that holds them. Make room in the
             next queue, or start its nodes.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDeadLetteringStuck.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/stuck-messages.md#redrivedeadletteringstuck
           summary: Dead letters of {{ $labels.resource_namespace }}/{{ $labels.pipeline
             }} do not reach their next queue
         expr: |
@@ -407,13 +485,14 @@ spec:
           )
         for: 1m
         labels:
-          severity: critical
+          outage: "true"
+          severity: warning
       - alert: RedriveSourceWithoutConsumers
         annotations:
           description: No message of {{ $labels.resource_namespace }}/{{ $labels.pipeline
             }} is processed. Run `kubectl -n {{ $labels.resource_namespace }} get pods`
             to check whether the consumer runs, then check whether it reaches the broker.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveSourceWithoutConsumers.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redrivesourcewithoutconsumers
           summary: '{{ $labels.queue }} has {{ $value }} messages and no consumer'
         expr: |
           max by (resource_namespace, pipeline, owner, vhost, queue) (
@@ -422,14 +501,15 @@ spec:
           )
         for: 5m
         labels:
-          severity: critical
+          outage: "true"
+          severity: warning
       - alert: RedriveBacklogSlow
         annotations:
           description: The consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline
             }} are too slow or blocked, so messages are processed late. Run `kubectl -n
             {{ $labels.resource_namespace }} get pods` to find the consumer, and check
             its log before you add consumers.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBacklogSlow.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redrivebacklogslow
           summary: '{{ $labels.queue }} {{ if gt $value 1e12 }}has a backlog and delivers
             no messages{{ else }}needs {{ $value | humanizeDuration }} to deliver its
             backlog{{ end }}'
@@ -446,21 +526,39 @@ spec:
         for: 10m
         labels:
           severity: warning
-      - alert: RedriveConsumerMistake
+      - alert: RedriveConsumersLoseMessages
         annotations:
-          description: Messages are lost, are redelivered repeatedly, or are not processed.
-            Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace
-            }}` or read the condition ConsumersHealthy to find out what to change.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveConsumerMistake.md
-          summary: 'Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline
-            }} mishandle failed messages: {{ $labels.reason }}'
+          description: The consumers use automatic acknowledgement. Run `redrive check
+            {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to confirm it,
+            and switch them to manual acknowledgement.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redriveconsumerslosemessages
+          summary: Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}
+            lose every message that fails
         expr: |
-          max by (resource_namespace, pipeline, owner, reason) (
-            redrive_pipeline_condition{type="ConsumersHealthy",status="False"}
+          max by (resource_namespace, pipeline, owner) (
+            redrive_pipeline_condition{type="ConsumersHealthy",status="False",reason="AutoAcknowledging"}
+            or ALERTS{alertname="RedriveConsumersLoseMessages",alertstate="firing"}
+            and on (resource_namespace, pipeline) pipeline:redrive_unreported:info
           ) == 1
         for: 1m
         labels:
           severity: critical
+      - alert: RedriveConsumerMistake
+        annotations:
+          description: Messages are redelivered repeatedly, or are not processed. Run
+            `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}`
+            or read the condition ConsumersHealthy to find out what to change.
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redriveconsumermistake
+          summary: 'Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline
+            }} mishandle failed messages: {{ $labels.reason }}'
+        expr: |
+          max by (resource_namespace, pipeline, owner, reason) (
+            redrive_pipeline_condition{type="ConsumersHealthy",status="False",reason!="AutoAcknowledging"}
+          ) == 1
+        for: 15m
+        labels:
+          outage: "true"
+          severity: warning
     - name: redrive-pipelines
       rules:
       - alert: RedriveBrokerUnreachable
@@ -469,10 +567,15 @@ spec:
             If the broker works, it still retries messages. Run `kubectl get retrypipelines
             -A -o wide`: the condition Ready names the cause, such as the network, the
             credentials or the certificate.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerUnreachable.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/broker.md#redrivebrokerunreachable
           summary: The operator can't read vhost {{ $labels.vhost }} of {{ $labels.broker
             }}
-        expr: max by (broker, vhost) (redrive_broker_up) == 0
+        expr: |
+          max by (broker, vhost) (redrive_broker_up) == 0
+          or max by (broker, vhost) (
+            ALERTS{alertname="RedriveBrokerUnreachable",alertstate="firing"}
+            and on (broker, vhost) (last_over_time(redrive_broker_up[10m]) unless on (broker, vhost) redrive_broker_up)
+          )
         for: 3m
         labels:
           severity: critical
@@ -482,7 +585,7 @@ spec:
             repaired it: messages may be lost or misrouted. Run `kubectl -n {{ $labels.resource_namespace
             }} describe retrypipeline {{ $labels.pipeline }}`: the condition Drifted names
             the object and the difference, and status.drift.last the user, if known.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDrift.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/pipeline.md#redrivedrift
           summary: The broker differs from {{ $labels.resource_namespace }}/{{ $labels.pipeline
             }}
         expr: |
@@ -498,7 +601,7 @@ spec:
             an application that declares them at each start. Messages may be lost before
             each repair. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline
             {{ $labels.pipeline }}`: status.drift.last names the user, if known.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDriftRepeated.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/pipeline.md#redrivedriftrepeated
           summary: Redrive has repaired {{ $labels.resource_namespace }}/{{ $labels.pipeline
             }} {{ $value | humanize }} times in an hour
         expr: |
@@ -514,12 +617,14 @@ spec:
             that loses or misroutes messages. Run `kubectl -n {{ $labels.resource_namespace
             }} describe retrypipeline {{ $labels.pipeline }}`: the condition Ready names
             the policy and the key. Narrow the pattern of that policy, or remove the key.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDangerousPolicy.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/pipeline.md#redrivedangerouspolicy
           summary: Another user's policy endangers messages of {{ $labels.resource_namespace
             }}/{{ $labels.pipeline }}
         expr: |
           max by (resource_namespace, pipeline, owner, reason) (
             redrive_pipeline_condition{type="Ready",status="False",reason=~"PolicyShadowed|PolicyConflict"}
+            or ALERTS{alertname="RedriveDangerousPolicy",alertstate="firing"}
+            and on (resource_namespace, pipeline) pipeline:redrive_unreported:info
           ) == 1
         for: 1m
         labels:
@@ -530,7 +635,7 @@ spec:
             an edit. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline
             {{ $labels.pipeline }}`: the message of the condition Ready names the next
             step.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedrivePipelineNotReady.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/pipeline.md#redrivepipelinenotready
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} is not Ready:
             {{ $labels.reason }}'
         expr: |
@@ -553,13 +658,16 @@ spec:
             describe retrypipeline {{ $labels.pipeline }}`: status.recovery names the
             reason. Then check the dependency of the consumers, and that the operator
             runs.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRetriesPaused.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveretriespaused
           summary: Retries of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}
             are paused
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
         expr: |
           max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused) == 1
           or (
-            last_over_time((max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused))[1d:1m]) == 1
+            last_over_time(pipeline:redrive_retries_paused:bool[1d]) == 1
             and on () absent(redrive_pipeline_info)
           )
         for: 15m
@@ -570,9 +678,12 @@ spec:
           description: The work of these messages is not done, and Redrive does not replay
             them again. Run `redrive inspect {{ $labels.pipeline }} -n {{ $labels.resource_namespace
             }}` to find out why they fail, then replay, move or delete them.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveMessagesGivenUp.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redrivemessagesgivenup
           summary: Recovery has given up on {{ $value }} messages of {{ $labels.resource_namespace
             }}/{{ $labels.pipeline }}
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
         expr: |
           max by (resource_namespace, pipeline, owner) (redrive_recovery_given_up_messages) > 0
         for: 5m
@@ -583,9 +694,12 @@ spec:
           description: 'Dead letters are not replayed automatically. Run `kubectl -n {{
             $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}`:
             status.recovery.message names the cause.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveRecoveryBlocked.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriverecoveryblocked
           summary: Recovery of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}
             is blocked
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
         expr: |
           max by (resource_namespace, pipeline, owner) (max_over_time(redrive_recovery_state{state="Blocked"}[5m])) == 1
         for: 30m
@@ -599,7 +713,7 @@ spec:
             or failed again. Run `kubectl -n {{ $labels.resource_namespace }} describe
             dlqreplay {{ $labels.replay }}`: status.summary names the cause. Repair it,
             and replay ten messages before the rest.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayStopped.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplaystopped
           summary: Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} ended
             as {{ $labels.phase }}
         expr: |
@@ -617,7 +731,7 @@ spec:
             broker, or until messages no longer fail. Other replays of the pipeline wait
             for it. Run `kubectl -n {{ $labels.resource_namespace }} describe dlqreplay
             {{ $labels.replay }}`: status.progress.message names the cause.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayPaused.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplaypaused
           summary: Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} has waited
             for half an hour
         expr: |
@@ -634,7 +748,7 @@ spec:
             `kubectl -n {{ $labels.resource_namespace }} describe dlqreplay {{ $labels.replay
             }}`: the condition Audited names the cause, and status.progress.unaudited
             the number of these messages.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayUnaudited.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplayunaudited
           summary: Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} moves
             messages without durable audit records
         expr: |
@@ -650,7 +764,7 @@ spec:
           description: The replay moves no messages until a user other than the requester
             approves it. That user checks the plan and runs `redrive approve {{ $labels.replay
             }} -n {{ $labels.resource_namespace }}`.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayAwaitingApproval.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplayawaitingapproval
           summary: Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} waits
             for approval
         expr: |
@@ -665,7 +779,7 @@ spec:
           description: The consumers of {{ $labels.pipeline }} receive messages that failed
             before. Watch their logs for errors. To pause the replay, run `redrive suspend
             {{ $labels.replay }} -n {{ $labels.resource_namespace }}`.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayStarted.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplaystarted
           summary: Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} moves
             messages
         expr: |
@@ -682,7 +796,7 @@ spec:
             run has ended. Run `kubectl -n {{ $labels.resource_namespace }} get retrypipeline
             {{ $labels.pipeline }}` to check that no messages return to the dead-letter
             queue (column DLQ).
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReplayFinished.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivereplayfinished
           summary: Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} is complete
         expr: |
           max by (resource_namespace, replay, pipeline, owner) (redrive_replay_phase{phase="Completed"}) == 1
@@ -697,7 +811,7 @@ spec:
             audit trail has a record of each. To print the records, run `redrive audit
             {{ $labels.replay }} -n {{ $labels.resource_namespace }}` with the options
             --broker and --audit-vhost.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDiscardDone.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/replays.md#redrivediscarddone
           summary: Replay {{ $labels.resource_namespace }}/{{ $labels.replay }} deleted
             {{ $value }} dead letters
         expr: |
@@ -721,7 +835,7 @@ spec:
             not run, the broker still retries messages, but Redrive repairs nothing and
             starts no replay. Run `kubectl get pods -A -l app.kubernetes.io/name=redrive,app.kubernetes.io/component=controller`
             to check whether its pods run, then check whether Prometheus scrapes them.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveOperatorDown.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/operator.md#redriveoperatordown
           summary: Prometheus receives no metrics from the operator
         expr: absent(redrive_build_info)
         for: 5m
@@ -733,7 +847,7 @@ spec:
             starts no replay. With two leaders, one has lost the Lease and stops writing
             within seconds. Run `kubectl -n {{ $labels.namespace }} get lease {{ $labels.name
             }} -o yaml` to find the holder, and check the logs of the pods.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveNoLeader.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/operator.md#redrivenoleader
           summary: '{{ $value }} operator pods hold the Lease {{ $labels.namespace }}/{{
             $labels.name }}'
         expr: sum by (namespace, name) (leader_election_master_status and on (instance)
@@ -746,7 +860,7 @@ spec:
           description: Redrive applies edits late or not at all. Run `kubectl get retrypipelines,dlqreplays
             -A -o wide` and read the operator's log to find the cause, often a broker
             or a missing RBAC permission.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveReconcileErrors.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/operator.md#redrivereconcileerrors
           summary: '{{ $value | humanizePercentage }} of the reconciliations of the controller
             {{ $labels.controller }} fail'
         expr: |
@@ -764,24 +878,30 @@ spec:
             budget of the objective {{ $labels.slo }} lasts two days. Run `kubectl -n
             {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline
             }}` to find out which queues fill up, then check the consumer and its dependencies.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBudgetBurnsFast.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redrivebudgetburnsfast
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} uses its error
             budget {{ $value | humanize }} times as fast as allowed'
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
         expr: |
           pipeline:redrive_budget_burn:ratio1h > 14.4
           and pipeline:redrive_budget_burn:ratio5m > 14.4
         for: 2m
         labels:
-          severity: critical
+          severity: warning
       - alert: RedriveBudgetBurnsSlowly
         annotations:
           description: Some messages fail all the time. At this rate the monthly budget
             of the objective {{ $labels.slo }} lasts five days. Run `redrive inspect {{
             $labels.pipeline }} -n {{ $labels.resource_namespace }}` to find out which
             messages fail.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBudgetBurnsSlowly.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redrivebudgetburnsslowly
           summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} uses its error
             budget {{ $value | humanize }} times as fast as allowed'
+          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
+            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
+            ({{ .Labels.cause }}){{ end }}'
         expr: |
           pipeline:redrive_budget_burn:ratio6h > 6
           and pipeline:redrive_budget_burn:ratio30m > 6
@@ -797,7 +917,7 @@ spec:
             producers and replays. Without file descriptors the node accepts no new connections.
             Run `rabbitmqctl status` on the node to find the cause. Check which queues
             have grown, and pause replays.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerAlarm.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/broker.md#redrivebrokeralarm
           summary: Resource alarm on {{ $labels.rabbitmq_node }}
         expr: |
           max by (instance) (
@@ -816,7 +936,7 @@ spec:
             nor deliver messages, and dead letters that lead to them are held. Run `rabbitmqctl
             cluster_status` to find the missing nodes, and start them. Do not remove a
             node from the cluster while it can return.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerNodeDown.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/broker.md#redrivebrokernodedown
           summary: '{{ $labels.rabbitmq_node }} can''t reach {{ $value }} nodes of its
             cluster'
         expr: |
@@ -832,7 +952,7 @@ spec:
             flag mandatory. A binding is missing, or a routing key is wrong. First run
             `kubectl get retrypipelines -A -o wide` to check the pipelines on this broker
             for drift.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveUnroutableMessages.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/broker.md#redriveunroutablemessages
           summary: '{{ $labels.instance }} dropped {{ $value | humanize }} messages that
             it could not route to a queue'
         expr: |
@@ -847,7 +967,7 @@ spec:
           description: 'These messages crash their consumers, or the consumers crash for
             another reason. The exporter does not report the queue: check quarantine and
             dead-letter queues for new messages, and the consumers for restarts.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDeliveryLimitHits.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redrivedeliverylimithits
           summary: '{{ $value | humanize }} messages on {{ $labels.instance }} exceeded
             their delivery limit'
         expr: |
@@ -863,7 +983,7 @@ spec:
             exchange. Find the queue: it has no pipeline, or the policy of its pipeline
             is overridden or missing. `kubectl get retrypipelines -A` shows such pipelines
             as not Ready.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDeadLettersDropped.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/broker.md#redrivedeadlettersdropped
           summary: '{{ $labels.instance }} deleted {{ $value | humanize }} messages that
             failed'
         expr: |
@@ -882,7 +1002,7 @@ spec:
             letters dead-letters no further messages. Find the queue that has more messages
             than ready and unacknowledged ones, and make room in the queue that its dead
             letters lead to.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveDeadLettersUnconfirmed.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/stuck-messages.md#redrivedeadlettersunconfirmed
           summary: '{{ $value }} dead letters on {{ $labels.instance }} do not reach their
             next queue'
         expr: |
@@ -911,7 +1031,7 @@ spec:
           description: 'These messages have failed for good, and no pipeline manages the
             queue. Find the owner of the queue, and create a RetryPipeline for it: `redrive
             import` prints the manifest.'
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerDlqDeep.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivebrokerdlqdeep
           summary: '{{ $value }} dead letters in {{ $labels.queue }} of vhost {{ $labels.vhost
             }}'
         expr: |
@@ -924,12 +1044,12 @@ spec:
         annotations:
           description: The consumer of the work queue or one of its dependencies is failing.
             Find the common cause in the consumer's log before you move any messages back.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerDlqGrowing.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/dead-letters.md#redrivebrokerdlqgrowing
           summary: '{{ $labels.queue }} of vhost {{ $labels.vhost }} grows by {{ $value
             | humanize }} messages per second'
         expr: |
           sum by (vhost, queue) (deriv(rabbitmq_detailed_queue_messages{queue=~".+[.]dlq([.]quarantine[.].+)?"}[5m])) > 1
-          unless on (vhost, queue) redrive_queue_messages
+          unless on (vhost, queue) last_over_time(redrive_queue_messages[1h])
         for: 5m
         labels:
           severity: critical
@@ -938,7 +1058,7 @@ spec:
           description: The messages are not processed. The queue has a dead-letter queue,
             so it is probably a work queue. Check whether its consumer runs and reaches
             the broker.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerSourceWithoutConsumers.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redrivebrokersourcewithoutconsumers
           summary: '{{ $labels.queue }} of vhost {{ $labels.vhost }} has {{ $value }}
             messages and no consumer'
         expr: |
@@ -949,7 +1069,7 @@ spec:
             and on (vhost, queue)
             label_replace(rabbitmq_detailed_queue_messages{queue=~".+[.]dlq"}, "queue", "$1", "queue", "(.+)[.]dlq")
           )
-          unless on (vhost, queue) redrive_queue_messages
+          unless on (vhost, queue) last_over_time(redrive_queue_messages[1h])
         for: 5m
         labels:
           severity: critical
@@ -958,7 +1078,7 @@ spec:
           description: The next queue accepts no messages, so this queue dead-letters
             no further messages. Make room in the next queue, or start its nodes. Messages
             that wait for a delayed retry of RabbitMQ 4.3 count as well.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/RedriveBrokerDeadLetteringStuck.md
+          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/stuck-messages.md#redrivebrokerdeadletteringstuck
           summary: '{{ $labels.queue }} of vhost {{ $labels.vhost }} holds {{ $value }}
             dead letters'
         expr: |
@@ -967,7 +1087,7 @@ spec:
               - rabbitmq_detailed_queue_messages_ready
               - rabbitmq_detailed_queue_messages_unacked
           ) >= 32
-          unless on (vhost, queue) redrive_queue_messages
+          unless on (vhost, queue) last_over_time(redrive_queue_messages[1h])
         for: 10m
         labels:
           severity: critical
@@ -995,6 +1115,53 @@ spec:
             sum by (vhost, queue) (rate(rabbitmq_detailed_queue_messages_acked_total[5m]))
           )
         record: pipeline:redrive_acknowledged:rate5m
+    - name: redrive-outage-state
+      rules:
+      - expr: |
+          max by (resource_namespace, pipeline, owner) (redrive_queue_messages{role="dlq"})
+          or max by (resource_namespace, pipeline, owner) (last_over_time(redrive_queue_messages{role="dlq"}[5m]))
+        record: pipeline:redrive_dead_letters:messages
+      - expr: pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[1h])
+        record: pipeline:redrive_dead_letters:growth1h
+      - expr: |
+          topk by (resource_namespace, pipeline) (1,
+            max by (resource_namespace, pipeline, owner, cause, summary) (redrive_dead_letter_cause_messages)
+          )
+          or on (resource_namespace, pipeline) (
+            pipeline:redrive_top_cause:messages
+            and on (resource_namespace, pipeline) pipeline:redrive_dead_letters:messages > 0
+          )
+        record: pipeline:redrive_top_cause:messages
+      - expr: max by (resource_namespace, pipeline, owner) (redrive_pipeline_retries_paused)
+        record: pipeline:redrive_retries_paused:bool
+      - expr: |
+          max by (resource_namespace, pipeline) (last_over_time(redrive_pipeline_info[10m]))
+          unless on (resource_namespace, pipeline) redrive_pipeline_info
+        record: pipeline:redrive_unreported:info
+      - expr: |
+          (
+            pipeline:redrive_dead_letters:growth1h
+            or 0 * max by (resource_namespace, pipeline, owner) (ALERTS{outage="true",pipeline!="",resource_namespace!=""})
+          )
+          and on (resource_namespace, pipeline, owner) (
+            ALERTS{outage="true",alertstate="firing"}
+            unless (
+              ALERTS{alertname="RedriveOutageUnresolved"}
+              and on (resource_namespace, pipeline)
+              pipeline:redrive_dead_letters:messages < max_over_time(pipeline:redrive_dead_letters:messages[10m])
+            )
+          )
+        record: pipeline:redrive_outage:dead_letters
+      - expr: |
+          count by (owner) (
+            ALERTS{outage="true",owner!="",alertstate="firing"}
+            or ALERTS{outage="true",owner!="",alertname="RedriveOutageUnresolved"}
+          )
+          or count by (resource_namespace) (
+            ALERTS{outage="true",owner="",alertstate="firing"}
+            or ALERTS{outage="true",owner="",alertname="RedriveOutageUnresolved"}
+          )
+        record: team:redrive_outage_alerts:count
     - name: redrive-slo
       rules:
       - expr: pipeline:redrive_acknowledged:rate5m + pipeline:redrive_dead_letters:rate5m

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::{StatusArguments, count};
 use crate::actions::{list, overview};
 use crate::api::conditions::PipelineCondition;
-use crate::api::{DlqReplay, RetryPipeline};
+use crate::api::{DlqReplay, RecoveryState, RecoveryStatus, RetryPipeline};
 use crate::cli::CommandOutcome;
 use crate::cli::escape::clean;
 use crate::cli::suggested_command::SuggestedCommand;
@@ -25,6 +25,8 @@ struct PipelineStatusRow {
     dead_letters: Option<i64>,
     state: String,
     top_cause: Option<String>,
+    recovery: Option<RecoveryStatus>,
+    retries_paused: bool,
 }
 
 #[derive(Serialize)]
@@ -68,7 +70,18 @@ fn pipeline_row(pipeline: &RetryPipeline) -> PipelineStatusRow {
         dead_letters: overview::dead_letters(pipeline),
         state: clean(state),
         top_cause: status.and_then(|status| status.dead_letters.as_ref()?.top_cause.as_deref()).map(clean),
+        recovery: pipeline.recovery_status().cloned(),
+        retries_paused: pipeline.has_paused_retries(),
     }
+}
+
+/// `None` if recovery has nothing to report.
+fn recovery_row(row: &PipelineStatusRow) -> Option<[String; 5]> {
+    let recovery = row.recovery.as_ref()?;
+    let state = format!("{:?} ({})", recovery.state, recovery.reason);
+    let retries = if row.retries_paused { "paused" } else { "on" }.to_owned();
+    (recovery.state != RecoveryState::Idle || recovery.given_up > Some(0) || row.retries_paused)
+        .then(|| [row.namespace.clone(), row.name.clone(), count(recovery.given_up), state, retries])
 }
 
 fn replay_row(replay: &DlqReplay) -> ReplayStatusRow {
@@ -86,6 +99,7 @@ fn tables(
     pipelines: Vec<PipelineStatusRow>,
     replays: Vec<ReplayStatusRow>,
 ) -> String {
+    let recoveries: Vec<_> = pipelines.iter().filter_map(recovery_row).collect();
     let rows = pipelines.into_iter().map(|row| {
         [row.namespace, row.name, count(row.dead_letters), row.state, row.top_cause.unwrap_or_default()]
     });
@@ -94,6 +108,10 @@ fn tables(
             .to_owned(),
         _ => arguments.table(["NAMESPACE", "PIPELINE", "DEAD LETTERS", "STATE", "TOP CAUSE"], rows),
     };
+    if !recoveries.is_empty() {
+        let head = ["NAMESPACE", "PIPELINE", "GIVEN UP", "RECOVERY", "RETRIES"];
+        let _ = write!(out, "\n{}", arguments.table(head, recoveries.into_iter()));
+    }
     if !replays.is_empty() {
         let rows = replays
             .into_iter()

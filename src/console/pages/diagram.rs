@@ -67,9 +67,10 @@ fn links(pipeline: &RetryPipeline, path: &str) -> BTreeMap<String, String> {
 
 pub(super) fn problems(pipeline: &RetryPipeline) -> Markup {
     let drift = pipeline.status.as_ref().and_then(|status| status.drift.as_ref()?.last.as_ref());
+    let mut shown = std::collections::HashSet::new();
     html! {
         @for (kind, status, tone) in PROBLEMS {
-            @if let Some(found) = super::parts::condition(pipeline, kind).filter(|found| found.status == status) {
+            @if let Some(found) = super::parts::condition(pipeline, kind).filter(|found| found.status == status && shown.insert(&found.message)) {
                 p class={ "notice " (tone) } { b { (words(&found.reason)) ": " } (plain_text(&found.message)) }
             }
         }

@@ -163,13 +163,18 @@ fn by_user(facts: &RecoveryFacts<'_>) -> Option<Blockage> {
             && replay.summary().is_none()
             && (needs_turn(replay, facts.now) || withholds_messages(replay))
     });
-    let (reason, message) = match open.map(|replay| (replay.name_any(), &replay.spec.pipeline_ref.name)).min()
-    {
-        Some((name, other)) if *other != facts.pipeline.name_any() => (
+    let open =
+        open.map(|replay| (replay.name_any(), &replay.spec.pipeline_ref.name, withholds_messages(replay)));
+    let (reason, message) = match open.min() {
+        Some((name, other, _)) if *other != facts.pipeline.name_any() => (
             "ManualReplay",
             format!("the replay {name} of the pipeline {other} reads the same DLQ, and has priority"),
         ),
-        Some((name, _)) => ("ManualReplay", format!("the replay {name} has priority until it ends")),
+        Some((name, _, true)) => (
+            "ManualReplay",
+            format!("the replay {name} awaits approval, and has priority: approve or cancel it"),
+        ),
+        Some((name, ..)) => ("ManualReplay", format!("the replay {name} has priority until it ends")),
         None if facts.pipeline.spec.breaker_mode() == Some(BreakerMode::ForceOpen) => (
             "ForcedOpen",
             "the circuit breaker is forced open: change recovery.circuitBreaker.mode".to_owned(),

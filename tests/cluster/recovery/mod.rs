@@ -270,6 +270,8 @@ async fn the_breaker_can_only_report_and_can_be_forced_open() {
     world.until("orders", "retries are paused", RetryPipeline::has_paused_retries).await;
     world.until_recovery_is("ForcedOpen").await;
     assert_eq!(service.attempts_of_next(40).await, 1);
+    let (_, out, err) = crate::inspect::run(&["status", "-n", &world.namespace], &[]).await;
+    assert!(out.lines().any(|line| line.contains("(ForcedOpen)") && line.ends_with("paused")), "{out}{err}");
 
     // The queues are retained, so they must not be left without their retries.
     world.delete("orders").await;

@@ -22,13 +22,19 @@ spec:
         object.metadata.?annotations[?'redrive.dev/changed-by'].orValue('')
         != oldObject.metadata.?annotations[?'redrive.dev/changed-by'].orValue('')
   variables:
+    # The same expression as in replay-identity.yaml.
+    - name: caller
+      expression: >-
+        request.userInfo.username != 'redrive:console' ? request.userInfo.username
+        : request.userInfo.extra['redrive.dev/user'][0]
+        + ('redrive.dev/names' in request.userInfo.extra ? '' : ' (team console)')
     - name: changedBy
       expression: object.metadata.?annotations[?'redrive.dev/changed-by'].orValue('')
     # The annotation is valid for one change of one replay, so that it can't be reused for others.
     - name: ofThisReplay
       expression: oldObject.metadata.uid + '/'
     - name: ofThisChange
-      expression: variables.ofThisReplay + string(oldObject.metadata.generation + 1) + ' ' + request.userInfo.username
+      expression: variables.ofThisReplay + string(oldObject.metadata.generation + 1) + ' ' + variables.caller
   validations:
     - expression: >-
         !variables.changedBy.startsWith(variables.ofThisReplay)

@@ -26,8 +26,14 @@ spec:
     - name: the-spec-changes
       expression: request.operation == 'CREATE' || object.spec != oldObject.spec
   variables:
+    # The team console acts as the user redrive:console, and names the signed-in user in an extra field. It may send
+    # redrive.dev/names only if the administrator has stated how its names correspond to those of the cluster.
+    # Otherwise the name gets a suffix, which stays in the immutable spec.requestedBy.
     - name: caller
-      expression: request.userInfo.username
+      expression: >-
+        request.userInfo.username != 'redrive:console' ? request.userInfo.username
+        : request.userInfo.extra['redrive.dev/user'][0]
+        + ('redrive.dev/names' in request.userInfo.extra ? '' : ' (team console)')
     - name: requester
       expression: object.spec.?requestedBy.orValue('')
     - name: approver
@@ -38,7 +44,9 @@ spec:
     - expression: request.operation != 'CREATE' || variables.requester == variables.caller
       message: "spec.requestedBy must be the user who creates the replay: set it to your own user name"
       messageExpression: >-
-        (variables.requester == '' ? 'spec.requestedBy is missing'
+        variables.caller == 'redrive:console'
+        ? 'the admission policies ignore the team console: set admission.teamConsole in the release that installs them'
+        : (variables.requester == '' ? 'spec.requestedBy is missing'
         : 'spec.requestedBy is ' + variables.requester + ', which is not your user name')
         + ': set it to ' + variables.caller + ', the user who creates the replay'
     - expression: request.operation != 'CREATE' || !has(object.spec.approval)
@@ -70,6 +78,22 @@ spec:
         request.operation != 'UPDATE' || !has(oldObject.spec.approval)
         || has(object.spec.approval) && object.spec.approval == oldObject.spec.approval
       message: "an approval never changes once set: set cancel, and create a new DlqReplay"
+    # The operator requires the remaining rules only if the variable caller accepts names from the team console.
+    - expression: >-
+        request.userInfo.username != 'redrive:console'
+        || request.userInfo.extra['redrive.dev/user'].map(name, name != '') == [true]
+      message: "the team console must name exactly one user in the extra field redrive.dev/user"
+    - expression: "!variables.isApproved || !variables.approver.endsWith(' (team console)')"
+      message: "approval in the team console is off: use redrive approve, or set the chart value console.approvals.names"
+    - expression: "!variables.isApproved || !variables.requester.endsWith(' (team console)')"
+      message: >-
+        this replay was requested in the team console while console.approvals.names was not set, so any approver could
+        be its requester: request it again with redrive replay
+    # lowerAscii would miss other alphabets. The name is literal text between \Q and \E.
+    - expression: >-
+        !variables.isApproved
+        || !variables.approver.matches(r'(?i)^\Q' + variables.requester.replace(r'\E', r'\e') + r'\E$')
+      message: "the names of requester and approver differ only in letter case: let another user approve"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

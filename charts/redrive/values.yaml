@@ -20,9 +20,9 @@ global:
 ## CRDs
 
 crds:
-  # Whether the chart installs and upgrades the CRDs of RetryPipeline and DlqReplay. Only one release in a cluster may do so.
+  # Whether the chart installs and upgrades the CRDs of RetryPipeline, DlqReplay and CauseNoteSet. Only one release in a cluster may do so.
   enabled: true
-  # Whether the CRDs, and with them all pipelines and replays, are kept when the release is uninstalled.
+  # Whether the CRDs, and with them all pipelines, replays and notes, are kept when the release is uninstalled.
   keep: true
 
 ## Image
@@ -108,16 +108,16 @@ serviceAccount:
   # Annotations of the operator's service account.
   annotations: {}
 rbac:
-  # Whether the chart creates the roles and role bindings of the operator and its replay workers.
+  # Whether the chart creates the roles and role bindings of the operator, its replay workers and the team console.
   create: true
-  # Only with `watchNamespaces`: create a Role in the namespace `default`, with which the operator reads the API server's address, to refuse it as a broker. Without the Role it uses the address in the pod's environment.
+  # Only with `watchNamespaces` or `console.enabled`: create a Role in the namespace `default`, with which the operator or the console reads the API server's address, to refuse it as a broker. Without the Role it uses the address in the pod's environment.
   apiServerAddress: true
   # Only with `watchNamespaces`: create a ClusterRole, with which the operator reads the admission policies by name. Without it a replay that needs an approval ends as ApprovalUnverifiable.
   readPolicies: false
 people:
-  # Whether the chart creates the roles for users: redrive-viewer, redrive-requester, redrive-approver, redrive-pipeline-editor and redrive-pipeline-guard. They are ClusterRoles, and with `watchNamespaces` also Roles in these namespaces. A release with `watchNamespaces` and neither CRDs nor admission policies has only the Roles.
+  # Whether the chart creates the roles for users: redrive-viewer, redrive-inspector, redrive-body-reader, redrive-requester, redrive-approver, redrive-pipeline-editor and redrive-pipeline-guard. They are ClusterRoles, and with `watchNamespaces` also Roles in these namespaces. A release with `watchNamespaces` and neither CRDs nor admission policies has only the Roles.
   create: true
-  # Whether the built-in role view includes redrive-viewer, and the built-in roles edit and admin also include redrive-requester and redrive-pipeline-editor. None of the three includes the verbs approve and guard.
+  # Whether the built-in role view includes redrive-viewer, and the built-in roles edit and admin also include redrive-requester and redrive-pipeline-editor. None of the three includes the verbs approve, guard, inspect and read-bodies.
   aggregate: true
 
 ## Admission policies
@@ -129,6 +129,86 @@ admission:
   clusterFloor: ""
   # Whether an admission policy fills in the requester's name if a replay omits it: `Auto` if the API server supports it (Kubernetes 1.36), `Always` or `Never`.
   stampRequester: Auto
+  # Whether the policies accept user names from the team console of another release. `console.enabled` implies it.
+  teamConsole: false
+
+## Team console
+
+console:
+  # Whether the chart installs the team console: https://github.com/redrive/redrive/blob/main/docs/install/team-console.md. Its pod shares the operator's image, security contexts, `nodeSelector`, `tolerations`, node affinity, `priorityClassName`, `podLabels`, `podAnnotations`, `bindAddress` and `allowLocalBrokers`.
+  enabled: false
+  # The URL that users open, without a path, such as `https://redrive.example.com`.
+  url: ""
+  # The name of the cluster on each page. Empty: the host of `url`.
+  clusterName: ""
+  oidc:
+    # The issuer URL of the OIDC provider.
+    issuer: ""
+    # The client id. The client's redirect URI is `url`, followed by `/auth/callback`.
+    clientId: ""
+    # The Secret with the key `clientSecret`, in the namespace of the release.
+    secretName: ""
+    # The Secret with the key `ca.crt`, if the provider has a private CA.
+    caSecretName: ""
+    # The scopes to request. Empty: `openid`, `email`, `profile`, and `groupsClaim` if the provider has such a scope.
+    scopes: []
+    # The claim with the user's name. Users must not be able to change it.
+    usernameClaim: email
+    # A prefix for that name, such as the one that the API server adds.
+    usernamePrefix: ""
+    # The claim with the user's groups.
+    groupsClaim: groups
+  # Seconds until a user has to pass through the provider again.
+  sessionSeconds: 3600
+  # The provider's groups whose members may sign in. Bind roles to them as `redrive:GROUP`.
+  groups: []
+  # The connection Secrets with which the console may read dead letters, by namespace, such as `{shop: [rabbit-replay]}`.
+  secrets: {}
+  # Further namespaces to search for users who may not list pipelines cluster-wide, in addition to those of `secrets` and `watchNamespaces`.
+  namespaces: []
+  approvals:
+    # How names in the console correspond to names in the cluster. `SameAsCluster`: claim and prefix give each user's name in the cluster. `ConsoleOnly`: no user of the console can also request or approve with kubectl. Empty: the console can't approve, and its requests can't be approved.
+    names: ""
+  # The port of the pod, for pages and probes. The Service has port 80.
+  port: 8080
+  # The memory for all scans of queues together, in MiB. One scan takes at most a quarter.
+  scanMemoryMiB: 256
+  # The minimum time between two scans of one queue, in seconds.
+  minScanIntervalSeconds: 30
+  # Resources of the console. The memory limit must be at least 256 MiB above `scanMemoryMiB`.
+  resources:
+    requests:
+      cpu: 50m
+      memory: 128Mi
+    limits:
+      memory: 512Mi
+  # Run the console on the node's network. `port` must be free on the node.
+  hostNetwork: false
+  # Additional environment variables of the console's container.
+  extraEnv: []
+  ingress:
+    # Whether the chart creates an Ingress for the host of `url`.
+    enabled: false
+    # The class of the Ingress. Empty: the cluster's default.
+    className: ""
+    # The Secret with the certificate. Empty: the ingress controller supplies it.
+    tlsSecretName: ""
+    # Annotations of the Ingress.
+    annotations: {}
+  httpRoute:
+    # Whether the chart creates an HTTPRoute for the host of `url`. It needs the Gateway API.
+    enabled: false
+    # The HTTPS listeners of Gateways, as `parentRefs` in an HTTPRoute.
+    parentRefs: []
+  networkPolicy:
+    # With `networkPolicy.enabled`: the clients that may connect, such as the ingress controller, as `from` in a NetworkPolicy. Empty: all.
+    from: []
+    provider:
+      # Ports of the OIDC provider.
+      ports:
+        - 443
+      # Addresses of the OIDC provider. Empty: all.
+      to: []
 
 ## Pods
 
@@ -241,6 +321,8 @@ prometheusRule:
   labels: {}
   # Labels for all alerts.
   alertLabels: {}
+  # The address of your copy of `docs/runbooks`. Each alert's `runbook_url` adds a page and an anchor, such as `/outage.md#redriveoutage`. Empty: the project's repository.
+  runbookBaseUrl: ""
   # Names of alerts to omit.
   disabled: []
   # Changes to single alerts, by the alert's name: `enabled`, `severity`, `for`, `threshold` (the number that the alert's expression compares with last), `labels`, `annotations`. For example, `threshold` is 3600 seconds since the first failure for RedriveNewCause, 0.8 of the retention for RedriveDeadLettersExpiring, and 900 seconds to deliver the backlog for RedriveBacklogSlow.
@@ -268,7 +350,7 @@ dashboards:
 ## Network policies
 
 networkPolicy:
-  # Whether the chart creates NetworkPolicies for the pods of the operator and the replay workers. Off by default, because they would block a broker that uses an unusual port.
+  # Whether the chart creates NetworkPolicies for the pods of the operator, the replay workers and the team console. Off by default, because they would block a broker that uses an unusual port.
   enabled: false
   dns:
     # Ports of the DNS servers, for UDP and TCP. OpenShift's listen on 5353.
@@ -305,7 +387,7 @@ networkPolicy:
     from: []
   # Additional ingress rules for the operator's pods.
   extraIngress: []
-  # Additional egress rules for the pods of the operator and the replay workers.
+  # Additional egress rules for the pods of the operator, the replay workers and the team console.
   extraEgress: []
 
 ## Extras

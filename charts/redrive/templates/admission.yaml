@@ -13,6 +13,9 @@
 {{- range $object.spec.variables }}
 {{- if eq .name "clusterFloor" }}
 {{- $_ := set . "expression" (squote $.Values.admission.clusterFloor) }}
+{{- else if and (eq .name "caller") (not ($.Values.console).enabled) (not $.Values.admission.teamConsole) }}
+{{- /* Operators without the team console accept only this expression, and still run during an upgrade. */}}
+{{- $_ := set . "expression" "request.userInfo.username" }}
 {{- end }}
 {{- end }}
 ---

@@ -6,7 +6,8 @@
 //!
 //! Guarantees: a policy counts only if it matches the same requests, under the same conditions,
 //! with every one of our rules, refuses what it can't evaluate, and is bound everywhere with `Deny`.
-//! Stricter is fine: further rules, and other wording of messages.
+//! Stricter is fine: further rules, and other wording of messages. A policy that takes no names from the team console
+//! counts too, so that the operator can be upgraded before the policies and rolled back after them.
 //!
 //! Limits: a user who may change these policies can weaken and restore them unnoticed, and cluster administrators
 //! can bypass them. The policy that fills in the requester is for convenience, and is not checked.
@@ -35,6 +36,13 @@ const RECOVERY_MANIFEST: &str = include_str!("../../../admission/pipeline-recove
 
 /// The one variable that a cluster may set to a text of its own.
 const CLUSTER_FLOOR: &str = "clusterFloor";
+
+/// The variable with the user's name, and its expression in a cluster without the team console.
+const CALLER: &str = "caller";
+const AUTHENTICATED_USER: &str = "request.userInfo.username";
+
+/// The number of rules at the end of `replay-identity.yaml` that only the team console needs.
+const TEAM_CONSOLE_RULES: usize = 4;
 
 /// How long API servers may take until a new policy is in effect. They need about one second.
 const SETTLING: SignedDuration = SignedDuration::from_secs(5);
@@ -280,7 +288,10 @@ fn policy_faults(wanted: &ValidatingAdmissionPolicy, found: &Installed) -> Vec<P
         faults.push(PolicyFault::Rewritten);
     }
     let rules = found.validations.as_deref().unwrap_or_default();
-    let lacking = wanted.validations.iter().flatten().filter(|wanted| {
+    let required = wanted.validations.as_deref().unwrap_or_default();
+    let is_without_console = wanted_variables.iter().zip(found_variables).any(omits_team_console);
+    let optional = if is_without_console { TEAM_CONSOLE_RULES } else { 0 };
+    let lacking = required.iter().take(required.len().saturating_sub(optional)).filter(|wanted| {
         // Messages may differ, and further rules are allowed.
         !rules.iter().any(|rule| rule.expression == wanted.expression)
     });
@@ -330,12 +341,18 @@ fn explicit_rules(rules: &mut [NamedRuleWithOperations]) {
     }
 }
 
-/// Whether the variables are ours, but for the floor that a cluster may set.
+/// Whether the variables are ours, apart from the floor of the cluster and the team console.
 fn same_variables(wanted: &[Variable], found: &[Variable]) -> bool {
     wanted.len() == found.len()
         && wanted.iter().zip(found).all(|(wanted, found)| {
-            wanted == found || wanted.name == CLUSTER_FLOOR && found.name == CLUSTER_FLOOR && is_text(found)
+            wanted == found
+                || omits_team_console((wanted, found))
+                || wanted.name == CLUSTER_FLOOR && found.name == CLUSTER_FLOOR && is_text(found)
         })
+}
+
+fn omits_team_console((wanted, found): (&Variable, &Variable)) -> bool {
+    wanted != found && wanted.name == CALLER && found.name == CALLER && found.expression == AUTHENTICATED_USER
 }
 
 /// Whether this is one text in quotes, and no expression that could say anything else.

@@ -11,6 +11,7 @@ mod people;
 mod place;
 mod recovery;
 mod status;
+mod team_console;
 mod verified;
 mod written;
 

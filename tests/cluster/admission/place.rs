@@ -185,7 +185,7 @@ impl Place {
         person
     }
 
-    async fn bind(&self, person: &Person, subject: &Value, roles: &[&str]) {
+    pub(crate) async fn bind(&self, person: &Person, subject: &Value, roles: &[&str]) {
         for role in roles {
             let name = format!("{}-{role}", person.name.replace([':', '@'], "-"));
             self.apply(&json!({
@@ -277,7 +277,7 @@ pub(crate) async fn until<F: Future<Output = bool>>(what: &str, mut look: impl F
 }
 
 /// The manifests, under names of this namespace, and for nothing but namespaces with its label.
-fn documents(texts: &[&str], namespace: &str) -> Vec<Value> {
+pub(crate) fn documents(texts: &[&str], namespace: &str) -> Vec<Value> {
     let documents = texts.iter().flat_map(|text| serde_yaml::Deserializer::from_str(text));
     let mut documents: Vec<Value> = documents.map(|text| Value::deserialize(text).unwrap()).collect();
     for document in &mut documents {

@@ -40,7 +40,8 @@ fn definitions_and_policies_are_rendered_as_they_are() {
     }
     wanted.retain(|object| object["kind"] != "ClusterRole");
     for helm in HELMS {
-        let found = objects(&helm.template(&["--set=admission.stampRequester=Always"]));
+        let found =
+            objects(&helm.template(&["--set=admission.stampRequester=Always,admission.teamConsole=true"]));
         for wanted in &wanted {
             let is_it = |found: &&Value| {
                 found["kind"] == wanted["kind"] && found["metadata"]["name"] == wanted["metadata"]["name"]
@@ -81,8 +82,10 @@ fn artifact_hub_is_told_of_every_kind_with_an_example_that_is_one() {
     let kinds = |list: &[Value]| -> BTreeSet<String> {
         list.iter().map(|one| one["kind"].as_str().unwrap().to_owned()).collect()
     };
-    let ours: BTreeSet<String> = crds::all().into_iter().map(|crd| crd.spec.names.kind).collect();
+    let mut ours: BTreeSet<String> = crds::all().into_iter().map(|crd| crd.spec.names.kind).collect();
     assert_eq!(kinds(&listed("crds")), ours);
+    // Users write no manifests of this kind.
+    ours.remove("CauseNoteSet");
     let examples = listed("crdsExamples");
     assert_eq!(kinds(&examples), ours);
     for example in examples {

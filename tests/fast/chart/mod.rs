@@ -10,6 +10,7 @@ mod refused;
 mod rendered;
 mod rights;
 mod schema;
+mod team_console;
 
 use std::path::PathBuf;
 

@@ -28,6 +28,20 @@ const CASES: &[(&str, &[&str])] = &[
         "metrics: {enabled: false}\nserviceMonitor: {enabled: true}",
         &["there is nothing to scrape without metrics.enabled"],
     ),
+    (
+        "console: {enabled: true, url: 'https://example.com/redrive', oidc: {issuer: 'http://id.example.com'}, \
+         httpRoute: {enabled: true}, scanMemoryMiB: 512}\nserviceAccount: {name: redrive-console}",
+        &[
+            "without a path",
+            "oidc.issuer",
+            "oidc.clientId",
+            "console.groups",
+            "parentRefs",
+            "768Mi",
+            "serviceAccount.name",
+        ],
+    ),
+    ("console: {secrets: {shop: []}, approvals: {names: Same}}", &["shop", "SameAsCluster"]),
     ("rbac: {readPolicies: true}", &["rbac.readPolicies: is only for watchNamespaces"]),
     (
         "prometheusRule: {enabled: true, disabled: [RedriveDrifft]}",

@@ -98,7 +98,7 @@ fn with_a_list_of_namespaces_only_users_have_cluster_roles() {
             .collect()
     };
     let roles = of_kind("ClusterRole");
-    assert!(roles.len() == 5 && !roles.contains(&"\"redrive-operator\"".to_owned()), "{roles:?}");
+    assert!(roles.len() == 7 && !roles.contains(&"\"redrive-operator\"".to_owned()), "{roles:?}");
     assert!(of_kind("ClusterRoleBinding").is_empty());
     assert!(roles.iter().all(|role| of_kind("Role").contains(role)), "bindings to the Roles are kept");
 }
@@ -118,7 +118,9 @@ fn what_is_aggregated_holds_no_right_that_counts() {
         }
         let rights = rights(role);
         let counts = |right: &String| {
-            right.contains("/status/") || right.ends_with(" approve") || right.ends_with(" guard")
+            ["/status/", "/causenotesets/", " approve", " guard", " inspect", " read-bodies"]
+                .iter()
+                .any(|part| right.contains(part))
         };
         assert!(into.is_empty() || !rights.iter().any(counts), "{name}: {rights:?}");
     }

@@ -31,6 +31,47 @@ rules:
     - patch
     - approve
 ---
+# Source: redrive/templates/people.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: redrive-body-reader
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+rules:
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - retrypipelines
+    verbs:
+    - get
+    - list
+    - watch
+    - inspect
+    - read-bodies
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - causenotesets
+    verbs:
+    - get
+    - list
+    - create
+    - update
+---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -59,6 +100,46 @@ rules:
     - secrets
     verbs:
     - get
+---
+# Source: redrive/templates/people.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: redrive-inspector
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+rules:
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - retrypipelines
+    verbs:
+    - get
+    - list
+    - watch
+    - inspect
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - causenotesets
+    verbs:
+    - get
+    - list
+    - create
+    - update
 ---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -345,6 +426,22 @@ subjects:
   - kind: ServiceAccount
     name: redrive-replay-worker
     namespace: redrive
+---
+# Source: redrive/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: causenotesets.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+  annotations:
+    helm.sh/resource-policy: keep
+# spec: that of the file
 ---
 # Source: redrive/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1

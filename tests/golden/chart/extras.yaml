@@ -34,6 +34,50 @@ rules:
     - patch
     - approve
 ---
+# Source: redrive/templates/people.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: redrive-body-reader
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+    team: messaging
+  annotations:
+    example.com/owner: messaging
+rules:
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - retrypipelines
+    verbs:
+    - get
+    - list
+    - watch
+    - inspect
+    - read-bodies
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - causenotesets
+    verbs:
+    - get
+    - list
+    - create
+    - update
+---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -65,6 +109,49 @@ rules:
     - secrets
     verbs:
     - get
+---
+# Source: redrive/templates/people.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: redrive-inspector
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+    team: messaging
+  annotations:
+    example.com/owner: messaging
+rules:
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - retrypipelines
+    verbs:
+    - get
+    - list
+    - watch
+    - inspect
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - causenotesets
+    verbs:
+    - get
+    - list
+    - create
+    - update
 ---
 # Source: redrive/templates/operator-rights.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -394,6 +481,24 @@ metadata:
   name: redrive-extra
 data:
   version: "0.1.0"
+---
+# Source: redrive/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: causenotesets.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+    team: messaging
+  annotations:
+    example.com/owner: messaging
+    helm.sh/resource-policy: keep
+# spec: the same
 ---
 # Source: redrive/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1

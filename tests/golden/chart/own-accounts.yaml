@@ -35,6 +35,87 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
+  name: redrive-body-reader
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: replayer
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+rules:
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - retrypipelines
+    verbs:
+    - get
+    - list
+    - watch
+    - inspect
+    - read-bodies
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - causenotesets
+    verbs:
+    - get
+    - list
+    - create
+    - update
+---
+# Source: redrive/templates/people.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: redrive-inspector
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: replayer
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+rules:
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - retrypipelines
+    verbs:
+    - get
+    - list
+    - watch
+    - inspect
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - dlqreplays
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - redrive.dev
+    resources:
+    - causenotesets
+    verbs:
+    - get
+    - list
+    - create
+    - update
+---
+# Source: redrive/templates/people.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
   name: redrive-pipeline-editor
   labels:
     app.kubernetes.io/instance: redrive
@@ -143,6 +224,22 @@ rules:
     - get
     - list
     - watch
+---
+# Source: redrive/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: causenotesets.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: replayer
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+  annotations:
+    helm.sh/resource-policy: keep
+# spec: the same
 ---
 # Source: redrive/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1

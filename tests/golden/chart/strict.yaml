@@ -397,7 +397,9 @@ subjects:
     namespace: redrive
 ---
 # not there: ClusterRole redrive-approver
+# not there: ClusterRole redrive-body-reader
 # not there: ClusterRole redrive-clusters
+# not there: ClusterRole redrive-inspector
 # not there: ClusterRole redrive-operator
 # not there: ClusterRole redrive-pipeline-editor
 # not there: ClusterRole redrive-pipeline-guard
@@ -407,6 +409,7 @@ subjects:
 # not there: ClusterRoleBinding redrive-clusters
 # not there: ClusterRoleBinding redrive-operator
 # not there: ClusterRoleBinding redrive-replay-worker
+# not there: CustomResourceDefinition causenotesets.redrive.dev
 # not there: CustomResourceDefinition dlqreplays.redrive.dev
 # not there: CustomResourceDefinition retrypipelines.redrive.dev
 # not there: ValidatingAdmissionPolicy pipeline-floor.redrive.dev

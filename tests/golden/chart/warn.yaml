@@ -2,6 +2,20 @@
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  name: causenotesets.redrive.dev
+  labels:
+    app.kubernetes.io/instance: redrive
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: redrive
+    app.kubernetes.io/part-of: redrive
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: redrive-0.1.0
+# spec: the same
+---
+# Source: redrive/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
   name: dlqreplays.redrive.dev
   labels:
     app.kubernetes.io/instance: redrive
@@ -64,7 +78,9 @@ spec:
           op: 'add',
           path: '/metadata/annotations/redrive.dev~1changed-by',
           value: oldObject.metadata.uid + '/' + string(oldObject.metadata.generation + 1) + ' '
-            + request.userInfo.username
+            + (request.userInfo.username != 'redrive:console' ? request.userInfo.username
+            : request.userInfo.extra['redrive.dev/user'][0]
+            + ('redrive.dev/names' in request.userInfo.extra ? '' : ' (team console)'))
         }]
     patchType: JSONPatch
   reinvocationPolicy: Never
@@ -102,7 +118,14 @@ spec:
       scope: '*'
   mutations:
   - jsonPatch:
-      expression: '[JSONPatch{op: ''add'', path: ''/spec/requestedBy'', value: request.userInfo.username}]'
+      expression: |-
+        [JSONPatch{
+          op: 'add',
+          path: '/spec/requestedBy',
+          value: request.userInfo.username != 'redrive:console' ? request.userInfo.username
+            : request.userInfo.extra['redrive.dev/user'][0]
+            + ('redrive.dev/names' in request.userInfo.extra ? '' : ' (team console)')
+        }]
     patchType: JSONPatch
   reinvocationPolicy: Never
 ---

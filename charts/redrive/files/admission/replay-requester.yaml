@@ -2,6 +2,8 @@
 #
 # This policy is only for convenience: replay-identity.yaml requires the right name in any case. It needs Kubernetes
 # 1.36. On earlier versions `kubectl apply` reports an unknown kind, and users write their name themselves.
+#
+# Both policies in this file compute the name like the variable caller in replay-identity.yaml.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata:
@@ -29,7 +31,13 @@ spec:
     - patchType: JSONPatch
       jsonPatch:
         expression: >-
-          [JSONPatch{op: 'add', path: '/spec/requestedBy', value: request.userInfo.username}]
+          [JSONPatch{
+            op: 'add',
+            path: '/spec/requestedBy',
+            value: request.userInfo.username != 'redrive:console' ? request.userInfo.username
+              : request.userInfo.extra['redrive.dev/user'][0]
+              + ('redrive.dev/names' in request.userInfo.extra ? '' : ' (team console)')
+          }]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicyBinding
@@ -69,7 +77,9 @@ spec:
             op: 'add',
             path: '/metadata/annotations/redrive.dev~1changed-by',
             value: oldObject.metadata.uid + '/' + string(oldObject.metadata.generation + 1) + ' '
-              + request.userInfo.username
+              + (request.userInfo.username != 'redrive:console' ? request.userInfo.username
+              : request.userInfo.extra['redrive.dev/user'][0]
+              + ('redrive.dev/names' in request.userInfo.extra ? '' : ' (team console)'))
           }]
 ---
 apiVersion: admissionregistration.k8s.io/v1

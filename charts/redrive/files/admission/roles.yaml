@@ -2,7 +2,7 @@
 # each namespace with pipelines. docs/install/permissions.md has the commands for the other roles. The Helm chart
 # copies all rules from this file.
 #
-# The verbs approve and guard are each in only one role, and that role is not aggregated: the built-in roles view,
+# The roles with the verbs approve, guard, inspect and read-bodies are not aggregated: the built-in roles view,
 # edit and admin don't include them. Roles with the verb "*", such as cluster-admin, do.
 #
 # Only the roles of the operator and its replay workers include rights on a status.
@@ -17,6 +17,38 @@ rules:
   - apiGroups: [redrive.dev]
     resources: [retrypipelines, dlqreplays]
     verbs: [get, list, watch]
+---
+# Reads errors, properties and listed headers in the team console. Reads and writes notes, which can quote errors.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: redrive-inspector
+rules:
+  - apiGroups: [redrive.dev]
+    resources: [retrypipelines]
+    verbs: [get, list, watch, inspect]
+  - apiGroups: [redrive.dev]
+    resources: [dlqreplays]
+    verbs: [get, list, watch]
+  - apiGroups: [redrive.dev]
+    resources: [causenotesets]
+    verbs: [get, list, create, update]
+---
+# An inspector who also reads bodies, if the pipeline has allowBody.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: redrive-body-reader
+rules:
+  - apiGroups: [redrive.dev]
+    resources: [retrypipelines]
+    verbs: [get, list, watch, inspect, read-bodies]
+  - apiGroups: [redrive.dev]
+    resources: [dlqreplays]
+    verbs: [get, list, watch]
+  - apiGroups: [redrive.dev]
+    resources: [causenotesets]
+    verbs: [get, list, create, update]
 ---
 # Creates, edits, pauses, cancels and deletes replays.
 apiVersion: rbac.authorization.k8s.io/v1

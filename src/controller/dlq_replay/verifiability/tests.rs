@@ -272,3 +272,17 @@ fn policies_that_may_not_be_read_need_a_right_and_no_installation() {
     let problem = PolicyProblem { policy: "p".into(), fault: PolicyFault::Unreadable };
     assert!(Verifiability::Unverified(vec![problem]).to_string().ends_with("rbac.readPolicies"));
 }
+
+#[test]
+fn the_identity_policy_of_f263f3a_counts_only_with_all_its_rules() {
+    let text = include_str!("../../../../tests/released/f263f3a/replay-identity.yaml");
+    let released = policies(&[text]).unwrap().remove(0).spec.unwrap();
+    assert_eq!(found_in_policy(|policy| *policy = released.clone()), []);
+    for index in 0..released.validations.as_ref().unwrap().len() {
+        let found = found_in_policy(|policy| {
+            *policy = released.clone();
+            policy.validations.as_mut().unwrap().remove(index);
+        });
+        assert!(matches!(found[..], [PolicyFault::RuleMissing(_)]), "rule {index}: {found:?}");
+    }
+}

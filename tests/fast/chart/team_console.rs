@@ -1,0 +1,72 @@
+//! The team console in the rendered chart.
+
+use std::fs;
+use std::process::Command;
+
+use redrive::controller::dlq_replay::verifiability::policies;
+use serde_json::{Value, json};
+
+use crate::chart::{check_fresh, folder};
+use crate::helm::{CHART, HELMS, Helm, name_of, objects};
+
+const VALUES: &str = "--values=charts/redrive/ci/team-console.yaml";
+
+/// `helm upgrade --reuse-values` replaces the chart's defaults with those of the installed release.
+#[test]
+fn the_chart_renders_the_same_without_the_consoles_defaults() {
+    let mut values = objects(&fs::read_to_string(folder(CHART).join("values.yaml")).unwrap()).remove(0);
+    values["admission"].as_object_mut().unwrap().remove("teamConsole").unwrap();
+    let defaults = serde_yaml::to_string(&values.as_object_mut().unwrap().remove("console")).unwrap();
+    let defaults = format!("# Generated from values.yaml by `make chart`.\n{defaults}");
+    check_fresh(&format!("{CHART}/files/console-defaults.yaml"), &defaults, "UPDATE_CHART");
+
+    let copy = std::env::temp_dir().join(format!("redrive-reused-values-{}", std::process::id()));
+    assert!(Command::new("cp").arg("-R").arg(folder(CHART)).arg(&copy).status().unwrap().success());
+    fs::write(copy.join("values.yaml"), values.to_string()).unwrap();
+    for (helm, more) in HELMS.into_iter().zip([VALUES, "--set=prometheusRule.enabled=true"]) {
+        let reused = helm.say(&["template", "redrive", copy.to_str().unwrap(), "--namespace=redrive", more]);
+        assert!(reused == helm.template(&[more]), "{helm:?} {more}");
+    }
+    fs::remove_dir_all(copy).unwrap();
+}
+
+/// That operator requires its own variables and rules, and is still the leader when Helm changes the policy.
+#[test]
+fn the_operator_of_f263f3a_accepts_the_default_identity_policy() {
+    let released =
+        policies(&[include_str!("../../released/f263f3a/replay-identity.yaml")]).unwrap().remove(0);
+    let rendered = policies(&[&Helm::Four.template(&["--show-only=templates/admission.yaml"])]).unwrap();
+    let found = rendered.into_iter().find(|policy| policy.metadata.name == released.metadata.name).unwrap();
+    let [mut released, mut found] = [released, found].map(|policy| policy.spec.unwrap());
+    let rules = found.validations.take().unwrap();
+    for wanted in released.validations.take().unwrap() {
+        assert!(rules.iter().any(|rule| rule.expression == wanted.expression), "{wanted:?}");
+    }
+    assert_eq!(found, released);
+}
+
+#[test]
+fn selectors_and_routes_separate_the_console_from_the_operator() {
+    let route = "--set=console.httpRoute.enabled=true,console.httpRoute.parentRefs[0].name=public";
+    let rendered = objects(&Helm::Four.template(&[VALUES, route]));
+    let is_console = |object: &Value| object["metadata"]["name"] == "redrive-console";
+    for deployment in rendered.iter().filter(|object| object["kind"] == "Deployment") {
+        // `redrive check` finds operators by this label.
+        assert_eq!(
+            deployment["metadata"]["labels"]["app.kubernetes.io/name"],
+            deployment["metadata"]["name"]
+        );
+        let labels = &deployment["spec"]["template"]["metadata"]["labels"];
+        for object in rendered.iter().filter(|object| object["metadata"]["name"] != "redrive-replay-worker") {
+            let paths = ["/spec/selector/matchLabels", "/spec/podSelector/matchLabels", "/spec/selector"];
+            let Some(selector) = paths.iter().find_map(|path| object.pointer(path)) else { continue };
+            let selects = selector.as_object().unwrap().iter().all(|(key, value)| labels[key] == *value);
+            assert_eq!(selects, is_console(object) == is_console(deployment), "{}", name_of(object));
+        }
+    }
+    let spec =
+        |kind: &str| &rendered.iter().find(|one| one["kind"] == kind && is_console(one)).unwrap()["spec"];
+    let backend = json!([{"name": "redrive-console", "port": spec("Service")["ports"][0]["port"]}]);
+    assert_eq!(spec("HTTPRoute")["rules"][0]["backendRefs"], backend);
+    assert_eq!(spec("HTTPRoute")["hostnames"], json!(["redrive.example.com"]));
+}

@@ -46,6 +46,11 @@ annotations:
       name: dlqreplays.redrive.dev
       displayName: Replay of dead letters
       description: Moves dead letters back at a limited rate, with a circuit breaker and an audit trail
+    - kind: CauseNoteSet
+      version: v1alpha1
+      name: causenotesets.redrive.dev
+      displayName: Notes on causes
+      description: The notes and owners that users of the console give to the causes of a pipeline's dead letters
   artifacthub.io/crdsExamples: |
     - apiVersion: redrive.dev/v1alpha1
       kind: RetryPipeline

@@ -15,6 +15,7 @@ pub(crate) mod export;
 pub(crate) mod inspect;
 pub(crate) mod list;
 pub(crate) mod missing;
+pub(crate) mod notes;
 pub(crate) mod overview;
 pub(crate) mod port_forward;
 pub(crate) mod readable_queue;

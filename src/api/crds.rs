@@ -3,13 +3,19 @@
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::CustomResourceExt;
 
+use super::cause_notes::CauseNoteSet;
 use super::{DlqReplay, RetryPipeline};
 
 /// What stands at the top of each generated file.
 const HEADER: &str = "# Generated from the types in src/api: UPDATE_CRDS=1 cargo test --test fast crds::\n";
 
-/// The definitions of both kinds.
+/// The definitions of all kinds.
 pub fn all() -> Vec<CustomResourceDefinition> {
+    required().into_iter().chain([CauseNoteSet::crd()]).collect()
+}
+
+/// The definitions that the operator needs.
+pub(crate) fn required() -> Vec<CustomResourceDefinition> {
     vec![DlqReplay::crd(), RetryPipeline::crd()]
 }
 
@@ -17,7 +23,9 @@ pub fn all() -> Vec<CustomResourceDefinition> {
 ///
 /// The same input gives the same bytes.
 pub fn render() -> Result<Vec<(String, String)>, serde_yaml::Error> {
-    all().iter().map(render_one).collect()
+    let mut files = all().iter().map(render_one).collect::<Result<Vec<_>, _>>()?;
+    files.sort();
+    Ok(files)
 }
 
 fn render_one(crd: &CustomResourceDefinition) -> Result<(String, String), serde_yaml::Error> {

@@ -1,4 +1,4 @@
-//! The resources `RetryPipeline` and `DlqReplay`, group `redrive.dev`, version `v1alpha1`.
+//! The resources `RetryPipeline`, `DlqReplay` and `CauseNoteSet`, group `redrive.dev`, version `v1alpha1`.
 //!
 //! What it is: the types behind the manifests, their schema with the rules that the API server
 //! checks at admission, their printer columns, and the vocabulary of conditions and reasons.
@@ -11,6 +11,7 @@
 //! templates expand to; the controller checks that.
 
 pub mod annotations;
+pub(crate) mod cause_notes;
 pub mod conditions;
 pub mod crds;
 mod death_reason;
@@ -36,9 +37,9 @@ pub use retry_pipeline::*;
 pub(crate) use selection::MAX_SELECTED_FINGERPRINTS;
 pub use selection::Selection;
 
-/// The API group of both resources.
+/// The API group of all resources.
 pub const GROUP: &str = "redrive.dev";
-/// The version of both resources.
+/// The version of all resources.
 pub const VERSION: &str = "v1alpha1";
 
 /// For serde: whether a switch that defaults to off may be left out.

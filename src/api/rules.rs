@@ -10,7 +10,7 @@ use super::schema;
 use crate::replay::cause::ID_PATTERN;
 use crate::replay::fingerprint::{FINGERPRINT_PATTERN, InvalidFingerprint};
 
-/// Both kinds: names end up in names on the broker and of worker Jobs.
+/// Pipelines and replays: names end up in names on the broker and of worker Jobs.
 pub(super) const OBJECT_NAME: (&str, &str) =
     ("self.metadata.name.size() <= 63", "metadata.name is longer than 63 characters: shorten it");
 

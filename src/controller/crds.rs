@@ -70,7 +70,7 @@ pub(crate) async fn check_once(client: &Client) -> Result<(), ControllerError> {
         Ok(served) => served,
         Err(source) => return unanswered(source, what),
     };
-    let lacking: Vec<String> = crds::all().iter().flat_map(|crd| of_kind(crd, &served)).collect();
+    let lacking: Vec<String> = crds::required().iter().flat_map(|crd| of_kind(crd, &served)).collect();
     match lacking.is_empty() {
         true => Ok(()),
         false => Err(ControllerError::Outdated { lacking: list(&lacking) }),
@@ -173,6 +173,20 @@ mod tests {
         assert!(answer(403).is_ok());
         assert!(matches!(answer(404), Err(ControllerError::NotInstalled)));
         assert!(matches!(answer(500), Err(ControllerError::Kubernetes { .. })));
+    }
+
+    #[tokio::test]
+    async fn operator_needs_no_crd_for_notes() {
+        let mut document = json!({});
+        for crd in crds::all().iter().filter(|crd| crd.spec.names.kind != "CauseNoteSet") {
+            let kind = &crd.spec.names.kind;
+            let mut schema = json!(crd.spec.versions[0].schema)["openAPIV3Schema"].take();
+            schema["x-kubernetes-group-version-kind"] = json!([{"group": GROUP, "kind": kind}]);
+            document["components"]["schemas"][kind] = schema;
+        }
+        let server: axum::Router =
+            axum::Router::new().fallback(move || std::future::ready(document.to_string()));
+        assert!(check_once(&Client::new(server, "default")).await.is_ok());
     }
 
     #[test]

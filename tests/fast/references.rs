@@ -40,18 +40,19 @@ fn every_field_of_the_resources_is_documented() {
         let crd = serde_json::to_value(crd).unwrap();
         let kind = crd["spec"]["names"]["kind"].as_str().unwrap();
         let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"];
+        let status = schema.get("status").map(|status| format!("\n## status\n\n{}", status_table(status)));
         let page = format!(
-            "# {kind}\n\nAll fields. `kubectl explain {}` prints the same.\n\n## spec\n\n{}\n## status\n\n{}",
+            "# {kind}\n\nAll fields. `kubectl explain {}` prints the same.\n\n## spec\n\n{}{}",
             crd["spec"]["names"]["singular"].as_str().unwrap(),
             spec_table(&schema["spec"]),
-            status_table(&schema["status"]),
+            status.unwrap_or_default(),
         );
         check_fresh(&format!("{}.md", kind.to_lowercase()), &page);
     }
 }
 
 fn spec_table(spec: &Value) -> String {
-    let rules = spec["x-kubernetes-validations"].as_array().unwrap();
+    let rules = spec["x-kubernetes-validations"].as_array().map_or(&[][..], Vec::as_slice);
     let fixed: Vec<&str> =
         rules.iter().filter(|rule| fixes(rule)).filter_map(|rule| rule["rule"].as_str()).collect();
     let mut table = "| field | type | default | can change | meaning |\n|---|---|---|---|---|\n".to_owned();

@@ -14,6 +14,8 @@ mod lists;
 pub(super) mod message;
 pub(super) mod message_list;
 pub(super) mod new_replay;
+pub(super) mod note_form;
+mod notes;
 pub(super) mod overview;
 mod parts;
 pub(super) mod queue;

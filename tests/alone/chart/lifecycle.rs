@@ -13,7 +13,8 @@ use crate::support::full::sample;
 use crate::support::helm::{CHART, HELMS, Helm};
 use crate::support::kubectl;
 
-const DEFINITIONS: [&str; 2] = ["retrypipelines.redrive.dev", "dlqreplays.redrive.dev"];
+const DEFINITIONS: [&str; 3] =
+    ["retrypipelines.redrive.dev", "dlqreplays.redrive.dev", "causenotesets.redrive.dev"];
 
 /// A column of the definition of pipelines that an earlier version of the chart lacked.
 const COLUMN: &str = "Drifted";

@@ -120,7 +120,7 @@ pub(crate) fn shared_queue(pipeline: &RetryPipeline) -> Option<&QueueDepth> {
 /// In a shared queue only a current survey knows which dead letters are the pipeline's.
 pub(crate) fn own_share(pipeline: &RetryPipeline) -> Option<i64> {
     let (survey, queue) = (pipeline.status.as_ref()?.dead_letters.as_ref()?, shared_queue(pipeline)?);
-    survey.messages.filter(|_| survey.depth == queue.total())
+    survey.messages.filter(|own| survey.depth == queue.total() && *own <= queue.total())
 }
 
 pub(crate) fn dead_letters(pipeline: &RetryPipeline) -> Option<i64> {

@@ -153,6 +153,10 @@ async function plansRevealNothingHidden() {
   await inspector.post(`${ORDERS}/replay`, request("a", PATCH), "read-bodies");
   await inspector.post(`${ORDERS}/replay`, request("b", { select: '{"expression":"size(body) > 1"}' }), "read-bodies");
   await reader.post(`${ORDERS}/replay`, request("c", { select: '{"firstDeathQueues":["bills.queue"]}' }), "another pipeline");
+  await reader.post(`${ORDERS}/replay`, request("e", { select: '{"expression":"size(body) > 1"}' }), "another pipeline");
+  await reader.post(`${ORDERS}/replay`, request("f", { select: '{"routingKeys":["#"]}' }), "another pipeline");
+  await reader.post(`${ORDERS}/replay`, request("g", { select: '{"headers":{"hidden":"guess"}}' }), "visibleHeaders");
+  await reader.post(`${ORDERS}/export?header=hidden=guess`, {}, "visibleHeaders");
   await viewer.post(`${ORDERS}/replay`, request("d"), 403);
 }
 

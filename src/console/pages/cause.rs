@@ -61,7 +61,12 @@ pub(in crate::console) async fn show(
                 (header_values::section(&search, index, &rows))
                 (example(&search, index, rows[0]))
             } @else if progress.result == Some(Ok(())) {
-                p.card.empty { "No message of the last read matches this cause and search." }
+                p.card.empty {
+                    "No message of the last read matches this cause and search."
+                    @if index.is_some_and(|index| index.queue.is_isolated && index.of_other_queues > 0) {
+                        " The team console hides messages whose work queue is unknown: " code { "redrive inspect" } " lists their causes."
+                    }
+                }
             } @else if search.queue.source.access().refusal().is_some() { (surveyed(&search, &notes)) }
         }
         (search.form())

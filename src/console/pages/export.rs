@@ -37,6 +37,7 @@ pub(in crate::console) async fn download(
     } else {
         console.selection(&source, &filter)?.select
     };
+    source.access().require_visible(&select)?;
     let busy = "the console is at its limit of parallel exports and previews: try again in a moment";
     let turn = console
         .scans

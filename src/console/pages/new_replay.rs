@@ -299,17 +299,13 @@ async fn check_team_request(
     if console.team().is_none() {
         return Ok(());
     }
-    if spec.select.as_ref().is_some_and(|select| !select.first_death_queues.is_empty()) {
-        return Err(invalid_form(
-            "firstDeathQueues can select messages of another pipeline: use redrive replay",
-        ));
-    }
+    let source = console.pipeline_queue(namespace, &spec.pipeline_ref.name, spec.from()).await?;
     if may_read_bodies(spec) {
-        console
-            .pipeline_queue(namespace, &spec.pipeline_ref.name, spec.from())
-            .await?
-            .access()
-            .require_bodies()?;
+        source.access().require_bodies()?;
+        source.access().log_read("plan", None);
+    }
+    if let Some(select) = &spec.select {
+        source.access().require_visible(select)?;
     }
     Ok(())
 }

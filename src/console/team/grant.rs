@@ -13,7 +13,7 @@ use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::{ASK_FOR_BODIES, ReadableQueue};
 use crate::actions::rights::{is_permitted, is_permitted_on};
-use crate::api::{Broker, ReplayFrom, RetryPipeline};
+use crate::api::{Broker, ReplayFrom, RetryPipeline, Selection};
 use crate::broker::replay::scanner::LockPolicy;
 use crate::replay::fingerprint::Fingerprint;
 
@@ -45,6 +45,7 @@ pub(in crate::console) struct ReadGrant {
     pipeline: String,
     secret: String,
     scope: ReadScope,
+    headers: Vec<String>,
     /// The pipeline allows bodies, but the user lacks the verb.
     lacks_body_right: bool,
 }
@@ -115,6 +116,31 @@ impl QueueAccess {
         }
     }
 
+    /// Refuses a selection whose number of matches would reveal what the pages hide.
+    pub(in crate::console) fn require_visible(&self, select: &Selection) -> Result<(), ActionError> {
+        let grant = match self {
+            Self::Local => return Ok(()),
+            Self::Granted(grant) => Some(grant),
+            Self::Refused(_) => None,
+        };
+        let is_shown = |name: &&String| grant.is_some_and(|grant| grant.headers.contains(name));
+        // The pages show fingerprints only of the pipeline's own messages.
+        let has_only_own =
+            !select.fingerprints.is_empty() || grant.is_some_and(|grant| !grant.scope.is_shared);
+        let why = if let Some(name) = select.headers.keys().find(|name| !is_shown(name)) {
+            self.require_messages()?;
+            format!("the pipeline doesn't show the header {name}: add it to replayPolicy.visibleHeaders")
+        } else if !select.first_death_queues.is_empty()
+            || !select.routing_keys.is_empty()
+            || (select.expression.is_some() && !has_only_own)
+        {
+            "this selection can match messages of another pipeline: narrow the search, or use the command line".to_owned()
+        } else {
+            return Ok(());
+        };
+        Err(ActionError::Forbidden(why))
+    }
+
     /// Logs who reads. It omits the filter, which can quote a body.
     pub(in crate::console) fn log_read(&self, view: &'static str, fingerprint: Option<Fingerprint>) {
         let Self::Granted(grant) = self else { return };
@@ -169,6 +195,7 @@ impl ReadGrant {
             pipeline: pipeline.name_any(),
             secret,
             scope,
+            headers: pipeline.spec.replay_policy.clone().unwrap_or_default().shown_headers(),
             lacks_body_right,
         })
     }

@@ -45,9 +45,15 @@ groups:
 
       # Measures the result, so it applies whether recovery is off, waits, is blocked or has given up. Ignores
       # the usual failures of a busy pipeline: below 2 % of the deliveries, and below one per second.
+      # Counts the dead letters of one hour. So that a quiet pipeline reaches the threshold too, it counts those
+      # of three days once a pipeline has been failing for 8 of the last 24 hours.
       - alert: RedriveOutageUnresolved
         expr: |
           (
+            pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[3d])
+            and pipeline:redrive_failing:info
+            and count_over_time(pipeline:redrive_failing:info[1d:10m]) >= 48
+            or
             pipeline:redrive_dead_letters:growth1h
             unless pipeline:redrive_dead_letters:growth1h < clamp_max(
               0.02 * sum by (resource_namespace, pipeline, owner) (increase(redrive_queue_deliveries_total{role="source"}[1h])),
@@ -57,7 +63,7 @@ groups:
         for: 30m
         labels: {severity: warning, outage: "true"}
         annotations:
-          summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} still has {{ printf "%.0f" $value }} dead letters of the last hour'
+          summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} still has {{ printf "%.0f" $value }} recent dead letters'
           description: "Retries and recovery have not resolved these failures yet. Run `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline }}` to see the causes, and whether recovery replays the messages."
           top_cause: &top_cause >-
             {{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
@@ -83,6 +89,7 @@ groups:
             pipeline:redrive_dead_letters:rate5m
             unless on (resource_namespace, pipeline) redrive_recovery_state{state!="Blocked"}
             unless on (resource_namespace, pipeline) redrive_recovery_state{reason="ForcedOpen"}
+            unless (pipeline:redrive_shared_dlq_surveyed:info and pipeline:redrive_dead_letters:growth1h <= 20)
           ) > 1
         for: 5m
         labels: {severity: warning, outage: "true"}
@@ -295,16 +302,21 @@ groups:
           description: "The consumers use automatic acknowledgement. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` to confirm it, and switch them to manual acknowledgement."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redriveconsumerslosemessages
 
-      # Consumers also hang, crash or requeue during a short outage of a dependency.
+      # Consumers also hang, crash or requeue during a short outage of a dependency. The alert keeps its first
+      # reason, because a change of a label would restart `for`.
       - alert: RedriveConsumerMistake
         expr: |
           max by (resource_namespace, pipeline, owner, reason) (
+            ALERTS{alertname="RedriveConsumerMistake"}
+            and on (resource_namespace, pipeline, owner)
+            redrive_pipeline_condition{type="ConsumersHealthy",status="False",reason!="AutoAcknowledging"}
+            or on (resource_namespace, pipeline, owner)
             redrive_pipeline_condition{type="ConsumersHealthy",status="False",reason!="AutoAcknowledging"}
           ) == 1
         for: 15m
         labels: {severity: warning, outage: "true"}
         annotations:
-          summary: "Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} mishandle failed messages: {{ $labels.reason }}"
+          summary: "Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline }} mishandle failed messages, starting with {{ $labels.reason }}"
           description: "Messages are redelivered repeatedly, or are not processed. Run `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}` or read the condition ConsumersHealthy to find out what to change."
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redriveconsumermistake
 

@@ -45,8 +45,48 @@ groups:
         expr: |
           max by (resource_namespace, pipeline, owner) (redrive_queue_messages{role="dlq"})
           or max by (resource_namespace, pipeline, owner) (last_over_time(redrive_queue_messages{role="dlq"}[5m]))
+
+      # In a shared dead-letter queue, only a survey shows which messages belong to a pipeline. A survey is
+      # current for 15 minutes, and then until the depth changes.
+      - record: pipeline:redrive_dead_letters:surveyed
+        expr: |
+          sum by (resource_namespace, pipeline, owner) (
+            max by (resource_namespace, pipeline, owner, error_type) (last_over_time(redrive_dead_letters[5m]))
+          )
+          or 0 * pipeline:redrive_dead_letters:messages
+      - record: pipeline:redrive_shared_dlq_surveyed:info
+        expr: |
+          group by (resource_namespace, pipeline, owner) (
+            redrive_queue_messages{role="dlq"}
+            and on (vhost, queue) count by (vhost, queue) (
+              group by (resource_namespace, pipeline, vhost, queue) (redrive_queue_messages{role="dlq"})
+            ) > 1
+            and on (resource_namespace, pipeline) time() - redrive_dead_letter_survey_timestamp_seconds < 900
+          )
+          or pipeline:redrive_shared_dlq_surveyed:info and changes(pipeline:redrive_dead_letters:messages[5m]) == 0
+      # A first survey also finds old messages, so the growth of the whole queue is the upper limit.
       - record: pipeline:redrive_dead_letters:growth1h
-        expr: pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[1h])
+        expr: |
+          pipeline:redrive_dead_letters:surveyed - min_over_time(pipeline:redrive_dead_letters:surveyed[1h])
+            <= pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[1h])
+          and pipeline:redrive_shared_dlq_surveyed:info
+          or pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[1h])
+      - record: pipeline:redrive_dead_letters:growth3h
+        expr: |
+          pipeline:redrive_dead_letters:surveyed - min_over_time(pipeline:redrive_dead_letters:surveyed[3h])
+            <= pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[3h])
+          and pipeline:redrive_shared_dlq_surveyed:info
+          or pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[3h])
+
+      # The tests of recovery can be most of a quiet pipeline's deliveries, so its report of an outage counts too.
+      - record: pipeline:redrive_failing:info
+        expr: |
+          group by (resource_namespace, pipeline, owner) (
+            pipeline:redrive_dead_letters:growth3h
+              > 0.02 * sum by (resource_namespace, pipeline, owner) (increase(redrive_queue_deliveries_total{role="source"}[3h]))
+            or pipeline:redrive_dead_letters:growth3h > 0
+            and on (resource_namespace, pipeline) last_over_time(redrive_recovery_state{reason="Outage"}[1h])
+          )
 
       # An outage soon makes the queue too large for a survey. The last known cause then applies.
       - record: pipeline:redrive_top_cause:messages
@@ -69,7 +109,8 @@ groups:
           unless on (resource_namespace, pipeline) redrive_pipeline_info
 
       # The pipelines that start RedriveOutage, with their new dead letters. The rule reads ALERTS, so that the
-      # chart's values for each alert apply to the page too. A shrinking queue is already being replayed.
+      # chart's values for each alert apply to the page too. A replay prevents the page if its pace clears the new
+      # dead letters within three hours: 18 times 10 minutes, or 90 times 2 minutes if it has just started.
       - record: pipeline:redrive_outage:dead_letters
         expr: |
           (
@@ -80,8 +121,12 @@ groups:
             ALERTS{outage="true",alertstate="firing"}
             unless (
               ALERTS{alertname="RedriveOutageUnresolved"}
-              and on (resource_namespace, pipeline)
-              pipeline:redrive_dead_letters:messages < max_over_time(pipeline:redrive_dead_letters:messages[10m])
+              and on (resource_namespace, pipeline) (
+                18 * (max_over_time(pipeline:redrive_dead_letters:messages[10m]) - pipeline:redrive_dead_letters:messages)
+                  > pipeline:redrive_dead_letters:growth1h
+                or 90 * (max_over_time(pipeline:redrive_dead_letters:messages[2m]) - pipeline:redrive_dead_letters:messages)
+                  > pipeline:redrive_dead_letters:growth1h
+              )
             )
           )
 

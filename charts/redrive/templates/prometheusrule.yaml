@@ -1,6 +1,8 @@
 {{- if .Values.prometheusRule.enabled }}
 {{- $values := .Values.prometheusRule }}
 {{- $console := include "redrive.consoleUrl" . }}
+{{- /* An alert that took over cases of a released alert inherits its values, unless it has an entry of its own. */}}
+{{- $origins := dict "RedriveConsumersLoseMessages" "RedriveConsumerMistake" "RedriveOutageUnresolved" "RedriveDlqGrowing" }}
 {{- $known := list }}
 {{- $groups := list }}
 {{- range $path, $_ := .Files.Glob "rules/*.yaml" }}
@@ -12,7 +14,12 @@
 {{- else }}
 {{- $known = append $known .alert }}
 {{- $change := get $values.alerts .alert | default dict }}
-{{- if not (or (has .alert $values.disabled) (eq (toString (get $change "enabled")) "false")) }}
+{{- $origin := .alert }}
+{{- if and (hasKey $origins .alert) (not (hasKey $values.alerts .alert)) }}
+{{- $origin = get $origins .alert }}
+{{- $change = pick (get $values.alerts $origin | default dict) "enabled" "severity" "labels" }}
+{{- end }}
+{{- if not (or (has .alert $values.disabled) (has $origin $values.disabled) (eq (toString (get $change "enabled")) "false")) }}
 {{- $rules = append $rules (include "redrive.alert" (dict "alert" . "change" $change "labels" $values.alertLabels "runbooks" $values.runbookBaseUrl "console" $console) | fromYaml) }}
 {{- end }}
 {{- end }}
@@ -74,6 +81,8 @@ spec:
 {{- `/pipelines/{{ .Labels.resource_namespace }}/{{ .Labels.pipeline }}{{ if .Value }}` -}}
 {{- include "redrive.alertCausePath" ".Labels" -}}
 {{- `{{ end }}{{ end }}` -}}
+{{- else if contains "$labels.replay" .annotations.summary -}}
+{{- `/replays/{{ $labels.resource_namespace }}/{{ $labels.replay }}` -}}
 {{- else if contains "$labels.resource_namespace" (print .annotations.summary .annotations.description) -}}
 {{- `/pipelines/{{ $labels.resource_namespace }}/{{ $labels.pipeline }}` -}}
 {{- if eq .alert "RedriveNewCause" -}}

@@ -1167,6 +1167,105 @@ tests:
           - labels: 'ALERTS{alertname="RedriveOutage",alertstate="firing",severity="critical",owner="checkout"}'
             value: 1
 
+  # Six dead letters an hour: all messages (orders), all messages among the tests of recovery (mails), and a
+  # small share (bills). A single failed batch (parcels) is no lasting outage.
+  - interval: 5m
+    input_series:
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.dlq",role="dlq"}'
+        values: '0+0.5x105'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders",role="source"}'
+        values: '0+2.5x105'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails.dlq",role="dlq"}'
+        values: '0+0.5x105'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="mails",role="source"}'
+        values: '0+50x105'
+      - series: 'redrive_recovery_state{resource_namespace="shop",pipeline="mails",owner="checkout",state="Waiting",reason="Outage"}'
+        values: '1x105'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.dlq",role="dlq"}'
+        values: '0+0.5x105'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills",role="source"}'
+        values: '0+50x105'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="parcels",owner="checkout",vhost="/",queue="parcels.dlq",role="dlq"}'
+        values: '0x75 500x29'
+      - series: 'redrive_queue_deliveries_total{resource_namespace="shop",pipeline="parcels",owner="checkout",vhost="/",queue="parcels",role="source"}'
+        values: '0x75 2500x29'
+    promql_expr_test:
+      - expr: count by (pipeline) (ALERTS{alertname="RedriveOutageUnresolved",alertstate="firing"})
+        eval_time: 8h
+        exp_samples: []
+      - expr: count by (pipeline) (ALERTS{alertname="RedriveOutageUnresolved",alertstate="firing"})
+        eval_time: 8h45m
+        exp_samples:
+          - {labels: '{pipeline="orders"}', value: 1}
+          - {labels: '{pipeline="mails"}', value: 1}
+
+  # A queue that loses one message a minute pages (orders). A replay that ends soon does not (bills).
+  - interval: 1m
+    input_series:
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="orders.dlq",role="dlq"}'
+        values: '0 5000-1x35'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="bills.dlq",role="dlq"}'
+        values: '0 5000x25 4900-100x9'
+    promql_expr_test:
+      - expr: count by (pipeline) (pipeline:redrive_outage:dead_letters)
+        eval_time: 33m
+        exp_samples:
+          - {labels: '{pipeline="orders"}', value: 1}
+
+  # A shared queue grows for 12 minutes. Surveys show that the messages belong to orders, and not to bills.
+  # The survey of mails is out of date, and parcels has none.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="orders",owner="checkout",vhost="/",queue="shared.dlq",role="dlq"}'
+        values: '3+120x12 1443x50'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="bills",owner="checkout",vhost="/",queue="shared.dlq",role="dlq"}'
+        values: '3+120x12 1443x50'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="mails",owner="checkout",vhost="/",queue="shared.dlq",role="dlq"}'
+        values: '3+120x12 1443x50'
+      - series: 'redrive_queue_messages{resource_namespace="shop",pipeline="parcels",owner="checkout",vhost="/",queue="shared.dlq",role="dlq"}'
+        values: '3+120x12 1443x50'
+      - series: 'redrive_dead_letters{resource_namespace="shop",pipeline="orders",owner="checkout",error_type="Timeout"}'
+        values: '_ 120+120x11 1440x50'
+      - series: 'redrive_dead_letter_survey_timestamp_seconds{resource_namespace="shop",pipeline="orders",owner="checkout"}'
+        values: '_ 60+60x11 720x50'
+      - series: 'redrive_dead_letters{resource_namespace="shop",pipeline="bills",owner="checkout",error_type="Timeout"}'
+        values: '3x63'
+      - series: 'redrive_dead_letter_survey_timestamp_seconds{resource_namespace="shop",pipeline="bills",owner="checkout"}'
+        values: '0+60x12 720x50'
+      - series: 'redrive_dead_letters{resource_namespace="shop",pipeline="mails",owner="checkout",error_type="Timeout"}'
+        values: '3x63'
+      - series: 'redrive_dead_letter_survey_timestamp_seconds{resource_namespace="shop",pipeline="mails",owner="checkout"}'
+        values: '-3600x63'
+    promql_expr_test:
+      - expr: count by (pipeline) (ALERTS{alertname="RedriveDlqGrowing",alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{pipeline="orders"}', value: 1}
+          - {labels: '{pipeline="mails"}', value: 1}
+          - {labels: '{pipeline="parcels"}', value: 1}
+      - expr: count by (pipeline) (ALERTS{alertname="RedriveOutageUnresolved",alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{pipeline="orders"}', value: 1}
+          - {labels: '{pipeline="mails"}', value: 1}
+          - {labels: '{pipeline="parcels"}', value: 1}
+
+  # A change of the reason does not restart RedriveConsumerMistake.
+  - interval: 1m
+    input_series:
+      - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="orders",owner="checkout",type="ConsumersHealthy",status="False",reason="Requeueing"}'
+        values: '1x7 stale'
+      - series: 'redrive_pipeline_condition{resource_namespace="shop",pipeline="orders",owner="checkout",type="ConsumersHealthy",status="False",reason="Crashing"}'
+        values: '_x8 1x8 stale'
+    promql_expr_test:
+      - expr: count by (pipeline) (ALERTS{alertname="RedriveConsumerMistake",alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{pipeline="orders"}', value: 1}
+      - expr: count by (pipeline) (ALERTS{alertname="RedriveConsumerMistake",alertstate="firing"})
+        eval_time: 17m
+        exp_samples: []
+
   # Critical alerts continue through a restart of the operator, and end after the repair.
   - interval: 1m
     input_series:

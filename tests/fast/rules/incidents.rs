@@ -196,3 +196,21 @@ fn threshold_and_severity_of_a_warning_apply_to_the_page() {
     }
     .check("values");
 }
+
+#[test]
+fn alerts_that_were_split_off_inherit_values_unless_they_have_an_entry() {
+    let labels = |values: &str| {
+        let values = format!(r#"--set-json=prometheusRule={{"enabled":true,{values}}}"#);
+        let rendered = objects(&Helm::Four.template(&[&values, "--show-only=templates/prometheusrule.yaml"]));
+        ["RedriveConsumersLoseMessages", "RedriveOutageUnresolved"].map(|name| {
+            let mut rules = array(&rendered[0]["spec"]["groups"]).flat_map(|group| array(&group["rules"]));
+            rules.find(|rule| rule["alert"] == name).map(|rule| rule["labels"].clone())
+        })
+    };
+    let inherited = r#""disabled":["RedriveConsumerMistake"],
+        "alerts":{"RedriveDlqGrowing":{"severity":"info","labels":{"team":"a"}}}"#;
+    assert_eq!(labels(inherited), [None, Some(json!({"severity": "info", "team": "a"}))]);
+    let own_entry = r#""disabled":["RedriveConsumerMistake"],
+        "alerts":{"RedriveConsumersLoseMessages":{"enabled":true},"RedriveDlqGrowing":{"enabled":false}}"#;
+    assert_eq!(labels(own_entry), [Some(json!({"severity": "critical"})), None]);
+}

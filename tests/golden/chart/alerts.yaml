@@ -46,30 +46,6 @@ spec:
         labels:
           severity: critical
           team: messaging
-      - alert: RedriveOutageUnresolved
-        annotations:
-          description: Retries and recovery have not resolved these failures yet. Run
-            `kubectl -n {{ $labels.resource_namespace }} describe retrypipeline {{ $labels.pipeline
-            }}` to see the causes, and whether recovery replays the messages.
-          runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/outage.md#redriveoutageunresolved
-          summary: '{{ $labels.resource_namespace }}/{{ $labels.pipeline }} still has
-            {{ printf "%.0f" $value }} dead letters of the last hour'
-          top_cause: '{{ range printf "pipeline:redrive_top_cause:messages{resource_namespace=%q,pipeline=%q}"
-            $labels.resource_namespace $labels.pipeline | query }}{{ .Labels.summary }}
-            ({{ .Labels.cause }}){{ end }}'
-        expr: |
-          (
-            pipeline:redrive_dead_letters:growth1h
-            unless pipeline:redrive_dead_letters:growth1h < clamp_max(
-              0.02 * sum by (resource_namespace, pipeline, owner) (increase(redrive_queue_deliveries_total{role="source"}[1h])),
-              3600
-            )
-          ) > 20
-        for: 30m
-        labels:
-          outage: "true"
-          severity: warning
-          team: messaging
     - name: redrive-dead-letters
       rules:
       - alert: RedriveDlqDeep
@@ -358,10 +334,14 @@ spec:
             `redrive check {{ $labels.pipeline }} -n {{ $labels.resource_namespace }}`
             or read the condition ConsumersHealthy to find out what to change.
           runbook_url: https://github.com/redrive/redrive/blob/main/docs/runbooks/consumers.md#redriveconsumermistake
-          summary: 'Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline
-            }} mishandle failed messages: {{ $labels.reason }}'
+          summary: Consumers of {{ $labels.resource_namespace }}/{{ $labels.pipeline }}
+            mishandle failed messages, starting with {{ $labels.reason }}
         expr: |
           max by (resource_namespace, pipeline, owner, reason) (
+            ALERTS{alertname="RedriveConsumerMistake"}
+            and on (resource_namespace, pipeline, owner)
+            redrive_pipeline_condition{type="ConsumersHealthy",status="False",reason!="AutoAcknowledging"}
+            or on (resource_namespace, pipeline, owner)
             redrive_pipeline_condition{type="ConsumersHealthy",status="False",reason!="AutoAcknowledging"}
           ) == 1
         for: 15m
@@ -944,8 +924,42 @@ spec:
           max by (resource_namespace, pipeline, owner) (redrive_queue_messages{role="dlq"})
           or max by (resource_namespace, pipeline, owner) (last_over_time(redrive_queue_messages{role="dlq"}[5m]))
         record: pipeline:redrive_dead_letters:messages
-      - expr: pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[1h])
+      - expr: |
+          sum by (resource_namespace, pipeline, owner) (
+            max by (resource_namespace, pipeline, owner, error_type) (last_over_time(redrive_dead_letters[5m]))
+          )
+          or 0 * pipeline:redrive_dead_letters:messages
+        record: pipeline:redrive_dead_letters:surveyed
+      - expr: |
+          group by (resource_namespace, pipeline, owner) (
+            redrive_queue_messages{role="dlq"}
+            and on (vhost, queue) count by (vhost, queue) (
+              group by (resource_namespace, pipeline, vhost, queue) (redrive_queue_messages{role="dlq"})
+            ) > 1
+            and on (resource_namespace, pipeline) time() - redrive_dead_letter_survey_timestamp_seconds < 900
+          )
+          or pipeline:redrive_shared_dlq_surveyed:info and changes(pipeline:redrive_dead_letters:messages[5m]) == 0
+        record: pipeline:redrive_shared_dlq_surveyed:info
+      - expr: |
+          pipeline:redrive_dead_letters:surveyed - min_over_time(pipeline:redrive_dead_letters:surveyed[1h])
+            <= pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[1h])
+          and pipeline:redrive_shared_dlq_surveyed:info
+          or pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[1h])
         record: pipeline:redrive_dead_letters:growth1h
+      - expr: |
+          pipeline:redrive_dead_letters:surveyed - min_over_time(pipeline:redrive_dead_letters:surveyed[3h])
+            <= pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[3h])
+          and pipeline:redrive_shared_dlq_surveyed:info
+          or pipeline:redrive_dead_letters:messages - min_over_time(pipeline:redrive_dead_letters:messages[3h])
+        record: pipeline:redrive_dead_letters:growth3h
+      - expr: |
+          group by (resource_namespace, pipeline, owner) (
+            pipeline:redrive_dead_letters:growth3h
+              > 0.02 * sum by (resource_namespace, pipeline, owner) (increase(redrive_queue_deliveries_total{role="source"}[3h]))
+            or pipeline:redrive_dead_letters:growth3h > 0
+            and on (resource_namespace, pipeline) last_over_time(redrive_recovery_state{reason="Outage"}[1h])
+          )
+        record: pipeline:redrive_failing:info
       - expr: |
           topk by (resource_namespace, pipeline) (1,
             max by (resource_namespace, pipeline, owner, cause, summary) (redrive_dead_letter_cause_messages)
@@ -970,8 +984,12 @@ spec:
             ALERTS{outage="true",alertstate="firing"}
             unless (
               ALERTS{alertname="RedriveOutageUnresolved"}
-              and on (resource_namespace, pipeline)
-              pipeline:redrive_dead_letters:messages < max_over_time(pipeline:redrive_dead_letters:messages[10m])
+              and on (resource_namespace, pipeline) (
+                18 * (max_over_time(pipeline:redrive_dead_letters:messages[10m]) - pipeline:redrive_dead_letters:messages)
+                  > pipeline:redrive_dead_letters:growth1h
+                or 90 * (max_over_time(pipeline:redrive_dead_letters:messages[2m]) - pipeline:redrive_dead_letters:messages)
+                  > pipeline:redrive_dead_letters:growth1h
+              )
             )
           )
         record: pipeline:redrive_outage:dead_letters

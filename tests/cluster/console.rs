@@ -1,44 +1,23 @@
 //! The console in Chromium, on a real cluster and broker. `tests/console/scenarios.mjs` has what the users do.
 
+mod notes;
+mod rights;
 mod triage;
 
 use std::collections::BTreeSet;
-use std::io::{BufRead, BufReader};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
 use serde_json::json;
 
 use crate::support::amqp::{Wire, header, id};
+use crate::support::browser::{Started, browse};
 use crate::support::replays::{DLQ, SOURCE};
 use crate::support::world::World;
 use crate::support::{eventually, kubectl, variable};
 
 const MARKUP: &str = "\"'><img src=x onerror=alert(1)>\u{202e}";
-
-/// A process that is killed with the test.
-struct Started {
-    child: Child,
-    /// The last word of its first line.
-    word: String,
-}
-
-impl Started {
-    async fn new(command: &mut Command) -> Self {
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let mut output = BufReader::new(child.stdout.take().unwrap());
-        let line = tokio::task::spawn_blocking(move || (&mut output).lines().next().unwrap().unwrap());
-        Self { child, word: line.await.unwrap().rsplit(' ').next().unwrap().to_owned() }
-    }
-}
-
-impl Drop for Started {
-    fn drop(&mut self) {
-        self.child.kill().unwrap();
-        self.child.wait().unwrap();
-    }
-}
 
 /// The console of a user with these verbs on replays. Only a user who may create them may read Secrets.
 async fn console(world: &World, user: &str, verbs: &[&str]) -> Started {
@@ -74,13 +53,6 @@ fn without_cluster(world: &World) -> Command {
     command.args(["console", "--broker", &secret["uri"], "--amqp", &secret["amqpUri"]]);
     command.args(["--username", &secret["username"]]).env("REDRIVE_BROKER_PASSWORD", &secret["password"]);
     command
-}
-
-async fn browse(scenario: &str, arguments: &[&str]) {
-    let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/console/run"));
-    command.arg(scenario).args(arguments);
-    let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 #[tokio::test]

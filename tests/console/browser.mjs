@@ -12,6 +12,7 @@ export const browser = await require("playwright-core").chromium.launch({ execut
 /** Dialogs, script errors, violations of the content security policy, and requests to other servers. */
 export const incidents = [];
 
+const LOCAL_HOSTS = ["127.0.0.1", "localhost"];
 const DESKTOP = { width: 1280, height: 900 };
 /** Far beyond what a busy machine needs. */
 const TIMEOUT = Number(process.env.BROWSER_TIMEOUT_MS ?? 240_000);
@@ -24,7 +25,7 @@ export async function open(address, options = {}) {
   page.on("dialog", (dialog) => incidents.push(`dialog: ${dialog.message()}`) && dialog.dismiss());
   page.on("pageerror", (error) => incidents.push(error.message));
   page.on("console", (line) => line.text().includes("Content Security Policy") && incidents.push(line.text()));
-  page.on("request", (request) => new URL(request.url()).hostname === "127.0.0.1" || incidents.push(request.url()));
+  page.on("request", (request) => LOCAL_HOSTS.includes(new URL(request.url()).hostname) || incidents.push(request.url()));
   await page.goto(address);
   return page;
 }

@@ -6,6 +6,8 @@ import { createServer, get } from "node:http";
 
 import { browser, button, check, incidents, link, open, see } from "./browser.mjs";
 import { causes } from "./causes.mjs";
+import { notes } from "./notes.mjs";
+import { team } from "./team.mjs";
 import { triage } from "./triage.mjs";
 
 const MARKUP = `"'><img src=x onerror=alert(1)>`;
@@ -347,7 +349,7 @@ async function outage(address) {
 
 const [scenario, ...addresses] = process.argv.slice(2);
 try {
-  await { arrivals, causes, direct, incident, markup, operations, outage, triage }[scenario](...addresses);
+  await { arrivals, causes, direct, incident, markup, notes, operations, outage, team, triage }[scenario](...addresses);
   assert.deepEqual(incidents, []);
 } catch (error) {
   const pages = browser.contexts().flatMap((context) => context.pages());

@@ -9,6 +9,7 @@ mod platform;
 mod program;
 mod release;
 mod strict;
+mod team_console;
 mod tutorial;
 mod upgrade;
 use crate::support;

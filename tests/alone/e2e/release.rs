@@ -1,6 +1,7 @@
 //! The chart as a release of helm.
 
 use std::net::TcpListener;
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use crate::e2e::node::Image;
@@ -9,6 +10,15 @@ use crate::support::world::World;
 use crate::support::{eventually, kubectl};
 
 const NAME: &str = "redrive";
+
+/// A port for a pod, which binds it much later. It is above the ports of `hack/dev` and below the ephemeral range, so
+/// that no other test gets it meanwhile.
+pub(crate) fn free_port() -> u16 {
+    static NEXT: AtomicU16 = AtomicU16::new(29_000);
+    let offset = u16::try_from(std::process::id() % 300 * 10).unwrap();
+    let mut ports = std::iter::repeat_with(|| NEXT.fetch_add(1, Ordering::Relaxed) + offset);
+    ports.find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).unwrap()
+}
 
 pub(crate) struct Release {
     namespace: String,
@@ -24,8 +34,7 @@ impl Release {
     }
 
     pub(crate) fn install_chart(world: &World, chart: &str, image: &Image, more: &[String]) -> Self {
-        let free = || TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-        let release = Self { namespace: world.namespace.clone(), metrics: free(), health: free() };
+        let release = Self { namespace: world.namespace.clone(), metrics: free_port(), health: free_port() };
         let values = [
             image.values(),
             // Both would want the same ports.
@@ -86,16 +95,16 @@ impl Release {
     }
 
     /// Reads the metrics as a Prometheus would.
-    pub(crate) async fn serves_metrics(&self, names: &[&str]) {
+    pub(crate) async fn serves_metrics(&self, names: &[&str]) -> String {
         let client = reqwest::Client::builder().no_proxy().timeout(Duration::from_secs(5)).build().unwrap();
         let address = format!("http://127.0.0.1:{}/metrics", self.metrics);
         eventually("metrics are served", async || {
             let text = client.get(&address).send().await.map_err(|error| error.to_string())?;
             let text = text.text().await.map_err(|error| error.to_string())?;
             let missing: Vec<_> = names.iter().filter(|name| !text.contains(**name)).collect();
-            if missing.is_empty() { Ok(()) } else { Err(format!("without {missing:?}")) }
+            if missing.is_empty() { Ok(text) } else { Err(format!("without {missing:?}")) }
         })
-        .await;
+        .await
     }
 }
 

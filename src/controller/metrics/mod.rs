@@ -203,7 +203,10 @@ impl Families {
     }
 
     fn survey(&mut self, labels: &MetricLabels, survey: &DeadLetterSurvey) {
-        let Some(messages) = survey.messages.filter(|messages| *messages > 0) else { return };
+        // Alerts need to know that no message of a shared queue is this pipeline's.
+        let Some(messages) = survey.messages.filter(|messages| *messages > 0 || survey.depth > 0) else {
+            return;
+        };
         let seconds = |time: &Time| time.0.as_second() as f64;
         let mut types = BTreeMap::from([(Bucket::NONE, messages)]);
         for Bucket { value, count } in &survey.error_types {
@@ -405,5 +408,23 @@ impl Families {
             let help = "The circuit breaker of a DlqReplay: closed while messages move, half-open during test messages";
             self.add("redrive_replay_breaker_state", help, labels, 1.0);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn survey_that_finds_only_messages_of_other_pipelines_reports_its_time() -> serde_json::Result<()> {
+        for (depth, expected) in [(0, vec![]), (9, vec!["redrive_dead_letter_survey_timestamp_seconds"])] {
+            let survey = json!({"surveyed": "2026-01-01T00:00:00Z", "depth": depth, "messages": 0});
+            let mut families = Families::default();
+            families.survey(&MetricLabels(Vec::new()), &serde_json::from_value(survey)?);
+            assert_eq!(families.0.into_keys().collect::<Vec<_>>(), expected);
+        }
+        Ok(())
     }
 }

@@ -42,7 +42,9 @@ impl LoginNotice {
                 "The console answers only at console.url. A proxy must pass on the Host header."
             }
             Self::ForeignOrigin => "The console accepts only links from other sites. Nothing was changed.",
-            Self::SessionEnded => "Nothing was changed. Sign in, and repeat your last step.",
+            Self::SessionEnded => {
+                "Nothing was changed. Sign in, which opens a new tab. Then reload this page to send your input again."
+            }
             Self::Redirecting => "The console is opening your identity provider.",
             Self::UnknownLogin => {
                 "This sign-in is too old, was already used, or began in another browser. The console needs cookies."
@@ -76,7 +78,7 @@ impl LoginNotice {
                         "The console's log has the details. With a kubeconfig, you can run "
                         code { "redrive console" } " on your machine instead."
                     } }
-                    a.button href=(link) { (label) }
+                    a.button href=(link) target=[matches!(self, Self::SessionEnded).then_some("_blank")] { (label) }
                 } } }
             }
         };

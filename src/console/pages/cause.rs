@@ -67,7 +67,7 @@ pub(in crate::console) async fn show(
                         " The team console hides messages whose work queue is unknown: " code { "redrive inspect" } " lists their causes."
                     }
                 }
-            } @else if search.queue.source.access().refusal().is_some() { (surveyed(&search, &notes)) }
+            } @else if search.queue.source.access().refusal().is_some() || progress.result.is_some() { (surveyed(&search, &notes)) }
         }
         (search.form())
         div #results data-live {

@@ -68,6 +68,9 @@ pub(in crate::console) async fn download(
             Ok(_) => return,
             Err(error) => error.to_string(),
         };
+        if source.access().scope().is_some() {
+            tracing::warn!(vhost = queue.vhost, queue = queue.name, error, "an export has failed");
+        }
         stop.run_until_cancelled(sender.send(Err(error))).await;
     });
     let first = receiver.recv().await.transpose().map_err(ActionError::Conflict)?;

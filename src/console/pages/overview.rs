@@ -33,12 +33,13 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
     let content = html! {
         div #overview .stack data-live {
             h1 { "Dead letters" }
-            div.figures {
+            // Zeros would tell a user without rights that all is well.
+            @if console.team().is_none() || !pipelines.is_empty() { div.figures {
                 (figure("Dead letters", number(total(&pipelines))))
                 (figure("Pipelines", number(pipelines.len())))
                 (figure("Not ready", number(pipelines.iter().filter(|pipeline| !pipeline.is_ready()).count())))
                 (figure("Awaiting approval", number(replays.iter().filter(|replay| is_awaiting_approval(replay)).count())))
-            }
+            } }
             @if !replays.is_empty() { (open_replays(&replays)) }
             @if let Some(user) = TeamUser::current().ok().filter(|_| pipelines.is_empty()) {
                 section.card.empty {

@@ -172,7 +172,7 @@ impl QueueSearch {
         html! {
             form.scan method="post" {
                 @match &progress.result {
-                    _ if progress.is_pending() && (progress.index.is_none() || progress.next.is_some()) => { span { "Waiting until the queue can be read" } }
+                    _ if progress.is_pending() && (progress.index.is_none() || progress.next.is_some()) => { span { "Waiting until the queue can be read: a replay or another read may be using it" } }
                     None => {
                         span { "Reading: " (number(read)) " of " (number(progress.in_queue)) }
                         progress value=(read) max=(progress.in_queue.max(1)) aria-label="Messages read" {}

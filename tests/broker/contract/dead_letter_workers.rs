@@ -68,10 +68,7 @@ mod alone {
             };
             let error = v.management.put_queue(&v.name, &queue).await.unwrap_err();
             assert!(matches!(error, BrokerError::NotStarted { .. }), "{error}");
-            assert!(
-                error.is_transient() && error.to_string().contains("stuck-messages.md"),
-                "{error}"
-            );
+            assert!(error.is_transient() && error.to_string().contains("stuck-messages.md"), "{error}");
             assert_eq!(v.ready("dlq").await, 0);
 
             evaluate(version.series(), cure());

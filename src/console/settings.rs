@@ -141,7 +141,6 @@ impl TeamSettings {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used)] // a test fails by panicking
 pub(super) mod tests {
     use rstest::rstest;
 

@@ -58,7 +58,6 @@ impl Person {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used)] // a test fails by panicking
 mod tests {
     use rstest::rstest;
     use serde_json::json;

@@ -55,8 +55,10 @@ async fn each_moved_message_has_a_record_without_body_and_foreign_headers() {
     world.replay("other", json!({})).await;
     world.until_phase("other", "Completed").await;
     world.until_messages(&[(DLQ, 0), (SOURCE, 3)]).await;
-    let (success, found, errors) = records(&world, "r");
+    let (success, mut found, errors) = records(&world, "r");
     assert!(success, "{errors}");
+    // Records follow the confirms, and lapin resolves those of one frame in any order.
+    found.sort_by_key(|record| record["messageId"].to_string());
     assert_eq!(found.len(), 2, "{found:#?}");
     for (number, record) in found.iter().enumerate() {
         assert_eq!(record["version"], 1);

@@ -1,4 +1,4 @@
-"""Replaces the first message of a queue that has a property of type uuid, as docs/guides/replay.md describes.
+"""Replaces the first message of a queue that has a property of type uuid, as docs/reference/replays.md describes.
 
     amqp10_repair.py HOST:PORT USER PASSWORD VHOST QUEUE
 """

@@ -85,7 +85,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Preview what a RetryPipeline would create or change on its broker.
+    /// Print the change list: what a RetryPipeline would write to its broker.
     Plan(Box<plan::PlanArguments>),
     /// Declare pipelines on a broker without an operator, for development.
     Apply(Box<plan::apply::ApplyArguments>),

@@ -18,7 +18,7 @@ const LOT: usize = 60;
 /// Orders of the first, careful replay.
 const FIRST: usize = 10;
 
-/// The guard of the replay that has to stop: of how many messages it counts those that came
+/// The replay guard of the replay that has to stop: of how many messages it counts those that came
 /// back, how many it moves at once, and how many test whether it may go on.
 const SAMPLE: usize = 20;
 const BATCH: usize = 10;
@@ -51,7 +51,7 @@ pub(crate) async fn show(show: &mut Show, client: Client, arguments: &Arguments)
     scenes.show.deploy(arguments, Release::Fixed).await?;
     let first = scenes.first(&dead).await?;
     scenes.rest(&dead, first).await?;
-    scenes.show.screen.title("Release 3 has the bug again. The circuit breaker stops the replay");
+    scenes.show.screen.title("Release 3 has the bug again. The replay guard stops the replay");
     scenes.show.deploy(arguments, Release::Broken).await?;
     scenes.still_broken().await
 }

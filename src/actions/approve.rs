@@ -65,7 +65,7 @@ pub(crate) async fn approve(
 
 fn require_unchanged(pending: &PendingApproval, current: &DlqReplay) -> Result<(), ActionError> {
     let PendingApproval { replay, plan, approver } = pending;
-    // An edit of the pace or the guard precedes the new plan that it causes.
+    // An edit of the pace or the replay guard precedes the new plan that it causes.
     let is_unchanged = current.uid() == replay.uid()
         && current.spec.pace == replay.spec.pace
         && current.spec.guard == replay.spec.guard

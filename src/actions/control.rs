@@ -16,7 +16,7 @@ use crate::api::{DlqReplay, RetryPipeline};
 pub(crate) enum ReplayAction {
     Cancel,
     Suspend,
-    /// Ends a suspension, and sends the test messages if the circuit breaker has paused the replay.
+    /// Ends a suspension, and sends the test messages if the replay guard has paused the replay.
     Resume,
 }
 

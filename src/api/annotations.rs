@@ -1,6 +1,6 @@
 //! Annotations and finalizers of Redrive. `docs/reference/annotations-and-headers.md` is generated from these comments.
 
-/// On a RetryPipeline: the hash of the pending plan that may recreate the work queue or the dead-letter queue.
+/// On a RetryPipeline: the hash of the pending change list that may recreate the work queue or the dead-letter queue.
 pub const ALLOW_RECREATE: &str = "redrive.dev/allow-recreate";
 /// On a RetryPipeline under deletion: `"true"` removes the finalizer even if the broker can't be cleaned up
 /// or queues still contain messages. The queues stay on the broker.
@@ -27,7 +27,7 @@ pub const REPLAY_FLOOR: &str = "redrive.dev/replay-floor";
 pub const HAS_RUN: &str = "redrive.dev/has-run";
 /// On a DlqReplay: its UID and the generation of its spec that a user has made, and that user: `UID/3 alice`.
 pub const CHANGED_BY: &str = "redrive.dev/changed-by";
-/// On a DlqReplay that its circuit breaker has paused: a new value sends the test messages immediately.
+/// On a DlqReplay that its replay guard has paused: a new value sends the test messages immediately.
 pub const TEST_NOW: &str = "redrive.dev/test-now";
 /// A label of an automatic DlqReplay: the name of its pipeline.
 pub const RECOVERY_OF: &str = "redrive.dev/recovery-of";

@@ -182,11 +182,11 @@ words! {
         Scheduled,
         /// Messages move.
         Running,
-        /// A guard holds it, or `suspend` does.
+        /// The replay guard holds it, or `suspend` does.
         Paused,
         /// A few messages test whether failures are over.
         Canary,
-        /// A guard ended it permanently.
+        /// The replay guard ended it permanently.
         Stopped,
         /// A user ended it.
         Cancelled,

@@ -1,4 +1,4 @@
-//! The speed and the circuit breaker of a replay.
+//! The speed and the replay guard of a replay.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -43,7 +43,7 @@ pub struct Ramp {
     pub factor: i32,
 }
 
-/// The circuit breaker: when a replay pauses or stops automatically.
+/// The replay guard: when a replay pauses or stops automatically.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Guard {

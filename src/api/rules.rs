@@ -384,7 +384,7 @@ pub(super) const EDIT: [(&str, &str); 2] = [
     ),
 ];
 
-pub(super) const ADAPTIVE_REPLACES_BREAKER: &str = "adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary";
+pub(super) const ADAPTIVE_REPLACES_BREAKER: &str = "adaptivePace replaces the failure check of the replay guard: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary";
 
 pub(super) const ADAPTIVE_NEEDS_CONSUMERS: &str =
     "adaptivePace needs a target with consumers: leave it out to set aside or discard";

@@ -46,7 +46,7 @@ pub const SMALL_FRAME: u32 = 8 << 10;
 /// The same for messages whose headers list the arguments of an object.
 pub(super) const EVENT_FRAME: u32 = 32 << 10;
 
-/// Connects to a vhost, each address checked by the guard, TLS with the same
+/// Connects to a vhost, each address checked by `guard`, TLS with the same
 /// roots and client certificate as HTTP. `name` is what the broker shows of
 /// the connection. There is no automatic reconnect.
 ///

@@ -39,7 +39,7 @@ pub struct AddressGuard {
 }
 
 impl AddressGuard {
-    /// A guard that refuses loopback, link-local, unspecified, multicast and
+    /// An address check that refuses loopback, link-local, unspecified, multicast and
     /// metadata addresses and the given API servers; with `allow_local` it
     /// refuses nothing (for development).
     #[must_use]

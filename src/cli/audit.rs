@@ -141,7 +141,7 @@ async fn show(arguments: &AuditArguments) -> Result<AuditCoverage, String> {
         Ok(replay) => (Some(replay), Some(find_stream(arguments).await?)),
         Err(unread) => (None, Some(find_stream(arguments).await.map_err(|why| format!("{unread}; {why}"))?)),
     };
-    // Loopback is allowed: the caller typed the address. The guard is for Secrets of other users.
+    // Loopback is allowed: the caller typed the address. The address check is for Secrets of other users.
     let guard = AddressGuard::new(true, []);
     let stream = stream.as_ref().map(|stream| (stream, &guard));
     Ok(read_records((&namespace, name), replay.as_ref(), stream, |record| {

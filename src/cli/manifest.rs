@@ -90,7 +90,7 @@ pub(super) struct Manifest {
     pub(super) name: String,
     /// Its UID, if the file was exported from a cluster.
     pub(super) uid: Option<String>,
-    /// The pending plan that it allows.
+    /// The pending change list that it allows.
     pub(super) consent: Option<String>,
     /// Its specification.
     pub(super) spec: RetryPipelineSpec,

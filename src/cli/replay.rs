@@ -39,14 +39,14 @@ script, and with --output, --suspend or --not-before, it only creates the
 replay. --watch and --wait follow it without asking.
 
 With --broker and --queue, the command needs no cluster, and moves the messages
-itself: see docs/guides/replay-without-a-cluster.md.
+itself: see docs/guides/existing-dlq.md.
 
 Exit codes:
   0  created; if the command follows the replay: all selected messages were
      moved, or the plan of a dry run is ready
   1  an error, you did not confirm, or the replay failed
   3  completed, but some selected messages stayed or were no longer in the queue
-  4  ended early: stopped by its guard or a limit, or cancelled by a user
+  4  ended early: stopped by the replay guard or a limit, or cancelled by a user
   5  with --wait: the replay waits for approval
   6  refused: no message was moved
   7  all selected messages were moved, but some failed again
@@ -161,7 +161,7 @@ pub(super) struct ReplayArguments {
     rate: Option<i32>,
 
     /// Test each cause with a few messages, speed up to --rate while they succeed, and slow down when they fail
-    /// again. A cause whose messages all fail stays in the queue. Replaces the circuit breaker.
+    /// again. A cause whose messages all fail stays in the queue. Replaces the replay guard's failure check.
     #[arg(long, help_heading = "Pace")]
     #[arg(conflicts_with_all = ["stop_on_return_percent", "sample", "min_returns", "canary_messages", "canary_after", "canary_tries"])]
     adaptive: bool,
@@ -197,47 +197,47 @@ pub(super) struct ReplayArguments {
     window: Option<i32>,
 
     /// Pause when this percentage of the last --sample messages fails again. Default: 20.
-    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(i32).range(1..=100), help_heading = "Guard")]
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(i32).range(1..=100), help_heading = "Replay guard")]
     stop_on_return_percent: Option<i32>,
 
     /// Number of recently moved messages over which the percentage is calculated. Default: 50.
-    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Guard")]
+    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Replay guard")]
     sample: Option<i32>,
 
     /// Never pause before this many messages have failed again. Default: 10.
-    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Guard")]
+    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Replay guard")]
     min_returns: Option<i32>,
 
     /// Number of test messages to move after a pause. Default: 5.
-    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=1_000), help_heading = "Guard")]
+    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=1_000), help_heading = "Replay guard")]
     canary_messages: Option<i32>,
 
     /// How long to wait before each test. Default: 5m.
-    #[arg(long, value_name = "DURATION", help_heading = "Guard")]
+    #[arg(long, value_name = "DURATION", help_heading = "Replay guard")]
     canary_after: Option<Duration>,
 
     /// Stop the replay after this many failed tests. Default: 3.
-    #[arg(long, value_name = "TIMES", value_parser = clap::value_parser!(i32).range(1..=100), help_heading = "Guard")]
+    #[arg(long, value_name = "TIMES", value_parser = clap::value_parser!(i32).range(1..=100), help_heading = "Replay guard")]
     canary_tries: Option<i32>,
 
     /// Pause while the target has more messages than this.
-    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Guard")]
+    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i64).range(1..), help_heading = "Replay guard")]
     pause_above_target_depth: Option<i64>,
 
     /// Don't require a consumer on the target queue.
-    #[arg(long, help_heading = "Guard")]
+    #[arg(long, help_heading = "Replay guard")]
     without_consumers: bool,
 
     /// Stop after this many unroutable messages. Default: 1.
-    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Guard")]
+    #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(i32).range(1..=100_000), help_heading = "Replay guard")]
     max_unroutable: Option<i32>,
 
     /// How long to wait after the last message before counting those that failed again. Default: 10s.
-    #[arg(long, value_name = "DURATION", help_heading = "Guard")]
+    #[arg(long, value_name = "DURATION", help_heading = "Replay guard")]
     wait_for_returns: Option<Duration>,
 
     /// Retry moved messages that fail again. Default: they are dead-lettered immediately, so that the
-    /// circuit breaker detects them.
+    /// replay guard detects them.
     #[arg(long, help_heading = "Messages")]
     retry_failures: bool,
 

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// The RabbitMQ version that a plan without a broker is made for.
+/// The RabbitMQ version that a change list without a broker is made for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Version {
     /// Major, minor, patch.

@@ -1,6 +1,6 @@
 //! Detects whether replayed messages fail again, by counting those that return to the replayed queue.
 //!
-//! A replay gets no report that its messages fail: they come back to the queue. So the breaker counts the messages
+//! A replay gets no report that its messages fail: they come back to the queue. So the replay guard counts the messages
 //! in the queue (ready, or held by the replay), less those that were there before, less the usual arrivals.
 //! Messages that the broker has sent and the replay has not received yet are missing in the count. So no count is
 //! too high, and the highest one is the best estimate.
@@ -49,7 +49,7 @@ pub struct CircuitBreaker {
 }
 
 impl CircuitBreaker {
-    /// A breaker that expects `usual` arrivals per second in addition to returned messages.
+    /// A replay guard that expects `usual` arrivals per second in addition to returned messages.
     #[must_use]
     pub fn new(usual: f64) -> Self {
         Self { usual: usual.max(0.0), before: 0, arrived: 0, marks: VecDeque::new() }
@@ -96,7 +96,7 @@ impl CircuitBreaker {
         returned(last.arrived - first.arrived, self.usual, last.time.saturating_sub(first.time))
     }
 
-    /// The number of returned messages, if it trips the breaker.
+    /// The number of returned messages, if it trips the replay guard.
     pub fn trips(&mut self, guard: &RunGuard) -> Option<u64> {
         Some(self.returns(guard.sample)).filter(|returns| are_too_many(*returns, guard))
     }

@@ -104,7 +104,7 @@ pub enum ReplayOutcome {
     CompletedWithFailures,
     /// A user cancelled it.
     Cancelled,
-    /// A guard ended it permanently, for this reason.
+    /// The replay guard ended it permanently, for this reason.
     Stopped(String),
     /// The target took no messages.
     Unroutable,

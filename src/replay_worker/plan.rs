@@ -202,7 +202,7 @@ async fn check_originals(
     Ok(Some(Finding { severity, check: check.to_owned(), message: cut(&message, MAX_FINDING) }))
 }
 
-/// A hash of the pace and the guard of a run.
+/// A hash of the pace and the replay guard of a run.
 pub(crate) fn settings_hash(run: &ReplayRun) -> String {
     plan::hash::hash("", &run.pace, &run.guard, &[], &[])
 }

@@ -50,7 +50,7 @@ impl MessageClassifier for RoundClassifier {
     }
 }
 
-/// The user's controls stay upper limits. The result of the round replaces the circuit breaker.
+/// The user's controls stay upper limits. The result of the round replaces the replay guard's failure check.
 pub(super) fn controls_of(round: Option<&ReplayRound>, mut controls: ReplayControls) -> ReplayControls {
     if let Some(round) = round {
         let ReplayControls { pace, guard, .. } = &mut controls;

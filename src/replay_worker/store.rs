@@ -28,7 +28,7 @@ pub(crate) struct StoreError(#[source] pub(crate) Box<dyn std::error::Error + Se
 pub(crate) enum Directive {
     /// Continue with these controls, which may require a pause.
     Go(ReplayControls),
-    /// Send the test messages now, if the circuit breaker has paused the run.
+    /// Send the test messages now, if the replay guard has paused the run.
     TestNow,
     /// End the run permanently.
     End(RequestedEnd),

@@ -44,7 +44,7 @@ impl ReplaySupervision {
         match directive {
             Directive::Go(mut next) => {
                 if self.operation != ReplayOperation::Replay {
-                    // No consumer gets these messages, so new dead letters must not trip the circuit breaker.
+                    // No consumer gets these messages, so new dead letters must not trip the replay guard.
                     next.guard.min_returns = u32::MAX;
                 }
                 if *self.controls.borrow() != next {

@@ -30,7 +30,7 @@ pub struct ComparisonInput<'a> {
     pub contested: &'a BTreeMap<ObjectKey, String>,
     /// Whether the specification is new, or differs from the one that was applied last.
     pub edited: bool,
-    /// The hash of the pending plan that a user has approved.
+    /// The hash of the pending change list that a user has approved.
     pub consent: Option<&'a str>,
     /// Whether the inventory was recorded for the resource with this UID. A backup can restore the
     /// status of an earlier one.

@@ -43,7 +43,7 @@ pub struct Diff {
     pub desired: Desired,
     /// The writes.
     pub plan: Plan,
-    /// The inventory once the plan is applied.
+    /// The inventory once the change list is applied.
     pub inventory: Inventory,
     /// Objects to take off the inventory without touching them: they are gone, or
     /// another owner's by now.
@@ -52,7 +52,7 @@ pub struct Diff {
     /// A chain that lost an exchange is rebuilt beside the old one, so the
     /// steps alone do not tell such damage from an edit.
     pub missing: Vec<ObjectKey>,
-    /// Whether the plan repairs the topology of the specification before, while an edit waits.
+    /// Whether the change list repairs the topology of the specification before, while an edit waits.
     pub keeps_applied: bool,
     /// Whether queues are being recreated, so that the specification is not carried out yet.
     pub recreates: bool,
@@ -61,8 +61,8 @@ pub struct Diff {
 }
 
 impl Diff {
-    /// Reduces the plan to the circuit breaker's steps that need no repair first. Returns false, and changes nothing, if
-    /// there are none.
+    /// Reduces the change list to the circuit breaker's steps that need no repair first. Returns false, and changes
+    /// nothing, if there are none.
     pub fn keep_only_switch(&mut self, context: &ComparisonInput<'_>) -> bool {
         let ComparisonInput { pipeline, observed, inventory, .. } = *context;
         let exists = |object: &Destination| match object {
@@ -109,7 +109,7 @@ impl Diff {
     }
 }
 
-/// Compares a pipeline with its vhost. The plan restores lost ownership markers, and treats them as present.
+/// Compares a pipeline with its vhost. The change list restores lost ownership markers, and treats them as present.
 #[must_use]
 pub fn diff(context: &ComparisonInput<'_>) -> Diff {
     if context.pipeline.spec.dead_letter.is_external {
@@ -162,7 +162,7 @@ fn compare_external(context: &ComparisonInput<'_>) -> Diff {
     kept
 }
 
-/// Every ownership marker needs this exchange, also in a plan that only repairs.
+/// Every ownership marker needs this exchange, also in a change list that only repairs.
 fn declare_owner_exchange(context: &ComparisonInput<'_>, plan: &mut Plan) {
     let step = Step::CreateExchange { exchange: ownership::owner_exchange(), marker: None };
     let is_missing = !context.observed.exchanges.contains_key(OWNER_EXCHANGE);
@@ -235,7 +235,7 @@ struct DiffBuilder<'a> {
     markers: PipelineMarkers,
     plan: Plan,
     inventory: Inventory,
-    /// Objects that are there and may be bound, or will be once the plan has
+    /// Objects that are there and may be bound, or will be once the change list has
     /// declared them.
     usable: BTreeSet<Destination>,
     /// The pipeline's queues that differ from the specification.
@@ -397,7 +397,7 @@ impl<'a> DiffBuilder<'a> {
         }
     }
 
-    /// Replaces the plan by these repairs.
+    /// Replaces the change list by these repairs.
     fn withhold(&mut self, repairs: Vec<PlannedStep>) {
         self.plan.draining.clear();
         self.plan.moves.clear();

@@ -50,7 +50,7 @@ impl fmt::Display for Difference {
     }
 }
 
-/// The drift that a comparison shows. Obstacles to its repair are in the plan, as blocked.
+/// The drift that a comparison shows. Obstacles to its repair are in the change list, as blocked.
 #[must_use]
 pub fn findings(context: &ComparisonInput<'_>, comparison: &Diff) -> Vec<Difference> {
     let mut found: Vec<Difference> = comparison.missing.iter().filter_map(missing).collect();
@@ -110,7 +110,7 @@ fn undone(step: &Step, is_known: impl Fn(&str) -> bool) -> Option<Difference> {
 struct Causes<'a> {
     context: &'a ComparisonInput<'a>,
     comparison: &'a Diff,
-    /// What the plan declares.
+    /// What the change list declares.
     declared: BTreeSet<Destination>,
     /// Objects that another user has deleted and declared again, without their bindings.
     bare: BTreeSet<Destination>,

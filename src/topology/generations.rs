@@ -227,7 +227,7 @@ fn rule_fits(rule: &Binding, stage: Stage, observed: &Observed) -> bool {
     observed.has_binding(rule) || !observed.bindings_from(&rule.source).any(conflicts)
 }
 
-/// Removed tiers that still need their return and guard bindings: one of their queues
+/// Removed tiers that still need their return and `Q.dlx.guard` bindings: one of their queues
 /// exists, or the source may hold a message that came from one.
 fn retired(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory) -> BTreeSet<u32> {
     let names = pipeline.names();

@@ -4,7 +4,7 @@
 //! must exist ([`desired`]), what differs ([`diff`]) and the ordered steps that
 //! close the difference ([`plan`]). It does no IO, reads no clock, draws no
 //! random number, and knows neither Kubernetes nor HTTP: the same input always
-//! gives the same plan. A test reads its imports to keep that so.
+//! gives the same change list. A test reads its imports to keep that so.
 
 mod budget;
 pub mod changes;

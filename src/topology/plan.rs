@@ -1,6 +1,6 @@
 //! Ordered steps, as data that can be shown, stored as a golden file, or applied.
 //!
-//! A plan leaves nothing to decide: its executor runs the steps of one
+//! A change list leaves nothing to decide: its executor runs the steps of one
 //! [`Stage`] after those of the one before, and within a stage declarations before
 //! bindings; steps of the same stage and rank may run in any order. After every
 //! single step each message has exactly one way.
@@ -70,7 +70,7 @@ pub enum Stage {
 }
 
 impl Stage {
-    /// The heading of its steps in a printed plan.
+    /// The heading of its steps in a printed change list.
     fn heading(self) -> &'static str {
         match self {
             Self::Owner => "Ownership",
@@ -322,7 +322,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Whether nothing is to be written and nothing blocks the plan.
+    /// Whether nothing is to be written and nothing blocks the change list.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.steps.is_empty() && self.blocked.is_empty() && self.draining.is_empty()
@@ -339,8 +339,8 @@ impl Plan {
         self.steps.push(PlannedStep { stage, step });
     }
 
-    /// Parts the steps up to and with a stage from those after it, in a sorted plan; obstacles stay with the first
-    /// part. Neither keeps memory for more steps: many plans wait at the same time.
+    /// Parts the steps up to and with a stage from those after it, in a sorted change list; obstacles stay with the
+    /// first part. Neither keeps memory for more steps: many change lists wait at the same time.
     #[must_use]
     pub fn split_after(mut self, stage: Stage) -> (Self, Self) {
         let late = self.steps.split_off(self.steps.partition_point(|planned| planned.stage <= stage));

@@ -46,10 +46,10 @@ pub(super) fn is_under_way(context: &ComparisonInput<'_>) -> bool {
     is_owned(context, &Destination::Queue(names::temporary_queue(source, 1)))
 }
 
-/// The hash that a user consents to: it covers the fields and the recreated queues. A plan that is made
+/// The hash that a user consents to: it covers the fields and the recreated queues. A change list that is made
 /// from a file has the same.
 pub(super) fn hash(us: &Identity, changes: &[(String, String, String)], going: &BTreeSet<String>) -> String {
-    // As JSON, whose lists and texts have an end, so that no two plans give the same bytes.
+    // As JSON, whose lists and texts have an end, so that no two change lists give the same bytes.
     let covered = serde_json::json!(["redrive recreation 1", us.namespace, us.name, changes, going]);
     let mut text = String::with_capacity(16);
     for byte in Sha256::digest(covered.to_string()).iter().take(8) {

@@ -37,8 +37,8 @@ pub fn unlisted(pipeline: &Pipeline, desired: &Desired, observed: &Observed) -> 
     queues.iter().flat_map(|queue| observed.bindings_to(queue)).filter(is_unlisted).cloned().collect()
 }
 
-/// Whether a plan shows that a queue was deleted: it declares the queue, or restores its ownership marker, which is a
-/// binding too.
+/// Whether a change list shows that a queue was deleted: it declares the queue, or restores its ownership marker,
+/// which is a binding too.
 #[must_use]
 pub fn are_lost(queue: &str, plan: &Plan) -> bool {
     plan.steps.iter().any(|planned| match &planned.step {

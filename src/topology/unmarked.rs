@@ -98,7 +98,7 @@ pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity)
 }
 
 /// Whether an object has bindings in the pipeline's routing. Redrive binds only what it has marked, so that an object
-/// whose plan was interrupted later has had its marker.
+/// whose change list was interrupted later has had its marker.
 fn is_routed(object: &Destination, recorded: &Inventory, observed: &Observed) -> bool {
     let is_routing = |binding: &Binding| {
         binding.source != OWNER_EXCHANGE

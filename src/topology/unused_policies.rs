@@ -1,4 +1,4 @@
-//! The policies of a plan that apply to no queue while they are written.
+//! The policies of a change list that apply to no queue while they are written.
 
 use super::effective::exact_name;
 use super::model::Policy;

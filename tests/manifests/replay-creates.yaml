@@ -108,25 +108,25 @@ case: adaptivePace with guard.stopOnReturnPercent
 base: replay
 manifest: {spec: {adaptivePace: true, guard: {stopOnReturnPercent: 5}}}
 refused:
-  - 'spec: adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
+  - 'spec: adaptivePace replaces the failure check of the replay guard: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
 ---
 case: adaptivePace with guard.sample
 base: replay
 manifest: {spec: {adaptivePace: true, guard: {sample: 20}}}
 refused:
-  - 'spec: adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
+  - 'spec: adaptivePace replaces the failure check of the replay guard: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
 ---
 case: adaptivePace with guard.minReturns
 base: replay
 manifest: {spec: {adaptivePace: true, guard: {minReturns: 5}}}
 refused:
-  - 'spec: adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
+  - 'spec: adaptivePace replaces the failure check of the replay guard: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
 ---
 case: adaptivePace with guard.canary
 base: replay
 manifest: {spec: {adaptivePace: true, guard: {canary: {tries: 1}}}}
 refused:
-  - 'spec: adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
+  - 'spec: adaptivePace replaces the failure check of the replay guard: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
 ---
 case: adaptivePace with to.quarantine
 base: replay

@@ -80,17 +80,17 @@ pub struct DlqReplaySpec {
     pub pace: Option<Pace>,
 
     /// Test each cause with a few messages, speed up while they succeed, and slow down when they fail again. A cause
-    /// whose messages all fail stays in the queue. The pace is the upper limit. Replaces the guard's circuit breaker.
-    /// Default false.
+    /// whose messages all fail stays in the queue. The pace is the upper limit. Replaces the replay guard's failure
+    /// check. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub adaptive_pace: bool,
 
-    /// The circuit breaker, which pauses and stops the replay. Can change while the replay runs.
+    /// The replay guard, which pauses and stops the replay. Can change while the replay runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guard: Option<Guard>,
 
     /// What happens to a moved message that fails again: DeadLetter (default) returns it to the
-    /// dead-letter queue immediately, so that the circuit breaker counts it; Retry retries it first.
+    /// dead-letter queue immediately, so that the replay guard counts it; Retry retries it first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_failure: Option<OnFailure>,
 

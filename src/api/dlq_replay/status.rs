@@ -328,7 +328,7 @@ pub struct ReplayProgress {
     /// Whether the paused replay has released its queue, so that other replays and inspections can read it.
     #[serde(default, skip_serializing_if = "is_false")]
     pub queue_released: bool,
-    /// When the next test messages move, if the circuit breaker has paused the replay. `redrive resume` sends
+    /// When the next test messages move, if the replay guard has paused the replay. `redrive resume` sends
     /// them immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::moment")]
@@ -384,7 +384,7 @@ pub struct ReplayProgress {
     /// them, unless the queue was purged or consumed at that time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uncounted: Option<i64>,
-    /// Moved messages that were dead-lettered again, counted at each pause of the circuit breaker, after each round
+    /// Moved messages that were dead-lettered again, counted at each pause of the replay guard, after each round
     /// of an adaptive pace, and at the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<i64>,

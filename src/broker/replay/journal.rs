@@ -53,8 +53,8 @@ pub struct RunReport {
     pub rate: f64,
     /// Whether the worker has not opened the queue yet.
     pub is_connecting: bool,
-    /// When the next test begins, if the circuit breaker has paused the run.
+    /// When the next test begins, if the replay guard has paused the run.
     pub next_test: Option<jiff::Timestamp>,
-    /// The moved messages that the circuit breaker has found among the dead letters.
+    /// The moved messages that the replay guard has found among the dead letters.
     pub returned: u64,
 }

@@ -93,13 +93,13 @@ pub struct Assignment<J> {
 /// What a replay worker adds to an [`Assignment`].
 pub(crate) struct RunOptions {
     pub(crate) engine: EngineOptions,
-    /// Remembers the moved messages, for the circuit breaker and for a count after the run.
+    /// Remembers the moved messages, for the replay guard and for a count after the run.
     pub(crate) returns: ReturnTracker,
     /// The messages of an exact plan. The classifier gets no others.
     pub(crate) checklist: Option<SharedChecklist>,
     /// If set, the journal gets only these headers of each message, its id, and its origin as exchange and routing key.
     pub(crate) audit_headers: Option<Vec<String>>,
-    /// Each notification ends a pause of the circuit breaker.
+    /// Each notification ends a pause of the replay guard.
     pub(crate) test_requests: Arc<Notify>,
 }
 

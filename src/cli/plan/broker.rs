@@ -22,7 +22,7 @@ pub(super) fn read_broker(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result
 /// As [`read_broker`], in a runtime.
 pub(super) async fn read(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<PlanBroker, BrokerError> {
     let vhosts: BTreeSet<&str> = pipelines.iter().map(|manifest| manifest.spec.vhost()).collect();
-    // Loopback is allowed: the caller typed the address. The guard is for Secrets of other users.
+    // Loopback is allowed: the caller typed the address. The address check is for Secrets of other users.
     let management = Management::new(endpoint, AddressGuard::new(true, []))?;
     let overview = management.overview().await?;
     let mut found: BTreeMap<String, Result<Observed, String>> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! Estimates how long the policy writes of a plan take.
+//! Estimates how long the policy writes of a change list take.
 //!
 //! The broker matches every queue of the vhost against every policy at each policy
 //! write. Measured on RabbitMQ 4.3: 0.01 s with 10 queues and 10 policies, 0.08 s
@@ -17,7 +17,7 @@ const SECONDS_A_PAIR: f64 = 1.13e-6;
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Cost {
-    /// Policies that the plan writes or removes.
+    /// Policies that the change list writes or removes.
     pub(super) policy_writes: usize,
     /// Size of the vhost and the time that follows from it. Absent without `--broker`.
     #[serde(flatten)]
@@ -28,9 +28,9 @@ pub(super) struct Cost {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct VhostCost {
-    /// Queues in the vhost before the plan: policies are written before new queues.
+    /// Queues in the vhost before the change list: policies are written before new queues.
     pub(super) queues: usize,
-    /// Policies in the vhost before the plan.
+    /// Policies in the vhost before the change list.
     pub(super) policies: usize,
     /// Expected time of all the policy writes.
     pub(super) estimated_seconds: f64,

@@ -100,7 +100,7 @@ async fn read(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<PlanBroker,
     broker::read(endpoint, manifests).await.map_err(|error| error.to_string())
 }
 
-/// Writes one plan for each pipeline.
+/// Writes one change list for each pipeline.
 async fn write(
     endpoint: &Endpoint,
     declared: &[DeclaredPipeline<'_>],

@@ -75,7 +75,7 @@ fn outcome<S: Serializer>(outcome: &CommandOutcome, serializer: S) -> Result<S::
     })
 }
 
-/// One pipeline's plan with what belongs to it.
+/// One pipeline's change list with what belongs to it.
 #[derive(Debug)]
 pub(super) struct PlannedPipeline {
     pub(super) file: String,
@@ -95,7 +95,7 @@ pub(super) struct PlannedPipeline {
     pub(super) capacity: Option<Capacity>,
 }
 
-/// The broker that the plan was made for.
+/// The broker that the change list was made for.
 #[derive(Debug, Serialize)]
 pub(super) struct BrokerReport {
     pub(super) version: String,

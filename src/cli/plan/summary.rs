@@ -77,7 +77,7 @@ fn write_pipeline(out: &mut String, planned: &PlannedPipeline, is_only: bool) {
     planned.capacity.iter().for_each(|estimate| capacity(out, estimate));
 }
 
-/// Each step of a short plan, or else groups of steps. Each string starts with a sign and a space.
+/// Each step of a short change list, or else groups of steps. Each string starts with a sign and a space.
 fn describe_steps(planned: &PlannedPipeline) -> Vec<String> {
     let steps = planned.plan.steps.iter().map(|planned| &planned.step);
     if steps.len() <= MAX_LISTED {

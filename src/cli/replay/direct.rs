@@ -95,7 +95,7 @@ fn check_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Result<(), 
     }
     if spec.guard.is_some() && spec.operation() == ReplayOperation::Discard {
         return Err(
-            "--to discard reaches no consumer: leave out --wait-for-returns and the other flags that --help lists under Guard".to_owned()
+            "--to discard reaches no consumer: leave out --wait-for-returns and the other flags that --help lists under Replay guard".to_owned()
         );
     }
     Ok(())

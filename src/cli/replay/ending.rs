@@ -15,7 +15,7 @@ pub(in crate::cli) enum Ending {
     Returned,
     /// The replay waits for approval.
     AwaitingApproval,
-    /// Stopped by the guard or a limit, or cancelled by a user.
+    /// Stopped by the replay guard or a limit, or cancelled by a user.
     Stopped,
     /// Refused: no message was moved.
     Refused,

@@ -24,7 +24,7 @@ pub(super) fn settings(spec: &DlqReplaySpec) -> [(&'static str, Vec<String>); 4]
     [
         ("Selection", selection(&spec.select.clone().unwrap_or_default())),
         ("Pace", pace),
-        ("Guard", spec.to_guard().map_or_else(invalid, |resolved| guard(&resolved, spec))),
+        ("Replay guard", spec.to_guard().map_or_else(invalid, |resolved| guard(&resolved, spec))),
         ("Messages", messages(spec)),
     ]
 }

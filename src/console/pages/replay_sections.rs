@@ -29,7 +29,7 @@ pub(super) fn expected(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
     replay.message_limit().map_or(plan.matching, |limit| limit.min(plan.matching))
 }
 
-/// When the circuit breaker sends its test messages, unless a user has paused or ended the replay.
+/// When the replay guard sends its test messages, unless a user has paused or ended the replay.
 pub(super) fn next_test(replay: &DlqReplay) -> Option<&Time> {
     let is_active = !replay.spec.suspend && !replay.spec.cancel && replay.summary().is_none();
     replay.progress()?.next_test.as_ref().filter(|_| is_active)
@@ -173,7 +173,7 @@ pub(super) fn request(replay: &DlqReplay) -> Markup {
                 (fields(&json!(spec.pace)))
                 @if spec.is_adaptive() { small { "Adaptive: the rate is an upper limit." } }
             })),
-            ("Guard", spec.guard.as_ref().map(|guard| fields(&json!(guard)))),
+            ("Replay guard", spec.guard.as_ref().map(|guard| fields(&json!(guard)))),
             ("Options", (others != json!({})).then(|| fields(&others))),
             ("Ended", replay.summary().map(|summary| html! { (date(Some(seconds(&summary.finished)))) })),
         ])) }

@@ -405,7 +405,7 @@ impl Families {
                 ProgressState::Canary => "half-open",
             };
             let labels = labels.with([("state", state.to_owned())]);
-            let help = "The circuit breaker of a DlqReplay: closed while messages move, half-open during test messages";
+            let help = "The replay guard: closed while messages move, half-open during test messages";
             self.add("redrive_replay_breaker_state", help, labels, 1.0);
         }
     }

@@ -30,13 +30,13 @@ use crate::topology::warnings::{SpecWarning, warnings};
 pub(super) struct Comparison {
     pub(super) diff: Diff,
     pub(super) state: PipelineState,
-    /// Whether the plan is to be written.
+    /// Whether the change list is to be written.
     pub(super) writes: bool,
     /// Drift that can be repaired; what can't is in the state.
     pub(super) drift: Vec<DetectedDrift>,
 }
 
-/// A plan, with the inventory before and after it is written.
+/// A change list, with the inventory before and after it is written.
 pub(super) struct PlannedWrite {
     pub(super) intended: Inventory,
     pub(super) plan: Plan,
@@ -61,7 +61,7 @@ impl Comparison {
         PlannedWrite { intended, plan: self.diff.plan, inventory: self.diff.inventory }
     }
 
-    /// Whether all queues that the plan relies on have a leader. If not, the observation lists the others.
+    /// Whether all queues that the change list relies on have a leader. If not, the observation lists the others.
     pub(super) async fn verify_leaders(&self, observation: &mut Observation) -> Result<bool, VhostError> {
         let VhostState { observed, activity, .. } = &*observation.state;
         let queues = self.diff.queues_to_verify(observed, &activity.seen.stuck);
@@ -122,7 +122,8 @@ pub(super) fn compare(
     Comparison { state, diff, writes, drift }
 }
 
-/// Compares, verifies the queues that the plan relies on, and has queues proven empty if they must be before the plan continues.
+/// Compares, verifies the queues that the change list relies on, and has queues proven empty if they must be before
+/// the change list continues.
 pub(super) async fn compare_and_prove(
     pipeline: &PreparedPipeline,
     inventory: &Inventory,

@@ -39,7 +39,7 @@ pub(crate) struct PipelineState {
     pub(crate) recreates: bool,
     /// Whether the topology of the specification before is repaired while an edit waits.
     pub(crate) keeps_applied: bool,
-    /// A plan that waits for approval.
+    /// A change list that waits for approval.
     pub(crate) pending: Option<PendingEdit>,
     /// What differed from an applied specification, what is blocked included.
     pub(crate) drift: Vec<DetectedDrift>,

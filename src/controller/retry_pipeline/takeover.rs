@@ -49,7 +49,8 @@ fn parse_owner(owner: &str) -> Option<[String; 3]> {
     Some([cluster, namespace, name])
 }
 
-/// Records that the plan replaces the markers of another resource, before it is written, and returns that resource.
+/// Records that the change list replaces the markers of another resource, before it is written, and returns that
+/// resource.
 pub(super) async fn record(
     object: &RetryPipeline,
     plan: &Plan,

@@ -52,7 +52,7 @@ impl UnlistedBindings {
         }
     }
 
-    /// Marks those of queues that this plan declares again.
+    /// Marks those of queues that this change list declares again.
     fn mark_lost(&self, uid: &str, plan: &Plan) {
         if let Some(KnownBindings { present, lost }) = self.lock().get_mut(uid) {
             lost.extend(present.extract_if(.., |binding| are_lost(binding.destination.name(), plan)));
@@ -112,7 +112,7 @@ impl Reconciliation<'_> {
         self.context.unlisted_bindings.remember(&pipeline.identity.uid, restorable);
     }
 
-    /// Records which bindings are lost, before the plan removes the evidence by declaring their queue.
+    /// Records which bindings are lost, before the change list removes the evidence by declaring their queue.
     pub(super) async fn record_lost_bindings(&mut self, plan: &Plan) -> Result<(), Obstacle> {
         self.context.unlisted_bindings.mark_lost(&self.pipeline.pipeline.identity.uid, plan);
         let before = self.unlisted.clone();

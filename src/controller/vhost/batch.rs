@@ -31,7 +31,7 @@ const JOINING: Duration = Duration::from_secs(20);
 /// How long it waits for them before it removes policies.
 const LINGERING: Duration = Duration::from_millis(100);
 
-/// A read of the vhost, and the plans that it has led to.
+/// A read of the vhost, and the change lists that it has led to.
 struct BatchPart {
     /// Kept if a reconciliation needs the expected state.
     state: Option<Arc<VhostState>>,
@@ -49,7 +49,7 @@ impl BatchPart {
     }
 }
 
-/// A plan whose policies are written.
+/// A change list whose policies are written.
 struct BegunPlan {
     written: Plan,
     rest: Plan,
@@ -58,7 +58,7 @@ struct BegunPlan {
     reply: oneshot::Sender<WriteResult>,
 }
 
-/// What is left of a plan, and what is true when it is written.
+/// What is left of a change list, and what is true when it is written.
 struct PlanRest {
     plan: Plan,
     expected: Option<Arc<VhostState>>,
@@ -263,7 +263,7 @@ impl VhostWorker {
         others.any(|(_, name)| self.shared.worker_context.pipelines.deletes_soon(&name))
     }
 
-    /// Writes what is left of all plans but the removal of policies, which it returns.
+    /// Writes what is left of all change lists but the removal of policies, which it returns.
     async fn write_rests(&mut self, parts: Vec<BatchPart>, batch: &Batch) -> Vec<PlanRest> {
         let rests: Vec<_> = parts.into_iter().flat_map(BatchPart::into_rests).collect();
         // A later read has failed: another broker may answer by now.
@@ -304,8 +304,8 @@ impl BatchPart {
     }
 }
 
-/// What the vhost will hold when these plans are written. Every write is acknowledged, so that another read, which
-/// costs more, would show nothing else; the next poll reads the vhost all the same.
+/// What the vhost will hold when these change lists are written. Every write is acknowledged, so that another read,
+/// which costs more, would show nothing else; the next poll reads the vhost all the same.
 fn expected_state(state: Arc<VhostState>, plans: &[BegunPlan]) -> VhostState {
     let mut state = Arc::try_unwrap(state).unwrap_or_else(|shared| VhostState::clone(&shared));
     let plans = plans.iter().flat_map(|plan| [&plan.written, &plan.rest]);
@@ -318,7 +318,7 @@ fn expected_state(state: Arc<VhostState>, plans: &[BegunPlan]) -> VhostState {
     state
 }
 
-/// Writes the steps of a plan up to its policies. A plan that fails is answered at once.
+/// Writes the steps of a change list up to its policies. A change list that fails is answered at once.
 async fn write_policies(request: WriteRequest, writer: Arc<Writer>) -> Option<BegunPlan> {
     let WriteRequest { plan, known, reply, .. } = request;
     let (policies, rest) = plan.split_after(Stage::Policy);

@@ -86,7 +86,8 @@ impl Observation {
         Ok(self.turn.management.members_down(&self.turn.vhost, queue).await?)
     }
 
-    /// Writes a plan of a pipeline that has these objects then. Returns the state that the acknowledged writes lead to.
+    /// Writes a change list of a pipeline that has these objects then. Returns the state that the acknowledged writes
+    /// lead to.
     pub(crate) async fn declare(
         self,
         plan: Plan,
@@ -95,7 +96,7 @@ impl Observation {
         self.write(plan, Some(known)).await?.ok_or(VhostError::Stopped)
     }
 
-    /// Writes a plan that only removes.
+    /// Writes a change list that only removes.
     pub(crate) async fn delete(self, plan: Plan) -> Result<(), VhostError> {
         self.write(plan, None).await.map(|_| ())
     }
@@ -110,10 +111,10 @@ impl Observation {
     }
 }
 
-/// The result of a plan: the expected state, if it was asked for.
+/// The result of a change list: the expected state, if it was asked for.
 pub(super) type WriteResult = Result<Option<Arc<VhostState>>, VhostError>;
 
-/// A plan that a reconciliation hands in.
+/// A change list that a reconciliation hands in.
 pub(super) struct WriteRequest {
     pub(super) uid: String,
     pub(super) plan: Plan,
@@ -148,7 +149,7 @@ pub(super) enum ReaderAnswer {
     Done,
 }
 
-/// A reconciliation's turn: it ends with a plan, or when it is dropped.
+/// A reconciliation's turn: it ends with a change list, or when it is dropped.
 struct WritePermit {
     uid: String,
     management: Management,

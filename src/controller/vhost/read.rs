@@ -70,7 +70,8 @@ impl VhostWorker {
                 self.shared.worker_context.claims.set(claim, id, &self.key.vhost, queues.iter().cloned());
             }
         }
-        // A change may have arrived during the poll. Its plan must respect all that was done on the broker before it.
+        // A change may have arrived during the poll. Its change list must respect all that was done on the broker
+        // before it.
         let is_changed = requests.iter().any(|request| request.reader.is_changed);
         if let Some(read) = polled.and_then(PolledRead::recent).filter(|read| read.is_err() || !is_changed) {
             return read;

@@ -1,4 +1,4 @@
-//! Writes plans, each step after step of its own, many of them side by side.
+//! Writes change lists, each step after step of its own, many of them side by side.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -17,7 +17,7 @@ use crate::topology::plan::{Plan, Step};
 use super::VhostError;
 use crate::controller::broker_events::{BrokerEvents, ChangeFeed};
 
-/// Plans under way at the same time, and steps of all of them: enough that the client, which bounds the calls,
+/// Change lists under way at the same time, and steps of all of them: enough that the client, which bounds the calls,
 /// always has one to make.
 pub(super) const PLANS: usize = 2 * IN_FLIGHT;
 const STEPS: usize = PLANS;
@@ -47,13 +47,13 @@ impl LazyTopologyClient {
     }
 }
 
-/// Writes the plans of one batch.
+/// Writes the change lists of one batch.
 pub(super) struct Writer {
     management: Management,
     vhost: String,
     /// So that our own writes don't count as changes.
     changes: Arc<ChangeFeed>,
-    /// An exchange that several plans declare is declared once.
+    /// An exchange that several change lists declare is declared once.
     exchanges: Mutex<BTreeMap<String, Arc<OnceCell<Declaration>>>>,
     amqp: LazyTopologyClient,
     may_use_mnesia: bool,
@@ -90,10 +90,10 @@ impl Writer {
         }
     }
 
-    /// Runs the steps of a plan, stage by stage; after the first that fails, no other stage begins.
+    /// Runs the steps of a change list, stage by stage; after the first that fails, no other stage begins.
     ///
     /// The exception is a queue limit: unused queues and exchanges are still deleted, or there would never be room.
-    /// Nothing led to them when the plan was made, so that their deletion depends on no other step.
+    /// Nothing led to them when the change list was made, so that their deletion depends on no other step.
     pub(super) async fn run(&self, mut plan: Plan) -> Result<(), VhostError> {
         plan.sort();
         let result = self.run_stages(&plan).await;
@@ -254,7 +254,8 @@ impl Writer {
     }
 }
 
-/// Writes a plan for a command, without a worker. Its user has typed the address, so that every address is allowed.
+/// Writes a change list for a command, without a worker. Its user has typed the address, so that every address is
+/// allowed.
 pub(crate) async fn write_plan(
     endpoint: &Endpoint,
     vhost: &str,

@@ -89,7 +89,7 @@ fn within_max_rate(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> DlqReplaySpec
     spec
 }
 
-/// The pace and the circuit breaker settings of the run.
+/// The pace and the replay guard settings of the run.
 fn pace_and_guard(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> Result<(RunPace, RunGuard), String> {
     match (spec.to_pace(policy), spec.to_guard()) {
         (Ok(pace), Ok(guard)) => Ok((pace, guard)),

@@ -1,6 +1,6 @@
 //! Pauses a run whose messages return, that is, fail again and are dead letters once more.
 //!
-//! The circuit breaker sees only how many messages arrive in the replayed queue. If these are too many, the run pauses
+//! The replay guard sees only how many messages arrive in the replayed queue. If these are too many, the run pauses
 //! and counts its own messages among them. If those are too many, it waits, and tests with a few messages
 //! (canary).
 
@@ -54,7 +54,7 @@ enum SuspectArrivals {
     DuringTest(u64, WatchedTest),
 }
 
-/// What the guard requires of a run that holds no messages.
+/// What the replay guard requires of a run that holds no messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum GuardDemand {
     /// Begin the next pass.
@@ -118,7 +118,7 @@ impl ReturnGuard {
         }
     }
 
-    /// Why the guard pauses the run.
+    /// Why the replay guard pauses the run.
     pub(super) fn pause(&self) -> Option<&str> {
         match &self.state {
             GuardState::Counting { .. } => Some("the replay counts the messages that came back"),
@@ -151,7 +151,7 @@ impl ReturnGuard {
         self.state == GuardState::Testing { unsent: 0 }
     }
 
-    /// Whether the driver is scanning the queue for the guard.
+    /// Whether the driver is scanning the queue for the replay guard.
     pub(super) fn is_scanning(&self) -> bool {
         matches!(self.state, GuardState::Counting { request: Some(_), .. })
     }
@@ -272,7 +272,7 @@ impl ReturnGuard {
             ReturnCount::TooMany | ReturnCount::Lost => u64::MAX,
         };
         match arrivals {
-            // The same arrivals trip the breaker again over the next connection.
+            // The same arrivals trip the replay guard again over the next connection.
             SuspectArrivals::DuringSample(_) if count == ReturnCount::Lost => self.state = GuardState::Open,
             SuspectArrivals::DuringTest(..) if count == ReturnCount::Lost => self.repeat_test(now),
             SuspectArrivals::DuringSample(arrived) => {

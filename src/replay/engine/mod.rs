@@ -121,17 +121,17 @@ impl Engine {
         Self { options, ..self }
     }
 
-    /// Ends the wait of the circuit breaker, so that the next step begins the test.
+    /// Ends the wait of the replay guard, so that the next step begins the test.
     pub(crate) fn test_now(&mut self, now: Duration) {
         self.guard.test_now(now);
     }
 
-    /// When the next test begins, if the circuit breaker has paused the run.
+    /// When the next test begins, if the replay guard has paused the run.
     pub(crate) fn next_test(&self) -> Option<jiff::Timestamp> {
         jiff::Timestamp::UNIX_EPOCH.checked_add(self.guard.next_test()?).ok()
     }
 
-    /// The moved messages that the circuit breaker has found among the dead letters.
+    /// The moved messages that the replay guard has found among the dead letters.
     pub(crate) fn total_returned(&self) -> u64 {
         self.guard.total_returned
     }

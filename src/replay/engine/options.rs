@@ -26,7 +26,7 @@ pub(crate) enum ReadExtent {
     WholeQueue,
 }
 
-/// The pause of the circuit breaker in which an earlier worker has stopped.
+/// The pause of the replay guard in which an earlier worker has stopped.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PendingTest {
     pub(crate) at: Timestamp,

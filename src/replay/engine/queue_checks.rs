@@ -59,7 +59,7 @@ impl QueueChecks {
         }
     }
 
-    /// Whether the next batch may begin. It waits for a check of the previous batch, or else the circuit breaker would
+    /// Whether the next batch may begin. It waits for a check of the previous batch, or else the replay guard would
     /// trip one batch late. A batch that `lasts` less than a check overlaps with the check instead.
     pub(super) fn permit_batch(&mut self, state: DepthCheck, lasts: Duration, outbox: &mut Outbox) -> bool {
         if self.covers_last_batch || self.pending.is_some() {

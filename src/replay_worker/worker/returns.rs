@@ -46,7 +46,7 @@ impl Worker<'_> {
         let may_have_moved = counts.replayed + counts.duplicates_possible > 0;
         let can_return =
             may_have_moved && !guard.wait_for_returns.is_zero() && task.failure_queues().next().is_some();
-        // Another replay may have moved the messages that the circuit breaker has counted.
+        // Another replay may have moved the messages that the replay guard has counted.
         let counted = self.progress.update(|progress| progress.returned).unwrap_or_default().unsigned_abs();
         let unchecked = |reached| WorkResult::Ended(self.returned(reached, counted, counts.replayed));
         if !can_return {

@@ -31,15 +31,16 @@ const NOT_STARTED: &str = "accepts no message, because a member has no process a
     that node (`rabbitmq-queues quorum_status` names it), or delete the queue if it has never worked";
 
 impl Diff {
-    /// The existing quorum queues whose leader must be verified before the plan is carried out: those that it takes
-    /// into use or leads messages to. If dead letters of one of its queues are `stuck`, all queues of the pipeline.
+    /// The existing quorum queues whose leader must be verified before the change list is carried out: those that it
+    /// takes into use or leads messages to. If dead letters of one of its queues are `stuck`, all queues of the
+    /// pipeline.
     #[must_use]
     pub fn queues_to_verify(&self, observed: &Observed, stuck: &BTreeSet<String>) -> BTreeSet<String> {
         let wanted = self.desired.queues.iter().map(|wanted| wanted.queue.name.as_str());
         let recorded = self.inventory.keys().filter(|key| matches!(key, ObjectKey::Queue(_)));
         let own: BTreeSet<&str> = wanted.chain(recorded.map(ObjectKey::name)).collect();
         let is_stuck = own.iter().any(|name| stuck.contains(*name));
-        // An External work queue has no marker, but no plan takes it into use without a step that leads to it.
+        // An External work queue has no marker, but no change list takes it into use without a step that leads to it.
         let is_external = |name: &str| {
             self.desired.queues.iter().any(|wanted| wanted.queue.name == name && !wanted.declared)
         };
@@ -63,8 +64,8 @@ impl Diff {
             .collect()
     }
 
-    /// Replaces the plan by the deletion of queues whose earlier deletion has ended their processes and left them
-    /// listed. They were proven empty before that.
+    /// Replaces the change list by the deletion of queues whose earlier deletion has ended their processes and left
+    /// them listed. They were proven empty before that.
     pub(super) fn finish_deletions(&mut self, context: &ComparisonInput<'_>) {
         let has_no_process =
             |name: &&String| context.observed.leaderless.get(*name) == Some(&Leaderless::NotStarted);

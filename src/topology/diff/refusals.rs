@@ -37,7 +37,7 @@ pub(super) fn obstacle(refusals: &RefusedEdits) -> Option<String> {
     [OWNERSHIP, EXCHANGE_TYPE].iter().any(|field| refusals.contains_key(field)).then(String::new)
 }
 
-/// The sentences for a plan that can't be carried out at all.
+/// The sentences for a change list that can't be carried out at all.
 pub(super) fn describe(refusals: RefusedEdits, obstacle: &str) -> impl Iterator<Item = Blocked> {
     let obstacle = if obstacle.is_empty() { String::new() } else { format!(" ({obstacle})") };
     refusals.into_iter().map(move |(field, refusal)| {
@@ -67,7 +67,7 @@ pub(super) fn pending(refusals: &RefusedEdits, us: &Identity, going: &BTreeSet<S
     PendingEdit { hash: recreation::hash(us, &changes, going), why }
 }
 
-/// The messages for a plan that waits for a user's consent.
+/// The messages for a change list that waits for a user's consent.
 pub(super) fn awaits(refusals: RefusedEdits, pending: &PendingEdit) -> impl Iterator<Item = Blocked> {
     let hash = pending.hash.clone();
     refusals.into_iter().map(move |(field, refusal)| {

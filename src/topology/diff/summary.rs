@@ -1,4 +1,4 @@
-//! What a status and a plan report of the wanted topology.
+//! What a status and a change list report of the wanted topology.
 
 use super::super::desired::{Desired, DesiredQueue, QueuePurpose};
 use super::super::mismatch::{mismatches_in_role, redeclared};

@@ -7,7 +7,7 @@
 //! makes a pipeline that changes neither.
 //!
 //! Each result is a guess. It is checked by the comparison that the operator would make with `adopt`: the
-//! guess is right if the plan writes nothing but ownership markers ([`verify`]).
+//! guess is right if the change list writes nothing but ownership markers ([`verify`]).
 
 mod clients;
 mod foreign;

@@ -39,7 +39,7 @@ const NEWCOMER: &str = "imported";
 pub enum AdoptionEffect {
     /// Nothing but what every pipeline adds: ownership markers, and the exchanges for replays and for reported failures.
     Nothing,
-    /// These steps, as a plan shows them.
+    /// These steps, as a change list shows them.
     Steps(Vec<String>),
 }
 
@@ -176,7 +176,7 @@ fn instead(blocked: &[Blocked]) -> &'static str {
     }
 }
 
-/// An obstacle without the general text that a plan adds to obstacles.
+/// An obstacle without the general text that a change list adds to obstacles.
 fn short(blocked: &Blocked) -> String {
     blocked.to_string().replace("; it can't be changed in place and is left alone", "")
 }

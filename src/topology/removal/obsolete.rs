@@ -99,7 +99,7 @@ impl Obsolete<'_> {
         temporary_queues::destination(pipeline, observed, &self.desired.queues, queue)
     }
 
-    /// Queues and policies that go in this plan still count: what they lead to
+    /// Queues and policies that go in this change list still count: what they lead to
     /// goes one comparison later.
     fn held_exchanges(&self, obsolete: &[(&ObjectKey, RecordState)]) -> BTreeSet<String> {
         let observed = self.context.observed;

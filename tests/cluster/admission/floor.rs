@@ -17,7 +17,7 @@ type Row = (Value, Option<&'static str>);
 fn weaker(namespace: &str, todo: &str) -> String {
     format!(
         "spec.replayPolicy is weaker than the floor of namespace {namespace}: {todo}; or ask a user who has \
-         the RBAC verb guard on retrypipelines"
+         the floor exemption (the RBAC verb guard on retrypipelines)"
     )
 }
 

@@ -47,7 +47,7 @@ impl DlqReplaySpec {
         if problems.is_empty() { Ok(pace) } else { Err(problems) }
     }
 
-    /// The guard, with its defaults.
+    /// The replay guard, with its defaults.
     ///
     /// # Errors
     /// Everything that can't be used, each with what to write instead.
@@ -71,7 +71,7 @@ impl DlqReplaySpec {
             add(found, "guard", ADAPTIVE_REPLACES_BREAKER);
         }
         let sample = sample.unwrap_or(50);
-        // A smaller sample than the default of minReturns must not silence the guard.
+        // A smaller sample than the default of minReturns must not silence the replay guard.
         let returns = min_returns.unwrap_or(10.min(sample));
         if returns > sample {
             let message = format!(

@@ -259,7 +259,7 @@ impl Notes<'_> {
         if self.circumstances.observed.is_some_and(|observed| observed.operator_policies.is_none()) {
             self.warn(
                 "operator-policies",
-                "This user has no permission to read operator policies: this plan can't warn of a dangerous one.",
+                "This user has no permission to read operator policies: the command can't warn of a dangerous one.",
             );
         }
     }

@@ -158,7 +158,7 @@ fn assert_step(facts: &Facts, expected: &str) {
 #[case(json!({"spec": {"select": {"headers": {}}}}), json!({}), "End InvalidSpec: select.headers")]
 #[case(json!({}), policy(json!({"audit": "Required"})), "End PreflightFailed: --audit-vhost")]
 #[case(json!({"spec": {"adaptivePace": true, "guard": {"maxUnroutable": 2}}}), json!({}), "Plan")]
-#[case(json!({"spec": {"adaptivePace": true, "guard": {"sample": 20}}}), json!({}), "End InvalidSpec: replaces the circuit breaker")]
+#[case(json!({"spec": {"adaptivePace": true, "guard": {"sample": 20}}}), json!({}), "End InvalidSpec: replaces the failure check of the replay guard")]
 #[case(json!({"spec": {"adaptivePace": true, "to": {"parkingLot": {}}}}), json!({}), "End InvalidSpec: a target with consumers")]
 fn a_new_replay(#[case] replay: Value, #[case] pipeline: Value, #[case] expected: &str) {
     assert_step(&facts(&[&replay], &pipeline), expected);

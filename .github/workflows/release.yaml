@@ -9,17 +9,22 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
+    timeout-minutes: 120
     env:
-      GH_TOKEN: ${{ github.token }}
       TAG: ${{ github.ref_name }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: hack/publish --check
+      - run: rustup toolchain install
       - run: make release
       - name: publish the image and the chart
-        run: |
-          echo "$GH_TOKEN" | skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          skopeo copy --all "oci-archive:dist/redrive-${TAG#v}-image.tar:${TAG#v}" "docker://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/redrive:${TAG#v}"
-          echo "$GH_TOKEN" | helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          helm push "dist/redrive-chart-${TAG#v}.tgz" "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
+        run: hack/publish
+        env:
+          REGISTRY_USER: ${{ github.actor }}
+          REGISTRY_PASSWORD: ${{ github.token }}
       - name: publish the files
         run: gh release create "$TAG" --title "$TAG" --notes-file CHANGELOG.md dist/*
+        env:
+          GH_TOKEN: ${{ github.token }}

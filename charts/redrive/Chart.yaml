@@ -45,7 +45,7 @@ annotations:
       version: v1alpha1
       name: dlqreplays.redrive.dev
       displayName: Replay of dead letters
-      description: Moves dead letters back at a limited rate, with a circuit breaker and an audit trail
+      description: Moves dead letters back at a limited rate, with a replay guard and an audit trail
     - kind: CauseNoteSet
       version: v1alpha1
       name: causenotesets.redrive.dev

@@ -28,7 +28,7 @@ crds:
 ## Image
 
 image:
-  # The registry. No image is published yet: build it, and name your own registry. With the default name, pods use only an image that is on their node, and pull none. Empty: the default registry of the container runtime.
+  # The registry. The chart of a release names its image. In a checkout, the name is a placeholder: build the image, and name your own registry. Empty: the default registry of the container runtime.
   registry: ghcr.io
   # The name of the image in the registry.
   repository: redrive/redrive
@@ -36,8 +36,10 @@ image:
   tag: ""
   # The digest, as `sha256:…`. Overrides the tag.
   digest: ""
-  # When Kubernetes pulls the image: `IfNotPresent`, `Always` or `Never`.
-  pullPolicy: IfNotPresent
+  # When Kubernetes pulls the image: `IfNotPresent`, `Always` or `Never`. It also applies to replay workers, unless `replays.image` is set. Empty: `IfNotPresent`, but `Never` for the placeholder without a digest.
+  pullPolicy: ""
+  # Whether the placeholder is pulled like any other image. Only a release from the repository of that name sets it.
+  trustPlaceholder: false
 # Pull secrets for the pods of the operator and the replay workers, as names or as `{name: …}`.
 imagePullSecrets: []
 

@@ -18,21 +18,25 @@ use template::TemplateSyntax::{
 };
 use template::{ClientCode, render_template};
 
-const AFTER_HELP: &str = "\
+const AFTER_HELP: &str = concat!(
+    "\
 The code declares the work queue as the pipeline requires, and rejects messages
 that failed, so that the broker retries them. After the last attempt a message
 reaches the dead-letter queue with the error's type, message and stack trace.
 With --dlq, or for an External dead-letter queue, the command prints only the
 code that reports errors.
 Where to insert the code:
-https://github.com/redrive/redrive/blob/main/docs/reference/frameworks.md
+",
+    env!("CARGO_PKG_REPOSITORY"),
+    "/blob/main/docs/reference/frameworks.md
 
 Examples:
   redrive client orders --for celery
   redrive client -f orders.yaml --for spring-boot
   redrive client --work-queue emails --dlq emails.dead --for pika
   redrive client orders --for pika --without-cause
-  redrive client orders --for generic";
+  redrive client orders --for generic"
+);
 
 const EXTERNAL_NOTE: &str = "\
 note: Redrive does not manage this dead-letter queue, so keep your declarations and retries. Report

@@ -71,12 +71,18 @@ impl ReplaySettings {
     }
 }
 
+/// The image of this version, as `hack/lib/project.sh` names it.
+fn released_image() -> String {
+    let name = env!("CARGO_PKG_REPOSITORY").trim_start_matches("https://github.com/").to_lowercase();
+    format!("ghcr.io/{name}:{}", env!("CARGO_PKG_VERSION"))
+}
+
 impl Default for ReplaySettings {
     fn default() -> Self {
         Self {
             worker_mode: WorkerMode::default(),
             namespace: None,
-            image: concat!("ghcr.io/redrive/redrive:", env!("CARGO_PKG_VERSION")).to_owned(),
+            image: released_image(),
             service_account: "redrive-replay-worker".to_owned(),
             memory: ReadResources::DEFAULT_MEMORY,
             host_network: false,

@@ -59,6 +59,24 @@ separates the operator's pods could leave no node for a worker.
 -}}
 {{- $template := deepCopy (.Values.replays.podTemplate | default dict) -}}
 {{- $spec := $template.spec | default dict -}}
+{{- if not .Values.replays.image -}}
+{{- /* The chart's own service account has the pull secrets already. */ -}}
+{{- if not .Values.replays.serviceAccount.create -}}
+{{- $inherited = mustMerge $inherited (include "redrive.pullSecrets" . | fromYaml) -}}
+{{- end -}}
+{{- with include "redrive.chosenPullPolicy" . -}}
+{{- $worker := dict "name" "worker" "imagePullPolicy" . -}}
+{{- $sidecars := list -}}
+{{- range $spec.containers -}}
+{{- if eq .name "worker" -}}
+{{- $worker = mustMerge . $worker -}}
+{{- else -}}
+{{- $sidecars = append $sidecars . -}}
+{{- end -}}
+{{- end -}}
+{{- $_ := set $spec "containers" (prepend $sidecars $worker) -}}
+{{- end -}}
+{{- end -}}
 {{- range $field, $value := $inherited -}}
 {{- if and $value (not (hasKey $spec $field)) -}}
 {{- $_ := set $spec $field $value -}}

@@ -62,11 +62,25 @@ annotations:
 {{- end -}}
 
 {{/*
-No image is published under the default name, and the owner of that account could supply any binary. An image of
-that name therefore runs only if it is on the node. The operator has the same rule for replay workers.
+The pull policy that the values ask for, if any. Values without trustPlaceholder come from an earlier chart, through
+--reuse-values. IfNotPresent was its default, and is no consent to pull the placeholder.
+*/}}
+{{- define "redrive.chosenPullPolicy" -}}
+{{- $image := .Values.image -}}
+{{- if and $image.pullPolicy (or (hasKey $image "trustPlaceholder") (ne $image.pullPolicy "IfNotPresent")) -}}
+{{- $image.pullPolicy -}}
+{{- else if and $image.trustPlaceholder (hasPrefix "ghcr.io/" (include "redrive.image" .)) -}}
+IfNotPresent
+{{- end -}}
+{{- end -}}
+
+{{/*
+The image of a checkout has a placeholder as its name, and the owner of that account could supply any binary. By
+default it therefore runs only if it is on the node. The operator has the same rule for replay workers.
 */}}
 {{- define "redrive.pullPolicy" -}}
-{{- regexMatch "^(ghcr\\.io/)?redrive/redrive:[^@]*$" (include "redrive.image" .) | ternary "Never" .Values.image.pullPolicy -}}
+{{- $isPlaceholder := regexMatch "^(ghcr\\.io/)?redrive/redrive:[^@]*$" (include "redrive.image" .) -}}
+{{- include "redrive.chosenPullPolicy" . | default ($isPlaceholder | ternary "Never" "IfNotPresent") -}}
 {{- end -}}
 
 {{/* All pull secrets, including the global ones, as objects and without duplicates. */}}

@@ -7,6 +7,7 @@
 mod node;
 mod platform;
 mod program;
+mod registry;
 mod release;
 mod strict;
 mod team_console;

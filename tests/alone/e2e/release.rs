@@ -34,9 +34,13 @@ impl Release {
     }
 
     pub(crate) fn install_chart(world: &World, chart: &str, image: &Image, more: &[String]) -> Self {
+        Self::install_from(world, &[chart], &[&[image.values()][..], more].concat())
+    }
+
+    /// Sets no image values. `source` is the chart, with the flags that Helm needs to get it.
+    pub(crate) fn install_from(world: &World, source: &[&str], more: &[String]) -> Self {
         let release = Self { namespace: world.namespace.clone(), metrics: free_port(), health: free_port() };
         let values = [
-            image.values(),
             // Both would want the same ports.
             "replicas=1".to_owned(),
             "hostNetwork=true".to_owned(),
@@ -47,16 +51,10 @@ impl Release {
             "allowLocalBrokers=true".to_owned(),
             "pollInterval=5s".to_owned(),
         ];
+        let values = [&values[..], more].concat().join(",");
         // The definitions are there already, from other tests.
-        release.helm(&[
-            "install",
-            NAME,
-            chart,
-            "--take-ownership",
-            "--force-conflicts",
-            "--set",
-            &[&values[..], more].concat().join(","),
-        ]);
+        let install = ["install", NAME, "--take-ownership", "--force-conflicts", "--set", &values];
+        release.helm(&[&install[..], source].concat());
         release
     }
 

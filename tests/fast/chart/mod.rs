@@ -5,6 +5,7 @@
 //! below `tests/golden/chart`; read the difference before you commit it.
 
 mod generated;
+mod packaged;
 mod readme;
 mod refused;
 mod rendered;

@@ -196,12 +196,47 @@ fn operator_container(values: &str) -> Value {
 }
 
 #[rstest::rstest]
-#[case("image.pullPolicy=Always", "Never")]
+#[case("image.tag=dev", "Never")]
+#[case("image.pullPolicy=Always", "Always")]
+#[case("image.pullPolicy=IfNotPresent", "IfNotPresent")]
+#[case::reused_defaults_of_an_earlier_chart(
+    "image.pullPolicy=IfNotPresent,image.trustPlaceholder=null",
+    "Never"
+)]
+#[case("image.registry=,image.trustPlaceholder=true", "Never")]
 #[case("image.registry=", "Never")]
 #[case("image.registry=registry.example.com", "IfNotPresent")]
 #[case("global.imageRegistry=registry.example.com,image.pullPolicy=Always", "Always")]
-fn the_unpublished_image_is_never_pulled(#[case] values: &str, #[case] policy: &str) {
+fn the_unpublished_image_is_pulled_only_on_request(#[case] values: &str, #[case] policy: &str) {
     assert_eq!(operator_container(values)["imagePullPolicy"], policy);
+}
+
+#[rstest::rstest]
+#[case("image.tag=dev", None)]
+#[case("image.pullPolicy=Always", Some("Always"))]
+#[case("image.trustPlaceholder=true", Some("IfNotPresent"))]
+#[case("image.pullPolicy=Never,replays.image=registry.example.com/worker:1", None)]
+#[case("image.pullPolicy=Always,replays.podTemplate.spec.containers[0].name=proxy", Some("Always"))]
+#[case(
+    "image.pullPolicy=Always,replays.podTemplate.spec.containers[0].name=worker,\
+     replays.podTemplate.spec.containers[0].imagePullPolicy=Never",
+    Some("Never")
+)]
+fn workers_inherit_a_chosen_pull_policy(#[case] values: &str, #[case] policy: Option<&str>) {
+    assert_eq!(worker_pod(values)["containers"][0]["imagePullPolicy"].as_str(), policy);
+}
+
+#[test]
+fn workers_get_pull_secrets_without_the_charts_service_account() {
+    let pod = worker_pod("imagePullSecrets={mirror},replays.serviceAccount.create=false");
+    assert_eq!(pod["imagePullSecrets"][0]["name"], "mirror");
+}
+
+fn worker_pod(values: &str) -> Value {
+    let container = operator_container(values);
+    let mut variables = container["env"].as_array().unwrap().iter();
+    let template = variables.find(|one| one["name"] == "REDRIVE_REPLAY_POD_TEMPLATE").unwrap();
+    serde_json::from_str::<Value>(template["value"].as_str().unwrap()).unwrap()["spec"].clone()
 }
 
 #[test]

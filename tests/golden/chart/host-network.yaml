@@ -74,7 +74,7 @@ spec:
             - name: REDRIVE_REPLAY_IMAGE
               value: localhost/redrive:dev
             - name: REDRIVE_REPLAY_POD_TEMPLATE
-              value: '{"metadata":{"annotations":{},"labels":{}},"spec":{"nodeSelector":{"kubernetes.io/os":"linux"}}}'
+              value: '{"metadata":{"annotations":{},"labels":{}},"spec":{"containers":[{"imagePullPolicy":"Never","name":"worker"}],"nodeSelector":{"kubernetes.io/os":"linux"}}}'
             - name: REDRIVE_REPLAY_RUNNER
               value: job
             - name: REDRIVE_REPLAY_SERVICE_ACCOUNT

@@ -33,7 +33,8 @@ const BEYOND_DEADLINE: i64 = 600;
 const GRACE: i64 = 30;
 
 /// Names under which no image is published. The owner of the account could supply any binary, so an image of such a
-/// name runs only if it is on the node. `redrive.pullPolicy` in the chart has the same rule.
+/// name runs only if it is on the node, unless the pod template sets a pull policy. `redrive.pullPolicy` in the chart
+/// has the same rule.
 const UNPUBLISHED: [&str; 2] = ["ghcr.io/redrive/redrive:", "redrive/redrive:"];
 
 /// How long the Job of a check may run, and how long it is kept, in seconds.
@@ -283,6 +284,14 @@ mod tests {
     fn an_unpublished_image_is_never_pulled(#[case] image: &str, #[case] policy: &str) {
         let template = JobTemplate { image: image.to_owned(), ..template() };
         assert_eq!(pod(&template, &[], &[], "")["containers"][0]["imagePullPolicy"], policy);
+    }
+
+    #[test]
+    fn a_pod_template_sets_the_pull_policy() {
+        let pod = "spec: {containers: [{name: worker, imagePullPolicy: Always}]}".parse().unwrap();
+        let template = JobTemplate { image: "ghcr.io/redrive/redrive:0.1.0".to_owned(), pod, ..template() };
+        let job = json!(manifest(&template, &replay(), None).unwrap());
+        assert_eq!(job["spec"]["template"]["spec"]["containers"][0]["imagePullPolicy"], "Always");
     }
 
     #[test]

@@ -135,7 +135,7 @@ pub(super) fn run(arguments: &ClientArguments) -> CommandOutcome {
     if matches!(mode, RetryMode::Native | RetryMode::Application) {
         return fail(format!(
             "the pipeline has mode {mode:?}, and this command has code only for the modes Broker and None: see \
-             docs/start/concepts.md for what consumers do on failure"
+             docs/reference/pipelines.md for what consumers do on failure"
         ));
     }
     let queue = &spec.source.queue.name;

@@ -23,15 +23,54 @@ fn check_fresh(page: &str, wanted: &str) {
     assert!(found == wanted, "docs/reference/{page} is stale: run `make references`");
 }
 
+/// The groups of flags that many commands share, by their heading in the help texts.
+const SHARED_FLAGS: [&str; 2] = ["Broker", "Cluster"];
+
 #[test]
 fn the_command_line_is_documented_as_it_is() {
-    let mut page = "# Command line\n\nThe help texts of all commands. As a plugin of kubectl, `redrive` is \
-                    `kubectl redrive`. [How to install it](../install/install.md#the-command-redrive).\n"
+    let mut index = "# Command line\n\nThe help texts of all commands. As a plugin of kubectl, `redrive` is \
+                     `kubectl redrive`. [How to install it](../install/install.md#the-command-redrive).\n\n\
+                     | command | purpose |\n|---|---|\n"
         .to_owned();
-    for name in commands() {
-        let _ = write!(page, "\n## {name}\n\n```text\n{}```\n", help(&[&name]));
+    let mut sections = String::new();
+    let export = help(&["export"]);
+    let shared = SHARED_FLAGS.map(|heading| (heading, flag_group(&export, heading).unwrap()));
+    for (heading, flags) in shared {
+        let _ = write!(sections, "\n## {heading} flags\n\n```text\n{}\n```\n", flags.trim());
     }
-    check_fresh("cli.md", &page);
+    for name in commands() {
+        let text = help(&[&name]);
+        let purpose = text.split("\n\n").next().unwrap().replace('\n', " ");
+        let _ = writeln!(index, "| [{name}](#{name}) | {purpose} |");
+        let _ = write!(sections, "\n## {name}\n\n{}", command_section(text, &shared));
+    }
+    check_fresh("cli.md", &(index + &sections));
+}
+
+/// The flags below a heading of a help text, including the heading.
+fn flag_group<'a>(text: &'a str, heading: &str) -> Option<&'a str> {
+    let rest = &text[text.find(&format!("\n{heading}:\n"))? + 1..];
+    let lines = rest.split_inclusive('\n').enumerate();
+    let group = lines.take_while(|(number, line)| *number == 0 || line.starts_with([' ', '\n']));
+    Some(&rest[..group.map(|(_, line)| line.len()).sum::<usize>()])
+}
+
+/// A help text, with links instead of the shared flags. A group that differs in more than its layout is kept.
+fn command_section(mut text: String, shared: &[(&str, &str)]) -> String {
+    let mut links = Vec::new();
+    for (heading, flags) in shared {
+        let group = flag_group(&text, heading);
+        if let Some(group) = group.filter(|group| group.split_whitespace().eq(flags.split_whitespace())) {
+            text = text.replace(group, "");
+            links.push(format!("the [{0} flags](#{0}-flags)", heading.to_lowercase()));
+        }
+    }
+    let block = format!("```text\n{}\n```\n", text.trim_end());
+    if links.is_empty() {
+        block
+    } else {
+        format!("This command also takes {}.\n\n{block}", links.join(" and "))
+    }
 }
 
 #[test]

@@ -68,7 +68,7 @@ impl Person {
     }
 }
 
-/// A client of the operator's service account, with the roles that docs/install/permissions.md binds.
+/// A client of the operator's service account, with the roles that docs/install/permissions.md lists.
 pub(crate) async fn operator(world: &World) -> Client {
     let accounts = Api::<ServiceAccount>::namespaced(world.client.clone(), &world.namespace);
     let account = serde_json::from_value(json!({"metadata": {"name": "redrive"}})).unwrap();

@@ -1,5 +1,5 @@
 # Roles for users, the operator and its replay workers. Bind the roles for users with `kubectl create rolebinding` in
-# each namespace with pipelines. docs/install/permissions.md has the commands for the other roles. The Helm chart
+# each namespace with pipelines. docs/install/permissions.md shows where to bind the other roles. The Helm chart
 # copies all rules from this file.
 #
 # The roles with the verbs approve, guard, inspect and read-bodies are not aggregated: the built-in roles view,

@@ -5,7 +5,7 @@ SHELL := bash
 # Outside the work tree, so that a new checkout finds its dependencies built.
 export CARGO_TARGET_DIR := $(or $(CARGO_TARGET_DIR),$(shell hack/target))
 
-.PHONY: help demo screenshots demo-down test test-fast test-full test-kubernetes dev-up dev-down dev-status crds references chart image release e2e frameworks soak fuzz lint advisories bench
+.PHONY: help demo screenshots demo-down test test-fast test-full test-kubernetes dev-up dev-down dev-status crds references docs chart image release e2e frameworks soak fuzz lint advisories bench
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 17
@@ -46,6 +46,9 @@ crds: ## generate crds/ from the types
 references: ## generate the reference pages in docs/reference
 	@hack/step "writing docs/reference" env UPDATE_DOCS=1 hack/cargo test --quiet --test fast references::
 
+docs: ## build the manual as a site with search in target/site
+	@hack/step "building the site" hack/docs
+
 chart: ## generate the parts of charts/redrive: copies of crds/ and admission/, the table of values
 	@hack/step "writing charts/redrive" env UPDATE_CHART=1 hack/cargo test --quiet --test fast chart::
 
@@ -67,7 +70,7 @@ soak: ## test random edits, damage, cut writes and killed nodes while messages f
 fuzz: ## fuzz the parsers for an hour
 	@hack/fuzz
 
-lint: ## check formatting, clippy, dependencies, shell scripts, Python and JavaScript
+lint: ## check formatting, clippy, dependencies, shell scripts, workflows, Python and JavaScript
 	@hack/lint
 
 advisories: ## check the dependencies for known vulnerabilities (needs the advisory database)

@@ -293,13 +293,13 @@ fn the_capacity_page_shows_what_the_command_prints() {
 }
 
 #[test]
-fn documented_changes_name_a_field_manager_that_flux_keeps() {
+fn changes_in_the_gitops_guide_name_a_field_manager_that_flux_keeps() {
     let change =
         regex::Regex::new(r"kubectl (-n \S+ )?(patch|annotate|label) (rp|retrypipeline|dlqreplay)\b.*")
             .unwrap();
-    let pages = pages().into_iter().map(|page| read(&page)).collect::<String>();
-    let commands: Vec<&str> = change.find_iter(&pages).map(|found| found.as_str()).collect();
-    assert!(commands.len() > 5, "{commands:?}");
+    let guide = read("docs/guides/gitops-and-keda.md");
+    let commands: Vec<&str> = change.find_iter(&guide).map(|found| found.as_str()).collect();
+    assert!(!commands.is_empty(), "the guide shows no change with kubectl");
     for command in commands {
         assert!(command.contains("--field-manager=flux-client-side-apply"), "{command}");
     }

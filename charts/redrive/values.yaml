@@ -36,8 +36,8 @@ image:
   tag: ""
   # The digest, as `sha256:…`. Overrides the tag.
   digest: ""
-  # When Kubernetes pulls the image: `IfNotPresent`, `Always` or `Never`. It also applies to replay workers, unless `replays.image` is set. Empty: `IfNotPresent`, but `Never` for the placeholder without a digest.
-  pullPolicy: ""
+  # When Kubernetes pulls the image: `IfNotPresent`, `Always` or `Never`. `Always` and `Never` also apply to replay workers, unless `replays.image` is set. The placeholder is pulled only with `Always`, a digest or `image.trustPlaceholder`.
+  pullPolicy: IfNotPresent
   # Whether the placeholder is pulled like any other image. Only a release from the repository of that name sets it.
   trustPlaceholder: false
 # Pull secrets for the pods of the operator and the replay workers, as names or as `{name: …}`.

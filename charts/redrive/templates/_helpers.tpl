@@ -62,12 +62,12 @@ annotations:
 {{- end -}}
 
 {{/*
-The pull policy that the values ask for, if any. Values without trustPlaceholder come from an earlier chart, through
---reuse-values. IfNotPresent was its default, and is no consent to pull the placeholder.
+The pull policy that the values ask for, if any. IfNotPresent is in every copy of the default values, so it is no
+consent to pull the placeholder.
 */}}
 {{- define "redrive.chosenPullPolicy" -}}
 {{- $image := .Values.image -}}
-{{- if and $image.pullPolicy (or (hasKey $image "trustPlaceholder") (ne $image.pullPolicy "IfNotPresent")) -}}
+{{- if and $image.pullPolicy (ne $image.pullPolicy "IfNotPresent") -}}
 {{- $image.pullPolicy -}}
 {{- else if and $image.trustPlaceholder (hasPrefix "ghcr.io/" (include "redrive.image" .)) -}}
 IfNotPresent

@@ -198,7 +198,7 @@ fn operator_container(values: &str) -> Value {
 #[rstest::rstest]
 #[case("image.tag=dev", "Never")]
 #[case("image.pullPolicy=Always", "Always")]
-#[case("image.pullPolicy=IfNotPresent", "IfNotPresent")]
+#[case("image.trustPlaceholder=true", "IfNotPresent")]
 #[case::reused_defaults_of_an_earlier_chart(
     "image.pullPolicy=IfNotPresent,image.trustPlaceholder=null",
     "Never"

@@ -145,9 +145,10 @@ async fn a_quarantine_that_reading_would_empty_is_not_searched_for_returns() {
     let mut world = with_quarantine("ro-unsafe").await;
     world.broker.fill(&world.vhost, QUARANTINE, 2).await;
     let _working = Wire::open(&world).await.succeed(SOURCE).await;
-    waiting_for_returns(&world, "15s").await;
+    waiting_for_returns(&world, "5m").await;
     // The next worker waits again, and finds the policy.
     world.stop().await;
+    world.edit_replay("r", json!({"guard": {"waitForReturns": "15s"}})).await;
     let policy = json!({"pattern": "quarantine.bad$", "priority": 90, "definition": {"delivery-limit": 0}});
     world.broker.put(&["policies", &world.vhost, "limit"], policy).await;
     world.broker.effective_policy(&world.vhost, QUARANTINE, "limit").await;

@@ -89,8 +89,10 @@ async fn a_test_that_goes_well_lets_it_go_on(#[values(V43, V40)] version: Versio
             )
             .await;
         // The fix is rolled out: nothing fails any more.
-        consumer.close(200, "OK".into()).await.unwrap();
-        worker.shows("a test", |report| report.activity == Activity::Canary).await;
+        let closing = consumer.close(200, "OK".into());
+        // The test can be over before the broker confirms the close.
+        let testing = worker.shows("a test", |report| report.activity == Activity::Canary);
+        tokio::join!(closing, testing).0.unwrap();
         worker.controls.send_modify(|controls| controls.pace.per_second = 1_000);
         let (outcome, counts) = worker.finishes().await;
         assert_eq!((outcome, counts.replayed), (ReplayOutcome::Completed, 300));

@@ -6,6 +6,7 @@ use std::time::Duration;
 use redrive::broker::BrokerError;
 use redrive::replay::outcome::ReplayOutcome;
 use redrive::topology::model::QueueType;
+use redrive::topology::names::replay_lock;
 use rstest::rstest;
 use serde_json::Value;
 
@@ -27,6 +28,9 @@ async fn messages_survive_a_worker_that_dies_while_it_holds_them(#[values(V43, V
         let memory = worker.dies().await;
         let there = async || vhost.ready(DLQ).await + vhost.ready(WORK).await;
         eventually("all come back", async || there().await >= 100).await;
+        // The broker requeues when the channels end, and deletes the lock only after their connection.
+        let lock = format!("/queues/{}/{}", encode(&vhost.name), encode(&replay_lock(DLQ)));
+        eventually("the lock is free", async || vhost.raw("GET", &lock, None).await.0 == 404).await;
 
         let mut start = Start::all(100).picking(Pick::Odd);
         start.memory = memory;

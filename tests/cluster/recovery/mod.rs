@@ -95,6 +95,7 @@ async fn an_outage_ends_without_a_person_although_the_operator_is_killed_in_each
     assert_eq!(world.broker.bindings(&world.vhost).await, closed);
     let status = world.get("orders").await.status.unwrap();
     assert_eq!((status.drift, status.replays), (None, Vec::new()));
+    world.until_event("orders", "CircuitBreakerClosed").await;
     let events = world.events("orders").await;
     let count = |text: &str| events.iter().filter(|event| event.contains(text)).count();
     assert!(

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kube::api::{Patch, PatchParams};
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
 use redrive::api::DeadLetterSurvey;
@@ -147,7 +148,12 @@ async fn a_survey_yields_to_a_replay_and_keeps_the_order() {
     wire.publish("", DLQ, numbered(0..8_000)).await;
     world.edit("orders", json!({"deadLetter": {"survey": true}})).await;
     let is_read = async || match wire.ready(DLQ).await {
-        8_000 => Err("no message is held".to_owned()),
+        8_000 => {
+            // A whole survey can pass between two checks. Without its result the operator repeats it.
+            let removal = Patch::Merge(json!({"status": {"deadLetters": null}}));
+            world.pipelines().patch_status("orders", &PatchParams::default(), &removal).await.unwrap();
+            Err("no message is held".to_owned())
+        }
         _ => Ok(()),
     };
     eventually("the survey reads", is_read).await;

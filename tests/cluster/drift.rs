@@ -85,7 +85,9 @@ async fn every_queue_that_is_deleted_comes_back_with_one_event() {
     let key = json!({"routing_key": "audit.#", "arguments": {"team": "billing"}});
     let path = ["bindings", &world.vhost, "e", "amq.topic", "q", "orders.queue"];
     world.broker.call(Method::POST, &path, key).await;
-    world.looked_at(2).await;
+    world
+        .until("orders", "records it", |one| one.status.as_ref().unwrap().unlisted_bindings.len() == 1)
+        .await;
     let contents = world.broker.contents(&world.vhost).await;
     assert!(contents.iter().any(|line| line.contains("audit.#")), "{contents:#?}");
     for queue in world.broker.names("queues", &world.vhost).await {

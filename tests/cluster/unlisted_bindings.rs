@@ -16,7 +16,9 @@ async fn bound(purpose: &str) -> World {
         let path = ["bindings", &world.vhost, "e", exchange, "q", "orders.queue"];
         world.broker.call(Method::POST, &path, json!({"routing_key": "#"})).await;
     }
-    world.looked_at(2).await;
+    world
+        .until("orders", "records both", |one| one.status.as_ref().unwrap().unlisted_bindings.len() == 2)
+        .await;
     world
 }
 
@@ -37,8 +39,11 @@ async fn until_bound(world: &World, exchange: &str, queue: &str) {
 #[tokio::test]
 async fn one_that_can_not_be_restored_is_reported_and_blocks_nothing() {
     let world = bound("unlisted").await;
-    world.broker.delete(&["exchanges", &world.vhost, "audit"]).await;
+    // The queue goes first: a poll that finds only the exchange missing forgets its binding.
+    world.proxy.hold_writes();
     world.broker.delete(&["queues", &world.vhost, "orders.queue"]).await;
+    world.broker.delete(&["exchanges", &world.vhost, "audit"]).await;
+    world.proxy.release();
     let event = world.until_event("orders", "binding audit -> queue orders.queue").await;
     assert!(event.contains("can't be restored") && event.contains("Bind it again"), "{event}");
     until_bound(&world, "billing", "orders.queue").await;
@@ -88,9 +93,6 @@ async fn an_error_queue_gets_the_binding_back_by_which_its_client_fills_it() {
 #[tokio::test]
 async fn those_that_a_restarted_operator_does_not_know_are_named_until_they_are_back() {
     let mut world = bound("unlisted-restart").await;
-    world
-        .until("orders", "records both", |one| one.status.as_ref().unwrap().unlisted_bindings.len() == 2)
-        .await;
     world.stop().await;
     world.broker.delete(&["queues", &world.vhost, "orders.queue"]).await;
     world.start();

@@ -2,15 +2,49 @@
 
 use std::process::Command;
 
+use kube::api::ListParams;
 use serde_json::json;
 
 use crate::e2e::release::Release;
 use crate::e2e::{MESSAGES, begin_replay, end_replay, in_queue, let_go, next_pod, node, turn};
-use crate::support::replays::DLQ;
+use crate::support::amqp::{Wire, numbered};
+use crate::support::eventually;
+use crate::support::replays::{DLQ, moved};
 use crate::support::world::{World, is_ready};
 
+const RECOVERED: &str = "payments.queue";
+const RECOVERED_DLQ: &str = "payments.queue.dlq";
+
+/// Lets messages fail, and waits until an automatic replay moves them. Returns the consumer, which holds them.
+async fn begin_recovery(world: &World) -> lapin::Connection {
+    world.create_ready("payments", json!({"retry": {"mode": "None", "delays": null}})).await;
+    let wire = Wire::open(world).await;
+    wire.publish("", RECOVERED, numbered(0..MESSAGES)).await;
+    while let Some(delivery) = wire.poll(RECOVERED).await.unwrap() {
+        delivery.acker.reject(Default::default()).await.unwrap();
+    }
+    let consumer = wire.keep(RECOVERED).await;
+    let rule = json!({"delays": ["1s"], "pace": {"messagesPerSecond": 1, "batch": 1}});
+    world.edit("payments", json!({"recovery": rule})).await;
+    until_recovered(world, 1).await;
+    consumer
+}
+
+/// Waits until automatic replays have moved at least so many messages, and returns their number.
+async fn until_recovered(world: &World, least: usize) -> usize {
+    let automatic = ListParams::default().labels("redrive.dev/recovery-of=payments");
+    eventually("automatic replays move messages", async || {
+        let replays = world.replays().list(&automatic).await.unwrap();
+        let count = usize::try_from(replays.iter().map(moved).sum::<i64>()).unwrap();
+        let pipeline = world.get("payments").await;
+        let reason = pipeline.recovery_status().map(|status| (&status.reason, &status.message));
+        if count >= least { Ok(count) } else { Err(format!("{count}: {reason:?}")) }
+    })
+    .await
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pipelines_and_replays_of_the_last_release_survive_the_upgrade() {
+async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade() {
     let built = Command::new("hack/released").output().unwrap();
     assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
     let released = String::from_utf8(built.stdout).unwrap().trim().to_owned();
@@ -33,12 +67,14 @@ async fn pipelines_and_replays_of_the_last_release_survive_the_upgrade() {
     let before = begin_replay(&world, "finished").await;
     end_replay(&world, "finished", before).await;
     let finished = world.until_phase("finished", "Completed").await.status.unwrap().summary;
+    let consumer = begin_recovery(&world).await;
     let before = begin_replay(&world, "running").await;
 
     release.upgrade(&node::image().values());
     next_pod(&world, "controller", Some(&old_operator)).await;
     release.is_available().await;
     assert!(in_queue(&world).await < before + MESSAGES, "the replay has ended before the upgrade");
+    assert!(until_recovered(&world, 1).await < MESSAGES, "the recovery has ended before the upgrade");
     let duplicates = end_replay(&world, "running", before).await;
     println!("the replay that ran during the upgrade: {duplicates} duplicates possible");
 
@@ -52,6 +88,11 @@ async fn pipelines_and_replays_of_the_last_release_survive_the_upgrade() {
         world.ready(name).await;
         world.assert_no_event(name, "Drift").await;
     }
+
+    until_recovered(&world, MESSAGES).await;
+    world.until_messages(&[(RECOVERED_DLQ, 0)]).await;
+    consumer.close(200, "done".into()).await.unwrap();
+    Wire::open(&world).await.collect(&[RECOVERED], MESSAGES).await;
 
     release.uninstall();
     assert!(is_ready(&world.get("orders").await));

@@ -7,19 +7,24 @@ use regex::Regex;
 use crate::api::duration::{Duration, PATTERN};
 use crate::replay::message::{HeaderTable, HeaderValue, Message, Properties};
 use crate::replay::selection::expression::Expression;
-use crate::{broker, cli};
+use crate::{broker, cli, replay};
 
 /// The target with the name of a directory in `tests/fuzz/seeds`.
 #[must_use]
 pub fn target(name: &str) -> Option<fn(&[u8])> {
     Some(match name {
+        "addresses" => cli::fuzz::addresses,
         "bodies" => broker::fuzz::bodies,
         "duration" => duration,
         "event" => broker::fuzz::event,
+        "exports" => replay::fuzz::exports,
         "expression" => expression,
         "headers" => broker::fuzz::headers,
         "management" => broker::fuzz::management,
         "manifests" => cli::fuzz::manifests,
+        "patches" => replay::fuzz::patches,
+        "patterns" => replay::fuzz::patterns,
+        "traces" => replay::fuzz::traces,
         _ => return None,
     })
 }
@@ -71,7 +76,20 @@ mod tests {
     /// Each seed, and the same mutations of them in every run.
     #[rstest::rstest]
     fn seeds_and_their_mutations_pass(
-        #[values("bodies", "duration", "event", "expression", "headers", "management", "manifests")]
+        #[values(
+            "addresses",
+            "bodies",
+            "duration",
+            "event",
+            "exports",
+            "expression",
+            "headers",
+            "management",
+            "manifests",
+            "patches",
+            "patterns",
+            "traces"
+        )]
         name: &str,
     ) {
         let target = super::target(name).unwrap();

@@ -1,6 +1,6 @@
 //! Credentials for a broker: from flags and variables, or from a pipeline's Secret.
 
-mod address;
+pub(super) mod address;
 
 use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;

@@ -1,5 +1,9 @@
-//! The fuzz target for files of manifests.
+//! The fuzz targets for manifests and broker addresses.
 
+use percent_encoding::percent_decode_str;
+use reqwest::Url;
+
+use super::broker_access::address::GivenAddress;
 use super::manifest::Manifests;
 
 /// Each problem has a line of the file, and each accepted specification can be written and read again.
@@ -14,5 +18,19 @@ pub(crate) fn manifests(input: &[u8]) {
     for manifest in pipelines {
         let again = serde_json::to_value(&manifest.spec).and_then(serde_json::from_value);
         assert_eq!(again.ok(), Some(manifest.spec));
+    }
+}
+
+/// The printable form of an address has no password, and names the same user and host.
+pub(crate) fn addresses(input: &[u8]) {
+    for flag in ["--broker", "--amqp"] {
+        let Ok(address) = GivenAddress::parse(flag, &String::from_utf8_lossy(input)) else { continue };
+        drop(address.management_uri());
+        let printed = Url::parse(&address.to_printable()).expect("a URL");
+        assert_eq!((printed.password(), printed.host_str()), (None, address.url.host_str()));
+        assert_eq!(
+            percent_decode_str(printed.username()).decode_utf8_lossy(),
+            address.user.unwrap_or_default()
+        );
     }
 }

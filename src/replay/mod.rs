@@ -31,6 +31,8 @@ pub mod export;
 pub mod failure;
 pub mod fingerprint;
 pub mod framework;
+#[cfg(any(test, fuzzing))]
+pub(crate) mod fuzz;
 pub(crate) mod header_spread;
 pub mod id;
 pub(crate) mod json_difference;

@@ -4,18 +4,18 @@ use percent_encoding::percent_decode_str;
 use reqwest::Url;
 
 /// The parts of `--broker` or `--amqp`.
-pub(super) struct GivenAddress {
+pub(in crate::cli) struct GivenAddress {
     /// Without any of the other parts.
-    pub(super) url: Url,
-    pub(super) user: Option<String>,
-    pub(super) password: Option<String>,
-    pub(super) vhost: Option<String>,
-    pub(super) queue: Option<String>,
+    pub(in crate::cli) url: Url,
+    pub(in crate::cli) user: Option<String>,
+    pub(in crate::cli) password: Option<String>,
+    pub(in crate::cli) vhost: Option<String>,
+    pub(in crate::cli) queue: Option<String>,
 }
 
 impl GivenAddress {
     /// No error repeats the address, which may hold a password.
-    pub(super) fn parse(flag: &str, text: &str) -> Result<Self, String> {
+    pub(in crate::cli) fn parse(flag: &str, text: &str) -> Result<Self, String> {
         let (scheme, port) = if flag == "--amqp" { ("amqp", 5672) } else { ("http", 15672) };
         let text = if text.contains("://") { text.to_owned() } else { format!("{scheme}://{text}") };
         // After an unescaped / or # in a password, the user would be taken for the host.
@@ -47,13 +47,13 @@ impl GivenAddress {
         Ok(Self { url, user, password, vhost, queue })
     }
 
-    pub(super) fn is_amqp(&self) -> bool {
+    pub(in crate::cli) fn is_amqp(&self) -> bool {
         is_amqp(&self.url)
     }
 
     /// The address of the management API. Next to an unusual AMQP port, the standard port may be that of another
     /// broker, whose settings say nothing about the safety of a read.
-    pub(super) fn management_uri(&self) -> Result<String, String> {
+    pub(in crate::cli) fn management_uri(&self) -> Result<String, String> {
         let host = self.url.host_str().unwrap_or_default();
         match (self.url.scheme(), self.url.port()) {
             ("amqp", None | Some(5672)) => Ok(format!("http://{host}:15672")),
@@ -67,14 +67,14 @@ impl GivenAddress {
         }
     }
 
-    pub(super) fn management_advice(&self) -> String {
+    pub(in crate::cli) fn management_advice(&self) -> String {
         let (scheme, host) =
             (self.url.scheme().replace("amqp", "http"), self.url.host_str().unwrap_or_default());
         format!("pass this URL as --amqp, and the management UI as --broker {scheme}://{host}:PORT")
     }
 
     /// With the user, and without the password.
-    pub(super) fn to_printable(&self) -> String {
+    pub(in crate::cli) fn to_printable(&self) -> String {
         let mut url = self.url.clone();
         let _ = url.set_username(&self.user.as_deref().unwrap_or_default().replace('%', "%25"));
         url.as_str().trim_end_matches('/').to_owned()

@@ -60,7 +60,7 @@ impl JsonPatch {
         checked.collect::<Result<_, _>>().map(Self)
     }
 
-    pub(super) fn apply(&self, body: &[u8]) -> Result<Vec<u8>, EditFailure> {
+    pub(crate) fn apply(&self, body: &[u8]) -> Result<Vec<u8>, EditFailure> {
         if body.len() > MAX_DECODED_BYTES {
             return Err(EditFailure::TooLarge);
         }

@@ -1,0 +1,69 @@
+//! Fuzz targets for the errors that consumers record, and for the files that users write.
+
+use super::cause::{self, Cause, CauseVariant};
+use super::edit::JsonPatch;
+use super::export::{ExportReader, ExportRules, ExportedMessage};
+use super::message::{Message, Properties};
+use super::pipeline_queues::PipelineQueues;
+use super::search::{SearchableText, TextSearch};
+use super::stack_trace;
+
+const EVERYTHING: ExportRules = ExportRules { headers: None, with_bodies: true };
+
+/// Any stack trace has a cause and a variant, whichever header carries it.
+pub(crate) fn traces(input: &[u8]) {
+    let text = String::from_utf8_lossy(input);
+    assert!(text.contains(stack_trace::without_frames(&text)));
+    for header in ["x-error-stack", "x-exception-stacktrace", "rbs2-error-details"] {
+        checked_cause(&with_header(header, &text));
+    }
+}
+
+/// Any error message and routing key has a pattern, and a search for the message's first word finds it in a body.
+pub(crate) fn patterns(input: &[u8]) {
+    let text = String::from_utf8_lossy(input);
+    checked_cause(&with_header("x-error-message", &text));
+    let message =
+        Message { routing_key: text.to_string(), body: text.as_bytes().to_vec(), ..Message::default() };
+    checked_cause(&message);
+    let searchable = SearchableText::of(&message, &PipelineQueues::default(), &EVERYTHING, text.len());
+    if let Some(Ok(search)) = text.split_whitespace().next().map(TextSearch::new) {
+        assert!(search.find(&searchable).is_some());
+    }
+}
+
+/// Each accepted line of an export is a message that a further export and restore leave as it is.
+pub(crate) fn exports(input: &[u8]) {
+    let to_line = |message: Message| {
+        let cause = checked_cause(&message);
+        serde_json::to_string(&ExportedMessage::new(message, &cause, &EVERYTHING)).expect("JSON")
+    };
+    let mut reader = ExportReader::new(1, false);
+    for parsed in input.split(|byte| *byte == b'\n').filter_map(|line| reader.read_line(line).ok()) {
+        let line = to_line(parsed.message);
+        let again = ExportReader::new(1, false).read_line(line.as_bytes()).expect("an exported line");
+        assert_eq!(to_line(again.message), line);
+    }
+    drop(reader.check_end());
+}
+
+/// A patch keeps JSON valid. The input is the patch, a line feed, and the body.
+pub(crate) fn patches(input: &[u8]) {
+    let text = String::from_utf8_lossy(input);
+    let Some((patch, body)) = text.split_once('\n') else { return };
+    if let Ok(Ok(edited)) = JsonPatch::parse(patch).map(|patch| patch.apply(body.as_bytes())) {
+        serde_json::from_slice::<serde::de::IgnoredAny>(&edited).expect("JSON");
+    }
+}
+
+fn with_header(name: &str, text: &str) -> Message {
+    let headers = Some([(name.to_owned(), text.into())].into());
+    Message { properties: Properties { headers, ..Properties::default() }, ..Message::default() }
+}
+
+fn checked_cause(message: &Message) -> Cause {
+    let cause = Cause::of(message, &PipelineQueues::default());
+    let variant = CauseVariant::of(message, &cause);
+    assert!(cause::is_id(&variant.id) && cause::cause_of_id(&variant.id) == cause.id());
+    cause
+}

@@ -311,8 +311,8 @@ fn grouped<K: Hash + Ord>(
     (keys.into_iter().map(|(.., index)| index).collect(), index)
 }
 
-/// Where each key is in a list that has equal keys together. It is found by its hash: to halve a list of names is to
-/// compare long equal beginnings.
+/// Where each key is in a list that has equal keys together. It is found by its hash, because names in a vhost have
+/// long common prefixes, which make a binary search slow.
 #[derive(Clone, Debug, Default)]
 struct KeyIndex(Vec<(u64, Range<usize>)>);
 

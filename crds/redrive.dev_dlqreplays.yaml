@@ -83,7 +83,7 @@ spec:
             description: One run that moves dead letters. Everything but suspend, cancel, pace, guard and approval is immutable.
             properties:
               adaptivePace:
-                description: Test each cause with a few messages, speed up while they succeed, and slow down when they fail again. A cause whose messages all fail stays in the queue. The pace is the upper limit. Replaces the guard's circuit breaker. Default false.
+                description: Test each cause with a few messages, speed up while they succeed, and slow down when they fail again. A cause whose messages all fail stays in the queue. The pace is the upper limit. Replaces the replay guard's failure check. Default false.
                 type: boolean
               allowFanout:
                 description: Allow a target that routes to more than one queue. Default false.
@@ -190,7 +190,7 @@ spec:
                 - message: set exactly one of deadLetter, parkingLot, quarantine, queue
                   rule: '[has(self.deadLetter), has(self.parkingLot), has(self.quarantine), has(self.queue)].filter(set, set).size() == 1'
               guard:
-                description: The circuit breaker, which pauses and stops the replay. Can change while the replay runs.
+                description: The replay guard, which pauses and stops the replay. Can change while the replay runs.
                 properties:
                   canary:
                     description: Test messages (canary), which check after a pause whether the failures are over.
@@ -294,7 +294,7 @@ spec:
                 maxLength: 64
                 type: string
               onFailure:
-                description: 'What happens to a moved message that fails again: DeadLetter (default) returns it to the dead-letter queue immediately, so that the circuit breaker counts it; Retry retries it first.'
+                description: 'What happens to a moved message that fails again: DeadLetter (default) returns it to the dead-letter queue immediately, so that the replay guard counts it; Retry retries it first.'
                 enum:
                 - DeadLetter
                 - Retry
@@ -803,7 +803,7 @@ spec:
               rule: '!(has(self.from) && has(self.to)) || !(has(self.from.parkingLot) && has(self.to.parkingLot))'
             - message: 'from and to are the same queue: choose another target'
               rule: '!(has(self.from) && has(self.to)) || !(has(self.from.quarantine) && has(self.to.quarantine)) || self.from.quarantine.category != self.to.quarantine.category'
-            - message: 'adaptivePace replaces the circuit breaker: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
+            - message: 'adaptivePace replaces the failure check of the replay guard: leave out guard.stopOnReturnPercent, guard.sample, guard.minReturns and guard.canary'
               rule: '!(has(self.adaptivePace) && self.adaptivePace && has(self.guard)) || !(has(self.guard.stopOnReturnPercent) || has(self.guard.sample) || has(self.guard.minReturns) || has(self.guard.canary))'
             - message: 'adaptivePace needs a target with consumers: leave it out to set aside or discard'
               rule: '!(has(self.adaptivePace) && self.adaptivePace && has(self.to)) || !(has(self.to.quarantine) || has(self.to.parkingLot) || has(self.to.discard))'
@@ -1297,7 +1297,7 @@ spec:
                     format: int64
                     type: integer
                   nextTest:
-                    description: When the next test messages move, if the circuit breaker has paused the replay. `redrive resume` sends them immediately.
+                    description: When the next test messages move, if the replay guard has paused the replay. `redrive resume` sends them immediately.
                     format: date-time
                     maxLength: 64
                     type: string
@@ -1338,7 +1338,7 @@ spec:
                     format: int64
                     type: integer
                   returned:
-                    description: Moved messages that were dead-lettered again, counted at each pause of the circuit breaker, after each round of an adaptive pace, and at the end.
+                    description: Moved messages that were dead-lettered again, counted at each pause of the replay guard, after each round of an adaptive pace, and at the end.
                     format: int64
                     type: integer
                   skipped:

@@ -202,7 +202,7 @@ spec:
       annotation redrive.dev/replay-floor'
     messageExpression: '''spec.replayPolicy is weaker than the floor of namespace ''
       + object.metadata.namespace + '': '' + variables.weaker.join('', '') + ''; or
-      ask a user who has the RBAC verb guard on retrypipelines'''
+      ask a user who has the floor exemption (the RBAC verb guard on retrypipelines)'''
   variables:
   - expression: '''requireApproval=true,maxRate=200,allowedTargets=WorkQueue|Quarantine'''
     name: clusterFloor
@@ -288,7 +288,8 @@ spec:
       variables.keepsPace || authorizer.group(''redrive.dev'').resource(''retrypipelines'').namespace(object.metadata.namespace)
       .name(object.metadata.name).check(''guard'').allowed()'
     message: 'replays need approval here, and spec.recovery replays without it: ask
-      a user who has the RBAC verb guard on retrypipelines to add or loosen the rule'
+      a user who has the floor exemption (the RBAC verb guard on retrypipelines) to
+      add or loosen the rule'
   variables:
   - expression: '''requireApproval=true,maxRate=200,allowedTargets=WorkQueue|Quarantine'''
     name: clusterFloor

@@ -1,5 +1,5 @@
 # Refuses a pipeline whose replayPolicy is weaker than the floor of its namespace, unless the user has the
-# verb guard on retrypipelines.
+# floor exemption: the verb guard on retrypipelines.
 #
 # Without a floor, a user who may edit a pipeline could switch approval off, replay, and switch it on again.
 # The floor also applies to a pipeline that is deleted and created again.
@@ -100,7 +100,7 @@ spec:
       messageExpression: >-
         'spec.replayPolicy is weaker than the floor of namespace ' + object.metadata.namespace + ': '
         + variables.weaker.join(', ')
-        + '; or ask a user who has the RBAC verb guard on retrypipelines'
+        + '; or ask a user who has the floor exemption (the RBAC verb guard on retrypipelines)'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -1,6 +1,6 @@
-# After the approval, pace and guard of a replay can only become stricter.
+# After the approval, the pace and the replay guard can only become stricter.
 #
-# The approver has approved a plan with a certain pace and guard. A user who may edit the replay can still slow it
+# The approver has approved a plan with its pace and replay guard. A user who may edit the replay can still slow it
 # down, but can't loosen these limits. The policy also checks the request that adds the approval, because the plan
 # doesn't contain the other changes in that request.
 apiVersion: admissionregistration.k8s.io/v1

@@ -90,7 +90,7 @@ rules:
     resources: [retrypipelines]
     verbs: [get, list, watch, create, update, patch, delete]
 ---
-# Writes pipelines with any replayPolicy and any recovery rule.
+# The floor exemption: writes pipelines with any replayPolicy and any recovery rule.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

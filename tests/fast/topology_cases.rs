@@ -75,6 +75,18 @@ fn a_queue_of_another_type_is_a_mismatch_though_all_arguments_are_equal() {
     assert!(!deletes(&lab, &spec));
 }
 
+#[test]
+fn transient_exchange_of_an_application_gets_advice_that_works() {
+    let mut exchanges = Lab::with(NEW, &checked(&orders())).world.observed.exchanges;
+    let mut exchange = exchanges.remove("orders.exchange").expect("the exchange");
+    exchange.durable = false;
+    let mut lab = Lab::new(NEW);
+    lab.world.observed.exchanges.insert("orders.exchange".into(), exchange);
+    let plan = lab.plan(&checked(&orders()));
+    assert!(plan.contains("leave out source.exchange and keep source.bindings"), "{plan}");
+    assert_eq!(blocked(&lab, &with(|spec| spec.source.exchange = None)), []);
+}
+
 /// IMM-12: an exchange of the user with other settings is named and never replaced.
 #[test]
 fn an_exchange_with_other_settings_is_a_mismatch_and_stays() {

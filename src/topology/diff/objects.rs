@@ -15,6 +15,8 @@ use super::super::removal::is_replaced;
 use super::DiffBuilder;
 use super::leaderless::NO_RESPONSE;
 
+const EXCHANGE_ADVICE: &str = "; to use it as it is, leave out source.exchange and keep source.bindings";
+
 /// An object that exists, and what is known about it.
 struct ExistingObject<'a> {
     key: ObjectKey,
@@ -91,7 +93,7 @@ impl DiffBuilder<'_> {
             responds: true,
             generation: wanted.generation,
             role: None,
-            advice: String::new(),
+            advice: if wanted.shared && !mismatches.is_empty() { EXCHANGE_ADVICE } else { "" }.to_owned(),
         });
     }
 

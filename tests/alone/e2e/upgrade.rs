@@ -8,9 +8,9 @@ use serde_json::json;
 use crate::e2e::release::Release;
 use crate::e2e::{MESSAGES, begin_replay, end_replay, in_queue, let_go, next_pod, node, turn};
 use crate::support::amqp::{Wire, numbered};
-use crate::support::eventually;
 use crate::support::replays::{DLQ, moved};
 use crate::support::world::{World, is_ready};
+use crate::support::{eventually, kubectl};
 
 const RECOVERED: &str = "payments.queue";
 const RECOVERED_DLQ: &str = "payments.queue.dlq";
@@ -53,6 +53,8 @@ async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade(
     // Builds the new image now: the replay below would end during the build.
     node::image();
     let world = World::new("upgrade").await;
+    // That release lacks this CRD, so the upgrade must create it.
+    kubectl::say(&["delete", "crd", "causenotesets.redrive.dev", "--ignore-not-found"]);
     let old_image = node::image_of(&format!("{released}/redrive"));
     let release = Release::install_chart(&world, &format!("{released}/charts/redrive"), &old_image, &[]);
     let pipelines = [

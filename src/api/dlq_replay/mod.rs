@@ -52,7 +52,7 @@ use super::{Duration, Guard, Pace, ReplayOperation, TargetKind, Time, is_false, 
     printcolumn(name = "Rate", type_ = "string", json_path = ".status.progress.rate", priority = 1, description = "Messages per second"),
     printcolumn(name = "Justification", type_ = "string", json_path = ".spec.justification", priority = 1),
     printcolumn(name = "Plan-Age", type_ = "date", json_path = ".status.plan.made", priority = 1),
-    printcolumn(name = "Dry-Run", type_ = "boolean", json_path = ".spec.dryRun", priority = 1)
+    printcolumn(name = "Dry-Run", type_ = "boolean", json_path = ".spec.dryRun")
 )]
 #[serde(rename_all = "camelCase")]
 #[schemars(

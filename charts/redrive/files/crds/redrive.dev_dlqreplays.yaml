@@ -72,7 +72,6 @@ spec:
       type: date
     - jsonPath: .spec.dryRun
       name: Dry-Run
-      priority: 1
       type: boolean
     name: v1alpha1
     schema:

@@ -4,6 +4,12 @@ use super::{DlqReplay, ReplayPlan, ReplayProgress, ReplaySummary, StayReason, St
 use crate::api::conditions::{ReplayReason, now};
 
 impl ReplayProgress {
+    /// The possible duplicates if the replay ends now. A killed worker's unsettled messages join
+    /// `duplicates_possible` only if a later worker runs the engine.
+    pub(crate) fn max_duplicates(&self) -> i64 {
+        self.duplicates_possible + self.in_flight
+    }
+
     /// Messages that the replay has taken out of its queue.
     #[must_use]
     pub fn moved(&self) -> i64 {
@@ -85,7 +91,7 @@ impl DlqReplay {
             stayed_because: progress.stayed_because.clone(),
             failed: progress.failed,
             skipped: progress.skipped,
-            duplicates_possible: progress.duplicates_possible,
+            duplicates_possible: progress.max_duplicates(),
             disappeared: progress.disappeared,
             uncounted: progress.uncounted,
             returned: progress.returned,
@@ -114,5 +120,24 @@ impl DlqReplay {
             _ if progress.examined >= in_queue => without_gone(progress.matched),
             _ => without_gone(self.planned_matches().unwrap_or_default().min(in_queue).max(progress.matched)),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn summary_counts_the_unsettled_messages_of_the_last_worker_as_possible_duplicates() {
+        let progress = ReplayProgress { duplicates_possible: 2, in_flight: 10, ..ReplayProgress::default() };
+        let replay: DlqReplay = serde_json::from_value(json!({
+            "metadata": {},
+            "spec": {"pipelineRef": {"name": "orders"}, "justification": "fixed"},
+            "status": {"progress": progress},
+        }))
+        .unwrap();
+        assert_eq!(replay.to_summary(ReplayReason::Cancelled, "").duplicates_possible, 12);
     }
 }

@@ -93,7 +93,7 @@ pub(super) fn at_end(
     let has_failures = ended != ReplayOutcome::Completed && (progress.uncounted.is_some() || refused > 0);
     if plan.shown.exact.is_none() {
         // If the selection may differ from the plan's, or a crash has used up the limit, only a shorter queue proves a loss.
-        let is_uncertain = plan.shown.cut_off.is_none() || progress.duplicates_possible > 0;
+        let is_uncertain = plan.shown.cut_off.is_none() || progress.max_duplicates() > 0;
         let shrunk = progress.fence.as_ref().map_or(0, |fence| (plan.shown.in_queue - fence.count).max(0));
         let proven = if is_uncertain { shrunk + progress.disappeared.unwrap_or_default() } else { i64::MAX };
         progress.disappeared = Some((shortfall - refused).min(proven)).filter(|count| *count > 0);

@@ -38,11 +38,12 @@ impl Worker<'_> {
     /// Adds to the outcome of a run that has reached its end how many messages came back.
     pub(super) async fn with_returns(&self, reached: ProgressOutcome, management: &Management) -> WorkResult {
         let task = &self.task;
-        let Some(Checkpoint { fence, counts, .. }) = self.progress.checkpoint_so_far() else {
+        let Some(Checkpoint { fence, mut counts, in_flight, .. }) = self.progress.checkpoint_so_far() else {
             return WorkResult::Ended(reached);
         };
         let guard = self.supervision.controls.borrow().guard.clone();
         // A killed worker may have moved messages without counting them.
+        counts.duplicates_possible += in_flight;
         let may_have_moved = counts.replayed + counts.duplicates_possible > 0;
         let can_return =
             may_have_moved && !guard.wait_for_returns.is_zero() && task.failure_queues().next().is_some();

@@ -1,13 +1,16 @@
 //! `helm upgrade` from the last release, with its own chart and binary, while that release moves messages.
 
+use std::collections::BTreeSet;
 use std::process::Command;
 
+use futures::StreamExt;
 use kube::api::ListParams;
 use serde_json::json;
+use tokio::task::JoinHandle;
 
 use crate::e2e::release::Release;
 use crate::e2e::{MESSAGES, begin_replay, end_replay, in_queue, let_go, next_pod, node, turn};
-use crate::support::amqp::{Wire, numbered};
+use crate::support::amqp::{Wire, id, numbered};
 use crate::support::replays::{DLQ, moved};
 use crate::support::world::{World, is_ready};
 use crate::support::{eventually, kubectl};
@@ -15,15 +18,22 @@ use crate::support::{eventually, kubectl};
 const RECOVERED: &str = "payments.queue";
 const RECOVERED_DLQ: &str = "payments.queue.dlq";
 
-/// Lets messages fail, and waits until an automatic replay moves them. Returns the consumer, which holds them.
-async fn begin_recovery(world: &World) -> lapin::Connection {
+/// Lets messages fail, and waits until an automatic replay moves them. The consumer ends when it has handled all.
+async fn begin_recovery(world: &World) -> JoinHandle<()> {
     world.create_ready("payments", json!({"retry": {"mode": "None", "delays": null}})).await;
     let wire = Wire::open(world).await;
     wire.publish("", RECOVERED, numbered(0..MESSAGES)).await;
     while let Some(delivery) = wire.poll(RECOVERED).await.unwrap() {
         delivery.acker.reject(Default::default()).await.unwrap();
     }
-    let consumer = wire.keep(RECOVERED).await;
+    let consumer = tokio::spawn(async move {
+        let (mut deliveries, mut handled) = (wire.deliveries(RECOVERED).await, BTreeSet::new());
+        while handled.len() < MESSAGES {
+            let delivery = deliveries.next().await.unwrap().unwrap();
+            handled.insert(id(&delivery));
+            delivery.acker.ack(Default::default()).await.unwrap();
+        }
+    });
     let rule = json!({"delays": ["1s"], "pace": {"messagesPerSecond": 1, "batch": 1}});
     world.edit("payments", json!({"recovery": rule})).await;
     until_recovered(world, 1).await;
@@ -93,8 +103,11 @@ async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade(
 
     until_recovered(&world, MESSAGES).await;
     world.until_messages(&[(RECOVERED_DLQ, 0)]).await;
-    consumer.close(200, "done".into()).await.unwrap();
-    Wire::open(&world).await.collect(&[RECOVERED], MESSAGES).await;
+    eventually("each message is handled", async || {
+        consumer.is_finished().then_some(()).ok_or_else(String::new)
+    })
+    .await;
+    consumer.await.unwrap();
 
     release.uninstall();
     assert!(is_ready(&world.get("orders").await));

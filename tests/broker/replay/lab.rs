@@ -62,7 +62,8 @@ pub(crate) async fn deliveries(vhost: &Vhost, queue: &str) -> Vec<lapin::message
     let channel = vhost.connection.create_channel().await.unwrap();
     let options = BasicConsumeOptions { no_ack: true, ..BasicConsumeOptions::default() };
     let consumer = channel.basic_consume(queue.into(), "".into(), options, FieldTable::default()).await;
-    let taken: Vec<_> = consumer.unwrap().take(count).collect().await;
+    let mut consumer = consumer.unwrap();
+    let taken: Vec<_> = consumer.by_ref().take(count).collect().await;
     channel.close(200, "OK".into()).await.unwrap();
     taken.into_iter().map(Result::unwrap).collect()
 }

@@ -119,8 +119,8 @@ async fn what_one_consumer_held_comes_back_in_order_and_what_was_fetched_does_no
         fill(&vhost, DLQ, sorted.len()).await;
         let channel = vhost.connection.create_channel().await.unwrap();
         let (options, arguments) = (BasicConsumeOptions::default(), FieldTable::default());
-        let consumer = channel.basic_consume(DLQ.into(), "".into(), options, arguments).await.unwrap();
-        assert_eq!(consumer.take(sorted.len()).count().await, sorted.len());
+        let mut consumer = channel.basic_consume(DLQ.into(), "".into(), options, arguments).await.unwrap();
+        assert_eq!(consumer.by_ref().take(sorted.len()).count().await, sorted.len());
         channel.close(200, "OK".into()).await.unwrap();
         vhost.wait_ready(DLQ, MESSAGES.into()).await;
         assert_eq!(empty(&vhost, DLQ).await, sorted);

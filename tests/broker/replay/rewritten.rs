@@ -328,8 +328,8 @@ async fn a_stored_address_of_an_answer_stays_as_it_is(#[values(V43, V40)] versio
         let consumer = channel.basic_consume(answers.into(), "".into(), options, FieldTable::default()).await;
         put(&channel, DLQ, numbered(0).with_reply_to(answers.into()), b"body").await;
         put(&channel, DLQ, numbered(1).with_reply_to("answers".into()), b"body").await;
-        drop(consumer);
         channel.close(200, "OK".into()).await.unwrap();
+        drop(consumer);
         vhost.wait_ready(DLQ, 2).await;
         let before = examined(&vhost).await;
         assert!(before.iter().any(|address| address.starts_with("amq.rabbitmq.reply-to.")), "{before:?}");

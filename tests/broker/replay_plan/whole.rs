@@ -193,8 +193,8 @@ async fn an_answer_that_nobody_gets_is_noted(#[values(V43, V40)] version: Versio
         channel.confirm_select(ConfirmSelectOptions::default()).await.unwrap();
         let consumer = channel.basic_consume(answers.into(), "".into(), options, FieldTable::default()).await;
         put(&channel, BasicProperties::default().with_reply_to(answers.into()), b"body").await;
-        drop(consumer);
         channel.close(200, "OK".into()).await.unwrap();
+        drop(consumer);
         put(&v.channel, BasicProperties::default().with_reply_to("a queue".into()), b"body").await;
         v.wait_ready("dlq", 2).await;
         let plan = plan_to(&v, Criteria::default(), &ReplayTarget::Queue("work".into()), false).await;

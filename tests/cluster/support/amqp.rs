@@ -114,7 +114,9 @@ impl Wire {
         let channel = self.connection.create_channel().await.unwrap();
         let options = BasicConsumeOptions { no_ack: true, ..BasicConsumeOptions::default() };
         let consumer = channel.basic_consume(queue.into(), "".into(), options, FieldTable::default());
-        let taken: Vec<_> = consumer.await.unwrap().take(count).collect().await;
+        // lapin cancels a dropped consumer in the background, which fails a channel that is closing.
+        let mut consumer = consumer.await.unwrap();
+        let taken: Vec<_> = consumer.by_ref().take(count).collect().await;
         channel.close(200, "OK".into()).await.unwrap();
         taken.into_iter().map(|delivery| delivery.unwrap()).collect()
     }

@@ -157,13 +157,22 @@ def declare_queues(count):
             channel.queue_declare(f"q{number}", durable=True, arguments={} if number % 10 else chain)
 
 
+def delete_queues(count: int) -> None:
+    """Deleting them with their vhost can take longer than the management API keeps a request open."""
+    with lab.channel() as channel:
+        for number in range(count):
+            channel.queue_delete(f"q{number}")
+
+
 def queues():
     measurements = {
         "`import`, queues in the vhost": lambda: lab.command("import", "--vhost", lab.NAME, *lab.BROKER, codes=(0, 2)),
         "`plan --broker` there": lambda: plan(lab.pipeline("bills"), *lab.BROKER, codes=(0, 2)),
         "the operator starts and compares one pipeline there": lambda: lab.with_operator(lab.reconcile),
     }
-    rows([1_000, 3_000, 10_000], declare_queues, measurements)
+    sizes = [1_000, 3_000, 10_000]
+    rows(sizes, declare_queues, measurements)
+    delete_queues(max(sizes))
 
 
 print("| measured | input | processor seconds | highest memory, MiB |\n|---|---|---|---|")

@@ -7,7 +7,7 @@ const RETURNS: &str = "lapin::returned_messages";
 
 /// The client logs an error for each channel or connection that ends, also for a queue that may well be missing. The
 /// functions that use the connection return real errors, and their callers log those.
-const CONNECTIONS: [&str; 2] = ["lapin::channel", "lapin::channels"];
+const CONNECTIONS: [&str; 3] = ["lapin::channel", "lapin::channels", "lapin::io_loop"];
 
 /// Whether a line is of use, and can't hold the body of a message.
 ///

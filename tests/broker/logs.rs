@@ -81,6 +81,7 @@ async fn a_body_of_a_returned_message_is_in_no_line_that_may_be_seen() {
     .await;
     // As the client does when a connection closes while a channel of it does, now and then.
     tracing::error!(target: "lapin::channels", "Connection error");
+    tracing::error!(target: "lapin::io_loop", "Connection error");
     assert!(asked.text().contains("Connection error") && !shown.text().contains("Connection error"));
     assert!(shown.text().contains("lapin::"), "lines of the client without bodies are seen");
     assert!(!shown.show_the_body(), "{}", shown.text());

@@ -122,6 +122,21 @@ pub(super) async fn connect_with(
     }
 }
 
+/// Opens a channel. Use it instead of lapin's own method.
+///
+/// Once the broker has closed a channel, lapin 4.12 fails every later channel with that id, and repeats the old error.
+/// An existing queue would then seem missing. The broker never answers `channel.open` with a channel error, so this
+/// skips such ids. lapin 4.13.1 reuses them, but can't read deeply nested headers or publish properties with NUL.
+pub(crate) async fn open_channel(connection: &Connection) -> lapin::Result<Channel> {
+    for _ in 0..connection.configuration().channel_max() {
+        match connection.create_channel().await {
+            Err(error) if error.is_amqp_soft_error() => {}
+            opened => return opened,
+        }
+    }
+    Err(ErrorKind::ChannelsLimitReached.into())
+}
+
 /// The result of a passive declaration of a queue: exact and current.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PassiveDeclaration {
@@ -229,7 +244,7 @@ async fn declared_over(
     let ask = async {
         let open = match open {
             Some(open) => open,
-            None => connection.create_channel().await?,
+            None => open_channel(connection).await?,
         };
         let declared = count(&open, name).await?;
         Ok::<_, lapin::Error>((open, declared))

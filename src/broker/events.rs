@@ -124,7 +124,7 @@ impl EventConsumer {
             .await
             .map_err(explained)?;
         let begin = async {
-            let channel = connection.create_channel().await?;
+            let channel = amqp::open_channel(&connection).await?;
             let queue = declare(&channel).await?;
             bind(&channel, &queue).await?;
             channel.basic_qos(PREFETCH, BasicQosOptions::default()).await?;

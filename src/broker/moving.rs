@@ -164,8 +164,8 @@ impl<'a> MessageMover<'a> {
         to: &'a str,
     ) -> Result<Self, MoveFault> {
         let from = convert::short(from.to_owned()).map_err(|_| MoveFault::TooLong)?;
-        let channel = connection.create_channel().await?;
-        let publisher = publishing.create_channel().await?;
+        let channel = amqp::open_channel(connection).await?;
+        let publisher = amqp::open_channel(publishing).await?;
         publisher.confirm_select(ConfirmSelectOptions::default()).await?;
         channel.basic_qos(WINDOW, BasicQosOptions::default()).await?;
         let mut arguments = FieldTable::default();

@@ -38,7 +38,7 @@ impl<'a> QueueWriter<'a> {
         let ReplayedQueue { endpoint, guard, vhost, queue } = target;
         let connection = amqp::connect(endpoint, guard, vhost, command).await?;
         let open = async {
-            let channel = connection.create_channel().await?;
+            let channel = amqp::open_channel(&connection).await?;
             channel.confirm_select(ConfirmSelectOptions::default()).await.map(|()| channel)
         };
         let channel = timeout(PATIENCE, open).await.map_err(|_| amqp::late(endpoint))?;

@@ -10,7 +10,7 @@ use lapin::types::{AMQPValue, FieldTable, ShortString};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::amqp::declare_passively;
+use super::amqp::{self, declare_passively};
 use super::convert;
 use super::http::REQUEST_TIMEOUT;
 use super::reading::{Deliveries, MessageSink, ReadingConnection, skipping};
@@ -39,7 +39,7 @@ pub(crate) async fn read(
 ) -> Result<(), String> {
     let unread = |error: lapin::Error| format!("the stream {stream:?} can't be read: {error}");
     let name = ShortString::try_new(stream).map_err(|_| format!("{stream:?} is not a valid queue name"))?;
-    let channel = connection.create_channel().await.map_err(unread)?;
+    let channel = amqp::open_channel(connection).await.map_err(unread)?;
     let mut consumer = consume(connection, &channel, name.clone(), filter).await.map_err(unread)?;
     for _ in (0..most).take_while(|_| !stop.is_cancelled()) {
         let Some(delivery) = next(&channel, &name, &mut consumer).await? else { break };

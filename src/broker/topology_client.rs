@@ -106,7 +106,7 @@ impl TopologyClient {
         let idle = self.idle().pop();
         match idle {
             Some(channel) => Ok(channel),
-            None => self.connection.create_channel().await,
+            None => amqp::open_channel(&self.connection).await,
         }
     }
 

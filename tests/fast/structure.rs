@@ -75,6 +75,17 @@ fn replay_worker_uses_no_kubernetes_client_or_resource() {
 }
 
 #[test]
+fn channels_are_opened_through_open_channel() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let callers: Vec<_> = sources(&root)
+        .into_iter()
+        .filter(|path| path.extension() == Some("rs".as_ref()) && !path.starts_with(root.join("cli/client")))
+        .filter(|path| code_lines(path).iter().any(|(_, line)| line.contains("create_channel(")))
+        .collect();
+    assert_eq!(callers, [root.join("broker/amqp.rs")]);
+}
+
+#[test]
 fn pure_modules_import_nothing_else_than_allowed() {
     for (module, crates) in ALLOWED {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(module);

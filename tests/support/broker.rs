@@ -62,7 +62,7 @@ impl Version {
         }
     }
 
-    fn variable(self, suffix: &str) -> String {
+    pub fn variable(self, suffix: &str) -> String {
         let name = format!("REDRIVE_BROKER_{}_{suffix}", self.series());
         std::env::var(&name).unwrap_or_else(|_| {
             panic!("{name} is not set: run `hack/dev up` and `hack/dev broker start {}`, then eval \"$(hack/dev env)\"", self.series())

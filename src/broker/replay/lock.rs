@@ -22,7 +22,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Whether the connection has the lock now. Taking it again changes nothing.
 async fn take(connection: &Connection, queue: &str) -> lapin::Result<bool> {
-    let channel = connection.create_channel().await?;
+    let channel = amqp::open_channel(connection).await?;
     let options = QueueDeclareOptions { exclusive: true, ..QueueDeclareOptions::default() };
     match channel.queue_declare(name(queue).into(), options, FieldTable::default()).await {
         Ok(_) => channel.close(200, "OK".into()).await.map(|()| true),
@@ -36,7 +36,7 @@ async fn take(connection: &Connection, queue: &str) -> lapin::Result<bool> {
 /// # Errors
 /// Whatever the broker answers.
 async fn release(connection: &Connection, queue: &str) -> lapin::Result<()> {
-    let channel = connection.create_channel().await?;
+    let channel = amqp::open_channel(connection).await?;
     channel.queue_delete(name(queue).into(), QueueDeleteOptions::default()).await?;
     Ok(())
 }

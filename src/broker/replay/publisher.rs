@@ -56,7 +56,7 @@ impl Publisher {
         size_limit: MessageSizeLimit,
         replay_exchange: Option<ReplayExchange>,
     ) -> lapin::Result<Self> {
-        let channel = connection.create_channel().await?;
+        let channel = amqp::open_channel(connection).await?;
         channel.confirm_select(ConfirmSelectOptions::default()).await?;
         Ok(Self {
             channel: Arc::new(channel),

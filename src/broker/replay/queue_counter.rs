@@ -99,7 +99,7 @@ impl QueueCounter {
             return Ok(ready);
         }
         let read = async {
-            let channel = self.connection.create_channel().await?;
+            let channel = amqp::open_channel(&self.connection).await?;
             let first =
                 channel.basic_get(self.from.queue.as_str().into(), BasicGetOptions::default()).await?;
             channel.close(200, "OK".into()).await?;
@@ -176,7 +176,7 @@ impl QueueCounter {
         let counted = self.from.call(&verb, async {
             let channel = match kept.take() {
                 Some(channel) => channel,
-                None => self.connection.create_channel().await?,
+                None => amqp::open_channel(&self.connection).await?,
             };
             match amqp::count(&channel, name).await {
                 Ok(PassiveDeclaration { ready, consumers }) => {

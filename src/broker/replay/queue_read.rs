@@ -257,7 +257,7 @@ impl QueueRead<'_> {
         until: impl Future<Output = Result<(), ScanError>>,
         sink: &mut impl MessageSink,
     ) -> Result<&'h HeldChannel, ScanError> {
-        let channel = self.with_timeout(self.connection.create_channel()).await?;
+        let channel = self.with_timeout(amqp::open_channel(self.connection)).await?;
         let held = held.push_mut(HeldChannel {
             channel,
             messages: 0,

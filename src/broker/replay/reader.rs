@@ -12,8 +12,8 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::sleep;
 
 use super::signals::{BATCH_DELAY, ClassifierInput, ReaderOutput};
-use crate::broker::ReadingConnection;
 use crate::broker::reading::Deliveries;
+use crate::broker::{ReadingConnection, amqp};
 use crate::replay::engine::Tag;
 use crate::replay::run::RunFence;
 
@@ -227,7 +227,7 @@ impl ReaderTask {
         if number == 0 {
             self.channels.begin_pass();
         }
-        let channel = self.connection.create_channel().await?;
+        let channel = amqp::open_channel(&self.connection).await?;
         self.channels.push(channel.clone());
         channel.basic_qos(prefetch, BasicQosOptions::default()).await?;
         let mut arguments = FieldTable::default();

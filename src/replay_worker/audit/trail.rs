@@ -193,7 +193,7 @@ impl AuditTrail {
 
 /// A channel with confirms, with the stream declared.
 async fn writable(connection: &Connection) -> lapin::Result<Channel> {
-    let channel = connection.create_channel().await?;
+    let channel = amqp::open_channel(connection).await?;
     let mut arguments = FieldTable::default();
     arguments.insert("x-queue-type".into(), AMQPValue::LongString("stream".into()));
     let options = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };

@@ -4,6 +4,7 @@
 //! differ, the test says how.
 
 mod cases;
+mod channels;
 mod counts;
 mod dead_letter_workers;
 mod declare;

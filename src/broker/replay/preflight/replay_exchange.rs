@@ -52,7 +52,7 @@ impl PreflightReader<'_> {
 }
 
 async fn publish_nothing(connection: &Connection, exchange: &str) -> lapin::Result<()> {
-    let channel = connection.create_channel().await?;
+    let channel = amqp::open_channel(connection).await?;
     channel.tx_select().await?;
     let options = BasicPublishOptions::default();
     channel.basic_publish(exchange.into(), "".into(), options, &[], BasicProperties::default()).await?;

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use super::model::{ApplyTo, Policy, QueueType};
 use super::names::escape;
 use super::observed::{BrokerFacts, Observed};
-use super::versions::{VersionNumbers, skips_policy_with};
+use super::versions::{VersionNumbers, may_declare_with_any_policy, skips_policy_with};
 
 /// What a policy is matched against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,16 +101,34 @@ impl PolicyIndex {
     /// broker applies any: see [`top_priority`].
     #[must_use]
     pub fn user(&self, name: &str, subject: Subject) -> Vec<&Policy> {
-        let mut found = matching(&self.user, name, subject, self.version);
+        self.user_where(name, |policy| subject.takes(policy, self.version))
+    }
+
+    fn user_where(&self, name: &str, applies: impl Fn(&Policy) -> bool) -> Vec<&Policy> {
+        let mut found = matching(&self.user, name, &applies);
         let exact = self.exact.get(name).into_iter().flatten().map(Arc::as_ref);
-        found.extend(exact.filter(|policy| subject.takes(policy, self.version)));
+        found.extend(exact.filter(|policy| applies(policy)));
         best_first(found)
     }
 
     /// The operator policies that match, in the same order.
     #[must_use]
     pub fn operator(&self, name: &str, subject: Subject) -> Vec<&Policy> {
-        best_first(matching(&self.operator, name, subject, self.version))
+        best_first(matching(&self.operator, name, |policy| subject.takes(policy, self.version)))
+    }
+
+    /// The policies and operator policies with unsupported keys that a queue may still have from its declaration.
+    pub(super) fn unsupported(&self, name: &str, subject: Subject) -> Vec<&Policy> {
+        if !may_declare_with_any_policy(self.version) {
+            return Vec::new();
+        }
+        let covers = |policy: &Policy| subject.is_covered_by(policy.apply_to);
+        let lists = [self.user_where(name, covers), best_first(matching(&self.operator, name, covers))];
+        lists
+            .into_iter()
+            .flat_map(top_priority)
+            .filter(|policy| !subject.takes(policy, self.version))
+            .collect()
     }
 }
 
@@ -138,16 +156,11 @@ fn compile(policy: Arc<Policy>) -> Compiled {
     Compiled { policy, pattern: fancy_regex::Regex::new(&pattern).ok() }
 }
 
-fn matching<'a>(
-    compiled: &'a [Compiled],
-    name: &str,
-    subject: Subject,
-    version: VersionNumbers,
-) -> Vec<&'a Policy> {
+fn matching<'a>(compiled: &'a [Compiled], name: &str, applies: impl Fn(&Policy) -> bool) -> Vec<&'a Policy> {
     let name = one_char_per_byte(name);
     compiled
         .iter()
-        .filter(|entry| subject.takes(&entry.policy, version))
+        .filter(|entry| applies(&entry.policy))
         .filter(|entry| match &entry.pattern {
             Some(pattern) => pattern.is_match(&name).unwrap_or(true),
             None => true,

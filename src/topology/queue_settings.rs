@@ -14,6 +14,8 @@ pub(crate) struct QueueSettings<'a> {
     queue: &'a ObservedQueue,
     user: Vec<&'a Policy>,
     operator: Vec<&'a Policy>,
+    /// An old broker may apply these instead.
+    unsupported: Vec<&'a Policy>,
     /// `None` stands for any version from 4.0 on.
     broker: Option<&'a BrokerFacts>,
 }
@@ -28,11 +30,11 @@ impl<'a> QueueSettings<'a> {
         let subject = Subject::Queue(queue.kind);
         let user = top_priority(policies.user(name, subject));
         let operator = top_priority(policies.operator(name, subject));
-        Self { name, queue, user, operator, broker }
+        Self { name, queue, user, operator, unsupported: policies.unsupported(name, subject), broker }
     }
 
     pub(super) fn policies(&self) -> impl Iterator<Item = &'a Policy> {
-        self.user.iter().chain(&self.operator).copied()
+        self.user.iter().chain(&self.operator).chain(&self.unsupported).copied()
     }
 
     pub(super) fn has_user_policy(&self) -> bool {
@@ -58,14 +60,15 @@ impl<'a> QueueSettings<'a> {
 
     /// The policies from which a key can get its value, with `None` if it can be left to the argument.
     fn deciding_policies(&self, key: &str) -> Vec<Option<&'a Policy>> {
+        let with_key = |policy: &&'a Policy| policy.definition.contains_key(key).then_some(*policy);
         let choices = |tied: &[&'a Policy]| -> Vec<_> {
-            let with_key = tied.iter().map(|policy| policy.definition.contains_key(key).then_some(*policy));
-            with_key.chain(tied.is_empty().then_some(None)).collect()
+            tied.iter().map(with_key).chain(tied.is_empty().then_some(None)).collect()
         };
         let user = choices(&self.user);
         choices(&self.operator)
             .iter()
             .flat_map(|operator| user.iter().map(|user| operator.or(*user)))
+            .chain(self.unsupported.iter().map(with_key))
             .collect()
     }
 

@@ -54,6 +54,12 @@ pub(super) fn skips_policy_with(version: VersionNumbers, kind: QueueType, key: &
     }
 }
 
+/// Whether a new queue may get a policy that it would otherwise pass over. `rabbit_policy:set/1` of 3.9.9 looks up the
+/// type of a queue that does not exist yet, and that of 3.10.8 doesn't.
+pub(super) fn may_declare_with_any_policy(version: VersionNumbers) -> bool {
+    version < (3, 10, 8)
+}
+
 impl BrokerFacts {
     /// Why the broker is too old for a pipeline, if it is.
     pub(super) fn why_too_old(&self, is_external: bool) -> Option<String> {

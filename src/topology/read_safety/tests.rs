@@ -66,6 +66,8 @@ fn assert_refused(facts: &ReadFacts, reader: ReaderOptions, part: &str) {
 
 #[rstest]
 #[case(V313, Quorum, json!({}))]
+#[case((3, 10, 8), Quorum, json!({"delivery-limit": 5, "ha-mode": "all"}))]
+#[case((3, 9, 9), Quorum, json!({"ha-mode": "all"}))]
 #[case(V43, Quorum, json!({"delivery-limit": -1}))]
 #[case(V43, Quorum, json!({"delivery-limit": 1_000}))]
 #[case(V43, Classic, json!({"x-max-length": 60, "max-length-bytes": 2_000}))]
@@ -86,6 +88,9 @@ fn harmless_settings_are_read(
 #[rstest]
 #[case(V313, Quorum, json!({"x-delivery-limit": -1}), "a negative limit means 0")]
 #[case(V313, Quorum, json!({"delivery-limit": 5}), "remove delivery-limit")]
+#[case((3, 9, 9), Quorum, json!({"delivery-limit": 5, "ha-mode": "all"}), "after 5 deliveries")]
+#[case((3, 9, 9), Quorum, json!({"x-max-length": 50, "overflow": "reject-publish", "ha-mode": "all"}), "near its limit")]
+#[case((3, 9, 9), Quorum, json!({"x-max-length": 50, "x-overflow": "reject-publish", "overflow": "drop-head", "ha-mode": "all"}), "near its limit")]
 #[case(V42, Quorum, json!({}), "default of 20")]
 #[case((5, 0, 0), Quorum, json!({}), "default of 20")]
 #[case(V43, Quorum, json!({"x-delivery-limit": -1, "delivery-limit": 999}), "after 999 deliveries")]

@@ -19,6 +19,8 @@ use crate::support::*;
 /// More than one batch of the scanner, and more output than a pipe takes.
 const MESSAGES: u32 = 300;
 const BODY_BYTES: usize = 400;
+/// Quorum queues of 4.3 count the properties too.
+const MESSAGE_BYTES: usize = BODY_BYTES + 4;
 
 /// Declares `NAME.read` and `NAME.twin`. `settings` is a declaration with the further keys `policies` and
 /// `operator-policies`. False if the broker refuses them.
@@ -126,7 +128,7 @@ fn keys(is_quorum: bool) -> Value {
         }),
     };
     let common = json!({
-        "max-length": [MESSAGES, 400], "max-length-bytes": [MESSAGES as usize * BODY_BYTES, 1_000_000],
+        "max-length": [MESSAGES, 400], "max-length-bytes": [MESSAGES as usize * MESSAGE_BYTES, 1_000_000],
         "overflow": ["drop-head", "reject-publish", "reject-publish-dlx"], "message-ttl": [3_600_000],
         "expires": [3_600_000], "dead-letter-exchange": ["amq.fanout"], "dead-letter-routing-key": ["dead"],
         "consumer-timeout": [600_000], "single-active-consumer": [true, false], "queue-leader-locator": ["client-local"],
@@ -201,6 +203,9 @@ async fn queue_with_random_settings_is_refused_or_keeps_its_messages(#[case] ver
 #[case::far_limit(V43, json!({"arguments": {"x-queue-type": "quorum"}, "policies": {"delivery-limit": 100_000}}), None)]
 #[case::no_limit_on_3_13(V313, json!({"arguments": {"x-queue-type": "quorum"}}), None)]
 #[case::negative_limit_on_3_13(V313, json!({"arguments": {"x-queue-type": "quorum", "x-delivery-limit": -1}}), Some("means 0"))]
+#[case::unsupported_policy_on_3_8(V38, json!({"arguments": {"x-queue-type": "quorum"}, "policies": {"delivery-limit": 0, "message-ttl": 3_600_000}}), Some("remove delivery-limit"))]
+#[case::unsupported_policy_on_3_9(V39, json!({"arguments": {"x-queue-type": "quorum"}, "policies": {"max-length": MESSAGES, "ha-mode": "all"}}), Some("near its limit"))]
+#[case::unsupported_policy_on_3_10(V310, json!({"arguments": {"x-queue-type": "quorum"}, "policies": {"delivery-limit": 0, "ha-mode": "all"}}), None)]
 #[case::operator_limit(V43, json!({"arguments": {"x-queue-type": "quorum", "x-delivery-limit": -1}, "operator-policies": {"delivery-limit": 1}}), Some("after 1 deliveries"))]
 #[case::delayed_retry(V43, json!({"arguments": {"x-queue-type": "quorum", "x-delivery-limit": -1}, "policies": {"delayed-retry-type": "all", "delayed-retry-min": 3_600_000}}), Some("delayed retry"))]
 #[case::delayed_returns(V43, json!({"arguments": {"x-queue-type": "quorum", "x-delivery-limit": -1}, "policies": {"delayed-retry-type": "returned", "delayed-retry-min": 3_600_000}}), None)]

@@ -37,6 +37,15 @@ pub fn unlisted(pipeline: &Pipeline, desired: &Desired, observed: &Observed) -> 
     queues.iter().flat_map(|queue| observed.bindings_to(queue)).filter(is_unlisted).cloned().collect()
 }
 
+/// Whether each of these queues has an ownership marker. One without may have replaced a deleted queue.
+pub(crate) fn are_marked(pipeline: &Pipeline, observed: &Observed) -> bool {
+    bindable_queues(pipeline).all(|queue| is_bound(OWNER_EXCHANGE, queue, observed))
+}
+
+pub(crate) fn is_bound(exchange: &str, queue: &str, observed: &Observed) -> bool {
+    observed.bindings_to(&Destination::Queue(queue.to_owned())).any(|binding| binding.source == exchange)
+}
+
 /// Whether a change list shows that a queue was deleted: it declares the queue, or restores its ownership marker,
 /// which is a binding too.
 #[must_use]
@@ -62,9 +71,7 @@ pub fn routes(
         *is_lost
             && bindable_queues(pipeline).any(|name| name == queue)
             && (!is_whole || observed.exchanges.contains_key(exchange))
-            && !observed
-                .bindings_to(&Destination::Queue(queue.clone()))
-                .any(|binding| binding.source == *exchange)
+            && !is_bound(exchange, queue, observed)
     });
     for binding in present {
         if known.len() < MOST_ROUTES {

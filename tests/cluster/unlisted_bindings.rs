@@ -4,6 +4,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::support::eventually;
+use crate::support::proxy::Action;
 use crate::support::world::{World, message};
 
 /// A pipeline whose work queue is bound to two exchanges of other applications, which Redrive has seen.
@@ -63,6 +64,55 @@ async fn an_application_that_declares_the_queue_again_gets_those_of_others_back(
         until_bound(&world, exchange, "orders.queue").await;
     }
     world.ready("orders").await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn they_are_remembered_while_another_queue_blocks_the_repair() {
+    let world = bound("unlisted-blocked").await;
+    let queue = ["queues", &world.vhost, "orders.queue"];
+    // Redrive must not see that the queue is missing.
+    world.proxy.rule(|_| Action::Cut);
+    world.broker.delete(&queue).await;
+    world.broker.put(&queue, json!({"durable": true, "arguments": {"x-queue-type": "classic"}})).await;
+    world.proxy.heal();
+    world.until_event("orders", "classic").await;
+    let status = world.get("orders").await.status.unwrap();
+    assert_eq!(status.unlisted_bindings.len(), 2, "{:?}", status.conditions);
+    world.broker.delete(&queue).await;
+    world.ready("orders").await;
+    until_bound(&world, "billing", "orders.queue").await;
+    world.leave().await;
+}
+
+/// The broker removes the bindings of a deleted queue one by one, so a list can still have the ownership marker.
+#[tokio::test]
+async fn a_list_from_the_middle_of_a_deletion_makes_redrive_forget_none() {
+    let world = bound("unlisted-torn").await;
+    let answer_with = |bindings: &[Value], times: usize| {
+        let answer =
+            Action::Answer(200, "Content-Type: application/json", json!(bindings).to_string().leak());
+        let mut answers = std::iter::repeat_n(answer, times);
+        world.proxy.rule(move |request| {
+            match request.path.starts_with("/api/bindings/") && !request.is_write() {
+                true => answers.next().unwrap_or(Action::Pass),
+                false => Action::Pass,
+            }
+        });
+    };
+    let mut bindings = world.broker.get(&["bindings", &world.vhost]).await.as_array().unwrap().clone();
+    answer_with(&bindings, usize::MAX);
+    let to_queue = bindings.iter().filter(|one| one["destination"] == "orders.queue" && one["source"] != "");
+    for binding in to_queue {
+        let [exchange, key] = ["source", "properties_key"].map(|field| binding[field].as_str().unwrap());
+        world.broker.delete(&["bindings", &world.vhost, "e", exchange, "q", "orders.queue", key]).await;
+    }
+    bindings.retain(|binding| binding["source"] != "billing");
+    answer_with(&bindings, 1);
+    until_bound(&world, "audit", "orders.queue").await;
+    world.ready("orders").await;
+    let billing = world.broker.get(&["bindings", &world.vhost, "e", "billing", "q", "orders.queue"]).await;
+    assert_eq!(billing[0]["routing_key"], "#");
     world.leave().await;
 }
 

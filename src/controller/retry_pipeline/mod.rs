@@ -245,10 +245,17 @@ struct Reconciliation<'a> {
 impl Reconciliation<'_> {
     /// Reads the vhost, compares, records and writes, until nothing is left to write.
     async fn run(&mut self) -> Result<PipelineState, Obstacle> {
-        for _ in 0..MOST_WRITES {
+        for round in 0..MOST_WRITES {
+            // A list of bindings from the middle of a queue's deletion can still have its marker. The next one has not.
+            let needs_second_read = |this: &Self, state: &PipelineState, vhost: &VhostState| {
+                round == 0 && this.would_forget_bindings(state, vhost)
+            };
             let (observation, comparison) = Box::pin(self.observe()).await?;
             drift::add_drift(&mut self.drift, &comparison.drift);
             if !comparison.writes {
+                if needs_second_read(self, &comparison.state, &observation.state) {
+                    continue;
+                }
                 return Ok(self.finish(comparison.diff.desired, comparison.state, &observation.state));
             }
             let PlannedWrite { intended, plan, inventory } = comparison.into_write(&self.inventory);
@@ -265,7 +272,7 @@ impl Reconciliation<'_> {
             }
             self.inventory = inventory;
             let comparison = self.compare(&expected);
-            if comparison.is_final() && !deletes {
+            if comparison.is_final() && !deletes && !needs_second_read(self, &comparison.state, &expected) {
                 return Ok(self.finish(comparison.diff.desired, comparison.state, &expected));
             }
         }
@@ -337,9 +344,7 @@ impl Reconciliation<'_> {
         let VhostState { observed, activity, .. } = vhost;
         let pipeline = &self.pipeline.pipeline;
         self.context.queue_metrics.record(pipeline, &desired, observed, activity);
-        if state.complete {
-            self.remember_unlisted_bindings(&desired, vhost);
-        }
+        self.remember_unlisted_bindings(&desired, &state, vhost);
         let mut drift = std::mem::take(&mut self.drift);
         // What is blocked counts as of the last comparison.
         drift.extend(state.drift);

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::Reconciliation;
 use super::obstacle::Obstacle;
+use super::state::PipelineState;
 use crate::api::conditions::PipelineReason;
 use crate::api::{Broker, DriftPolicy, RetryPipeline, UnlistedBinding};
 use crate::controller::events::EventKind;
@@ -22,7 +23,7 @@ use crate::topology::desired::Desired;
 use crate::topology::model::Binding;
 use crate::topology::plan::{Plan, Stage, Step};
 use crate::topology::unlisted_bindings::{
-    UnlistedRoutes, are_lost, bindable_queues, route, routes, unlisted,
+    UnlistedRoutes, are_lost, are_marked, bindable_queues, is_bound, route, routes, unlisted,
 };
 
 /// The unlisted bindings of one pipeline.
@@ -103,8 +104,32 @@ pub(super) fn write(routes: &UnlistedRoutes) -> Vec<UnlistedBinding> {
 }
 
 impl Reconciliation<'_> {
-    /// Remembers the bindings of a pipeline that has nothing left to repair.
-    pub(super) fn remember_unlisted_bindings(&mut self, desired: &Desired, vhost: &VhostState) {
+    /// Whether a missing binding means that a user has removed it. While a repair is open or blocked, it may have been
+    /// deleted with its queue instead.
+    fn has_intact_queues(&self, state: &PipelineState, vhost: &VhostState) -> bool {
+        state.is_applied() || (state.complete && are_marked(&self.pipeline.pipeline, &vhost.observed))
+    }
+
+    pub(super) fn would_forget_bindings(&self, state: &PipelineState, vhost: &VhostState) -> bool {
+        let observed = &vhost.observed;
+        let all = self.context.unlisted_bindings.lock();
+        let known = all.get(&self.pipeline.pipeline.identity.uid);
+        let mut routes = self.unlisted.iter();
+        let misses_some = known
+            .is_some_and(|known| known.present.iter().any(|one| !observed.has_binding(one)))
+            || routes.any(|((exchange, queue), is_lost)| !is_lost && !is_bound(exchange, queue, observed));
+        misses_some && self.has_intact_queues(state, vhost)
+    }
+
+    pub(super) fn remember_unlisted_bindings(
+        &mut self,
+        desired: &Desired,
+        state: &PipelineState,
+        vhost: &VhostState,
+    ) {
+        if !self.has_intact_queues(state, vhost) {
+            return;
+        }
         let (pipeline, known) = (&self.pipeline.pipeline, std::mem::take(&mut self.unlisted));
         let present = unlisted(pipeline, desired, &vhost.observed);
         self.unlisted = routes(known, &present, pipeline, &vhost.observed, vhost.only.is_none());

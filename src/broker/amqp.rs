@@ -152,8 +152,8 @@ pub struct PassiveDeclaration {
 /// (API-05), so it proves nothing alone. One channel serves all; a queue that is missing or
 /// refused closes it, and the next opens another.
 ///
-/// The error of a queue is [`BrokerError::Forbidden`] where the user may not see it, or one
-/// of a connection; each may take 30 seconds.
+/// The error of a queue is [`BrokerError::Forbidden`] where the user may not see it,
+/// [`BrokerError::Refused`] while it is down, or one of a connection; each may take 30 seconds.
 pub async fn declared_all(
     connection: &Connection,
     endpoint: &Endpoint,
@@ -254,7 +254,7 @@ async fn declared_over(
             *channel = Some(open);
             Ok(Some(declared))
         }
-        Ok(Err(error)) if reply(&error).is_some_and(|(code, _)| code == code::NOT_FOUND) => Ok(None),
+        Ok(Err(error)) if is_missing_queue(&error) => Ok(None),
         Ok(Err(error)) => Err(with_passive_advice(classify_error(
             endpoint,
             vhost,
@@ -263,6 +263,12 @@ async fn declared_over(
         ))),
         Err(_) => Err(late(endpoint)),
     }
+}
+
+/// A classic queue whose node is down has the same code and another text (`rabbit_amqqueue:absent/2`).
+pub(super) fn is_missing_queue(error: &lapin::Error) -> bool {
+    reply(error)
+        .is_some_and(|(code, text)| code == code::NOT_FOUND && text.starts_with("NOT_FOUND - no queue"))
 }
 
 /// A passive declaration needs no permission up to 4.2.5, configure on 4.2.6 and 4.3.0, and any permission on the queue

@@ -183,16 +183,10 @@ impl QueueCounter {
                     *kept = Some(channel);
                     Ok(Some((ready.into(), consumers.into())))
                 }
-                Err(error) if is_missing(&error) => Ok(None),
+                Err(error) if amqp::is_missing_queue(&error) => Ok(None),
                 Err(error) => Err(error),
             }
         });
         counted.await
     }
-}
-
-/// A classic queue whose node is down has the same code and another text (`rabbit_amqqueue:absent/2`).
-pub(super) fn is_missing(error: &lapin::Error) -> bool {
-    amqp::reply(error)
-        .is_some_and(|(code, text)| code == amqp::code::NOT_FOUND && text.starts_with("NOT_FOUND - no queue"))
 }

@@ -13,7 +13,7 @@ use tracing::Instrument;
 
 use super::lock;
 use super::publisher::Publisher;
-use super::queue_counter::{QueueCounter, is_missing};
+use super::queue_counter::QueueCounter;
 use super::read_check::HighestDeliveryCount;
 use super::reader::{Channels, ReaderCommand, ReaderTask, ReadingEnd, UNCLASSIFIED_BYTES};
 use super::replay_exchange::ReplayExchange;
@@ -214,7 +214,8 @@ async fn listen(
             // management API.
             ConnectionEvent::Error(error)
                 if !publishes
-                    && (is_missing(&error) || matches!(amqp::reply(&error), Some((ACCESS_REFUSED, _)))) =>
+                    && (amqp::is_missing_queue(&error)
+                        || matches!(amqp::reply(&error), Some((ACCESS_REFUSED, _)))) =>
             {
                 continue;
             }

@@ -1,4 +1,4 @@
-//! A connection reuses the ids of its channels once it has reached `channel_max`.
+//! Counts report only missing queues as missing, even after a connection has begun to reuse its channel ids.
 
 use lapin::{Connection, ConnectionProperties};
 use redrive::broker::replay::lock;
@@ -7,6 +7,7 @@ use redrive::topology::model::QueueType;
 
 use crate::support::Version::V43;
 use crate::support::*;
+use crate::tls_listener::evaluate;
 
 const CHANNEL_MAX: u16 = 8;
 
@@ -48,6 +49,25 @@ async fn connection_without_usable_channel_ids_does_not_report_a_queue_as_missin
         }
         let counted = count("q").await;
         assert!(matches!(counted, Err(BrokerError::QuotaExceeded { .. })), "{counted:?}");
+    })
+    .await;
+}
+
+/// The broker answers 404 for it, as it does while its node is down.
+#[tokio::test]
+async fn stopped_queue_is_not_reported_as_missing() {
+    in_vhost(V43, "stopped", async |v| {
+        v.queue("q", QueueType::Classic, []).await;
+        let set_state = |state: &str| {
+            let name = format!("rabbit_misc:r(<<\"{}\">>, queue, <<\"q\">>)", v.name);
+            let update =
+                format!("rabbit_amqqueue:update({name}, fun(Q) -> amqqueue:set_state(Q, {state}) end).");
+            evaluate(V43.series(), &update);
+        };
+        set_state("stopped");
+        let counted = amqp::ready_count(&v.connection, &V43.endpoint(), &v.name, "q").await;
+        set_state("live");
+        assert!(matches!(counted, Err(BrokerError::Refused { status: 404, .. })), "{counted:?}");
     })
     .await;
 }

@@ -1,22 +1,20 @@
 """Publishes a message that RabbitMQ accepts and few clients write.
 
-odd_publish.py AMQP_URI VHOST QUEUE binary-id|nested
+odd_publish.py AMQP_URI VHOST QUEUE binary-id|NESTING_LEVELS
 """
 
 import sys
 
 import pika
 
-# Each level takes five bytes, so that these nearly fill a frame of 128 KiB.
-LEVELS = 26_000
-
 
 def properties(kind):
     if kind == "binary-id":
         return pika.BasicProperties(correlation_id=b"\xff\xfe")
-    sys.setrecursionlimit(2 * LEVELS)
+    levels = int(kind)
+    sys.setrecursionlimit(2 * levels)
     nested = []
-    for _ in range(LEVELS):
+    for _ in range(levels):
         nested = [nested]
     return pika.BasicProperties(headers={"nested": nested})
 

@@ -26,21 +26,34 @@ fn publish(world: &World, version: &str, kind: &str) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-#[rstest]
-#[tokio::test(flavor = "multi_thread")]
-async fn headers_are_read_and_moved_however_deeply_they_are_nested(#[values("43", "40")] version: &str) {
+async fn replay_and_inspect_nested(version: &str, levels: u32) {
     let world = World::for_replays_on(version, "odd-nested").await;
     // The threads of a test have smaller stacks than those of the binary.
     let _operator = Process::start(&world, &std::env::var("KUBECONFIG").unwrap());
     create_pipeline(&world).await;
-    publish(&world, version, "nested");
+    publish(&world, version, &levels.to_string());
     world.replay("r", json!({"select": {"expression": "size(headers) >= 0"}})).await;
     world.until_phase("r", "Completed").await;
     world.until_messages(&[(DLQ, 0), (SOURCE, 2)]).await;
-    publish(&world, version, "nested");
+    publish(&world, version, &levels.to_string());
     let (code, out, err) = inspect(&world, &["--samples", "1"], &[]).await;
     assert!(code == 0 && out.contains("1 message, 1 read"), "{out}{err}");
     world.leave().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deeply_nested_headers_are_read_and_moved() {
+    replay_and_inspect_nested("43", 5_000).await;
+}
+
+/// The broker's time for a delivery grows with the square of the depth. Among other tests it exceeds the AMQP timeout.
+mod alone {
+    /// Each level takes five bytes, so that these nearly fill a frame of 128 KiB.
+    #[rstest::rstest]
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_deepest_headers_are_read_and_moved(#[values("43", "40")] version: &str) {
+        super::replay_and_inspect_nested(version, 26_000).await;
+    }
 }
 
 #[rstest]

@@ -46,6 +46,10 @@ impl<'a> QueueWriter<'a> {
         Ok(Self { target, name: convert::short(queue.clone()).unwrap_or_default(), connection, channel })
     }
 
+    pub(crate) fn connection(&self) -> &Connection {
+        &self.connection
+    }
+
     /// The maximum size of a message's properties.
     pub(crate) fn frame_max(&self) -> usize {
         self.connection.configuration().frame_max() as usize

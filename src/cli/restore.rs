@@ -80,13 +80,15 @@ pub(super) struct RestoreArguments {
 #[derive(Default)]
 struct RestoreTotals {
     messages: u64,
-    body_bytes: u64,
+    /// As the queue counts them.
+    bytes: u64,
     /// How many messages each warning concerns.
     warnings: BTreeMap<&'static str, u64>,
 }
 
 struct RestoredMessage {
     properties: BasicProperties,
+    header_bytes: usize,
     body: Vec<u8>,
     warnings: Vec<&'static str>,
 }
@@ -120,9 +122,11 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String>
     let explain = |error| chosen.explain(&ScanError::Broker(error), &arguments.broker);
     let ReplayedQueue { vhost, queue, .. } = &target;
     let management = chosen.broker.management().map_err(explain)?;
-    let facts = management.current_read_facts(vhost, queue).await.map_err(explain)?;
-    let facts = facts.ok_or_else(|| format!("the vhost {vhost:?} has no queue {queue:?}"))?;
+    let overview = management.overview().await.map_err(explain)?;
     let writer = QueueWriter::open(&target, "redrive restore").await.map_err(explain)?;
+    let facts =
+        management.read_facts(&overview, &target, writer.connection(), true).await.map_err(explain)?;
+    let (facts, _) = facts.ok_or_else(|| format!("the vhost {vhost:?} has no queue {queue:?}"))?;
     let reader = ExportReader::new(from_line, allows_partial);
     let mut restore =
         QueueRestore { file, reader, allows_partial, from_line, undeleted_lines, target: &target, writer };
@@ -139,9 +143,9 @@ impl QueueRestore<'_> {
     async fn check(&mut self, queue: &ReadFacts) -> Result<RestoreTotals, String> {
         let mut totals = RestoreTotals::default();
         self.file.seek_line(self.from_line).map_err(unreadable)?;
-        while let Some(RestoredMessage { body, warnings, .. }) = self.next_message()? {
+        while let Some(RestoredMessage { header_bytes, body, warnings, .. }) = self.next_message()? {
             totals.messages += 1;
-            totals.body_bytes += body.len() as u64;
+            totals.bytes += (body.len() + if queue.counts_header_bytes { header_bytes } else { 0 }) as u64;
             warnings.into_iter().for_each(|warning| *totals.warnings.entry(warning).or_default() += 1);
         }
         self.reader.check_end().map_err(|error| error.to_string())?;
@@ -154,7 +158,7 @@ impl QueueRestore<'_> {
         };
         for (limit, used, added, unit) in [
             (queue.max_length, ready, totals.messages, "messages"),
-            (queue.max_bytes, queue.bytes, totals.body_bytes, "bytes"),
+            (queue.max_bytes, queue.bytes, totals.bytes, "bytes"),
         ] {
             if let Some(limit) = limit
                 && used.is_none_or(|used| used.saturating_add_unsigned(added) > limit)
@@ -200,7 +204,8 @@ impl QueueRestore<'_> {
             (old.expiration.is_some(), "the expiration starts again"),
         ];
         let frame_max = self.writer.frame_max();
-        if size::header_frame(&new) > frame_max {
+        let header_bytes = size::header_frame(&new);
+        if header_bytes > frame_max {
             return Err(format!(
                 "the headers exceed the broker's frame_max of {frame_max} bytes: shorten them"
             ));
@@ -208,6 +213,7 @@ impl QueueRestore<'_> {
         let too_long = "a property or the name of a header is longer than 255 bytes: shorten it";
         Ok(RestoredMessage {
             properties: convert::to_properties(new).map_err(|_| too_long)?,
+            header_bytes,
             body: message.body,
             warnings: warnings.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect(),
         })

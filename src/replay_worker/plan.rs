@@ -140,6 +140,7 @@ pub(super) fn reaches_work_queue(run: &ReplayRun, routes: &[String]) -> bool {
 async fn target_capacity(
     run: &ReplayRun,
     facts: &PreflightFacts,
+    broker: &BrokerFacts,
     reader: PreflightReader<'_>,
 ) -> Result<Option<u64>, BrokerError> {
     let queue = match facts.target.reached()[..] {
@@ -149,7 +150,7 @@ async fn target_capacity(
         }
         _ => None,
     };
-    Ok(queue.and_then(|queue| queue.capacity(run.limits.resources.mean_size)))
+    Ok(queue.and_then(|queue| queue.capacity(run.limits.resources.mean_size, broker.limits_header_bytes())))
 }
 
 /// The route of messages that fail again in the work queue, if an application is responsible for it.
@@ -248,7 +249,8 @@ pub(super) async fn check_again(
         ReadingConnection::for_checks(endpoint, guard, vhost, "redrive start of a replay").await?;
     let reader = PreflightReader { management, connection: &connection, endpoint, vhost };
     let overview = management.overview().await?;
-    let (read_facts, _) = management.read_facts(&overview, vhost, &from.queue).await?.unwrap_or_default();
+    let (read_facts, _) =
+        management.read_facts(&overview, from, &connection, false).await?.unwrap_or_default();
     let facts = facts(run, &overview.facts, &read_facts, reader).await?;
     let routing_keys = check_routing_keys(run, reader).await?;
     if let Some(finding) = &routing_keys {
@@ -278,7 +280,7 @@ pub(super) async fn check_again(
     Ok(PreflightResult {
         danger,
         originals_danger: originals.filter(|one| one.severity == Severity::Error).map(|one| one.message),
-        target_capacity: target_capacity(run, &facts, reader).await?,
+        target_capacity: target_capacity(run, &facts, &overview.facts, reader).await?,
         queues: reader.with_routes(&run.criteria.queues, &run.from).await?,
         frame_max: facts.frame_max,
         consumer_timeout: facts.consumer_timeout(),

@@ -122,6 +122,11 @@ impl BrokerFacts {
         self.version < (4, 3, 0)
     }
 
+    /// Whether `max-length-bytes` of a quorum queue covers properties and headers, in addition to bodies.
+    pub(crate) fn limits_header_bytes(&self) -> bool {
+        self.version >= (4, 3, 0)
+    }
+
     /// Whether policies may carry delayed-retry keys (4.3.1 and newer).
     #[must_use]
     pub fn has_delayed_retry(&self) -> bool {

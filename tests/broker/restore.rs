@@ -3,7 +3,7 @@
 use lapin::types::{AMQPValue, FieldTable};
 use redrive::broker::convert;
 use redrive::replay::message::HeaderValue;
-use redrive::topology::model::QueueType::Classic;
+use redrive::topology::model::QueueType::{Classic, Quorum};
 
 use crate::command::{Ended, feed, redrive};
 use crate::support::Version::V43;
@@ -41,6 +41,40 @@ async fn restored_dead_letter_equals_the_exported_one_and_is_not_copied_by_cc() 
         headers.insert("x-redrive-arrival-exchange".to_owned(), HeaderValue::from("amq.fanout"));
         headers.insert("x-redrive-arrival-key".to_owned(), HeaderValue::from("work"));
         assert_eq!((new.properties, new.body, v.ready("work").await), (old.properties, old.body, 0));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn headers_count_towards_the_byte_limit_of_a_quorum_queue() {
+    in_vhost(V43, "restore-headers", async |v| {
+        v.queue("quorum", Quorum, [("x-max-length-bytes", 1_500.into()), ("x-delivery-limit", (-1).into())])
+            .await;
+        v.queue("classic", Classic, [("x-max-length-bytes", 1_500.into())]).await;
+        for (queue, expected) in [("quorum", (1, 0)), ("classic", (0, 3))] {
+            let ended = run(&v, &["restore", "-"], queue, RELEASED);
+            assert_eq!((ended.code, v.ready(queue).await), expected, "{}", ended.err);
+        }
+    })
+    .await;
+}
+
+/// The three bodies have nine bytes.
+#[rstest::rstest]
+#[case(&["restore", "-"], RELEASED, "may exceed that")]
+#[case(&["export"], "", "near its limit")]
+#[tokio::test(flavor = "multi_thread")]
+async fn messages_that_the_statistics_lack_count_towards_the_byte_limit(
+    #[case] next: &[&str],
+    #[case] input: &str,
+    #[case] reason: &str,
+) {
+    in_vhost(V43, "restore-twice", async |v| {
+        v.queue("q", Classic, [("x-max-length-bytes", 15.into())]).await;
+        assert_eq!(run(&v, &["restore", "-"], "q", RELEASED).code, 0);
+        let ended = run(&v, next, "q", input);
+        assert!(ended.code == 1 && ended.err.contains(reason), "{}", ended.err);
+        assert_eq!(v.ready("q").await, 3);
     })
     .await;
 }

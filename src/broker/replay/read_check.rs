@@ -4,11 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
+use lapin::Connection;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+use super::ReplayedQueue;
 use crate::broker::refusal::bounded;
-use crate::broker::{BrokerError, Management, ObjectNames, Overview};
+use crate::broker::{BrokerError, Management, ObjectNames, Overview, amqp};
 use crate::replay::message::{HeaderValue, Message};
 use crate::topology::effective::PolicyIndex;
 use crate::topology::model::Policy;
@@ -17,11 +19,14 @@ use crate::topology::read_safety::{
     ReadFacts, ReadVhost, ReaderOptions, RefusalBasis, ReportedQueue, read_refusals,
 };
 
-const COLUMNS: &str = "?columns=type,message_bytes,delivery_limit,effective_policy_definition";
+const COLUMNS: &str = "?columns=type,messages,message_bytes,delivery_limit,effective_policy_definition";
 
 /// How long a check waits for statistics that reflect a new queue or policy. Queues emit them every five seconds.
 const STATISTICS_TIMEOUT: Duration = Duration::from_secs(20);
 const STATISTICS_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The broker collects a queue's count and its size separately, each every five seconds.
+const SIZE_DELAY: Duration = Duration::from_secs(6);
 
 /// The priority of a user policy that must yield to all policies that are written later.
 const LOWEST_PRIORITY: i64 = -1_000;
@@ -47,7 +52,42 @@ impl HighestDeliveryCount {
 
 impl Management {
     /// What decides whether a queue may be read, and the objects that it was derived from. `None` for a missing queue.
+    ///
+    /// If the queue drops messages above a size, this waits until the statistics cover the messages that it has now.
+    /// With `needs_exact_size` it waits for a later size even if they seem to.
     pub(crate) async fn read_facts(
+        &self,
+        overview: &Overview,
+        ReplayedQueue { endpoint, vhost, queue, .. }: &ReplayedQueue,
+        connection: &Connection,
+        needs_exact_size: bool,
+    ) -> Result<Option<(ReadFacts, Observed)>, BrokerError> {
+        let until = Instant::now() + STATISTICS_TIMEOUT;
+        let (mut fewest, mut was_counted) = (i64::MAX, None);
+        loop {
+            let mut found = self.reported_read_facts(overview, vhost, queue).await?;
+            let Some((facts, observed)) = &mut found else { return Ok(None) };
+            let can_count = !facts.is_exclusive && !observed.unavailable.contains(queue);
+            if facts.max_bytes.and(facts.bytes).is_none() || !can_count {
+                return Ok(found);
+            }
+            let ready =
+                amqp::ready_count(connection, endpoint, vhost, queue).await?.unwrap_or_default().into();
+            fewest = fewest.min(ready);
+            facts.extrapolate_to(ready);
+            let is_counted = facts.sized_messages >= fewest && facts.bytes.is_some();
+            let is_sized = was_counted.unwrap_or(!needs_exact_size && (ready == 0 || facts.bytes != Some(0)));
+            if (is_counted && is_sized) || Instant::now() >= until {
+                return Ok(found);
+            }
+            was_counted = Some(is_counted);
+            let delay = if is_counted { SIZE_DELAY } else { STATISTICS_INTERVAL };
+            tracing::info!(?delay, "waiting for the current size of the queue");
+            sleep(delay).await;
+        }
+    }
+
+    async fn reported_read_facts(
         &self,
         overview: &Overview,
         vhost: &str,
@@ -68,13 +108,13 @@ impl Management {
         }
     }
 
-    /// The same without the objects, for a caller that has no overview.
+    /// The facts for a caller without an AMQP connection. The size can be some seconds old.
     pub(crate) async fn current_read_facts(
         &self,
         vhost: &str,
         queue: &str,
     ) -> Result<Option<ReadFacts>, BrokerError> {
-        Ok(self.read_facts(&self.overview().await?, vhost, queue).await?.map(|(facts, _)| facts))
+        Ok(self.reported_read_facts(&self.overview().await?, vhost, queue).await?.map(|(facts, _)| facts))
     }
 
     async fn read_facts_once(
@@ -122,6 +162,7 @@ fn to_reported_queue(overview: &Overview, columns: &Value) -> ReportedQueue {
     ReportedQueue {
         other_product: overview.other_product().map(str::to_owned),
         queue_type: columns["type"].as_str().map(bounded),
+        messages: columns["messages"].as_i64().unwrap_or_default(),
         bytes: columns["message_bytes"].as_i64(),
         // A queue without a limit reports "unlimited". Without statistics the broker only repeats the settings.
         delivery_limit: columns["delivery_limit"].as_i64().filter(|_| !overview.statistics_disabled),

@@ -104,7 +104,7 @@ impl Scanner {
         };
         let ReplayedQueue { endpoint, vhost, queue: name, .. } = from;
         let (mut read_facts, observed) =
-            management.read_facts(&overview, vhost, name).await?.unwrap_or_default();
+            management.read_facts(&overview, from, &connection, false).await?.unwrap_or_default();
         let preflight = PreflightReader { management: &management, connection: &connection, endpoint, vhost };
         let mut queue = preflight.queues(&observed, [name.clone()].into(), name).await?.remove(name);
         if let Some(queue) = &mut queue {

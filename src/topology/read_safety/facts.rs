@@ -15,6 +15,7 @@ pub(crate) struct ReportedQueue {
     /// The broker's product, unless it is RabbitMQ.
     pub(crate) other_product: Option<String>,
     pub(crate) queue_type: Option<String>,
+    pub(crate) messages: i64,
     pub(crate) bytes: Option<i64>,
     /// The limit in the state of a quorum queue, which a policy may have failed to change.
     pub(crate) delivery_limit: Option<i64>,
@@ -66,6 +67,8 @@ impl<'a> ReadVhost<'a> {
             max_bytes: settings.lowest("max-length-bytes").filter(|_| drops_head),
             messages: queue.totals.ready.unwrap_or_default(),
             bytes: reported.bytes,
+            sized_messages: reported.messages,
+            counts_header_bytes: queue.kind == QueueType::Quorum && self.broker.limits_header_bytes(),
             ..facts
         })
     }

@@ -45,6 +45,9 @@ pub(crate) struct ReadFacts {
     pub(crate) max_bytes: Option<i64>,
     pub(crate) messages: i64,
     pub(crate) bytes: Option<i64>,
+    /// The count in the statistics that have reported `bytes`.
+    pub(crate) sized_messages: i64,
+    pub(crate) counts_header_bytes: bool,
 }
 
 /// The deliveries after which a queue drops a message.
@@ -190,6 +193,15 @@ impl DeliveryLimit {
 }
 
 impl ReadFacts {
+    /// Takes over an exact count. Messages that the statistics lack get the mean size of the others.
+    pub(crate) fn extrapolate_to(&mut self, messages: i64) {
+        self.messages = messages;
+        if messages > self.sized_messages {
+            self.bytes =
+                self.bytes.and_then(|bytes| bytes.saturating_mul(messages).checked_div(self.sized_messages));
+        }
+    }
+
     /// All refusals as one string, or `None` if the queue may be read.
     pub(crate) fn refusal(&self, reader: ReaderOptions) -> Option<String> {
         let messages = read_refusals(self, reader).into_iter().map(|refusal| refusal.message);

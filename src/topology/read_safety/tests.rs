@@ -142,6 +142,20 @@ fn reported_limit_counts_if_the_policy_has_not_reached_the_queue(#[values(20, -1
     );
 }
 
+#[rstest]
+#[case(10, 5, Some(1_000))]
+#[case(10, 25, Some(2_500))]
+#[case(0, 1, None)]
+fn size_covers_messages_that_the_statistics_lack(
+    #[case] messages: i64,
+    #[case] exact: i64,
+    #[case] bytes: Option<i64>,
+) {
+    let mut facts = facts(V43, &vhost(Classic, &json!({})), &ReportedQueue { messages, ..sized() });
+    facts.extrapolate_to(exact);
+    assert_eq!(facts.bytes, bytes);
+}
+
 #[test]
 fn byte_limit_is_refused_without_a_size() {
     let observed = vhost(Classic, &json!({"max-length-bytes": 1_000_000}));

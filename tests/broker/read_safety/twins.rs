@@ -78,8 +78,17 @@ async fn drain(v: &Vhost, queue: &str) -> Vec<Vec<u8>> {
 
 /// Kills an export that waits for its output while it holds messages.
 async fn kill_a_reader(v: &Vhost, queue: &str) {
-    let mut export = command(v.version, &v.name, "export", queue).stdout(Stdio::piped()).spawn().unwrap();
-    export.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    let mut export = command(v.version, &v.name, "export", queue)
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    if export.stdout.as_mut().unwrap().read_exact(&mut [0]).is_err() {
+        // The size of the last messages can reach the statistics after their count.
+        let error = String::from_utf8(export.wait_with_output().unwrap().stderr).unwrap();
+        assert!(error.contains("near its limit"), "{error}");
+        return;
+    }
     assert!(v.ready(queue).await < MESSAGES);
     export.kill().unwrap();
     export.wait().unwrap();

@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use lapin::BasicProperties;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::{AMQPValue, FieldTable};
-use redrive::topology::model::QueueType::Classic;
+use redrive::topology::model::QueueType::{Classic, Quorum};
 use rstest::rstest;
 use serde_json::Value;
 use tokio::signal::unix;
@@ -232,6 +232,28 @@ async fn restore_after_an_interrupted_discard_of_identical_messages_adds_only_th
         eventually("the broker has requeued the rest", async || v.ready(DLQ).await >= 5).await;
         assert!(is_killed || empty(&v, DLQ).await == [0; 5]);
         assert_eq!(audited_ids(&v), [0].into());
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn added_headers_count_towards_the_byte_limit_of_the_target() {
+    in_vhost(V43, "direct-bytes", async |v| {
+        v.queue(DLQ, Classic, []).await;
+        v.queue(WORK, Quorum, [("x-max-length-bytes", 6_000.into())]).await;
+        for _ in 0..40 {
+            v.publish("", DLQ).await;
+        }
+        let replay = "replay --yes --without-consumers --to queue:orders --rate 200 --deadline 4m";
+        let mut child = command(&v, replay).stderr(Stdio::piped()).spawn().unwrap();
+        let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+        assert!(lines.any(|line| line.contains("nearly full")), "{} of 40 have arrived", v.ready(WORK).await);
+        send_signal(&child, "-INT");
+        assert_eq!(child.wait().unwrap().code(), Some(4));
+        let moved = v.ready(WORK).await;
+        assert!(moved > 0);
+        v.wait_ready(DLQ, 40 - moved).await;
+        fs::remove_dir_all(directory(&v)).unwrap();
     })
     .await;
 }

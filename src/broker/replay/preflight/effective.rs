@@ -106,7 +106,7 @@ mod tests {
     fn target_that_dead_letters_refused_messages_is_never_filled() {
         let arguments = args([("x-overflow", "reject-publish-dlx".into()), ("x-max-length", 10.into())]);
         let classic = ObservedQueue { kind: QueueType::Classic, ..observed(arguments) };
-        assert_eq!(queue("/", "q", &classic, &PolicyIndex::new(&[], None)).capacity(0), Some(8));
+        assert_eq!(queue("/", "q", &classic, &PolicyIndex::new(&[], None)).capacity(0, false), Some(8));
     }
 
     #[test]

@@ -975,7 +975,7 @@ spec:
                         minimum: 1.0
                         type: integer
                       maxLengthBytes:
-                        description: 'The maximum size of all message bodies in the queue, in bytes. A full queue refuses new messages and drops none. Default: no limit.'
+                        description: 'The maximum size of all message bodies in the queue, in bytes. From RabbitMQ 4.3, a quorum queue counts headers too. A full queue refuses new messages and drops none. Default: no limit.'
                         format: int64
                         minimum: 1.0
                         type: integer

@@ -102,8 +102,8 @@ pub struct SourceQueue {
     #[schemars(range(min = 1))]
     pub max_length: Option<i64>,
 
-    /// The maximum size of all message bodies in the queue, in bytes. A full queue refuses new messages
-    /// and drops none. Default: no limit.
+    /// The maximum size of all message bodies in the queue, in bytes. From RabbitMQ 4.3, a quorum queue counts headers
+    /// too. A full queue refuses new messages and drops none. Default: no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub max_length_bytes: Option<i64>,

@@ -54,7 +54,7 @@ impl Management {
     /// What decides whether a queue may be read, and the objects that it was derived from. `None` for a missing queue.
     ///
     /// If the queue drops messages above a size, this waits until the statistics cover the messages that it has now.
-    /// With `needs_exact_size` it waits for a later size even if they seem to.
+    /// The size can lag behind the count, so `needs_exact_size` always waits for one more collection.
     pub(crate) async fn read_facts(
         &self,
         overview: &Overview,

@@ -246,7 +246,7 @@ impl Reconciliation<'_> {
     /// Reads the vhost, compares, records and writes, until nothing is left to write.
     async fn run(&mut self) -> Result<PipelineState, Obstacle> {
         for round in 0..MOST_WRITES {
-            // A list of bindings from the middle of a queue's deletion can still have its marker. The next one has not.
+            // During a queue's deletion, a list can lack its other bindings and still have its ownership marker.
             let needs_second_read = |this: &Self, state: &PipelineState, vhost: &VhostState| {
                 round == 0 && this.would_forget_bindings(state, vhost)
             };

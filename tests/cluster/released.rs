@@ -135,12 +135,14 @@ async fn pipelines_of_a_release_are_taken_over_as_they_are(
 }
 
 #[rstest]
-#[case::on_4_3("43")]
-#[case::on_4_0("40")]
+#[case::on_4_3("8379fc7", "43")]
+#[case::on_4_0("8379fc7", "40")]
+#[case::f263f3a_on_4_3("f263f3a", "43")]
+#[case::f263f3a_on_4_0("f263f3a", "40")]
 #[tokio::test]
-async fn pipelines_of_the_last_release_need_no_write(#[case] version: &str) {
+async fn pipelines_of_the_last_release_need_no_write(#[case] commit: &str, #[case] version: &str) {
     let mut world = World::on(version, "released-last").await;
-    let names = restore(&mut world, "f263f3a", version, stored_pipelines("f263f3a", version)).await;
+    let names = restore(&mut world, commit, version, stored_pipelines(commit, version)).await;
     let before = world.broker.contents(&world.vhost).await;
     // The restored status is Ready already. A new generation shows that the operator has reconciled.
     for name in &names {

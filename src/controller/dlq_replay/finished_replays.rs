@@ -193,6 +193,10 @@ mod tests {
             include_str!("../../../tests/released/f263f3a/finished-replays.yaml"),
             include_str!("../../../tests/released/f263f3a/replays.yaml"),
         );
+        assert_known(
+            include_str!("../../../tests/released/8379fc7/finished-replays.yaml"),
+            include_str!("../../../tests/released/8379fc7/replays.yaml"),
+        );
     }
 
     fn assert_known(config_map: &str, replays: &str) {

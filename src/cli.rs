@@ -14,6 +14,7 @@ macro_rules! eprintln {
     ($($text:tt)+) => { eprint!("{}\n", format_args!($($text)+)) };
 }
 
+mod accept_loss;
 mod approve;
 mod audit;
 mod broker_access;

@@ -345,7 +345,7 @@ pub(super) fn select() -> Value {
 }
 
 /// The fields of a DlqReplay that never change and may be left out.
-const REPLAY_IMMUTABLE: [&str; 18] = [
+const REPLAY_IMMUTABLE: [&str; 19] = [
     "from",
     "to",
     "select",
@@ -356,6 +356,7 @@ const REPLAY_IMMUTABLE: [&str; 18] = [
     "idempotency",
     "allowFanout",
     "allowIncompatible",
+    "acceptLoss",
     "dryRun",
     "requestedBy",
     "notBefore",

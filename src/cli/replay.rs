@@ -150,6 +150,16 @@ pub(super) struct ReplayArguments {
     #[arg(long, help_heading = "Source and target")]
     allow_incompatible: bool,
 
+    /// Move messages even if the target can lose them through this exit. Can be repeated.
+    #[arg(
+        long,
+        value_name = "EXIT",
+        value_delimiter = ',',
+        ignore_case = true,
+        help_heading = "Source and target"
+    )]
+    accept_loss: Vec<super::accept_loss::ExitArgument>,
+
     #[command(flatten)]
     select: SelectionArguments,
 

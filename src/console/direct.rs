@@ -44,7 +44,7 @@ pub(super) struct ConsoleReplayState {
     pub(super) warnings: Vec<String>,
     pub(super) new_exchanges: Vec<String>,
     pub(super) audit_file: Option<PathBuf>,
-    /// One for each part of a discard or an edit.
+    /// One for each part.
     pub(super) archives: Vec<PathBuf>,
     pub(super) examples: Option<Vec<EditExample>>,
 }
@@ -99,7 +99,7 @@ impl ConsoleReplay {
             report(&format!("{queue}: {count} {}: {message}", operation.participle()));
         }
         let Some(audit) = state.audit_file else { return };
-        for archive in state.archives {
+        for archive in state.archives.iter().filter(|path| path.exists()) {
             report(&format!("Archive       {}, for `redrive restore`", archive.display()));
         }
         report(&format!("Audit records {}", audit.display()));
@@ -110,7 +110,7 @@ impl ConsoleReplay {
         let (queue, broker) = source.open().await?;
         let direct = Box::pin(DirectReplay::plan(&queue, &broker, &self.request.spec, &self.cancel)).await;
         let direct = direct.map_err(|error| self.explain(&error))?;
-        let [audit, archive] = ["audit", "archive"].map(|kind| directory.join(direct.default_file(kind)));
+        let audit = directory.join(direct.default_audit_file());
         let states: Vec<_> =
             direct.parts.iter().map(|part| watch::Sender::new(part.replay.clone())).collect();
         *self.state() = ConsoleReplayState {
@@ -123,7 +123,7 @@ impl ConsoleReplay {
                 .map(str::to_owned)
                 .collect(),
             audit_file: Some(audit.clone()),
-            archives: direct.archives(&archive),
+            archives: direct.archives(&direct.default_archive(directory)),
             examples: direct.examples.clone(),
             ..ConsoleReplayState::default()
         };
@@ -138,13 +138,19 @@ impl ConsoleReplay {
         let Some(Ok(())) = self.cancel.run_until_cancelled(confirmed).await else {
             return Err("the plan has expired after one hour: make a new plan".to_owned());
         };
-        let audit_file = Box::pin(direct.prepare(&audit, &archive, &queue, &broker, &self.cancel)).await;
+        // Another replay may have taken the name since the plan.
+        let archive = direct.default_archive(directory);
+        self.state().archives = direct.archives(&archive);
+        let audit_file =
+            Box::pin(direct.prepare(&audit, Some(&archive), &queue, &broker, &self.cancel)).await;
         let audit_file = audit_file.map_err(|error| error.to_string())?;
         self.state().stage = ConsoleReplayStage::Running;
         let mut worst = Completed;
         for (part, state) in direct.parts.iter().zip(states) {
             if self.cancel.is_cancelled() {
-                return Ok(Cancelled);
+                part.remove_unused_archive();
+                worst = Cancelled;
+                continue;
             }
             let summary = Box::pin(direct.run(part, &audit_file, state.clone(), &self.cancel)).await;
             // An early end outweighs failed messages.

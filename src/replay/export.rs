@@ -37,7 +37,7 @@ pub struct ExportRules {
     pub with_bodies: bool,
 }
 
-/// The key `unfinishedDiscard`, which each line of an archive has until its discard has ended.
+/// The key `unfinishedDiscard`, which each line of an archive has until its replay or discard has ended.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct UnfinishedDiscard {
@@ -106,6 +106,10 @@ impl ExportedMessage {
             sequence: None,
             last: false,
         }
+    }
+
+    pub(crate) fn fingerprint(&self) -> Option<Fingerprint> {
+        self.fingerprint.as_ref()?.parse().ok()
     }
 
     /// Adds the fingerprint of the message as it was read. The caller of [`Self::new`] may have edited the message.

@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::classifier::was_moved_by;
+use super::count::Count;
 use super::failure::Failure;
 use super::framework::{self, php};
 use super::message::{HeaderValue, Message};
@@ -80,6 +81,33 @@ pub(crate) struct EarlierMessages {
     pub(crate) may_include_returns: bool,
 }
 
+/// What a read has seen of the messages that have failed again. The replay guard, the rounds of an adaptive replay and
+/// the final check all decide by it.
+#[derive(Clone, Debug)]
+pub(crate) struct ReturnObservation {
+    /// The moved messages that are dead letters again.
+    pub(crate) returned: Count,
+    /// Dead letters that resemble moved messages. They can pause a run, but don't prove that it has failed.
+    pub(crate) suspected: u64,
+    /// Dead letters that are neither recognised as returns, nor known to be other messages.
+    unidentified: u64,
+    with_other_id: u64,
+    remembered: u64,
+}
+
+impl ReturnObservation {
+    /// For a queue that was not read.
+    pub(crate) fn unknown(why: String) -> Self {
+        Self { returned: Count::unknown(why), suspected: 0, unidentified: 0, with_other_id: 0, remembered: 0 }
+    }
+
+    /// The dead letters that may be among the `moved` messages of the run. An id rules that out only if the worker
+    /// remembers all moved messages.
+    pub(crate) fn count_possible_returns(&self, moved: u64) -> u64 {
+        self.unidentified - if self.remembered >= moved { self.with_other_id } else { 0 }
+    }
+}
+
 /// Counts the returns among the messages of one queue, which it gets in their order.
 #[derive(Debug)]
 pub(crate) struct ReturnCounter {
@@ -131,10 +159,11 @@ impl ReturnCounter {
         }
     }
 
-    /// The dead letters that may be among the `moved` messages of the run. An id rules that out only if the worker
-    /// remembers all moved messages.
-    pub(crate) fn count_possible_returns(&self, moved: u64) -> u64 {
-        self.unidentified - if self.remembered >= moved { self.with_other_id } else { 0 }
+    /// The result so far. `gap` is why the read may have missed returns.
+    pub(crate) fn observation(&self, gap: Option<String>) -> ReturnObservation {
+        let Self { suspected, unidentified, with_other_id, remembered, .. } = *self;
+        let returned = gap.into_iter().fold(Count::Complete(self.returned), Count::with_gap);
+        ReturnObservation { returned, suspected, unidentified, with_other_id, remembered }
     }
 
     pub(crate) fn add(&mut self, mut message: Message) {
@@ -274,7 +303,7 @@ mod tests {
             let (mut counter, mut new) = (counter(&[("a", 5)], 0), with_header("b", header, "rejected"));
             new.properties.message_id = Some(id.to_owned());
             counter.add(new);
-            counter.count_possible_returns(moved)
+            counter.observation(None).count_possible_returns(moved)
         };
         assert_eq!(possible("new", "x-last-death-reason", 1), 0);
         assert_eq!(possible("new", "x-last-death-reason", 2), 1, "after a restart");

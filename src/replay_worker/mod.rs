@@ -8,6 +8,7 @@
 //! continues from the last checkpoint. The caller decides whether a replay may run.
 
 pub(crate) mod audit;
+mod exits;
 pub(crate) mod plan;
 mod progress;
 mod round;

@@ -6,16 +6,18 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio_util::sync::CancellationToken;
 
+use super::exits::{check_exits, watch_target};
 use crate::api::conditions::cut;
 use crate::api::{
-    Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayPlan, ReplayRun, Severity, Time,
+    AcceptedLoss, Finding, MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayPlan, ReplayRun, Severity, Time,
 };
-use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
+use crate::broker::replay::{ReplayedQueue, TargetWatch};
 use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::classifier::ReplayClassifier;
+use crate::replay::exits::{OutgoingMessages, TargetExit};
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::counts::SelectionCounter;
@@ -49,6 +51,7 @@ impl MessageVisitor for SelectionCounter {
 /// Makes a plan while it has the lock on the queue. `stop` cancels it without reordering the queue.
 pub(crate) async fn make_plan(
     run: &ReplayRun,
+    accepted: &[AcceptedLoss],
     from: &ReplayedQueue,
     locked: Option<Scanner>,
     reader: ReaderOptions,
@@ -59,7 +62,7 @@ pub(crate) async fn make_plan(
         None => Scanner::open(from, "redrive plan of a replay", LockPolicy::Required).await?,
     };
     let scanner = scanner.for_reader(reader);
-    let plan = plan_with(&scanner, run, false, stop).await;
+    let plan = Box::pin(plan_with(&scanner, run, accepted, false, stop)).await;
     scanner.close().await;
     plan
 }
@@ -69,6 +72,7 @@ pub(crate) async fn make_plan(
 pub(crate) async fn plan_with(
     scanner: &Scanner,
     run: &ReplayRun,
+    accepted: &[AcceptedLoss],
     assumes_exchange: bool,
     stop: &CancellationToken,
 ) -> Result<NewPlan, ScanError> {
@@ -76,7 +80,6 @@ pub(crate) async fn plan_with(
     let facts = facts(run, &scanner.broker, scanner.read_facts(), scanner.preflight()).await?;
     let routing_keys =
         if assumes_exchange { None } else { check_routing_keys(run, scanner.preflight()).await? };
-    let failure_route = failure_route(run, &facts, scanner.preflight()).await?;
     let now = Timestamp::now();
     // The status keeps whole seconds. Recovery has just found messages that are due by the exact time.
     let made = Timestamp::from_second(now.as_second()).unwrap_or(now);
@@ -89,9 +92,11 @@ pub(crate) async fn plan_with(
                 ..run.clone()
             };
             run.criteria.queues = scanner.preflight().with_routes(&run.criteria.queues, &run.from).await?;
-            Some(count_selection(scanner, &run, &facts, failure_route, as_of, stop).await?)
+            Some(count_selection(scanner, &run, &facts, as_of, stop).await?)
         }
     };
+    let outgoing = counter.as_ref().map(SelectionCounter::outgoing).cloned().unwrap_or_default();
+    let exits = Box::pin(check_exits(run, accepted, &outgoing, &scanner.broker, scanner.preflight())).await?;
     let ReplayRun { immutable, pace, guard, asked, limits, .. } = run;
     let input = plan::PlanInput { spec: immutable, pace, guard, asked: *asked, limit: limits.messages };
     let counts = counter.as_ref().map(SelectionCounter::counts);
@@ -99,7 +104,7 @@ pub(crate) async fn plan_with(
         settings_hash: Some(settings_hash(run)),
         operation: Some(run.operation()),
         made: Time(made),
-        ..PlannedReplay::with_refusals(&input, &facts, &refusals, counts).into()
+        ..PlannedReplay::with_refusals(&input, &facts, &refusals, exits, counts).into()
     };
     // Recovery does not wait for a consumer.
     shown.findings.retain(|finding| run.criteria.recovery.is_none() || finding.check != NO_CONSUMER_CHECK);
@@ -109,6 +114,7 @@ pub(crate) async fn plan_with(
         shown.colliding_ids = 0;
     }
     shown.findings.splice(..0, check_originals(run, &facts, scanner.preflight()).await?);
+    shown.findings.splice(..0, check_adaptive_reach(run, shown.in_queue.unsigned_abs()));
     shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
     shown.findings.extend(routing_keys);
     let Some(counter) = counter else { return Ok(NewPlan { shown, messages: None }) };
@@ -121,7 +127,6 @@ async fn count_selection(
     scanner: &Scanner,
     run: &ReplayRun,
     facts: &PreflightFacts,
-    failure_route: Option<FailureRoute>,
     made: Timestamp,
     stop: &CancellationToken,
 ) -> Result<SelectionCounter, ScanError> {
@@ -129,28 +134,22 @@ async fn count_selection(
     let classifier = build_classifier(run, facts.frame_max)?;
     let fence = RunFence::at(ready, made);
     let counter = SelectionCounter::new(classifier, &run.rewriting.run, fence, &run.audit_headers);
-    scanner.scan(run.limits.scan, stop, counter.checking(failure_route)).await
+    scanner.scan(run.limits.scan, stop, counter).await
 }
 
 pub(super) fn reaches_work_queue(run: &ReplayRun, routes: &[String]) -> bool {
     matches!(run.target, ReplayTarget::Origin { .. }) || routes.contains(&run.rewriting.work_queue)
 }
 
-/// The capacity of the only target queue, or else of the work queue. Other queues of a fan-out may be full on purpose.
-async fn target_capacity(
-    run: &ReplayRun,
-    facts: &PreflightFacts,
-    broker: &BrokerFacts,
-    reader: PreflightReader<'_>,
-) -> Result<Option<u64>, BrokerError> {
-    let queue = match facts.target.reached()[..] {
-        [only] => Some(only.clone()),
-        _ if reaches_work_queue(run, &facts.target.routes()) => {
-            reader.target_queue(&run.rewriting.work_queue).await?
-        }
-        _ => None,
-    };
-    Ok(queue.and_then(|queue| queue.capacity(run.limits.resources.mean_size, broker.limits_header_bytes())))
+/// The rounds of an adaptive replay depend on the returned messages, which are at the end of the queue.
+fn check_adaptive_reach(run: &ReplayRun, in_queue: u64) -> Option<Finding> {
+    (run.is_adaptive && in_queue > run.limits.scan).then(|| Finding {
+        severity: Severity::Error,
+        check: "ReturnsUnseen".to_owned(),
+        message: format!(
+            "an adaptive replay must read the whole queue to see the messages that fail again: raise select.scanLimit above {in_queue}"
+        ),
+    })
 }
 
 /// The route of messages that fail again in the work queue, if an application is responsible for it.
@@ -227,7 +226,7 @@ async fn facts(
 
 /// What forbids a run, whatever the messages are.
 fn dangers(run: &ReplayRun, facts: &PreflightFacts, refusals: &[ReadRefusal]) -> Option<String> {
-    let found = findings_with(facts, refusals, &run.asked, &run.guard, None);
+    let found = findings_with(facts, refusals, Vec::new(), &run.asked, &run.guard, None);
     let grave = found.iter().filter(|finding| finding.severity == preflight::PreflightSeverity::Error);
     let texts: Vec<&str> = grave.map(|finding| finding.message.as_str()).collect();
     (!texts.is_empty()).then(|| texts.join("; "))
@@ -239,6 +238,7 @@ fn dangers(run: &ReplayRun, facts: &PreflightFacts, refusals: &[ReadRefusal]) ->
 /// Every error of a connection.
 pub(super) async fn check_again(
     run: &ReplayRun,
+    accepted: &[AcceptedLoss],
     planned: &[String],
     management: &Management,
     from: &ReplayedQueue,
@@ -276,11 +276,15 @@ pub(super) async fn check_again(
         run.replay_exchange.clone().filter(|_| routing_keys.is_none() || needs_routing_keys);
     let danger =
         danger.or_else(|| routing_keys.filter(|_| needs_routing_keys).map(|finding| finding.message));
+    // The exits that depend on a message are checked when it is read.
+    let watch = watch_target(run, accepted, OutgoingMessages::default(), &overview.facts, reader);
+    let target = Box::pin(watch).await?;
+    let danger = danger.or_else(|| target.as_ref()?.exits().dropping().map(TargetExit::refusal));
     let originals = check_originals(run, &facts, reader).await?;
     Ok(PreflightResult {
         danger,
         originals_danger: originals.filter(|one| one.severity == Severity::Error).map(|one| one.message),
-        target_capacity: target_capacity(run, &facts, &overview.facts, reader).await?,
+        target,
         queues: reader.with_routes(&run.criteria.queues, &run.from).await?,
         frame_max: facts.frame_max,
         consumer_timeout: facts.consumer_timeout(),
@@ -297,7 +301,8 @@ pub(super) struct PreflightResult {
     pub(super) danger: Option<String>,
     /// Why the originals of edited messages may be lost. This also ends a run that has started.
     pub(super) originals_danger: Option<String>,
-    pub(super) target_capacity: Option<u64>,
+    /// The exits of the target; `None` for a discard.
+    pub(super) target: Option<TargetWatch>,
     /// The pipeline's queues, with the current routes.
     pub(super) queues: PipelineQueues,
     /// The largest frame that the broker takes, which bounds a message's headers.

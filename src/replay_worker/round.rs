@@ -1,7 +1,8 @@
-//! Restricts the engine to one round of an adaptive replay.
+//! Restricts the engine to one round of an adaptive replay, and reports its messages to the watch of the target.
 
 use std::collections::HashMap;
 
+use crate::broker::replay::TargetWatch;
 use crate::replay::adaptive::ReplayRound;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
 use crate::replay::edit::AppliedEdit;
@@ -14,16 +15,34 @@ pub(super) struct RoundClassifier {
     classifier: ReplayClassifier,
     /// How many messages with each id may still move. `None` without rounds.
     wanted: Option<HashMap<u64, u32>>,
+    target: Option<TargetWatch>,
 }
 
 impl RoundClassifier {
-    pub(super) fn new(classifier: ReplayClassifier, round: Option<&ReplayRound>) -> Self {
+    pub(super) fn new(
+        classifier: ReplayClassifier,
+        round: Option<&ReplayRound>,
+        target: Option<TargetWatch>,
+    ) -> Self {
         let wanted = round.map(|round| {
             let mut wanted = HashMap::new();
             round.messages.iter().for_each(|id| *wanted.entry(*id).or_default() += 1);
             wanted
         });
-        Self { classifier, wanted }
+        Self { classifier, wanted, target }
+    }
+
+    fn classify_in_round(&mut self, message: Message, fence: RunFence) -> MessageDecision {
+        let Some(wanted) = &mut self.wanted else { return self.classifier.classify(message, fence) };
+        let wanted = wanted.get_mut(&Fingerprint::of(&message).0).filter(|count| **count > 0);
+        match (self.classifier.classify(message, fence), wanted) {
+            (left @ MessageDecision::Leave(_), _) => left,
+            (_, None) => MessageDecision::Leave(KeptReason::NotSelected),
+            (decision, Some(count)) => {
+                *count -= 1;
+                decision
+            }
+        }
     }
 }
 
@@ -37,16 +56,13 @@ impl MessageClassifier for RoundClassifier {
     }
 
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision {
-        let Some(wanted) = &mut self.wanted else { return self.classifier.classify(message, fence) };
-        let wanted = wanted.get_mut(&Fingerprint::of(&message).0).filter(|count| **count > 0);
-        match (self.classifier.classify(message, fence), wanted) {
-            (left @ MessageDecision::Leave(_), _) => left,
-            (_, None) => MessageDecision::Leave(KeptReason::NotSelected),
-            (decision, Some(count)) => {
-                *count -= 1;
-                decision
-            }
+        let decision = self.classify_in_round(message, fence);
+        if let (MessageDecision::Publish { message, over_limit: false }, Some(target)) =
+            (&decision, &self.target)
+        {
+            target.add(message);
         }
+        decision
     }
 }
 

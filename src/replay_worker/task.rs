@@ -11,12 +11,12 @@ use tokio_util::sync::CancellationToken;
 use super::plan::{PreflightResult, build_classifier, check_again, reaches_work_queue};
 use super::progress::Progress;
 use super::round::RoundClassifier;
-use crate::api::{ReplayPlan, ReplayProgress, ReplayRun};
+use crate::api::{AcceptedLoss, ReplayPlan, ReplayProgress, ReplayRun};
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::returns::ReturnTracker;
 use crate::broker::replay::scanner::{LockPolicy, Scanner};
 use crate::broker::replay::{
-    self, Assignment, Journal, ReplayedQueue, RunOptions, RunReport, SharedChecklist,
+    self, Assignment, Journal, ReplayedQueue, RunOptions, RunReport, SharedChecklist, TargetWatch,
 };
 use crate::broker::{BrokerError, Management, ObjectNames};
 use crate::replay::adaptive::{ReplayRound, TargetCounts};
@@ -38,6 +38,7 @@ pub(crate) struct WorkerPlan {
     pub(crate) reader: ReaderOptions,
     /// The settings, with the limit of messages that is in force.
     pub(crate) run: ReplayRun,
+    pub(crate) accepted_losses: Vec<AcceptedLoss>,
     /// The plan as users have seen it.
     pub(crate) shown: ReplayPlan,
     /// The fingerprints of an exact plan. The worker compares them with the digest in `shown`.
@@ -87,6 +88,8 @@ pub(super) struct ReplayTask {
     depths_before: BTreeMap<String, EarlierMessages>,
     /// The queues in which moved messages wait for their consumers, including retry queues.
     draining: BTreeSet<String>,
+    /// The exits of the target, once they are checked.
+    pub(super) target: Option<TargetWatch>,
 }
 
 impl ReplayTask {
@@ -113,6 +116,7 @@ impl ReplayTask {
             returns,
             depths_before: BTreeMap::new(),
             draining,
+            target: None,
         }
     }
 
@@ -126,6 +130,11 @@ impl ReplayTask {
             .iter()
             .filter(move |queue| can_fail && !self.draining.contains(*queue));
         queues.map(|queue| ReplayedQueue { queue: queue.clone(), ..self.plan.from.clone() })
+    }
+
+    /// The application's own queues in which failed messages wait.
+    pub(super) fn delay_queues(&self) -> BTreeSet<String> {
+        self.target.as_ref().map(|target| target.exits().delay_queues).unwrap_or_default()
     }
 
     /// The messages of a failure queue that were there before the run. `left` are those of the replayed queue.
@@ -147,7 +156,7 @@ impl ReplayTask {
     /// The ready and unacknowledged messages of the target and its retry queues. `None` if the broker does not report
     /// them.
     pub(super) async fn target_depth(&self, management: &Management) -> Option<u64> {
-        let names = ObjectNames { queues: self.draining.clone(), ..ObjectNames::default() };
+        let names = ObjectNames { queues: &self.draining | &self.delay_queues(), ..ObjectNames::default() };
         let observed = management
             .read_objects(&self.plan.from.vhost, &names)
             .await
@@ -182,15 +191,17 @@ impl ReplayTask {
     /// # Errors
     /// Every error of a connection.
     pub(super) async fn check(&mut self, management: &Management) -> Result<PreflightResult, ScanError> {
-        let WorkerPlan { run, shown, from, reader, .. } = &mut self.plan;
+        let WorkerPlan { run, accepted_losses, shown, from, reader, .. } = &mut self.plan;
         let mean_size = shown.matching_bytes.and_then(|bytes| bytes.checked_div(shown.matching));
         run.limits.resources.mean_size = mean_size.unwrap_or_default().unsigned_abs();
-        let checked = check_again(run, &shown.routes, management, from, *reader).await?;
+        let checked = check_again(run, accepted_losses, &shown.routes, management, from, *reader).await?;
         self.returns.criteria.queues = checked.queues.clone();
         run.criteria.queues = checked.queues.clone();
         run.limits.resources.channels = checked.channels;
         run.limits.consumer_timeout = checked.consumer_timeout;
         run.replay_exchange.clone_from(&checked.replay_exchange);
+        self.target.clone_from(&checked.target);
+        self.plan.has_retries |= !self.delay_queues().is_empty();
         Ok(checked)
     }
 
@@ -214,7 +225,7 @@ impl ReplayTask {
         journal: impl Journal,
     ) -> Result<RunEnd, BrokerError> {
         let classifier = match self.classifier(checked.frame_max) {
-            Ok(classifier) => RoundClassifier::new(classifier, round),
+            Ok(classifier) => RoundClassifier::new(classifier, round, self.target.clone()),
             Err(error) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(error.to_string()))),
         };
         let (WorkerPlan { from, run, shown, .. }, checkpoint) = (&self.plan, progress.checkpoint_so_far());
@@ -232,9 +243,7 @@ impl ReplayTask {
             limits: Limits { unselected: shown.unselected().unsigned_abs(), ..run.limits.clone() },
             checkpoint,
             planned: Some(RunFence::at(shown.in_queue.unsigned_abs(), shown.made.0)),
-            watched: self
-                .target_queue()
-                .or_else(|| checked.target_capacity.map(|_| run.rewriting.work_queue.clone())),
+            watched: self.target_queue(),
             sets_consumer_timeout: checked.sets_consumer_timeout,
             request: run.rewriting.request.clone(),
         };
@@ -246,7 +255,7 @@ impl ReplayTask {
         });
         let options = RunOptions {
             engine: EngineOptions {
-                target_capacity: checked.target_capacity,
+                needs_permit: self.target.is_some(),
                 wakes_consumers: run.criteria.recovery.is_some(),
                 is_round: round.is_some(),
                 extent,
@@ -256,6 +265,7 @@ impl ReplayTask {
             checklist: self.checklist.clone().inspect(|checklist| checklist.lock().rewind()),
             audit_headers: Some(run.audit_headers.clone()),
             test_requests,
+            target: self.target.clone(),
         };
         replay::run_with(assignment, options, controls, reports, journal, stop).await
     }

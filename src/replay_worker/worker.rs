@@ -7,6 +7,7 @@ mod remaining;
 mod returns;
 mod round_reader;
 mod rounds;
+mod verdict;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -286,7 +287,11 @@ impl Worker<'_> {
         }
         let ended = outcome_of(ended, requested, &self.task.plan);
         let ended = self.progress.update(|progress| outcome::with_counts(ended, &self.task.plan, progress));
-        WorkResult::Ended(self.with_unfinished(ended))
+        let mut ended = self.with_unfinished(ended);
+        if self.progress.update(|progress| progress.replayed) > 0 {
+            ended = verdict::with_exits(ended, &self.unverified_exits());
+        }
+        WorkResult::Ended(ended)
     }
 
     /// Waits, and returns whether the worker has to stop.

@@ -16,7 +16,7 @@ pub fn has_other_senders(pipeline: &Pipeline, observed: &Observed, policies: &Po
 }
 
 /// The other queues that may dead-letter to a queue.
-pub(super) fn dead_letter_senders<'a>(
+pub(crate) fn dead_letter_senders<'a>(
     dlq: &str,
     observed: &'a Observed,
     policies: &PolicyIndex,

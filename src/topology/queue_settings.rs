@@ -90,6 +90,24 @@ impl<'a> QueueSettings<'a> {
         })
     }
 
+    /// Whether a full classic queue dead-letters a copy of each message that it refuses.
+    pub(crate) fn dead_letters_refused(&self) -> bool {
+        self.queue.kind == QueueType::Classic
+            && self.values("overflow").any(|value| *value == "reject-publish-dlx".into())
+    }
+
+    /// Whether it keeps a dead letter until another queue has confirmed it. The argument takes precedence.
+    pub(crate) fn dead_letters_at_least_once(&self) -> bool {
+        const STRATEGY: &str = "dead-letter-strategy";
+        let is_set = |policy: Option<&Policy>| {
+            let by_policy = policy.and_then(|policy| policy.definition.get(STRATEGY));
+            self.argument(STRATEGY).or(by_policy) == Some(&"at-least-once".into())
+        };
+        self.queue.kind == QueueType::Quorum
+            && self.rejects()
+            && self.deciding_policies(STRATEGY).into_iter().all(is_set)
+    }
+
     /// The policy or argument that delays the messages of a closed channel. These count as failed deliveries, so the
     /// type `returned` does not delay them (`rabbit_fifo:should_delay0/4`).
     pub(super) fn requeue_delay(&self) -> Option<String> {

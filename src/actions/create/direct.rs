@@ -10,7 +10,6 @@ pub(crate) mod flag_names;
 mod routes;
 mod run;
 
-use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use jiff::Timestamp;
@@ -19,6 +18,7 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use self::assignment::{AssignedMessages, TargetAssignment};
+use self::files::WrittenArchive;
 use super::generated_name;
 use crate::actions::edit_examples::{EditExample, EditExampleCollector};
 use crate::actions::missing::suggest_nearest;
@@ -42,7 +42,6 @@ use crate::topology::names::is_replay_lock;
 use crate::topology::read_safety::ReaderOptions;
 
 pub(crate) use assignment::UnplannedMessages;
-pub(crate) use files::needs_archive;
 
 /// Takes the place of the namespace in headers and audit records. No namespace can have this name.
 const NAMESPACE: &str = "redrive.cli";
@@ -85,8 +84,8 @@ pub(crate) struct DirectReplayPart {
     plan: NewPlan,
     /// Whether the target lacks the exchange through which messages keep their routing key.
     needs_exchange: bool,
-    /// The archive of a discard or an edit, once it is complete.
-    archive: OnceLock<PathBuf>,
+    /// Set once the archive is complete.
+    archive: OnceLock<WrittenArchive>,
 }
 
 impl DirectReplayPart {
@@ -160,11 +159,9 @@ impl DirectReplay {
             let variants = messages.variants(&causes);
             let (mut replay, run) = self.part(&spec, &target, messages)?;
             let lacks_exchange = !routes::has_replay_exchange(&observed, &target);
-            let plan = plan_with(scanner, &run, lacks_exchange, stop).await?;
+            let plan = Box::pin(plan_with(scanner, &run, &spec.accept_loss, lacks_exchange, stop)).await?;
             let mut shown = ReplayPlan { for_review: true, causes, variants, ..plan.shown.clone() };
-            shown
-                .findings
-                .extend(work_queues.into_iter().chain(routes::check_temporary_target(&observed, &target)));
+            shown.findings.extend(work_queues);
             for finding in shown.findings.iter_mut().filter(|finding| finding.check == "TargetMissing") {
                 let others = observed.queues.keys().filter(|name| *name != dlq && !is_replay_lock(name));
                 finding.message += &suggest_nearest(&target, others.cloned());

@@ -1,5 +1,6 @@
 //! `DlqReplay`: one audited, throttled run that moves dead letters.
 
+mod accepted_loss;
 mod automatic;
 mod counts;
 mod edit;
@@ -8,6 +9,7 @@ mod run;
 mod status;
 mod stayed;
 
+pub use accepted_loss::AcceptedLoss;
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, buckets, timestamp};
 pub(crate) use run::InvalidRun;
@@ -116,6 +118,12 @@ pub struct DlqReplaySpec {
     /// Also move the messages of the finding Incompatible, which their consumer may refuse or lose. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_incompatible: bool,
+
+    /// The exits of the target through which messages may be lost. The replay neither waits nor is refused for them.
+    /// Default: none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4), extend("x-kubernetes-list-type" = "set"))]
+    pub accept_loss: Vec<AcceptedLoss>,
 
     /// Only make the plan; move no messages. Default false.
     #[serde(default, skip_serializing_if = "is_false")]

@@ -25,8 +25,11 @@ use super::returns::{ReturnTracker, left_in_queue};
 use super::scanner::Scanner;
 use super::session::Session;
 use super::signals::{Published, SessionSignal};
+use super::target_check::TargetCheck;
 use crate::broker::{BrokerError, amqp};
-use crate::replay::engine::{CommandNumber, Engine, EngineCommand, EngineEvent, ReturnCount, Tag};
+use crate::replay::engine::{
+    CommandNumber, Engine, EngineCommand, EngineEvent, ReturnCount, Tag, TargetObservation,
+};
 use crate::replay::outcome::{Activity, Checkpoint, RunEnd};
 use crate::replay::run::ReplayControls;
 
@@ -41,7 +44,7 @@ const SCAN_END_TIMEOUT: Duration = Duration::from_secs(15);
 /// The result of a command that took time.
 enum FinishedTask {
     /// An event of the session with this number, which may have ended meanwhile.
-    OfSession(u32, EngineEvent),
+    OfSession(u32, EngineEvent, Option<TargetObservation>),
     Checkpoint(EngineEvent),
     /// The session of the scan, and its result.
     Scan(u32, CommandNumber, Option<u64>),
@@ -54,6 +57,7 @@ pub(super) struct DriverParts<R> {
     pub(super) from: ReplayedQueue,
     pub(super) returns: ReturnTracker,
     pub(super) checklist: Option<SharedChecklist>,
+    pub(super) target: Option<TargetCheck>,
     pub(super) opening: SessionOpening,
     pub(super) journal: Arc<R>,
     pub(super) clock: WallClock,
@@ -72,6 +76,8 @@ pub(super) struct Driver<R> {
     requeues: Vec<(u16, u64)>,
     /// Cancels the scan for returned messages, while there is one.
     scan: Option<CancellationToken>,
+    /// The revision of the target's watch that the engine's permit covers.
+    checked_revision: u64,
     last_report: Option<Instant>,
     next_report: Option<Instant>,
     /// Why this worker can't continue. The engine is stopped, and saves a last checkpoint.
@@ -99,6 +105,7 @@ impl<R: Journal> Driver<R> {
             checkpoints: VecDeque::new(),
             requeues: Vec::new(),
             scan: None,
+            checked_revision: 0,
             last_report: None,
             next_report: None,
             failure: None,
@@ -183,8 +190,11 @@ impl<R: Journal> Driver<R> {
 
     fn on_task_finished(&mut self, finished: FinishedTask) {
         let event = match finished {
-            FinishedTask::OfSession(session, _) if !self.is_current(session) => return,
-            FinishedTask::OfSession(_, event) => {
+            FinishedTask::OfSession(session, ..) if !self.is_current(session) => return,
+            FinishedTask::OfSession(_, event, observation) => {
+                if let Some(observation) = observation {
+                    self.parts.engine.observe_target(observation);
+                }
                 if let (EngineEvent::Flushed(_), Some(checklist)) = (&event, &self.parts.checklist) {
                     self.positions.on_flushed(&mut checklist.lock());
                 }
@@ -253,6 +263,7 @@ impl<R: Journal> Driver<R> {
             _ if !self.is_current(session) => {}
             ClassifierOutput::Cancelled => self.send_event(EngineEvent::Cancelled),
             ClassifierOutput::Classified(messages, _memory) => {
+                self.revoke_outdated_permit();
                 let mut events = Vec::with_capacity(messages.len());
                 for ClassifiedMessage { tag, bytes, decision, content } in messages {
                     self.contents.extend(content.map(|content| (tag, content)));
@@ -260,6 +271,14 @@ impl<R: Journal> Driver<R> {
                 }
                 self.send_events(events);
             }
+        }
+    }
+
+    /// A message with a new routing key or a larger size may take an exit that was not checked.
+    fn revoke_outdated_permit(&mut self) {
+        let revision = self.parts.target.as_ref().map_or(0, |target| target.watch.revision());
+        if std::mem::replace(&mut self.checked_revision, revision) != revision {
+            self.parts.engine.revoke_permit();
         }
     }
 
@@ -332,7 +351,7 @@ impl<R: Journal> Driver<R> {
     /// Runs a task of the current session. An error means that the session is lost.
     fn spawn_in_session<F>(&mut self, task: impl FnOnce(&Session) -> F)
     where
-        F: Future<Output = Result<EngineEvent, BrokerError>> + Send + 'static,
+        F: Future<Output = Result<(EngineEvent, Option<TargetObservation>), BrokerError>> + Send + 'static,
     {
         let Some(session) = &self.session else { return };
         let number = session.number;
@@ -340,14 +359,15 @@ impl<R: Journal> Driver<R> {
             let event = event.inspect_err(
                 |error| tracing::warn!(%error, session = number, "a call to the broker has failed"),
             );
-            FinishedTask::OfSession(number, event.unwrap_or(EngineEvent::Lost))
+            let (event, observation) = event.unwrap_or((EngineEvent::Lost, None));
+            FinishedTask::OfSession(number, event, observation)
         });
         self.tasks.push(finished.boxed());
     }
 
     /// A task that takes no more input has ended with its connection, and has logged why.
     fn report_lost_session(&mut self) {
-        self.spawn_in_session(|_| std::future::ready(Ok(EngineEvent::Lost)));
+        self.spawn_in_session(|_| std::future::ready(Ok((EngineEvent::Lost, None))));
     }
 
     fn read(&mut self, command: ReaderCommand) {
@@ -397,17 +417,23 @@ impl<R: Journal> Driver<R> {
                     amqp::classify_error(&from.endpoint, &from.vhost, "acknowledge messages", error)
                 })?;
                 counter.requeue(&channels, requeues).await?;
-                Ok(EngineEvent::Flushed(number))
+                Ok((EngineEvent::Flushed(number), None))
             }
         });
     }
 
     fn check_queues(&mut self, number: CommandNumber) {
+        let exits = self.parts.target.clone();
+        let run = self.parts.engine.run_depth();
         self.spawn_in_session(|session| {
             let counter = Arc::clone(&session.queue_counter);
             async move {
                 let (ready, target) = counter.count_queues().await?;
-                Ok(EngineEvent::QueuesChecked { number, ready, target })
+                let observation = match exits {
+                    Some(exits) => Some(exits.observe(&counter, run).await?),
+                    None => None,
+                };
+                Ok((EngineEvent::QueuesChecked { number, ready, target }, observation))
             }
         });
     }
@@ -437,12 +463,13 @@ impl<R: Journal> Driver<R> {
             let (connection, mut fence, earlier) = (connection?, fence?, earlier?);
             fence.time = fence.time.max(u64::try_from(since.as_millis()).ok()?);
             let count = async {
-                returns.count(&Scanner::over(&from, connection).await?, fence, earlier, &stop).await
+                returns.observe(&Scanner::over(&from, connection).await?, fence, earlier, &stop).await
             };
             let counted = count
                 .await
                 .inspect_err(|error| tracing::warn!(%error, "the messages that came back can't be counted"));
-            counted.ok()?.map(|counted| counted.returned + counted.suspected)
+            let observed = counted.ok()?;
+            Some(observed.returned.complete()? + observed.suspected)
         };
         // No session has the number 0.
         self.tasks

@@ -29,6 +29,8 @@ pub mod scanner;
 mod session;
 mod signals;
 mod size_limit;
+mod target_check;
+mod target_watch;
 mod vhost_routes;
 
 use std::sync::Arc;
@@ -48,6 +50,8 @@ pub use self::replayed_queue::ReplayedQueue;
 use self::returns::{ReturnSearch, ReturnTracker};
 use self::session::{SessionSenders, SessionSettings};
 use self::size_limit::MessageSizeLimit;
+use self::target_check::TargetCheck;
+pub(crate) use self::target_watch::TargetWatch;
 use super::BrokerError;
 pub use crate::replay::classifier::MessageClassifier;
 use crate::replay::engine::{Engine, EngineOptions, Setup};
@@ -101,6 +105,8 @@ pub(crate) struct RunOptions {
     pub(crate) audit_headers: Option<Vec<String>>,
     /// Each notification ends a pause of the replay guard.
     pub(crate) test_requests: Arc<Notify>,
+    /// The exits of the target. The classifier must add each message to it.
+    pub(crate) target: Option<TargetWatch>,
 }
 
 /// The capacity of a channel between two tasks, in batches or signals.
@@ -123,16 +129,16 @@ pub async fn run<J: MessageClassifier, R: Journal>(
     stop: CancellationToken,
 ) -> Result<RunEnd, BrokerError> {
     let search = ReturnSearch { request: assignment.request.clone(), scan_limit: assignment.limits.scan };
-    let (engine, checklist, audit_headers, test_requests) = Default::default();
+    let (engine, checklist, audit_headers, test_requests, target) = Default::default();
     let options =
-        RunOptions { engine, returns: search.to_tracker(), checklist, audit_headers, test_requests };
+        RunOptions { engine, returns: search.to_tracker(), checklist, audit_headers, test_requests, target };
     run_with(assignment, options, controls, reports, journal, stop).await
 }
 
 /// As [`run`].
 pub(crate) async fn run_with<J: MessageClassifier, R: Journal>(
     assignment: Assignment<J>,
-    RunOptions { engine: options, returns, checklist, audit_headers, test_requests }: RunOptions,
+    RunOptions { engine: options, returns, checklist, audit_headers, test_requests, target: watch }: RunOptions,
     controls: watch::Receiver<ReplayControls>,
     reports: watch::Sender<RunReport>,
     journal: R,
@@ -171,8 +177,18 @@ pub(crate) async fn run_with<J: MessageClassifier, R: Journal>(
     let setup = Setup { limits, controls: controls.borrow().clone(), checkpoint, planned };
     let (engine, journal) =
         (Engine::new(setup, clock.now()).with_options(options, clock.now()), Arc::new(journal));
-    let driver =
-        Driver::new(DriverParts { engine, from, returns, checklist, opening, journal, clock, reports });
+    let target = watch.map(TargetCheck::new);
+    let driver = Driver::new(DriverParts {
+        engine,
+        from,
+        returns,
+        checklist,
+        target,
+        opening,
+        journal,
+        clock,
+        reports,
+    });
     let end = driver.run(Inputs { controls, classified, signals, test_requests, stop }).await;
     // The thread ends with the driver's ends of its channels.
     let _ = thread.await;

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::amqp::{self, PassiveDeclaration};
 use super::super::{BrokerError, Endpoint, Management, ObjectNames, ReadingConnection};
+use crate::replay::exits::{QueueDepth, QueueDepths};
 use crate::replay::plan::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
 use crate::replay::plan::failure_route::FailureRoute;
 use crate::replay::run::ReplayTarget;
@@ -93,18 +94,31 @@ impl PreflightReader<'_> {
     /// # Errors
     /// As [`Self::facts`].
     pub async fn queue(&self, name: &str) -> Result<Option<QueueFacts>, BrokerError> {
-        self.one_queue(name, name).await
-    }
-
-    /// Observes a queue that the user may have no permission on.
-    pub(crate) async fn target_queue(&self, name: &str) -> Result<Option<QueueFacts>, BrokerError> {
-        self.one_queue(name, "").await
-    }
-
-    async fn one_queue(&self, name: &str, from: &str) -> Result<Option<QueueFacts>, BrokerError> {
         let names = ObjectNames { queues: [name.to_owned()].into(), ..ObjectNames::default() };
         let observed = self.management.read_objects(self.vhost, &names).await?;
-        Ok(self.queues(&observed, names.queues, from).await?.remove(name))
+        Ok(self.queues(&observed, names.queues, name).await?.remove(name))
+    }
+
+    /// The counts of those queues that answer. The user needs no permission on them.
+    pub(crate) async fn depths(&self, names: BTreeSet<String>) -> Result<QueueDepths, BrokerError> {
+        let mut depths = QueueDepths::new();
+        for name in names {
+            let (counts, is_delayed) =
+                match amqp::declared(self.connection, self.endpoint, self.vhost, &name).await {
+                    Err(BrokerError::Forbidden { .. }) => {
+                        (self.management.listed_counts(self.vhost, &name).await?, true)
+                    }
+                    Err(BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }) => continue,
+                    counts => (counts?, false),
+                };
+            if let Some(PassiveDeclaration { ready, consumers }) = counts {
+                depths.insert(
+                    name,
+                    QueueDepth { ready: ready.into(), consumers: consumers.into(), is_delayed },
+                );
+            }
+        }
+        Ok(depths)
     }
 
     /// The queues of these names that exist, with counts. To publish to a queue takes no permission on it, so that only

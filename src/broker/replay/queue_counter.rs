@@ -1,6 +1,7 @@
 //! How many messages are ready, in the replayed queue and in the target.
 
 use crate::broker::convert;
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use super::replayed_queue::ReplayedQueue;
 use crate::broker::amqp::{self, PassiveDeclaration};
 use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::engine::TargetQueueState;
+use crate::replay::exits::QueueDepth;
 
 /// How long the broker may take to put back what a lost connection held.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -50,8 +52,9 @@ pub(super) struct QueueCounter {
     channel: Mutex<Option<Channel>>,
     from: ReplayedQueue,
     target: Option<String>,
-    /// Counts the target once the broker has refused its passive declaration.
+    /// Counts the queues whose passive declaration the broker has refused.
     management: OnceLock<Management>,
+    forbidden: Mutex<BTreeSet<String>>,
 }
 
 impl QueueCounter {
@@ -60,7 +63,8 @@ impl QueueCounter {
         from: ReplayedQueue,
         target: Option<String>,
     ) -> Self {
-        Self { connection, channel: Mutex::new(None), from, target, management: OnceLock::new() }
+        let (channel, management, forbidden) = Default::default();
+        Self { connection, channel, from, target, management, forbidden }
     }
 
     /// Ready messages in the replayed queue, once there are at least `expected`, or after ten seconds: the broker may
@@ -133,30 +137,55 @@ impl QueueCounter {
     pub(super) async fn count_queues(&self) -> Result<(u64, Option<TargetQueueState>), BrokerError> {
         let ready = self.ready().await?;
         let Some(target) = &self.target else { return Ok((ready, None)) };
-        let state =
-            self.count_target(target).await?.map(|(ready, consumers)| TargetQueueState { ready, consumers });
-        Ok((ready, Some(state.unwrap_or(TargetQueueState::MISSING))))
+        let state = match self.count_other(target).await {
+            Ok(Some(QueueDepth { ready, consumers, .. })) => TargetQueueState { ready, consumers },
+            Ok(None) => TargetQueueState::MISSING,
+            Err(error) if is_node_down(&error) => {
+                tracing::warn!(%error, "the target counts as empty and without consumers");
+                TargetQueueState { ready: 0, consumers: 0 }
+            }
+            Err(error) => return Err(error),
+        };
+        Ok((ready, Some(state)))
     }
 
-    async fn count_target(&self, target: &str) -> Result<Option<(u64, u64)>, BrokerError> {
+    /// The counts of any queue. `None` if it is missing, or its node is down.
+    pub(super) async fn depth(&self, queue: &str) -> Result<Option<QueueDepth>, BrokerError> {
+        match self.count_other(queue).await {
+            Err(error) if is_node_down(&error) => Ok(None),
+            counted => counted,
+        }
+    }
+
+    /// Counts a queue on which the user may have no permission.
+    async fn count_other(&self, queue: &str) -> Result<Option<QueueDepth>, BrokerError> {
+        let is_forbidden = self.forbidden.lock().await.contains(queue);
+        if !is_forbidden {
+            match self.count(queue).await {
+                Err(error @ BrokerError::Forbidden { .. }) => {
+                    tracing::info!(%error, queue, "counting the queue through the management API");
+                    self.forbidden.lock().await.insert(queue.to_owned());
+                }
+                counted => {
+                    return Ok(counted?.map(|(ready, consumers)| QueueDepth {
+                        ready,
+                        consumers,
+                        is_delayed: false,
+                    }));
+                }
+            }
+        }
         let management = match self.management.get() {
             Some(management) => management,
-            None => match self.count(target).await {
-                // Its node is down.
-                Err(error @ BrokerError::Refused { status: amqp::code::NOT_FOUND, .. }) => {
-                    tracing::warn!(%error, "the target counts as empty and without consumers");
-                    return Ok(Some((0, 0)));
-                }
-                Err(error @ BrokerError::Forbidden { .. }) => {
-                    tracing::info!(%error, "counting the target through the management API");
-                    let management = Management::new(&self.from.endpoint, self.from.guard.clone())?;
-                    self.management.get_or_init(|| management)
-                }
-                counted => return counted,
-            },
+            None => {
+                let management = Management::new(&self.from.endpoint, self.from.guard.clone())?;
+                self.management.get_or_init(|| management)
+            }
         };
-        let counted = management.listed_counts(&self.from.vhost, target).await?;
-        Ok(Some(counted.map_or((0, 0), |counted| (counted.ready.into(), counted.consumers.into()))))
+        let listed = management.listed_counts(&self.from.vhost, queue).await?;
+        let PassiveDeclaration { ready, consumers } =
+            listed.unwrap_or(PassiveDeclaration { ready: 0, consumers: 0 });
+        Ok(Some(QueueDepth { ready: ready.into(), consumers: consumers.into(), is_delayed: true }))
     }
 
     async fn ready(&self) -> Result<u64, BrokerError> {
@@ -189,4 +218,8 @@ impl QueueCounter {
         });
         counted.await
     }
+}
+
+fn is_node_down(error: &BrokerError) -> bool {
+    matches!(error, BrokerError::Refused { status: amqp::code::NOT_FOUND, .. })
 }

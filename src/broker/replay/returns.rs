@@ -9,7 +9,7 @@ use super::scanner::{MessageVisitor, Scanner};
 use crate::replay::message::Message;
 use crate::replay::outcome::Counts;
 use crate::replay::pipeline_queues::PipelineQueues;
-use crate::replay::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria};
+use crate::replay::returns::{EarlierMessages, MovedKeys, ReturnCounter, ReturnCriteria, ReturnObservation};
 use crate::replay::run::RunFence;
 
 /// Identifies the messages of a run by their headers.
@@ -32,8 +32,8 @@ impl ReturnSearch {
         fence: RunFence,
         stop: &CancellationToken,
     ) -> Result<Option<u64>, ScanError> {
-        let found = self.to_tracker().count(scanner, fence, EarlierMessages::default(), stop).await?;
-        Ok(found.map(|found| found.returned))
+        let found = self.to_tracker().observe(scanner, fence, EarlierMessages::default(), stop).await?;
+        Ok(found.returned.complete())
     }
 
     pub(super) fn to_tracker(&self) -> ReturnTracker {
@@ -60,18 +60,27 @@ impl ReturnTracker {
         self.moved.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// `None` if the scanner's queue holds more messages than may be read.
-    pub(crate) async fn count(
+    /// Why a read of the scanner's queue can't reach its end, where the returns are.
+    pub(crate) fn unreachable_end(&self, scanner: &Scanner) -> Option<String> {
+        let queue = scanner.queue.as_ref()?;
+        let limit = self.scan_limit;
+        (queue.ready > Some(limit))
+            .then(|| format!("{} has more than {limit} messages (select.scanLimit)", queue.name))
+    }
+
+    /// Reads the scanner's queue, unless the read can't be complete.
+    pub(crate) async fn observe(
         &self,
         scanner: &Scanner,
         fence: RunFence,
         earlier: EarlierMessages,
         stop: &CancellationToken,
-    ) -> Result<Option<ReturnCounter>, ScanError> {
-        if scanner.queue.as_ref().and_then(|queue| queue.ready).is_some_and(|ready| ready > self.scan_limit) {
-            return Ok(None);
+    ) -> Result<ReturnObservation, ScanError> {
+        if let Some(why) = self.unreachable_end(scanner) {
+            return Ok(ReturnObservation::unknown(why));
         }
-        scanner.scan(self.scan_limit, stop, self.counter(fence, earlier)).await.map(Some)
+        let counter = scanner.scan(self.scan_limit, stop, self.counter(fence, earlier)).await?;
+        Ok(counter.observation(None))
     }
 
     pub(crate) fn counter(&self, fence: RunFence, earlier: EarlierMessages) -> ReturnCounter {

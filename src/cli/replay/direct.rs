@@ -3,7 +3,7 @@
 mod given_flags;
 
 use std::fs::File;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tokio::sync::watch;
@@ -13,7 +13,7 @@ use super::edit::describe_examples;
 use super::interactive::confirm_start;
 use super::{Ending, ReplayArguments, refused, text};
 use crate::actions::create::direct::flag_names::{name_flags, with_renamed_fields};
-use crate::actions::create::direct::{DirectReplay, DirectReplayError, UnplannedMessages, needs_archive};
+use crate::actions::create::direct::{DirectReplay, DirectReplayError, UnplannedMessages};
 use crate::actions::overview::only_work_queue;
 use crate::actions::readable_queue::ReadableQueue;
 use crate::api::{DlqReplay, DlqReplaySpec, ReplayOperation, TargetKind};
@@ -64,9 +64,13 @@ pub(super) struct DirectArguments {
     #[arg(long, value_name = "FILE", group = "direct")]
     audit_file: Option<PathBuf>,
 
-    /// The new file in which a discard or an edit first saves the messages. Default: QUEUE-TIME.archive.jsonl.
+    /// The new file in which the messages are saved before they leave the queue. Default: QUEUE-TIME.archive.jsonl.
     #[arg(long, value_name = "FILE", group = "direct")]
     archive: Option<PathBuf>,
+
+    /// Save no copy of the messages. A message that is lost after its move can't be restored then.
+    #[arg(long, group = "direct", conflicts_with = "archive")]
+    no_archive: bool,
 
     /// As for redrive inspect: lift a delivery limit that forbids reading the queue, without asking.
     #[arg(long, group = "direct")]
@@ -83,15 +87,9 @@ impl ReplayArguments {
     }
 }
 
-fn check_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Result<(), String> {
+fn check_flags(spec: &DlqReplaySpec) -> Result<(), String> {
     if !matches!(spec.to().kind(), TargetKind::WorkQueue | TargetKind::Queue | TargetKind::Discard) {
         return Err("--to: without a pipeline, write work-queue, queue:NAME or discard".to_owned());
-    }
-    if arguments.direct.archive.is_some() && !needs_archive(spec) {
-        return Err(
-            "--archive needs --to discard or an edit: to save messages before a replay, use redrive export"
-                .to_owned(),
-        );
     }
     if spec.guard.is_some() && spec.operation() == ReplayOperation::Discard {
         return Err(
@@ -102,7 +100,7 @@ fn check_flags(arguments: &ReplayArguments, spec: &DlqReplaySpec) -> Result<(), 
 }
 
 pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Result<Ending, String> {
-    check_flags(arguments, &spec)?;
+    check_flags(&spec)?;
     if let Some(path) = arguments.direct.archive.as_ref().filter(|path| path.symlink_metadata().is_ok()) {
         return Ok(refused(&format!("--archive: {path:?} exists already: name a new file")));
     }
@@ -211,11 +209,12 @@ async fn prepare(
     direct: &DirectReplay,
     chosen: &ChosenQueue,
 ) -> Result<Arc<File>, DirectReplayError> {
-    let audit = arguments.audit_file.clone().unwrap_or_else(|| direct.default_file("audit"));
-    let archive = arguments.archive.clone().unwrap_or_else(|| direct.default_file("archive"));
-    let audit_file = direct.prepare(&audit, &archive, &chosen.queue, &chosen.broker, &chosen.stop).await?;
-    for archive in direct.archives(&archive) {
-        print(&format!("Archive       {}, for `redrive restore`\n", text::clean(&archive.to_string_lossy())));
+    let audit = arguments.audit_file.clone().unwrap_or_else(|| direct.default_audit_file());
+    let archive = arguments.archive.clone().unwrap_or_else(|| direct.default_archive(Path::new("")));
+    let archive = (!arguments.no_archive).then_some(archive.as_path());
+    let audit_file = direct.prepare(&audit, archive, &chosen.queue, &chosen.broker, &chosen.stop).await?;
+    for archive in archive.iter().flat_map(|first| direct.archives(first)) {
+        print(&format!("Archive       {}\n", text::clean(&archive.to_string_lossy())));
     }
     print(&format!("Audit records {}\n", text::clean(&audit.to_string_lossy())));
     Ok(audit_file)
@@ -235,6 +234,7 @@ async fn run_parts(
         }
         if cancel.is_cancelled() {
             worst = worst.max(Ending::Stopped);
+            part.remove_unused_archive();
             print("Not started: its messages stay in the queue\n");
             continue;
         }
@@ -249,6 +249,12 @@ async fn run_parts(
         let (mut summary, ()) = tokio::join!(direct.run(part, audit_file, state, cancel), show);
         summary.message = name_flags(&summary.message);
         print(&text::wrap_for(&std::io::stdout(), text::summary(&states.borrow(), &summary)));
+        if let Some(archive) = part.kept_archive() {
+            let file = text::clean(&shell_word(&archive.to_string_lossy()));
+            print(&format!(
+                "The originals are in {file}. `redrive restore` puts them back into the queue.\n"
+            ));
+        }
         // Its exit code promises that no message was moved, but an earlier part may have moved some.
         let ending = Ending::of(summary.result);
         worst = worst.max(if ending == Ending::Refused { Ending::Stopped } else { ending });

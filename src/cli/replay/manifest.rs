@@ -9,6 +9,7 @@ use crate::api::{
     Canary, Category, DlqReplay, DlqReplaySpec, Expiration, Guard, Idempotency, OnFailure, Pace, PipelineRef,
     Ramp, ReplayFrom, ReplayOperation, ReplayTo, TargetExchange, TargetQueue, Time,
 };
+use crate::cli::accept_loss::to_accepted_losses;
 
 /// The shortest justification, in characters.
 const MIN_JUSTIFICATION: usize = 5;
@@ -47,6 +48,7 @@ pub(super) fn manifest(
             .map(|header| Idempotency { header, generate: arguments.idempotency_generate }),
         allow_fanout: arguments.allow_fanout,
         allow_incompatible: arguments.allow_incompatible,
+        accept_loss: to_accepted_losses(&arguments.accept_loss),
         dry_run: arguments.dry_run,
         justification: justification.to_owned(),
         requested_by: None,

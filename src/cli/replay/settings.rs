@@ -3,7 +3,9 @@
 
 use std::time::Duration;
 
-use crate::api::{DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection};
+use crate::api::{
+    AcceptedLoss, DlqReplaySpec, Expiration, OnFailure, ReplayOperation, ReplayPolicy, Selection,
+};
 use crate::cli::units;
 use crate::replay::run::{RunGuard, RunPace};
 
@@ -143,6 +145,15 @@ fn messages(spec: &DlqReplaySpec) -> Vec<String> {
     ];
     let mut parts: Vec<String> =
         flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text.to_owned()).collect();
+    parts.extend(spec.accept_loss.iter().map(|loss| {
+        let exit = match loss {
+            AcceptedLoss::Rejection => "they are rejected",
+            AcceptedLoss::Expiry => "they expire",
+            AcceptedLoss::Overflow => "the target overflows",
+            AcceptedLoss::QueueDeletion => "the target is deleted",
+        };
+        format!("may be lost if {exit}")
+    }));
     let max_replays = spec.max_replays_per_message.filter(|_| spec.operation() == ReplayOperation::Replay);
     parts.extend(max_replays.map(|times| format!("are replayed at most {times} times")));
     parts.extend(

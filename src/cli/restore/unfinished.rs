@@ -1,7 +1,7 @@
-//! Finds the messages in the archive of a killed discard that were never deleted.
+//! Finds the messages in the archive of a killed replay or discard that have never left the queue.
 //!
-//! A discard syncs an audit record before it deletes a message, so a message without a record is safe to skip. The
-//! queue is no evidence: it can hold an identical message that the discard has not selected.
+//! A replay syncs an audit record before it removes a message, so a message without a record is safe to skip. The
+//! queue is no evidence: it can hold an identical message that the replay has not selected.
 
 use std::collections::{BTreeSet, HashMap};
 use std::fs::File;
@@ -15,15 +15,15 @@ use super::file::ExportFile;
 use super::unreadable;
 use crate::replay::export::UnfinishedDiscard;
 
-const ONLY_UNFINISHED: &str = "only the archive of an unfinished discard or edit needs --audit-file or --allow-duplicates: remove the flag";
+const ONLY_UNFINISHED: &str = "only the archive of an unfinished replay or discard needs --audit-file or --allow-duplicates: remove the flag";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct UnfinishedArchiveArguments {
-    /// For the archive of a killed discard or edit: its audit file, if you have moved it.
+    /// For the archive of a killed replay or discard: its audit file, if you have moved it.
     #[arg(long, value_name = "FILE")]
     audit_file: Option<String>,
 
-    /// For the archive of a killed discard or edit: also restore the messages that it has not removed.
+    /// For the archive of a killed replay or discard: also restore the messages that it has not removed.
     #[arg(long, conflicts_with = "audit_file")]
     allow_duplicates: bool,
 }
@@ -70,7 +70,7 @@ impl UnfinishedArchiveArguments {
             Err(error) => format!("can't be read: {error}"),
         };
         Err(format!(
-            "the discard or edit of this archive has not finished, and the audit file {path:?} {problem}. If its audit file is \
+            "the replay or discard of this archive has not finished, and the audit file {path:?} {problem}. If its audit file is \
              elsewhere, add --audit-file FILE. To restore all messages, even those that are still in the queue, add \
              --allow-duplicates"
         ))

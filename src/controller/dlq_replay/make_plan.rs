@@ -54,16 +54,18 @@ pub(super) async fn make_plan(
     let from = resolve::queue(pipeline, run.from.clone(), context, failed_before).await;
     let from = from.map_err(|error| failure(error.to_string(), true))?;
     let reader = ReaderOptions { is_periodic: run.is_adaptive, ..pipeline.spec.reader_options() };
-    let mut plan = plan::make_plan(&run, &from, locked, reader, stop).await.map_err(|error| {
-        tracing::warn!(replay = run.rewriting.request, %error, "the plan can't be made");
-        let message = match &error {
-            ScanError::Broker(error) if error.concerns_connection() => {
-                format!("{error} ({})", pipeline.spec.broker_for_replays().connection_source())
-            }
-            error => error.to_string(),
-        };
-        failure(message, error.can_pass())
-    })?;
+    let mut plan = plan::make_plan(&run, &replay.spec.accept_loss, &from, locked, reader, stop)
+        .await
+        .map_err(|error| {
+            tracing::warn!(replay = run.rewriting.request, %error, "the plan can't be made");
+            let message = match &error {
+                ScanError::Broker(error) if error.concerns_connection() => {
+                    format!("{error} ({})", pipeline.spec.broker_for_replays().connection_source())
+                }
+                error => error.to_string(),
+            };
+            failure(message, error.can_pass())
+        })?;
     plan.shown.findings.extend(check_headers(pipeline));
     plan.shown.findings.extend(check_audit(context).await);
     Ok(plan)

@@ -148,6 +148,7 @@ impl WorkerInput {
             },
             reader: ReaderOptions { is_periodic: run.is_adaptive, ..pipeline.spec.reader_options() },
             run,
+            accepted_losses: replay.spec.accept_loss.clone(),
             messages: self.messages.clone().filter(|_| shown.exact.is_some()),
             shown,
             broker_id: pipeline.status.as_ref().and_then(|status| status.broker_id.clone()),

@@ -93,6 +93,8 @@ pub(super) struct ReturnGuard {
     /// The moved messages and the time before which no count begins. Otherwise a steady flow of other dead letters
     /// would leave the run no time to move.
     next_count: (u64, Duration),
+    /// Whether the last count includes messages that may be other failures.
+    is_estimate: bool,
 }
 
 impl ReturnGuard {
@@ -106,6 +108,7 @@ impl ReturnGuard {
             count_since: Duration::ZERO,
             recent_counts: VecDeque::new(),
             next_count: (0, Duration::ZERO),
+            is_estimate: false,
         }
     }
 
@@ -249,9 +252,11 @@ impl ReturnGuard {
         }
     }
 
+    /// `delayed` messages have reached the application's delay queues, where they can't be identified.
     pub(super) fn on_counted(
         &mut self,
         (number, count): (CommandNumber, ReturnCount),
+        delayed: u64,
         moved: u64,
         pass: &Pass,
         guard: &RunGuard,
@@ -267,10 +272,11 @@ impl ReturnGuard {
             ReturnCount::Returned(total) => {
                 let new = total.saturating_sub(std::mem::replace(&mut self.returned, total));
                 self.total_returned = self.total_returned.saturating_add(new);
-                new
+                new + delayed
             }
             ReturnCount::TooMany | ReturnCount::Lost => u64::MAX,
         };
+        self.is_estimate = delayed > 0 || count == ReturnCount::TooMany;
         match arrivals {
             // The same arrivals trip the replay guard again over the next connection.
             SuspectArrivals::DuringSample(_) if count == ReturnCount::Lost => self.state = GuardState::Open,
@@ -303,8 +309,13 @@ impl ReturnGuard {
         self.recent_counts.retain(|(at, _)| at + u64::from(sample) > moved);
         let returned = self.recent_counts.iter().map(|(_, new)| new).sum();
         if are_too_many(returned, guard) {
+            let returned = if self.is_estimate { returned.min(moved) } else { returned };
             let sample = moved.min(sample.into()).max(returned);
-            let why = format!("{returned} of the last {sample} messages came back, the limit is {percent} %");
+            let why = match self.is_estimate {
+                true => format!("up to {returned} of the last {sample} messages have failed again"),
+                false => format!("{returned} of the last {sample} messages came back"),
+            };
+            let why = format!("{why}, the limit is {percent} %");
             self.failed_tests = 0;
             self.wait_for_test(why, guard, now);
             return None;
@@ -327,7 +338,11 @@ impl ReturnGuard {
         self.failed_tests += 1;
         // The test fails as soon as enough messages are back.
         let so_far = if returned < pass.counts.acked { "at least " } else { "" };
-        let why = format!("{so_far}{returned} of {} test messages came back", pass.counts.acked);
+        let tested = pass.counts.acked;
+        let why = match self.is_estimate {
+            true => format!("up to {tested} test messages have failed again"),
+            false => format!("{so_far}{returned} of {tested} test messages came back"),
+        };
         if self.failed_tests < guard.canary.tries {
             self.wait_for_test(why, guard, now);
             return None;

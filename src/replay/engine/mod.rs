@@ -33,7 +33,7 @@ pub use event::{
     CommandNumber, EngineCommand, EngineEvent, MessageAction, ReturnCount, Setup, Tag, TargetQueueState,
 };
 pub use flow::CONFIRM_TIMEOUT;
-pub(crate) use options::{EngineOptions, PendingTest, ReadExtent};
+pub(crate) use options::{EngineOptions, PendingTest, ReadExtent, TargetObservation};
 
 use std::time::Duration;
 
@@ -48,6 +48,7 @@ use self::progress::RunProgress;
 use self::queue_checks::QueueChecks;
 use self::retry::RetryBackoff;
 use super::breaker::DepthCheck;
+use super::exits::{RunDepth, TargetPermit};
 use super::outcome::{Activity, Counts, ReplayOutcome, RunEnd};
 use super::rate::{RateLimit, RateMeter};
 use super::run::{ReplayControls, RunFence};
@@ -85,6 +86,10 @@ struct EngineFlags {
     has_lock: bool,
     /// Whether the next pass continues at the current step of the ramp.
     keeps_rate: bool,
+    /// Belongs to the next answer to a check of the queues.
+    observation: Option<TargetObservation>,
+    /// Why the target has ended the run.
+    target_end: Option<String>,
 }
 
 impl Engine {
@@ -124,6 +129,24 @@ impl Engine {
     /// Ends the wait of the replay guard, so that the next step begins the test.
     pub(crate) fn test_now(&mut self, now: Duration) {
         self.guard.test_now(now);
+    }
+
+    /// Adds to the [`EngineEvent::QueuesChecked`] that follows.
+    pub(crate) fn observe_target(&mut self, observation: TargetObservation) {
+        self.flags.observation = Some(observation);
+    }
+
+    /// Publishes no further message before a new check of the target.
+    pub(crate) fn revoke_permit(&mut self) {
+        self.checks.permitted = 0;
+        self.checks.discard_pending();
+    }
+
+    /// The numbers that a check of the target needs.
+    pub(crate) fn run_depth(&self) -> RunDepth {
+        let DepthCheck { held, expected, moved, .. } = self.depth_state(Duration::ZERO);
+        // Without the lock, another replay may have moved messages.
+        RunDepth { moved, held, at_least: if self.flags.has_lock { expected } else { 0 } }
     }
 
     /// When the next test begins, if the replay guard has paused the run.
@@ -325,8 +348,16 @@ impl Engine {
         target: Option<TargetQueueState>,
         now: Duration,
     ) {
-        let Some(check) = self.checks.on_answer(number, ready) else { return };
-        self.checks.check_target(target, &self.controls.guard, self.options, check.moved, now);
+        let observation = self.flags.observation.take();
+        let Some(mut check) = self.checks.on_answer(number, ready) else { return };
+        observation.iter().for_each(|observation| self.checks.record_delayed(observation));
+        let permit = observation.map_or(TargetPermit::Allows(u64::MAX), |observation| observation.permit);
+        if let TargetPermit::End(why) = &permit {
+            self.flags.target_end = Some(why.clone());
+        }
+        self.checks.check_target(target, &self.controls.guard, permit, self.options, check.moved, now);
+        // To the replay guard, a message in a delay queue has failed like one in the replayed queue.
+        check.ready += self.checks.newly_delayed;
         if self.checks.is_queue_drained(ready, self.pass.counts.received, now) {
             self.pass.cancel(&mut self.outbox);
         }
@@ -343,6 +374,7 @@ impl Engine {
         }
         match self.guard.on_counted(
             (number, count),
+            self.checks.newly_delayed,
             self.progress.moved(),
             &self.pass,
             &self.controls.guard,
@@ -385,6 +417,9 @@ impl Engine {
         }
         if self.flags.is_stopping {
             return Some(AfterPass::HandOver);
+        }
+        if let Some(why) = &self.flags.target_end {
+            return Some(AfterPass::End(ReplayOutcome::Stopped(why.clone())));
         }
         if self.outbox.is_due(self.progress.deadline(), now) {
             return Some(AfterPass::End(ReplayOutcome::DeadlineExceeded));
@@ -480,7 +515,14 @@ impl Engine {
     }
 
     fn check_queues(&mut self, now: Duration) {
-        self.checks.check_periodically(self.depth_state(now), self.rate.between_batches(), &mut self.outbox);
+        let awaits_permit =
+            self.phase == EnginePhase::Moving && !self.flow.waiting.is_empty() && !self.has_permit();
+        let state = self.depth_state(now);
+        self.checks.check_periodically(state, self.rate.between_batches(), awaits_permit, &mut self.outbox);
+    }
+
+    fn has_permit(&self) -> bool {
+        !self.options.needs_permit || self.progress.moved() + self.flow.unsettled < self.checks.permitted
     }
 
     fn advance_flow(&mut self, now: Duration) {
@@ -503,8 +545,7 @@ impl Engine {
         let is_possible = self.outbox.is_due(backoff, now)
             && !self.flow.is_blocked
             && self.checks.target_problem.is_none()
-            && (self.options.target_capacity.is_none()
-                || self.progress.moved() + self.flow.unsettled < self.checks.full_at)
+            && self.has_permit()
             && !self.flow.waiting.is_empty()
             && self.flow.unsettled < self.checkpoints.window(&self.controls.pace)
             && !self.progress.is_limit_reached(self.flow.unsettled)

@@ -2,16 +2,26 @@
 
 use jiff::Timestamp;
 
+use crate::replay::exits::TargetPermit;
+
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct EngineOptions {
-    /// The run never raises the depth of the target above it, including the messages in flight.
-    pub(crate) target_capacity: Option<u64>,
+    /// Whether messages move only with the permit of a [`TargetObservation`].
+    pub(crate) needs_permit: bool,
     /// Whether a target without consumers gets a few messages, for consumers that poll or are scaled to zero.
     pub(crate) wakes_consumers: bool,
     /// Whether the run is one round of an adaptive replay, and takes turns with other readers.
     pub(crate) is_round: bool,
     pub(crate) extent: ReadExtent,
     pub(crate) pending_test: Option<PendingTest>,
+}
+
+/// What a check of the queues has found out about the exits of the target.
+#[derive(Clone, Debug)]
+pub(crate) struct TargetObservation {
+    pub(crate) permit: TargetPermit,
+    /// The messages in the application's delay queues, if they were counted.
+    pub(crate) delayed: Option<u64>,
 }
 
 /// How far a pass reads.

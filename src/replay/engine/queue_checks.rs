@@ -3,15 +3,19 @@
 use std::time::Duration;
 
 use super::event::{CommandNumber, EngineCommand, TargetQueueState};
-use super::options::EngineOptions;
+use super::options::{EngineOptions, TargetObservation};
 use super::outbox::Outbox;
 use crate::replay::breaker::DepthCheck;
+use crate::replay::exits::TargetPermit;
 use crate::replay::run::RunGuard;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The minimum interval, however short the batches are.
 const MIN_INTERVAL: Duration = Duration::from_millis(20);
+
+/// How long the run waits for consumers to make room before it reports a pause, and checks less often.
+const SHORT_WAIT: Duration = Duration::from_secs(2);
 
 /// The time without ready messages or deliveries after which the queue counts as read. A message is no longer
 /// counted as ready once it is being delivered, and a quorum queue without a leader counts none.
@@ -33,8 +37,14 @@ pub(super) struct QueueChecks {
     empty_since: Option<(Duration, u64)>,
     /// Why the target must get no messages, and since when.
     pub(super) target_problem: Option<(String, Duration)>,
-    /// The number of moved messages at which the target could reach its capacity, by the last check.
-    pub(super) full_at: u64,
+    /// The number of moved messages up to which the last check permits the run.
+    pub(super) permitted: u64,
+    /// Since when the target has no room.
+    waiting_since: Option<Duration>,
+    /// The fewest messages that the application's delay queues had in this pass.
+    fewest_delayed: Option<u64>,
+    /// By how many messages they have grown since. These may be moved messages that have failed again.
+    pub(super) newly_delayed: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -46,14 +56,17 @@ struct PendingCheck {
 }
 
 impl QueueChecks {
-    /// Requests a check if the last one is a second old. `state` has the engine's numbers and the time.
+    /// Requests a check if the last one is a second old, or sooner if the run `awaits_permit`. `state` has the engine's
+    /// numbers and the time.
     pub(super) fn check_periodically(
         &mut self,
         state: DepthCheck,
         is_between_batches: bool,
+        awaits_permit: bool,
         outbox: &mut Outbox,
     ) {
-        let next = self.last_request.map_or(state.time, |last| last + INTERVAL);
+        let interval = if awaits_permit && self.target_problem.is_none() { MIN_INTERVAL } else { INTERVAL };
+        let next = self.last_request.map_or(state.time, |last| last + interval);
         if self.pending.is_none() && outbox.is_due(next, state.time) {
             self.request(state, is_between_batches, outbox);
         }
@@ -103,21 +116,36 @@ impl QueueChecks {
         &mut self,
         target: Option<TargetQueueState>,
         guard: &RunGuard,
-        EngineOptions { target_capacity: capacity, wakes_consumers, .. }: EngineOptions,
+        permit: TargetPermit,
+        options: EngineOptions,
         moved: u64,
         now: Duration,
     ) {
         let since = self.target_problem.as_ref().map_or(now, |(_, since)| *since);
-        let room =
-            capacity.zip(target).map_or(u64::MAX, |(capacity, target)| capacity.saturating_sub(target.ready));
-        self.full_at = moved.saturating_add(room);
-        let unconsumed = wakes_consumers.then(|| (moved / 2).clamp(MIN_UNCONSUMED, MAX_UNCONSUMED));
-        let full =
-            || (room == 0).then(|| "the target is nearly full, and would drop or refuse messages".to_owned());
-        self.target_problem = target
-            .and_then(|target| target_problem(target, guard, unconsumed))
-            .or_else(full)
-            .map(|why| (why, since));
+        let unconsumed = options.wakes_consumers.then(|| (moved / 2).clamp(MIN_UNCONSUMED, MAX_UNCONSUMED));
+        let problem = target.and_then(|target| target_problem(target, guard, unconsumed));
+        let waiting_since = self.waiting_since.take().unwrap_or(now);
+        self.permitted = 0;
+        let problem = match permit {
+            TargetPermit::Allows(allowance) => {
+                self.permitted = moved.saturating_add(allowance);
+                problem
+            }
+            TargetPermit::Wait(why) => {
+                self.waiting_since = Some(waiting_since);
+                problem
+                    .or((now >= waiting_since + SHORT_WAIT || self.target_problem.is_some()).then_some(why))
+            }
+            TargetPermit::Unsafe(why) | TargetPermit::End(why) => Some(why),
+        };
+        self.target_problem = problem.map(|why| (why, since));
+    }
+
+    pub(super) fn record_delayed(&mut self, observation: &TargetObservation) {
+        let Some(delayed) = observation.delayed else { return };
+        let fewest = self.fewest_delayed.map_or(delayed, |fewest| fewest.min(delayed));
+        self.fewest_delayed = Some(fewest);
+        self.newly_delayed = delayed - fewest;
     }
 
     /// Whether the queue has ended before the fence, because messages expired or another client took them.

@@ -8,6 +8,7 @@ use super::messages::{MAX_EXACT_PLAN, PlannedMessages};
 use crate::replay::cause::VariantSummary;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier, UnjudgedMessages};
 use crate::replay::compatibility::{IncompatibleFormat, is_amqp10};
+use crate::replay::exits::OutgoingMessages;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::run::{KeptReason, MessageDecision, RunFence};
@@ -80,6 +81,7 @@ pub struct SelectionCounter {
     staying: Vec<Fingerprint>,
     statistics: MessageStatistics,
     failure_route: Option<FailureRoute>,
+    outgoing: OutgoingMessages,
 }
 
 impl SelectionCounter {
@@ -88,8 +90,8 @@ impl SelectionCounter {
     pub fn new(classifier: ReplayClassifier, _run: &str, fence: RunFence, headers: &[String]) -> Self {
         let statistics =
             MessageStatistics::new(classifier.queues().clone(), headers, fence.time).with_variants();
-        let (counts, ids, movable, staying) = Default::default();
-        Self { classifier, fence, counts, ids, movable, staying, statistics, failure_route: None }
+        let (counts, ids, movable, staying, outgoing) = Default::default();
+        Self { classifier, fence, counts, ids, movable, staying, statistics, failure_route: None, outgoing }
     }
 
     /// Checks each message's route for the case that it fails again.
@@ -119,6 +121,9 @@ impl SelectionCounter {
                 counts.amqp10 += u64::from(is_amqp10);
                 counts.over_limit += u64::from(over_limit);
                 self.failure_route.iter_mut().for_each(|route| route.add(&message.routing_key));
+                if !over_limit {
+                    self.outgoing.add(&message);
+                }
             }
             MessageDecision::Discard => {}
             MessageDecision::Leave(why) => {
@@ -154,6 +159,11 @@ impl SelectionCounter {
         let sizes = [self.counts.matching].into_iter().chain(limit);
         let size = sizes.flat_map(usize::try_from).find(|size| *size <= MAX_EXACT_PLAN)?;
         Some(PlannedMessages(self.movable.iter().chain(&self.staying).take(size).copied().collect()))
+    }
+
+    /// The messages that would go to the target.
+    pub(crate) fn outgoing(&self) -> &OutgoingMessages {
+        &self.outgoing
     }
 
     /// The counts so far.

@@ -55,19 +55,6 @@ pub struct QueueFacts {
 }
 
 impl QueueFacts {
-    /// The depth up to which a run fills this queue, if it may drop or copy messages. A fifth of the limit is left to
-    /// other publishers. `mean_size` converts a limit in bytes.
-    pub(crate) fn capacity(&self, mean_size: u64, limits_header_bytes: bool) -> Option<u64> {
-        /// The allowance for the headers that a replay adds to a message.
-        const ADDED_BYTES: u64 = 1024;
-        let counts_headers = limits_header_bytes && self.kind == QueueKind::Quorum;
-        let mean_size = mean_size + if counts_headers { ADDED_BYTES } else { 0 };
-        let by_bytes = self.max_length_bytes.and_then(|bytes| bytes.unsigned_abs().checked_div(mean_size));
-        let limit = self.max_length.map(i64::unsigned_abs).into_iter().chain(by_bytes).min()?;
-        // With reject-publish-dlx, a classic queue dead-letters a copy of each message that it refuses.
-        (!self.rejects || self.kind == QueueKind::Classic).then_some(limit - limit / 5)
-    }
-
     /// Lists of queues show an unknown type as a stream, so that Redrive declares nothing on it. A reader treats it as
     /// a classic queue.
     pub(crate) fn correct_unknown_type(&mut self, read: &ReadFacts) {

@@ -35,6 +35,11 @@ impl PlannedMessages {
     pub(crate) fn count(&self) -> u64 {
         self.0.len() as u64
     }
+
+    /// The messages that a run with this limit can touch.
+    pub(crate) fn within(&self, limit: Option<u64>) -> impl Iterator<Item = Fingerprint> {
+        self.0.iter().copied().take(limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(usize::MAX))
+    }
 }
 
 /// The place of a message in its plan.

@@ -6,6 +6,7 @@
 
 pub mod counts;
 pub mod duration;
+pub(crate) mod exit_findings;
 pub mod facts;
 pub mod failure_route;
 mod finding;
@@ -67,18 +68,19 @@ impl PlannedReplay {
     /// Makes a plan. `summary` is missing where the findings of `facts` alone are errors.
     #[must_use]
     pub fn new(request: &PlanInput<'_>, facts: &PreflightFacts, summary: Option<SelectionCounts>) -> Self {
-        Self::with_refusals(request, facts, &facts.read_refusals(), summary)
+        Self::with_refusals(request, facts, &facts.read_refusals(), preflight::limit_warnings(facts), summary)
     }
 
-    /// As [`Self::new`], with the refusals of a complete check of the replayed queue.
+    /// As [`Self::new`], with the refusals of a complete check of the replayed queue, and the findings of the exits.
     pub(crate) fn with_refusals(
         request: &PlanInput<'_>,
         facts: &PreflightFacts,
         refusals: &[ReadRefusal],
+        exits: Vec<PreflightFinding>,
         summary: Option<SelectionCounts>,
     ) -> Self {
         let findings =
-            preflight::findings_with(facts, refusals, &request.asked, request.guard, summary.as_ref());
+            preflight::findings_with(facts, refusals, exits, &request.asked, request.guard, summary.as_ref());
         let routes = facts.target.routes();
         let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready);
         let in_queue = ready.max(summary.as_ref().map(|summary| summary.examined)).unwrap_or_default();

@@ -8,6 +8,7 @@ use crate::broker::replay::scanner::MessageVisitor;
 use crate::replay::adaptive::{AdaptivePace, GroupKey, PacedMessage};
 use crate::replay::cause::Cause;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
+use crate::replay::count::Count;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 use crate::replay::outcome::Checkpoint;
@@ -22,8 +23,8 @@ pub(super) struct RoundReader {
     pub(super) pace: AdaptivePace,
     /// The ids of the messages that go to the quarantine queue.
     pub(super) poison: Vec<u64>,
-    /// The messages that are known to have returned.
-    pub(super) returned: u64,
+    /// The messages that are known to have returned, in the queues that are read.
+    pub(super) returned: Count,
     classifier: ReplayClassifier,
     checklist: Option<PlanChecklist>,
     fence: RunFence,
@@ -49,7 +50,7 @@ impl RoundReader {
         Ok(Self {
             pace,
             poison: Vec::new(),
-            returned: 0,
+            returned: Count::Complete(0),
             classifier: task.classifier(frame_max)?,
             before_fence: if checklist.is_some() { u64::MAX } else { fence.count.saturating_sub(moved) },
             below_limit: task.plan.run.limits.messages.unwrap_or(u64::MAX).saturating_sub(moved),
@@ -63,6 +64,13 @@ impl RoundReader {
     pub(super) fn begin_queue(&mut self, is_replayed: bool, counter: Option<ReturnCounter>) {
         self.counter = counter;
         self.before_fence *= u64::from(is_replayed);
+    }
+
+    /// `gap` is why the read of the queue may have missed returns.
+    pub(super) fn end_queue(&mut self, gap: Option<String>) {
+        if let Some(counter) = self.counter.take() {
+            self.returned = self.returned.clone() + counter.observation(gap).returned;
+        }
     }
 
     fn is_planned(&mut self, message: &Message) -> bool {
@@ -80,7 +88,6 @@ impl RoundReader {
         let Some(counter) = &mut self.counter else { return false };
         let before = (counter.returned, counter.suspected);
         counter.add(message.clone());
-        self.returned += counter.returned - before.0;
         (counter.returned, counter.suspected) != before
     }
 

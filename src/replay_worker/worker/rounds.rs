@@ -10,6 +10,7 @@ use crate::api::ProgressState;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::returns::left_in_queue;
 use crate::replay::adaptive::{AdaptivePace, AdaptiveSettings, AdaptiveStep, ReplayRound};
+use crate::replay::count::Count;
 use crate::replay::outcome::{ReplayOutcome, RunEnd};
 use crate::replay::run::RunPace;
 
@@ -36,12 +37,15 @@ impl Worker<'_> {
                 Err(ScanError::Unsafe(why)) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
                 read => read?,
             };
+            let Some(returned) = read.returned.complete() else {
+                return Ok(RunEnd::Finished(outcome_without_returns(&read.returned)));
+            };
             pace = read.pace;
             let target = self.task.target_counts(parts.management).await;
             match pace.decide(target, &self.pace_limit(), began.elapsed()) {
                 AdaptiveStep::Wait(time) => delay = time,
                 AdaptiveStep::Move(round) => {
-                    let (size, rate, returned) = (round.messages.len(), round.per_second, read.returned);
+                    let (size, rate) = (round.messages.len(), round.per_second);
                     let before = self.progress.update(|progress| progress.replayed);
                     tracing::info!(
                         size,
@@ -60,11 +64,10 @@ impl Worker<'_> {
                     delay = pace.on_moved(moved.unsigned_abs(), &self.pace_limit(), began.elapsed());
                 }
                 AdaptiveStep::End { left, unfinished } => {
-                    tracing::info!(left, unfinished, read.returned, ?target, "the rounds end");
+                    tracing::info!(left, unfinished, returned, ?target, "the rounds end");
                     let unfinished = (unfinished > 0).then_some(unfinished.cast_signed());
                     self.progress.update(|progress| progress.unfinished = unfinished);
-                    let outcome =
-                        if left > 0 { self.outcome_with_failing_causes(read.returned) } else { reached };
+                    let outcome = if left > 0 { self.outcome_with_failing_causes(returned) } else { reached };
                     return self.quarantine_poison(parts, read.poison, outcome).await;
                 }
             }
@@ -179,15 +182,25 @@ impl Worker<'_> {
                     Some(_) => scanner.scan(task.plan.run.limits.scan, &stop, reader).await,
                     None => Ok(reader),
                 };
+                let gap = task.returns.unreachable_end(&scanner);
                 scanner.close().await;
-                read
+                read.map(|mut reader| {
+                    reader.end_queue(gap);
+                    reader
+                })
             };
             reader = self.until_grace_ends(scan).await?;
         }
-        let returned = (reader.returned > 0).then_some(reader.returned.cast_signed());
+        let returned = Some(reader.returned.at_least().cast_signed()).filter(|count| *count > 0);
         self.progress.update(|progress| progress.returned = progress.returned.max(returned));
         Ok(reader)
     }
+}
+
+/// Only a complete count of the returns permits another round.
+fn outcome_without_returns(returned: &Count) -> ReplayOutcome {
+    let why = returned.gap().unwrap_or_default();
+    ReplayOutcome::Stopped(format!("the adaptive pace can't see the messages that fail again, because {why}"))
 }
 
 fn is_end_of_round(outcome: &ReplayOutcome) -> bool {

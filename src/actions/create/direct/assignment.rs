@@ -184,7 +184,7 @@ impl TargetAssignment {
             return;
         }
         self.assigned += 1;
-        // A discard archives all of its messages.
+        // The plan of a discard names no message that it would leave.
         let is_surplus = self.assigned > self.limit && matches!(self.to, ReplayTo::Discard {});
         if self.assigned <= MAX_EXACT_PLAN as u64 && !is_surplus {
             let messages = self.targets.entry(target).or_default();

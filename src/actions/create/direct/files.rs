@@ -1,11 +1,12 @@
-//! The audit file and the archive of a discard or an edit. Only their owner can read them.
+//! The audit file and the archives of a replay without a cluster. Only their owner can read them.
 
+use std::collections::HashMap;
 use std::fmt::Display;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{self, Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
@@ -14,8 +15,32 @@ use super::{DirectReplay, DirectReplayError, DirectReplayPart};
 use crate::actions::export::MessageExport;
 use crate::actions::port_forward::ReachedBroker;
 use crate::actions::readable_queue::ReadableQueue;
-use crate::api::{DlqReplaySpec, ReplayOperation, Selection};
+use crate::api::Selection;
 use crate::replay::export::{ExportedMessage, UnfinishedDiscard};
+use crate::replay::fingerprint::Fingerprint;
+
+/// The complete archive of a part.
+pub(super) struct WrittenArchive {
+    pub(super) path: PathBuf,
+    pub(super) messages: u64,
+    /// How many planned messages with each fingerprint it lacks. Another reader may hold them, and they must not move.
+    missing: HashMap<Fingerprint, u64>,
+}
+
+impl WrittenArchive {
+    /// The selected messages without those that are missing here.
+    pub(super) fn restrict(&self, selected: &[Fingerprint]) -> Vec<Fingerprint> {
+        let mut missing = self.missing.clone();
+        let is_archived = |fingerprint: &Fingerprint| match missing.get_mut(fingerprint) {
+            Some(count @ 1..) => {
+                *count -= 1;
+                false
+            }
+            _ => true,
+        };
+        selected.iter().copied().filter(is_archived).collect()
+    }
+}
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -33,29 +58,34 @@ pub(super) fn open_durable(path: &Path, must_be_new: bool) -> io::Result<Arc<Fil
     Ok(Arc::new(file))
 }
 
-/// Whether the messages would otherwise be lost in their present form.
-pub(crate) fn needs_archive(spec: &DlqReplaySpec) -> bool {
-    spec.operation() == ReplayOperation::Discard || spec.edit().is_some()
-}
-
 impl DirectReplay {
-    /// One file for each part, or none: `first`, and then `first` with the suffixes `.2`, `.3` and so on.
+    /// One file for each part: `first`, and then `first` with the suffixes `.2`, `.3` and so on.
     pub(crate) fn archives(&self, first: &Path) -> Vec<PathBuf> {
-        let count = self.parts.iter().filter(|part| needs_archive(&part.replay.spec)).count();
         let further = (2_usize..).map(|number| first.with_added_extension(number.to_string()));
-        std::iter::once(first.to_owned()).chain(further).take(count).collect()
+        std::iter::once(first.to_owned()).chain(further).take(self.parts.len()).collect()
     }
 
-    /// `kind` is `audit` or `archive`.
-    pub(crate) fn default_file(&self, kind: &str) -> PathBuf {
-        format!("{}.{kind}.jsonl", self.name).into()
+    pub(crate) fn default_audit_file(&self) -> PathBuf {
+        format!("{}.audit.jsonl", self.name).into()
     }
 
-    /// Does everything that must succeed before the first message moves, and returns the audit file.
+    /// A name that is not taken. Replays of the same second have the same name.
+    pub(crate) fn default_archive(&self, directory: &Path) -> PathBuf {
+        let mut path = directory.join(format!("{}.archive.jsonl", self.name));
+        let mut number = 1;
+        while path.symlink_metadata().is_ok() {
+            number += 1;
+            path = directory.join(format!("{}-{number}.archive.jsonl", self.name));
+        }
+        path
+    }
+
+    /// Does everything that must succeed before the first message moves, and returns the audit file. Without
+    /// `archive`, no copy is kept.
     pub(crate) async fn prepare(
         &self,
         audit: &Path,
-        archive: &Path,
+        archive: Option<&Path>,
         queue: &ReadableQueue,
         broker: &ReachedBroker,
         stop: &CancellationToken,
@@ -66,9 +96,10 @@ impl DirectReplay {
             DirectReplayError::Unprepared(format!("the audit file {audit:?} can't be written: {error}"))
         })?;
         let prepare = async {
-            for (part, archive) in self.parts.iter().zip(self.archives(archive)) {
-                part.write_archive(&archive, audit, queue, broker, stop).await?;
-                part.archive.get_or_init(|| archive);
+            let archives = archive.map(|first| self.archives(first)).unwrap_or_default();
+            for (part, archive) in self.parts.iter().zip(archives) {
+                let written = part.write_archive(&archive, audit, queue, broker, stop).await?;
+                part.archive.get_or_init(|| written);
             }
             self.declare_exchanges().await
         };
@@ -77,7 +108,7 @@ impl DirectReplay {
             drop(fs::remove_file(audit));
         }
         for archive in self.parts.iter().filter_map(|part| part.archive.get()).filter(|_| prepared.is_err()) {
-            drop(fs::remove_file(archive));
+            drop(fs::remove_file(&archive.path));
         }
         prepared.map(|()| audit_file)
     }
@@ -92,33 +123,57 @@ impl DirectReplayPart {
         queue: &ReadableQueue,
         broker: &ReachedBroker,
         stop: &CancellationToken,
-    ) -> Result<(), DirectReplayError> {
+    ) -> Result<WrittenArchive, DirectReplayError> {
         let failed = |why: &dyn Display| {
             DirectReplayError::Unprepared(format!("the archive {path:?} can't be written: {why}"))
         };
         let audit_file = path::absolute(audit).map_err(|error| failed(&error))?.display().to_string();
         let discard = UnfinishedDiscard { uid: self.run.rewriting.run.clone(), audit_file };
         let file = open_durable(path, true).map_err(|error| failed(&error))?;
-        let fingerprints = self.run.criteria.fingerprints.iter().map(ToString::to_string).collect();
-        let (select, mut writer) = (Selection { fingerprints, ..Selection::default() }, file.clone());
-        let write = move |message: &ExportedMessage| {
-            let line = NewArchiveLine { message, unfinished_discard: &discard };
-            writer.write_all((serde_json::to_string(&line)? + "\n").as_bytes())
+        let planned =
+            Vec::from_iter(self.plan.messages.iter().flat_map(|all| all.within(self.run.limits.messages)));
+        let select = Selection {
+            fingerprints: planned.iter().map(ToString::to_string).collect(),
+            ..Selection::default()
+        };
+        let mut missing = HashMap::new();
+        planned.into_iter().for_each(|fingerprint| *missing.entry(fingerprint).or_insert(0_u64) += 1);
+        let missing = Arc::new(Mutex::new(missing));
+        let write = {
+            let (mut file, missing) = (file.clone(), missing.clone());
+            move |message: &ExportedMessage| {
+                let mut missing = missing.lock().unwrap_or_else(PoisonError::into_inner);
+                if let Some(count) =
+                    message.fingerprint().and_then(|fingerprint| missing.get_mut(&fingerprint))
+                {
+                    *count = count.saturating_sub(1);
+                }
+                let line = NewArchiveLine { message, unfinished_discard: &discard };
+                file.write_all((serde_json::to_string(&line)? + "\n").as_bytes())
+            }
+        };
+        let gone = || {
+            let noun = self.run.operation().noun();
+            DirectReplayError::Unprepared(format!(
+                "the planned messages are no longer in the queue, so plan the {noun} again"
+            ))
         };
         let export = async {
+            // An empty list would select all messages.
+            if select.fingerprints.is_empty() {
+                return Err(gone());
+            }
             let export = MessageExport::new(queue, &select, write).map_err(|error| failed(&error))?;
             let summary = export
                 .run(queue, self.run.limits.scan, broker, stop)
                 .await
                 .map_err(|error| failed(&error))?;
-            // Another reader may hold such a message, and requeue it before the discard.
-            match (select.fingerprints.len() as u64).saturating_sub(summary.exported) {
-                0 => file.sync_all().map_err(|error| failed(&error)),
-                missing => Err(DirectReplayError::Unprepared(format!(
-                    "{missing} planned messages are no longer in the queue, so plan the {} again",
-                    self.run.operation().noun()
-                ))),
+            if summary.exported == 0 {
+                return Err(gone());
             }
+            file.sync_all().map_err(|error| failed(&error))?;
+            let missing = std::mem::take(&mut *missing.lock().unwrap_or_else(PoisonError::into_inner));
+            Ok(WrittenArchive { path: path.to_owned(), messages: summary.exported, missing })
         };
         export.await.inspect_err(|_| drop(fs::remove_file(path)))
     }

@@ -11,6 +11,11 @@ use crate::api::DlqReplay;
 pub(crate) const REPLACEMENTS: &[(&str, &str)] = &[
     (" (guard.requireConsumers: false)", ""),
     (" (deadLetter.retention, if Redrive declares the queue)", ""),
+    (" (acceptLoss: [Rejection])", ""),
+    (" (acceptLoss: [Expiry])", ""),
+    (" (acceptLoss: [Overflow])", ""),
+    (" (acceptLoss: [QueueDeletion])", ""),
+    ("--accept-loss", "--accept-loss"),
     (", or set a quarantine in the pipeline", ""),
     ("set allowIncompatible (--allow-incompatible)", "add --allow-incompatible"),
     ("use expiration Drop", "leave out --keep-expiration"),

@@ -2,7 +2,7 @@
 
 use super::assignment::TargetAssignment;
 use super::{DirectReplay, DirectReplayError};
-use crate::api::{DlqReplaySpec, Finding, ReplayOperation, Severity};
+use crate::api::{DlqReplaySpec, ReplayOperation};
 use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::preflight::PreflightReader;
 use crate::broker::{BrokerError, Management, ReadingConnection, amqp};
@@ -103,20 +103,6 @@ pub(super) fn refuse_external_queue(
         }
     }
     Ok(())
-}
-
-/// Without a pipeline, the target can be a queue that the broker deletes together with the moved messages.
-pub(super) fn check_temporary_target(observed: &Observed, name: &str) -> Option<Finding> {
-    let (severity, when) = match observed.queues.get(name)? {
-        queue if queue.exclusive => (Severity::Error, "its connection closes"),
-        queue if queue.auto_delete => (Severity::Warning, "its last consumer stops"),
-        queue if !queue.durable => (Severity::Warning, "its node restarts"),
-        _ => return None,
-    };
-    let message = format!(
-        "the broker deletes {name:?} with its messages when {when}: select other messages, or move these to a durable queue with --to queue:NAME"
-    );
-    Some(Finding { severity, check: "TargetTemporary".to_owned(), message })
 }
 
 fn replay_bindings<'a>(observed: &'a Observed, queue: &str) -> impl Iterator<Item = &'a Binding> {

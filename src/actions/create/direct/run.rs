@@ -1,7 +1,9 @@
 //! Runs the worker of one part, with its progress in memory. After a kill, a new plan finds the remaining messages.
 
-use std::fs::File;
+use std::collections::HashMap;
+use std::fs::{self, File};
 use std::future::ready;
+use std::path::Path;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
@@ -13,9 +15,10 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::archive::reduce_archive;
+use super::files::WrittenArchive;
 use super::{DirectReplay, DirectReplayPart, NAMESPACE};
 use crate::api::conditions::{ReplayCondition, ReplayReason, put};
-use crate::api::{DlqReplay, ProgressState, ReplayProgress, ReplaySummary};
+use crate::api::{DlqReplay, ProgressState, ReplayOperation, ReplayProgress, ReplaySummary};
 use crate::replay::run::ReplayControls;
 use crate::replay_worker::audit::{AuditSubject, AuditTrail, AuditedResource};
 use crate::replay_worker::store::{Directive, ReplayStore, RequestedEnd, StoreError};
@@ -71,7 +74,11 @@ impl DirectReplay {
         state: watch::Sender<DlqReplay>,
         cancel: &CancellationToken,
     ) -> ReplaySummary {
-        let DirectReplayPart { run, plan, .. } = part;
+        let DirectReplayPart { replay, plan, .. } = part;
+        let mut run = part.run.clone();
+        if let Some(archive) = part.archive.get() {
+            run.criteria.fingerprints = archive.restrict(&run.criteria.fingerprints);
+        }
         let controls =
             ReplayControls { pace: run.pace.clone(), guard: run.guard.clone(), pause: None, cancel: false };
         let store = Arc::new(MemoryStore { state, controls, cancel: cancel.clone() });
@@ -82,6 +89,7 @@ impl DirectReplay {
                 from: self.from.clone(),
                 reader: self.reader,
                 run: run.clone(),
+                accepted_losses: replay.spec.accept_loss.clone(),
                 shown: plan.shown.clone(),
                 messages: plan.messages.clone(),
                 broker_id: None,
@@ -99,21 +107,10 @@ impl DirectReplay {
             }
         };
         let mut summary = store.state.borrow().to_summary(result, &message);
-        let deleted = summary.replayed.unsigned_abs();
-        if let Some(path) = part.archive.get() {
-            let (path, recorded) = (path.clone(), recorded.lock().await.clone());
-            let reduced = spawn_blocking(move || reduce_archive(&path, recorded, deleted)).await;
-            let gone = run.operation().participle();
-            summary.message += &match reduced.unwrap_or_else(|error| Err(error.into())) {
-                Ok(_) if deleted == run.criteria.fingerprints.len() as u64 => String::new(),
-                Ok(kept) if kept == deleted => format!("; the archive now has only the {gone} messages"),
-                Ok(kept) => {
-                    format!("; the archive now has only the messages that may have been {gone} ({kept})")
-                }
-                Err(error) => format!(
-                    "; the archive can't be reduced to the {gone} messages ({error}), so keep the audit file for a restore"
-                ),
-            };
+        if let Some(archive) = part.archive.get() {
+            let recorded = recorded.lock().await.clone();
+            summary.message +=
+                &finish_archive(archive, recorded, summary.replayed.unsigned_abs(), run.operation()).await;
         }
         summary
     }
@@ -133,5 +130,42 @@ impl DirectReplay {
             ..AuditSubject::default()
         };
         AuditTrail::new(about, None, self.from.guard.clone(), false, false)
+    }
+}
+
+impl DirectReplayPart {
+    /// The archive after the run. `None` if it was not wanted, or no message has left the queue.
+    pub(crate) fn kept_archive(&self) -> Option<&Path> {
+        self.archive.get().map(|archive| archive.path.as_path()).filter(|path| path.exists())
+    }
+
+    /// For a part that is never started.
+    pub(crate) fn remove_unused_archive(&self) {
+        if let Some(Err(error)) = self.kept_archive().map(fs::remove_file) {
+            tracing::warn!(%error, "the unused archive can't be deleted");
+        }
+    }
+}
+
+/// Reduces an archive to the messages that have left the queue, and returns the clause that the result needs for it.
+async fn finish_archive(
+    archive: &WrittenArchive,
+    recorded: HashMap<String, u64>,
+    removed: u64,
+    operation: ReplayOperation,
+) -> String {
+    let path = archive.path.clone();
+    let reduce = move || match recorded.is_empty() && removed == 0 {
+        true => fs::remove_file(&path).map(|()| 0),
+        false => reduce_archive(&path, recorded, removed),
+    };
+    let gone = operation.participle();
+    match spawn_blocking(reduce).await.unwrap_or_else(|error| Err(error.into())) {
+        Ok(kept) if kept == 0 || removed == archive.messages => String::new(),
+        Ok(kept) if kept == removed => format!("; the archive now has only the {gone} messages"),
+        Ok(kept) => format!("; the archive now has only the messages that may have been {gone} ({kept})"),
+        Err(error) => format!(
+            "; the archive can't be reduced to the {gone} messages ({error}), so keep the audit file for a restore"
+        ),
     }
 }

@@ -103,13 +103,6 @@ mod tests {
     }
 
     #[test]
-    fn target_that_dead_letters_refused_messages_is_never_filled() {
-        let arguments = args([("x-overflow", "reject-publish-dlx".into()), ("x-max-length", 10.into())]);
-        let classic = ObservedQueue { kind: QueueType::Classic, ..observed(arguments) };
-        assert_eq!(queue("/", "q", &classic, &PolicyIndex::new(&[], None)).capacity(0, false), Some(8));
-    }
-
-    #[test]
     fn overflow_follows_the_policy_of_a_quorum_queue_and_the_argument_of_a_classic_one() {
         for (argument, by_policy) in [("drop-head", "reject-publish"), ("reject-publish", "drop-head")] {
             let policies = PolicyIndex::new(&[policy(args([("overflow", by_policy.into())]))], None);

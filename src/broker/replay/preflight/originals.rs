@@ -1,10 +1,15 @@
 //! Checks the queue that keeps the originals of edited messages.
 
-use super::{PreflightReader, effective};
+use super::PreflightReader;
 use crate::broker::{BrokerError, ObjectNames};
+use crate::replay::exits::{
+    ExitKind, ExitQuery, OutgoingMessages, REFUSING_LIMIT_CHECK, VhostState, list_exits,
+};
 use crate::topology::model::{Destination, QueueType};
 use crate::topology::ownership::owner_of;
-use crate::topology::queue_settings::QueueSettings;
+
+const TEMPORARY: &str =
+    "is temporary or a stream: use a durable classic or quorum queue that does not expire";
 
 impl PreflightReader<'_> {
     /// Why the queue can't keep the originals, with the remedy. Continues "the queue".
@@ -18,29 +23,24 @@ impl PreflightReader<'_> {
         let Some(queue) = observed.queues.get(name) else {
             return Ok(Some("does not exist: declare it, as a replay creates no queues"));
         };
-        let policies = effective::policies(&observed);
-        let settings = QueueSettings::new(name, queue, &policies, None);
-        let has = |key| settings.lowest(key).is_some();
         let has_owner =
             observed.bindings_to(&Destination::Queue(name.to_owned())).any(|one| owner_of(one).is_some());
-        let problems = [
-            (
-                has_owner && !is_own,
+        if has_owner && !is_own {
+            return Ok(Some(
                 "belongs to a pipeline: declare a separate queue for replayPolicy.originalsQueue",
-            ),
-            (
-                !queue.durable || queue.auto_delete || queue.exclusive || queue.kind == QueueType::Stream,
-                "is temporary or a stream: use a durable classic or quorum queue",
-            ),
-            (
-                has("message-ttl") || has("expires"),
-                "lets messages expire: remove its message-ttl and expires",
-            ),
-            (
-                (has("max-length") || has("max-length-bytes")) && !settings.rejects(),
-                "drops messages when it is full: set its overflow to reject-publish",
-            ),
-        ];
-        Ok(problems.into_iter().find_map(|(applies, why)| applies.then_some(why)))
+            ));
+        }
+        if queue.kind == QueueType::Stream {
+            return Ok(Some(TEMPORARY));
+        }
+        let vhost = VhostState::new(observed, None);
+        let listed = list_exits(&vhost, &ExitQuery::for_storage(name), &OutgoingMessages::default());
+        // A refused original is published again.
+        let mut exits = listed.exits.iter().filter(|exit| exit.check != REFUSING_LIMIT_CHECK);
+        Ok(exits.next().map(|exit| match exit.kind {
+            ExitKind::QueueDeletion => TEMPORARY,
+            ExitKind::Overflow => "drops messages when it is full: set its overflow to reject-publish",
+            _ => "lets messages expire: remove its message-ttl and expires",
+        }))
     }
 }

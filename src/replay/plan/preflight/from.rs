@@ -28,32 +28,12 @@ pub(super) fn check(
         return found.error("OriginIsStream", message);
     }
     refusals.iter().for_each(|refusal| found.error(refusal.check, &refusal.message));
-    if refusals.is_empty() {
-        check_room(queue, found);
-    }
     check_expiry(queue, found);
     check_consumers(queue, found);
     check_deadline(facts, queue, asked, found);
     if queue.ready == Some(0) {
         found.info("OriginEmpty", format!("the queue {name:?} is empty: there is nothing to move"));
     }
-}
-
-/// New dead letters can take the room that moved messages need if they fail again.
-fn check_room(queue: &QueueFacts, found: &mut PreflightFindings) {
-    let Some(limit) = queue.max_length.filter(|limit| queue.ready > Some(limit.unsigned_abs() / 2)) else {
-        return;
-    };
-    let effect = match queue.rejects {
-        true => "a message that fails again is lost, unless its work queue dead-letters at least once",
-        false => "it drops its oldest messages",
-    };
-    let message = format!(
-        "the queue {:?} has used over half of its limit of {limit} messages. If new dead letters fill it, {effect}: raise \
-         the limit, or save the messages with redrive export first",
-        queue.name
-    );
-    found.warning("OriginFills", message);
 }
 
 fn check_expiry(queue: &QueueFacts, found: &mut PreflightFindings) {

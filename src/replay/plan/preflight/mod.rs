@@ -6,11 +6,13 @@
 
 mod from;
 mod messages;
+mod released;
 mod target;
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
+pub(super) use self::released::limit_warnings;
 use super::counts::SelectionCounts;
 use super::facts::{PreflightFacts, QueueFacts};
 pub use super::finding::{PreflightFinding, PreflightSeverity};
@@ -72,13 +74,14 @@ pub fn findings(
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
 ) -> Vec<PreflightFinding> {
-    findings_with(facts, &facts.read_refusals(), asked, guard, summary)
+    findings_with(facts, &facts.read_refusals(), limit_warnings(facts), asked, guard, summary)
 }
 
-/// As [`findings`], with the refusals of a complete check of the replayed queue.
+/// As [`findings`], with the refusals of a complete check of the replayed queue, and the findings of the exits.
 pub(crate) fn findings_with(
     facts: &PreflightFacts,
     refusals: &[ReadRefusal],
+    exits: Vec<PreflightFinding>,
     asked: &RequestedRun,
     guard: &RunGuard,
     summary: Option<&SelectionCounts>,
@@ -86,6 +89,9 @@ pub(crate) fn findings_with(
     let mut found = PreflightFindings::default();
     from::check(facts, refusals, asked, &mut found);
     target::check(facts, asked, guard, summary, &mut found);
+    // An exit knows the routes of the selected messages, so its finding is the more exact one.
+    found.0.retain(|general| exits.iter().all(|exit| exit.check != general.check));
+    found.0.extend(exits);
     if let Some(summary) = summary {
         messages::check(facts, asked, summary, &mut found);
     }

@@ -4,7 +4,6 @@ use super::super::counts::SelectionCounts;
 use super::super::facts::{ExchangeFacts, PreflightFacts, QueueFacts, Routes, TargetFacts};
 use super::{PreflightFindings, RequestedRun};
 use crate::replay::run::RunGuard;
-use crate::topology::names;
 
 /// Queues that a sentence names.
 const NAMED: usize = 5;
@@ -147,13 +146,6 @@ fn check_queue(
         found.warning(super::NO_CONSUMER_CHECK, message);
     }
     check_length(queue, summary, found);
-    if let Some(ttl) = queue.message_ttl {
-        let message = format!(
-            "messages in {name:?} expire after {}, even if no consumer has taken them: make sure that its consumers keep up",
-            names::duration(ttl)
-        );
-        found.warning("TargetExpires", message);
-    }
     if let (Some(most), Some(ready)) = (guard.pause_above_target_depth, queue.ready)
         && ready > most
     {
@@ -164,16 +156,11 @@ fn check_queue(
     }
 }
 
+/// Warns about waits for a target that refuses messages, and so loses none.
 fn check_length(queue: &QueueFacts, summary: Option<&SelectionCounts>, found: &mut PreflightFindings) {
     let name = &queue.name;
-    if queue.max_length.is_none() && queue.max_length_bytes.is_none() {
-        return;
-    }
     if !queue.rejects {
-        let message = format!(
-            "{name:?} has a limit and drops its oldest messages when it is full, even confirmed ones: set overflow to reject-publish. If it is the only target or the work queue, the replay fills at most four fifths of it, but can't hold back other publishers"
-        );
-        return found.warning("TargetDropsHead", message);
+        return;
     }
     let (Some(most), Some(ready)) = (queue.max_length.and_then(|most| u64::try_from(most).ok()), queue.ready)
     else {

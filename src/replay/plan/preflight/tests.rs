@@ -103,7 +103,7 @@ fn nothing_speaks_against_a_queue_that_is_right() {
 fn each_trap_of_the_origin_queue_is_found() {
     use PreflightSeverity::{Error, Info, Warning};
     let missing = PreflightFacts { from_queue: None, ..facts() };
-    let cases: [(PreflightFacts, PreflightSeverity, &str); 15] = [
+    let cases: [(PreflightFacts, PreflightSeverity, &str); 13] = [
         (missing, Error, "OriginMissing"),
         (with_origin(|queue| queue.available = false), Error, "OriginUnavailable"),
         (with_origin(|queue| queue.kind = QueueKind::Stream), Error, "OriginIsStream"),
@@ -112,8 +112,6 @@ fn each_trap_of_the_origin_queue_is_found() {
         (with_origin(|queue| queue.exclusive = true), Error, "OriginExclusive"),
         (with_origin(|queue| queue.single_active_consumer = true), Error, "OriginSingleActiveConsumer"),
         (with_origin(|queue| queue.max_length = Some(5)), Error, "OriginDropsHead"),
-        (with_origin(|queue| (queue.max_length, queue.rejects) = (Some(100), true)), Warning, "OriginFills"),
-        (with_origin(|queue| queue.max_length = Some(150)), Warning, "OriginFills"),
         (with_origin(|queue| queue.max_length_bytes = Some(5)), Error, "OriginDropsHead"),
         (with_origin(|queue| queue.message_ttl = Some(5)), Info, "OriginExpires"),
         (with_origin(|queue| queue.consumers = Some(1)), Warning, "OriginHasConsumers"),

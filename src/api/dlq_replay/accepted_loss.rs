@@ -1,0 +1,30 @@
+//! The exits of a target through which a user accepts that messages are lost.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::replay::exits::ExitKind;
+
+/// A way in which the target can drop messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+pub enum AcceptedLoss {
+    /// A rejected message reaches no queue that keeps it.
+    Rejection,
+    /// A message expires before a consumer takes it.
+    Expiry,
+    /// The full target drops its oldest messages.
+    Overflow,
+    /// The broker deletes the target with its messages.
+    QueueDeletion,
+}
+
+impl From<AcceptedLoss> for ExitKind {
+    fn from(loss: AcceptedLoss) -> Self {
+        match loss {
+            AcceptedLoss::Rejection => Self::Rejection,
+            AcceptedLoss::Expiry => Self::Expiry,
+            AcceptedLoss::Overflow => Self::Overflow,
+            AcceptedLoss::QueueDeletion => Self::QueueDeletion,
+        }
+    }
+}

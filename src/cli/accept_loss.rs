@@ -1,0 +1,23 @@
+//! The flag `--accept-loss` of replays and restores.
+
+use crate::api::AcceptedLoss;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
+pub(super) enum ExitArgument {
+    Rejection,
+    Expiry,
+    Overflow,
+    QueueDeletion,
+}
+
+/// The given exits, each once.
+pub(super) fn to_accepted_losses(exits: &[ExitArgument]) -> Vec<AcceptedLoss> {
+    let distinct = std::collections::BTreeSet::from_iter(exits);
+    let to_loss = |exit: &ExitArgument| match exit {
+        ExitArgument::Rejection => AcceptedLoss::Rejection,
+        ExitArgument::Expiry => AcceptedLoss::Expiry,
+        ExitArgument::Overflow => AcceptedLoss::Overflow,
+        ExitArgument::QueueDeletion => AcceptedLoss::QueueDeletion,
+    };
+    distinct.into_iter().map(to_loss).collect()
+}

@@ -1,0 +1,229 @@
+//! Where a message can end after its target has confirmed it.
+//!
+//! An *exit* is a way in which a message can leave its queue without being handled. [`list_exits`] follows each exit
+//! to its end, for plans, running replays, restores and the queue of originals. [`TargetMonitor`] turns the exits and
+//! the current depths into the number of messages that may move.
+
+mod dead_letters;
+mod monitor;
+mod outgoing;
+mod pace;
+mod queue_exits;
+mod remedy;
+mod route;
+#[cfg(test)]
+mod tests;
+mod vhost;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+pub(crate) use self::monitor::{RunDepth, TargetMonitor, TargetPermit, UnverifiedExits};
+pub(crate) use self::outgoing::OutgoingMessages;
+pub(crate) use self::pace::{PaceRule, QueueDepth, QueueDepths};
+use self::queue_exits::QueueExits;
+use self::route::RouteTracer;
+pub(crate) use self::vhost::{QueueStatistics, VhostState};
+use super::run::ReplayTarget;
+
+/// A queue that keeps messages for at least this long stores them. With a shorter time it drops them before a user
+/// can react.
+const MIN_RETENTION: Duration = Duration::from_secs(3_600);
+
+/// The finding for a target that refuses messages when it is full.
+pub(crate) const REFUSING_LIMIT_CHECK: &str = "TargetLimit";
+
+/// How a message leaves its queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ExitKind {
+    /// A consumer rejects it, or uses up its deliveries.
+    Rejection,
+    Expiry,
+    Overflow,
+    QueueDeletion,
+    /// An exchange routes it to another queue than the intended one.
+    OtherRoute,
+    AutoAcknowledgement,
+}
+
+/// What an exit means for the run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ExitEffect {
+    /// The message is kept in a queue that the run watches.
+    Keeps,
+    /// The message is kept if the run follows this rule.
+    NeedsPace(PaceRule),
+    /// The message is known to be dropped.
+    Drops,
+    /// The run can't see the end of the message.
+    Unverified,
+    /// The message can be dropped, and the user has accepted that.
+    Accepted,
+}
+
+/// One exit of one queue.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct TargetExit {
+    pub(crate) kind: ExitKind,
+    pub(crate) queue: String,
+    pub(crate) effect: ExitEffect,
+    /// The name of its finding in a plan.
+    pub(crate) check: &'static str,
+    /// What happens, as a clause.
+    pub(crate) cause: String,
+    /// What the user can do, as an imperative. Empty if there is nothing to repair.
+    pub(crate) repair: String,
+}
+
+/// What becomes of the messages in the target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TargetUse {
+    /// Consumers handle them.
+    Consumption,
+    /// They stay there.
+    Storage,
+}
+
+/// The run whose exits are wanted.
+#[derive(Clone, Debug)]
+pub(crate) struct ExitQuery {
+    pub(crate) target: ReplayTarget,
+    pub(crate) target_use: TargetUse,
+    /// The queue for which the messages are meant, if the target reaches several.
+    pub(crate) work_queue: Option<String>,
+    /// The queue that the run empties.
+    pub(crate) replayed_queue: Option<String>,
+    /// The queues in which the run looks for messages that have failed again. The first is the DLQ.
+    pub(crate) failure_queues: Vec<String>,
+    /// Whether the application may delay failed messages in queues of its own.
+    pub(crate) has_own_retries: bool,
+    pub(crate) accepted: BTreeSet<ExitKind>,
+}
+
+impl ExitQuery {
+    /// For messages that are to stay in one queue.
+    pub(crate) fn for_storage(queue: &str) -> Self {
+        Self {
+            target: ReplayTarget::Queue(queue.to_owned()),
+            target_use: TargetUse::Storage,
+            work_queue: None,
+            replayed_queue: None,
+            failure_queues: Vec::new(),
+            has_own_retries: false,
+            accepted: BTreeSet::new(),
+        }
+    }
+}
+
+/// The result of [`list_exits`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct TargetExits {
+    pub(crate) exits: Vec<TargetExit>,
+    /// The existing queues that get the messages.
+    pub(crate) targets: BTreeSet<String>,
+    /// The application's queues in which a failed message waits, before it is retried or reaches the DLQ.
+    pub(crate) delay_queues: BTreeSet<String>,
+    /// The queues whose statistics matter. The list is provisional while the state lacks one of them.
+    pub(crate) examined: BTreeSet<String>,
+}
+
+impl TargetExits {
+    /// The first exit that is known to drop messages.
+    pub(crate) fn dropping(&self) -> Option<&TargetExit> {
+        self.exits.iter().find(|exit| exit.effect == ExitEffect::Drops)
+    }
+
+    /// The queues whose depth limits the pace.
+    pub(crate) fn counted_queues(&self) -> BTreeSet<String> {
+        self.rules().flat_map(|(_, rule)| rule.queues()).map(str::to_owned).collect()
+    }
+
+    fn rules(&self) -> impl Iterator<Item = (&TargetExit, &PaceRule)> {
+        self.exits.iter().filter_map(|exit| match &exit.effect {
+            ExitEffect::NeedsPace(rule) => Some((exit, rule)),
+            _ => None,
+        })
+    }
+}
+
+/// The exits of every queue that these messages reach. Without messages, an exit drops only if it would drop any.
+pub(crate) fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &OutgoingMessages) -> TargetExits {
+    let mut listed = TargetExits::default();
+    let reached = reached_queues(vhost, query, messages, &mut listed);
+    let has_work_queue = query.work_queue.as_ref().is_some_and(|queue| reached.contains(queue));
+    for name in &reached {
+        let Some(queue) = vhost.queue(name) else { continue };
+        listed.targets.insert(name.clone());
+        let mut exits = QueueExits { vhost, query, messages, queue, listed: &mut listed };
+        // The other queues of a fan-out get copies, which their owners may drop. No copy may displace their messages.
+        if has_work_queue && query.work_queue.as_ref() != Some(name) {
+            exits.add_overflow();
+        } else {
+            exits.add_all();
+        }
+    }
+    for exit in listed.exits.iter_mut().filter(|exit| query.accepted.contains(&exit.kind)) {
+        if matches!(exit.effect, ExitEffect::Drops | ExitEffect::NeedsPace(_)) {
+            exit.effect = ExitEffect::Accepted;
+        }
+    }
+    listed
+}
+
+/// The queues that the messages can reach. Adds an exit if an exchange may take them elsewhere.
+fn reached_queues(
+    vhost: &VhostState,
+    query: &ExitQuery,
+    messages: &OutgoingMessages,
+    listed: &mut TargetExits,
+) -> BTreeSet<String> {
+    let publishes: Vec<(&str, &str)> = match &query.target {
+        ReplayTarget::Discard => return BTreeSet::new(),
+        ReplayTarget::Queue(queue) => return BTreeSet::from([queue.clone()]),
+        ReplayTarget::Origin { .. } if messages.is_empty() => {
+            return query.work_queue.iter().cloned().collect();
+        }
+        ReplayTarget::Origin { .. } => messages.publishes().collect(),
+        ReplayTarget::Exchange { name, routing_key } => vec![(name, routing_key)],
+    };
+    let mut reached = BTreeSet::new();
+    let mut other_route = None;
+    for (exchange, key) in publishes {
+        let mut tracer = RouteTracer::new(vhost, Some(key), None);
+        let queues = tracer.trace(exchange).queues();
+        if let Some(alternate) = tracer.alternate.filter(|_| !queues.is_empty()) {
+            other_route.get_or_insert_with(|| alternate_exit(exchange, key, &alternate));
+        }
+        reached.extend(queues);
+    }
+    if messages.has_more_keys() && matches!(query.target, ReplayTarget::Origin { .. }) {
+        other_route.get_or_insert_with(unchecked_keys_exit);
+        reached.extend(query.work_queue.clone());
+    }
+    listed.exits.extend(other_route);
+    reached
+}
+
+fn alternate_exit(exchange: &str, key: &str, alternate: &str) -> TargetExit {
+    TargetExit {
+        kind: ExitKind::OtherRoute,
+        queue: String::new(),
+        effect: ExitEffect::Unverified,
+        check: "TargetAlternateExchange",
+        cause: format!(
+            "messages for {exchange:?} with the key {key:?} go to the alternate exchange {alternate:?} and count as moved"
+        ),
+        repair: "bind a queue for that key".to_owned(),
+    }
+}
+
+fn unchecked_keys_exit() -> TargetExit {
+    TargetExit {
+        kind: ExitKind::OtherRoute,
+        queue: String::new(),
+        effect: ExitEffect::Unverified,
+        check: "RoutesUnknown",
+        cause: format!("only the routes of the first {} routing keys are checked", outgoing::MAX_KEYS),
+        repair: String::new(),
+    }
+}

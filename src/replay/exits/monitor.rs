@@ -1,0 +1,272 @@
+//! Follows the exits of a target during a run, and decides how many messages may move.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
+
+use super::outgoing::OutgoingMessages;
+use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_time};
+use super::vhost::{QueueStatistics, VhostState};
+use super::{ExitEffect, ExitQuery, TargetExit, TargetExits, list_exits};
+use crate::replay::message::Outgoing;
+
+/// The statistics of a queue can lack the messages of this time before they were read.
+const STATISTICS_DELAY: Duration = Duration::from_secs(10);
+
+/// Without checks for this long, it is unknown how long messages have waited.
+const MAX_CHECK_GAP: Duration = Duration::from_secs(3);
+
+/// The maximum number of exits that a result names.
+const MAX_UNVERIFIED: usize = 4;
+
+/// What the target permits now. The strings name the cause and the remedy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum TargetPermit {
+    /// So many messages may move before the next check.
+    Allows(u64),
+    /// Consumers can make room.
+    Wait(String),
+    /// The target would drop messages until a user repairs it.
+    Unsafe(String),
+    /// The run must end, because its pace has not prevented a possible loss.
+    End(String),
+}
+
+/// The numbers of a run when its queues are counted.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RunDepth {
+    pub(crate) moved: u64,
+    /// The messages of the replayed queue that the run has not acknowledged.
+    pub(crate) held: u64,
+    /// The fewest messages that the replayed queue has.
+    pub(crate) at_least: u64,
+}
+
+/// The exits through which moved messages may have left unseen.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct UnverifiedExits {
+    causes: BTreeSet<String>,
+    /// An exit that began to drop messages after the first one had moved.
+    pub(crate) dropped: Option<String>,
+}
+
+impl UnverifiedExits {
+    /// The exits as one clause, if there are any.
+    pub(crate) fn describe(&self) -> Option<String> {
+        let dropped = self.dropped.iter().map(|cause| format!("during the replay, {cause}"));
+        let clauses = Vec::from_iter(dropped.chain(self.causes.iter().cloned()));
+        (!clauses.is_empty()).then(|| clauses.join("; "))
+    }
+
+    fn add(&mut self, cause: String) {
+        if self.causes.len() < MAX_UNVERIFIED {
+            self.causes.insert(cause);
+        }
+    }
+}
+
+/// Times count from any fixed moment, and never decrease.
+#[derive(Debug)]
+pub(crate) struct TargetMonitor {
+    query: ExitQuery,
+    vhost: VhostState,
+    read_at: Duration,
+    messages: OutgoingMessages,
+    exits: TargetExits,
+    /// The number of changes of `messages`.
+    revision: u64,
+    /// Whether `messages` have changed since `exits` were listed.
+    is_outdated: bool,
+    /// The number of moved messages at each check that has shown more of them, since the statistics were collected.
+    moves: VecDeque<(Duration, u64)>,
+    has_moved: bool,
+    last_check: Duration,
+    /// Since when the last moved messages are known to wait in a queue in which they expire.
+    expiring_since: Option<Duration>,
+    /// Whether they were taken in time.
+    were_taken: bool,
+    unverified: UnverifiedExits,
+}
+
+impl TargetMonitor {
+    pub(crate) fn new(
+        query: ExitQuery,
+        messages: OutgoingMessages,
+        vhost: VhostState,
+        now: Duration,
+    ) -> Self {
+        Self {
+            exits: list_exits(&vhost, &query, &messages),
+            query,
+            vhost,
+            read_at: now,
+            messages,
+            revision: 0,
+            is_outdated: false,
+            last_check: now,
+            moves: VecDeque::new(),
+            has_moved: false,
+            expiring_since: None,
+            were_taken: true,
+            unverified: UnverifiedExits::default(),
+        }
+    }
+
+    /// Adds a message that is about to move.
+    pub(crate) fn add(&mut self, message: &Outgoing) {
+        if self.messages.add(message) {
+            self.revision += 1;
+            self.is_outdated = true;
+        }
+    }
+
+    /// Changes when a message is added that earlier permits don't cover.
+    pub(crate) fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    pub(crate) fn exits(&self) -> &TargetExits {
+        &self.exits
+    }
+
+    /// The exits in another state of the vhost.
+    pub(crate) fn exits_in(&self, vhost: &VhostState) -> TargetExits {
+        list_exits(vhost, &self.query, &self.messages)
+    }
+
+    /// Lists the exits for the added messages. Returns the queues whose statistics are missing.
+    pub(crate) fn update_exits(&mut self) -> BTreeSet<String> {
+        if self.is_outdated {
+            self.list_again();
+        }
+        self.exits
+            .examined
+            .iter()
+            .filter(|name| !self.vhost.statistics.contains_key(*name))
+            .cloned()
+            .collect()
+    }
+
+    pub(crate) fn add_statistics(&mut self, statistics: impl IntoIterator<Item = (String, QueueStatistics)>) {
+        self.vhost.statistics.extend(statistics);
+        self.list_again();
+    }
+
+    pub(crate) fn replace_vhost(&mut self, vhost: VhostState, now: Duration) {
+        if self.has_moved {
+            self.record_exits();
+        }
+        self.vhost = vhost;
+        self.read_at = now;
+        let before = std::mem::take(&mut self.exits.targets);
+        self.list_again();
+        if !self.has_moved {
+            return;
+        }
+        for deleted in before.iter().filter(|name| self.vhost.queue(name).is_none()) {
+            self.unverified.add(format!("{deleted:?} was deleted during the replay"));
+        }
+        self.record_exits();
+    }
+
+    fn list_again(&mut self) {
+        self.exits = self.exits_in(&self.vhost);
+        self.is_outdated = false;
+    }
+
+    fn record_exits(&mut self) {
+        for exit in &self.exits.exits {
+            match &exit.effect {
+                ExitEffect::Keeps
+                | ExitEffect::NeedsPace(PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. }) => {}
+                ExitEffect::Drops => drop(self.unverified.dropped.get_or_insert_with(|| exit.cause.clone())),
+                // No pace protects the last messages from a consumer that stops.
+                ExitEffect::NeedsPace(PaceRule::Expiring { .. } | PaceRule::Temporary(_))
+                | ExitEffect::Unverified
+                | ExitEffect::Accepted => self.unverified.add(exit.cause.clone()),
+            }
+        }
+    }
+
+    /// The exits that moved messages may have taken unseen, by all reads so far.
+    pub(crate) fn unverified(&mut self) -> UnverifiedExits {
+        self.record_exits();
+        self.unverified.clone()
+    }
+
+    /// `depths` has the [counted queues](TargetExits::counted_queues), counted after `run` was taken.
+    pub(crate) fn permit(&mut self, depths: &QueueDepths, run: RunDepth, now: Duration) -> TargetPermit {
+        let recently_moved = self.record_moves(run.moved, now);
+        if now > std::mem::replace(&mut self.last_check, now) + MAX_CHECK_GAP {
+            self.expiring_since = None;
+            self.were_taken = true;
+        }
+        if let Some(exit) = self.exits.dropping() {
+            return TargetPermit::Unsafe(exit.refusal());
+        }
+        let measured = PaceMeasurements {
+            vhost: &self.vhost,
+            depths,
+            largest: self.messages.largest,
+            recently_moved,
+            held: run.held,
+            min_replayed_depth: run.at_least,
+        };
+        let mut allowance = u64::MAX;
+        let mut hold = None;
+        let mut is_expiring = false;
+        for (exit, rule) in self.exits.rules() {
+            let allowed = rule.allowance(&measured);
+            if let PaceRule::Expiring { queue, ttl } = rule {
+                // A check shows a move only after a moment, and must not take its expiry for a delivery.
+                if self.expiring_since.is_some_and(|since| since + *ttl * 3 / 4 <= now) {
+                    return TargetPermit::End(describe_expiry(exit, *ttl));
+                }
+                is_expiring |= allowed.is_err() && depths.get(queue).is_some_and(|depth| depth.ready > 0);
+            }
+            match allowed {
+                Ok(allowed) => allowance = allowance.min(allowed),
+                Err(PaceHold::Passing(why)) => {
+                    hold = hold.or_else(|| Some(describe_wait(exit, rule, &why)));
+                }
+                Err(PaceHold::Lasting(why)) => {
+                    return TargetPermit::Unsafe(format!("{why}: {}", exit.remedies()));
+                }
+            }
+        }
+        self.were_taken |= !is_expiring;
+        let published = self.moves.back().map(|(time, _)| *time);
+        self.expiring_since = published.filter(|_| !self.were_taken);
+        hold.map_or(TargetPermit::Allows(allowance), TargetPermit::Wait)
+    }
+
+    /// Returns the moved messages that the statistics may lack.
+    fn record_moves(&mut self, moved: u64, now: Duration) -> u64 {
+        let last = self.moves.back().map(|(_, count)| *count);
+        if last != Some(moved) {
+            self.moves.push_back((now, moved));
+            self.were_taken = last.is_none();
+        }
+        self.has_moved |= moved > 0;
+        while self.moves.get(1).is_some_and(|(time, _)| *time + STATISTICS_DELAY <= self.read_at) {
+            self.moves.pop_front();
+        }
+        self.moves.front().map_or(0, |(_, before)| moved.saturating_sub(*before))
+    }
+}
+
+fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
+    let why = match rule {
+        PaceRule::Room { .. } | PaceRule::DeadLetterRoom { .. } => why.to_owned(),
+        PaceRule::Expiring { .. } | PaceRule::Temporary(_) => format!("{}; {why}", exit.cause),
+    };
+    format!("{why}: wait for the consumers, or {}", exit.remedies())
+}
+
+fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {
+    format!(
+        "moved messages have waited in {:?} for most of their {} to live, and may expire: check its consumers, or {}",
+        exit.queue,
+        describe_time(ttl),
+        exit.remedies()
+    )
+}

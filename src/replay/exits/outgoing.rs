@@ -1,0 +1,70 @@
+//! The properties of a run's messages that decide which exits they can take.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::replay::message::Outgoing;
+use crate::replay::size;
+
+/// The maximum number of routing keys whose routes are followed.
+pub(super) const MAX_KEYS: usize = 1_000;
+
+/// The bytes of one message. Some queues count only the body towards their limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct MessageSize {
+    pub(crate) body: u64,
+    pub(crate) with_headers: u64,
+}
+
+/// A summary of any number of messages, in bounded memory.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct OutgoingMessages {
+    keys_by_exchange: BTreeMap<String, BTreeSet<String>>,
+    key_count: usize,
+    has_more_keys: bool,
+    pub(super) largest: MessageSize,
+    /// The shortest time to live that a message has of its own.
+    pub(super) expiration: Option<Duration>,
+}
+
+impl OutgoingMessages {
+    /// Returns whether the summary has changed.
+    pub(crate) fn add(&mut self, message: &Outgoing) -> bool {
+        let before = (self.key_count, self.has_more_keys, self.largest, self.expiration);
+        self.add_key(&message.exchange, &message.routing_key);
+        let body = message.body.len() as u64;
+        let with_headers = body + size::header_frame(&message.properties) as u64;
+        self.largest.body = self.largest.body.max(body);
+        self.largest.with_headers = self.largest.with_headers.max(with_headers);
+        let millis = message.properties.expiration.as_ref().and_then(|text| text.parse().ok());
+        self.expiration = self.expiration.into_iter().chain(millis.map(Duration::from_millis)).min();
+        before != (self.key_count, self.has_more_keys, self.largest, self.expiration)
+    }
+
+    fn add_key(&mut self, exchange: &str, key: &str) {
+        if self.keys_by_exchange.get(exchange).is_some_and(|keys| keys.contains(key)) {
+            return;
+        }
+        if self.key_count == MAX_KEYS {
+            self.has_more_keys = true;
+            return;
+        }
+        self.keys_by_exchange.entry(exchange.to_owned()).or_default().insert(key.to_owned());
+        self.key_count += 1;
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.key_count == 0
+    }
+
+    /// Whether [`Self::publishes`] omits some.
+    pub(super) fn has_more_keys(&self) -> bool {
+        self.has_more_keys
+    }
+
+    /// Each exchange with each of its routing keys.
+    pub(super) fn publishes(&self) -> impl Iterator<Item = (&str, &str)> {
+        let by_exchange = self.keys_by_exchange.iter();
+        by_exchange.flat_map(|(exchange, keys)| keys.iter().map(|key| (exchange.as_str(), key.as_str())))
+    }
+}

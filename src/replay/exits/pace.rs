@@ -1,0 +1,232 @@
+//! How many messages a queue can take before one of its exits drops a message.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::MIN_RETENTION;
+use super::outgoing::MessageSize;
+use super::vhost::{LengthLimits, QueueStatistics, VhostState};
+use crate::replay::count::Count;
+use crate::topology::names;
+
+/// A temporary queue holds only as many ready messages as its consumers finish in this time.
+const TEMPORARY_BACKLOG: Duration = Duration::from_secs(1);
+
+/// A run leaves one in so many places of a limit to other publishers.
+const RESERVE_DIVISOR: u64 = 5;
+
+impl LengthLimits {
+    fn size_of(self, message: MessageSize) -> u64 {
+        if self.counts_header_bytes { message.with_headers } else { message.body }
+    }
+}
+
+/// The condition under which an exit drops no message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum PaceRule {
+    /// The queue stays within its limits.
+    Room { queue: String, limits: LengthLimits, leaves_reserve: bool },
+    /// The receiver has room for every message of the target. If it `is_replayed`, each moved message frees its place.
+    DeadLetterRoom { target: String, receiver: String, limits: LengthLimits, is_replayed: bool },
+    /// Consumers take each message within half of its time to live.
+    Expiring { queue: String, ttl: Duration },
+    /// Few messages wait in a queue that can disappear.
+    Temporary(String),
+}
+
+/// The current counts of a queue.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct QueueDepth {
+    pub(crate) ready: u64,
+    pub(crate) consumers: u64,
+    /// Whether they come from the statistics, because the user may not declare the queue passively.
+    pub(crate) is_delayed: bool,
+}
+
+/// A queue that can't be counted has no entry.
+pub(crate) type QueueDepths = BTreeMap<String, QueueDepth>;
+
+/// Why a rule permits no message now, as a clause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum PaceHold {
+    /// Consumers, or the next statistics, can end it.
+    Passing(String),
+    Lasting(String),
+}
+
+/// Everything that the rules measure.
+pub(super) struct PaceMeasurements<'a> {
+    pub(super) vhost: &'a VhostState,
+    pub(super) depths: &'a QueueDepths,
+    pub(super) largest: MessageSize,
+    /// The moved messages that the statistics may lack.
+    pub(super) recently_moved: u64,
+    /// The messages of the replayed queue that the run holds, and the fewest that this queue has.
+    pub(super) held: u64,
+    pub(super) min_replayed_depth: u64,
+}
+
+/// The ready and unacknowledged messages of a queue. Requeued messages count towards its limits again.
+struct QueueContents {
+    messages: u64,
+    bytes: Count,
+}
+
+impl PaceRule {
+    pub(super) fn queues(&self) -> Vec<&str> {
+        match self {
+            Self::Room { queue, .. } | Self::Expiring { queue, .. } | Self::Temporary(queue) => vec![queue],
+            Self::DeadLetterRoom { target, receiver, .. } => vec![target, receiver],
+        }
+    }
+
+    /// The number of messages that may move, which is at least one.
+    pub(super) fn allowance(&self, measured: &PaceMeasurements<'_>) -> Result<u64, PaceHold> {
+        match self {
+            Self::Room { queue, limits, leaves_reserve } => measured.room(queue, *limits, *leaves_reserve),
+            Self::DeadLetterRoom { target, receiver, limits, is_replayed } => {
+                measured.dead_letter_room(target, receiver, *limits, *is_replayed)
+            }
+            // Such a queue stores messages until a consumer starts.
+            Self::Expiring { queue, ttl } if *ttl >= MIN_RETENTION && measured.is_unused(queue)? => {
+                Ok(u64::MAX)
+            }
+            Self::Expiring { queue, ttl } => measured.short_backlog(queue, *ttl / 2),
+            Self::Temporary(queue) => measured.short_backlog(queue, TEMPORARY_BACKLOG),
+        }
+    }
+}
+
+impl PaceMeasurements<'_> {
+    fn depth(&self, queue: &str) -> Result<QueueDepth, PaceHold> {
+        self.depths
+            .get(queue)
+            .copied()
+            .ok_or_else(|| PaceHold::Passing(format!("{queue:?} can't be counted")))
+    }
+
+    fn statistics(&self, queue: &str) -> QueueStatistics {
+        self.vhost.statistics.get(queue).cloned().unwrap_or_default()
+    }
+
+    /// The ready messages of a queue that gets the moved messages.
+    fn ready_in_target(&self, queue: &str) -> Result<u64, PaceHold> {
+        let depth = self.depth(queue)?;
+        Ok(depth.ready + if depth.is_delayed { self.recently_moved } else { 0 })
+    }
+
+    fn target_contents(&self, queue: &str, size: u64) -> Result<QueueContents, PaceHold> {
+        let statistics = self.statistics(queue);
+        let messages = self.ready_in_target(queue)? + statistics.unacknowledged.unwrap_or_default();
+        let bytes = estimate_bytes(queue, &statistics, messages, self.recently_moved, size);
+        Ok(QueueContents { messages, bytes })
+    }
+
+    fn receiver_contents(
+        &self,
+        queue: &str,
+        size: u64,
+        is_replayed: bool,
+    ) -> Result<QueueContents, PaceHold> {
+        let statistics = self.statistics(queue);
+        let ready = self.depth(queue)?.ready;
+        let messages = match is_replayed {
+            // Messages in transit to the run are neither ready nor held.
+            true => (ready + self.held).max(self.min_replayed_depth),
+            false => ready + statistics.unacknowledged.unwrap_or_default(),
+        };
+        Ok(QueueContents { messages, bytes: estimate_bytes(queue, &statistics, messages, 0, size) })
+    }
+
+    fn room(&self, queue: &str, limits: LengthLimits, leaves_reserve: bool) -> Result<u64, PaceHold> {
+        let size = limits.size_of(self.largest);
+        let contents = self.target_contents(queue, size)?;
+        let usable = |limit: u64| if leaves_reserve { limit - limit / RESERVE_DIVISOR } else { limit };
+        let mut room =
+            limits.messages.map_or(u64::MAX, |limit| usable(limit).saturating_sub(contents.messages));
+        if let Some(limit) = limits.bytes {
+            // One large message may use the reserve of an empty queue.
+            let usable =
+                if contents.messages == 0 { usable(limit).max(size.min(limit)) } else { usable(limit) };
+            room = room.min(fitting(usable.saturating_sub(known(&contents.bytes)?), size));
+        }
+        at_least_one(room, || format!("{queue:?} is nearly full, and would drop or refuse messages"))
+    }
+
+    fn dead_letter_room(
+        &self,
+        target: &str,
+        receiver: &str,
+        limits: LengthLimits,
+        is_replayed: bool,
+    ) -> Result<u64, PaceHold> {
+        let size = limits.size_of(self.largest);
+        let waiting = self.target_contents(target, size)?;
+        let stored = self.receiver_contents(receiver, size, is_replayed)?;
+        let full = || format!("{receiver:?} has no room for the messages of {target:?} if they fail");
+        let left = |limit: u64, used: u64| limit.checked_sub(used).ok_or_else(|| PaceHold::Passing(full()));
+        let mut room = u64::MAX;
+        if let Some(limit) = limits.messages {
+            if is_replayed && self.depth(receiver)?.ready > limit {
+                let why = format!(
+                    "{receiver:?} is above its limit of {limit} messages, so one that fails again is lost"
+                );
+                return Err(PaceHold::Lasting(why));
+            }
+            room = left(limit, stored.messages + waiting.messages)?;
+        }
+        if let Some(limit) = limits.bytes {
+            room = room.min(fitting(left(limit, known(&stored.bytes)? + known(&waiting.bytes)?)?, size));
+        }
+        if is_replayed { Ok(u64::MAX) } else { at_least_one(room, full) }
+    }
+
+    fn is_unused(&self, queue: &str) -> Result<bool, PaceHold> {
+        Ok(self.depth(queue)?.consumers == 0 && self.statistics(queue).handled_per_second <= 0.0)
+    }
+
+    /// Permits as many ready messages as the consumers have been seen to finish in `time`, or one.
+    fn short_backlog(&self, queue: &str, time: Duration) -> Result<u64, PaceHold> {
+        if self.is_unused(queue)? {
+            return Err(PaceHold::Passing("it has no consumer".to_owned()));
+        }
+        // The cast saturates, and a rate is never negative.
+        #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
+        let backlog = (self.statistics(queue).handled_per_second * time.as_secs_f64()) as u64;
+        let room = backlog.max(1).saturating_sub(self.ready_in_target(queue)?);
+        at_least_one(room, || "its consumers have not taken the waiting messages".to_owned())
+    }
+}
+
+/// An upper estimate of the size of `messages`. Up to `recent` of them are the run's, of at most `size` bytes each.
+fn estimate_bytes(queue: &str, statistics: &QueueStatistics, messages: u64, recent: u64, size: u64) -> Count {
+    let own = messages.min(recent);
+    if own == messages && statistics.bytes.is_none_or(|bytes| bytes == 0) || messages == 0 {
+        return Count::Complete(own.saturating_mul(size));
+    }
+    // The broker collects a queue's count and its size separately, so one of them can still be zero.
+    let (Some(sized @ 1..), Some(bytes @ 1..)) = (statistics.messages, statistics.bytes) else {
+        return Count::unknown(format!(
+            "the broker has not reported the size of {queue:?}, which a limit depends on"
+        ));
+    };
+    let others = (messages - own).saturating_sub(sized);
+    let newer = own.saturating_mul(size).saturating_add(others.saturating_mul(bytes.div_ceil(sized)));
+    Count::Complete(bytes.saturating_add(newer))
+}
+
+fn known(count: &Count) -> Result<u64, PaceHold> {
+    count.complete().ok_or_else(|| PaceHold::Passing(count.gap().unwrap_or_default().to_owned()))
+}
+
+fn fitting(bytes: u64, size: u64) -> u64 {
+    bytes.checked_div(size).unwrap_or(u64::MAX)
+}
+
+fn at_least_one(room: u64, why: impl FnOnce() -> String) -> Result<u64, PaceHold> {
+    if room > 0 { Ok(room) } else { Err(PaceHold::Passing(why())) }
+}
+
+pub(super) fn describe_time(time: Duration) -> String {
+    names::duration(i64::try_from(time.as_millis()).unwrap_or(i64::MAX))
+}

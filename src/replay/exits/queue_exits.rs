@@ -1,0 +1,261 @@
+//! The exits of one queue that gets messages.
+
+use std::time::Duration;
+
+use super::dead_letters::{DeadLetterEnd, DeadLetterFollower, DeadLetterPath, DeadLetterReason};
+use super::outgoing::OutgoingMessages;
+use super::pace::{PaceRule, describe_time};
+use super::vhost::{VhostQueue, VhostState};
+use super::{
+    ExitEffect, ExitKind, ExitQuery, MIN_RETENTION, REFUSING_LIMIT_CHECK, TargetExit, TargetExits, TargetUse,
+};
+use crate::topology::external::dead_letter_senders;
+use crate::topology::model::QueueType;
+
+/// Checks of a queue's depth are too slow for a shorter time to live.
+const MIN_PACED_TTL: Duration = Duration::from_secs(1);
+
+/// The maximum number of queues that are examined as delay queues of one target.
+const MAX_DELAY_QUEUES: usize = 64;
+
+const DURABLE_TARGET: &str = "move the messages to a durable queue";
+
+/// The kind of an exit, and the name of its finding.
+#[derive(Clone, Copy)]
+struct ExitName(ExitKind, &'static str);
+
+const EXPIRY: ExitName = ExitName(ExitKind::Expiry, "TargetExpires");
+const DELETION: ExitName = ExitName(ExitKind::QueueDeletion, "TargetTemporary");
+const AUTO_ACKNOWLEDGEMENT: ExitName = ExitName(ExitKind::AutoAcknowledgement, "TargetAutoAcknowledges");
+
+pub(super) struct QueueExits<'a> {
+    pub(super) vhost: &'a VhostState,
+    pub(super) query: &'a ExitQuery,
+    pub(super) messages: &'a OutgoingMessages,
+    pub(super) queue: VhostQueue<'a>,
+    pub(super) listed: &'a mut TargetExits,
+}
+
+impl QueueExits<'_> {
+    pub(super) fn add_all(&mut self) {
+        self.add_deletion();
+        self.add_overflow();
+        // An exclusive queue can't be counted, and a stream keeps the messages that it has delivered.
+        if self.queue.declared.exclusive || self.queue.declared.kind == QueueType::Stream {
+            return self.add_unseen_failures();
+        }
+        self.add_expiry();
+        if self.is_consumed() {
+            self.listed.examined.insert(self.queue.name.to_owned());
+            self.add_rejection();
+            self.add_auto_acknowledgement();
+            self.add_delay_queues();
+        }
+    }
+
+    fn is_consumed(&self) -> bool {
+        self.query.target_use == TargetUse::Consumption
+    }
+
+    fn add(&mut self, ExitName(kind, check): ExitName, effect: ExitEffect, cause: String, repair: &str) {
+        let queue = self.queue.name.to_owned();
+        self.listed.exits.push(TargetExit { kind, queue, effect, check, cause, repair: repair.to_owned() });
+    }
+
+    fn add_deletion(&mut self) {
+        let name = self.queue.name;
+        let declared = self.queue.declared;
+        let expires = self.queue.expires();
+        let (effect, when) = match expires {
+            _ if declared.exclusive => (ExitEffect::Drops, "when its connection closes".to_owned()),
+            _ if declared.auto_delete => (self.temporary(), "when its last consumer stops".to_owned()),
+            Some(time) => {
+                let effect = if time < MIN_RETENTION { self.temporary() } else { ExitEffect::Unverified };
+                (effect, format!("after {} without a consumer", describe_time(time)))
+            }
+            None if !declared.durable => (ExitEffect::Unverified, "when its node restarts".to_owned()),
+            None => return,
+        };
+        self.add(
+            DELETION,
+            effect,
+            format!("the broker deletes {name:?} with its messages {when}"),
+            DURABLE_TARGET,
+        );
+    }
+
+    fn temporary(&self) -> ExitEffect {
+        match self.query.target_use {
+            TargetUse::Consumption => ExitEffect::NeedsPace(PaceRule::Temporary(self.queue.name.to_owned())),
+            TargetUse::Storage => ExitEffect::Drops,
+        }
+    }
+
+    pub(super) fn add_overflow(&mut self) {
+        let VhostQueue { name, declared, settings, .. } = &self.queue;
+        let can_be_counted = declared.kind != QueueType::Stream && !declared.exclusive;
+        let Some(limits) = self.queue.limits().filter(|_| can_be_counted) else { return };
+        let name = (*name).to_owned();
+        // A classic queue drops the messages of publishers without confirms, and may dead-letter a copy of ours.
+        let harms_others =
+            declared.kind == QueueType::Classic && (self.is_consumed() || settings.dead_letters_refused());
+        let (check, cause, repair) = match settings.rejects() {
+            true if !harms_others => return,
+            true => (
+                REFUSING_LIMIT_CHECK,
+                format!("{name:?} has a limit and refuses messages when it is full"),
+                "raise its limit",
+            ),
+            false => (
+                "TargetDropsHead",
+                format!("{name:?} has a limit and drops its oldest messages when it is full"),
+                "raise its limit, or set overflow to reject-publish",
+            ),
+        };
+        self.listed.examined.insert(name.clone());
+        let rule = PaceRule::Room { queue: name, limits, leaves_reserve: self.is_consumed() };
+        self.add(ExitName(ExitKind::Overflow, check), ExitEffect::NeedsPace(rule), cause, repair);
+    }
+
+    fn add_expiry(&mut self) {
+        let name = self.queue.name;
+        let own = self.messages.expiration.filter(|_| self.is_consumed());
+        let Some(ttl) = self.queue.message_ttl().into_iter().chain(own).min() else { return };
+        let expire = format!("a message that waits in {name:?} for {} expires", describe_time(ttl));
+        let path = self.follow(DeadLetterReason::Expired);
+        let without_route = DeadLetterEnd::Dropped {
+            cause: "is lost".to_owned(),
+            repair: format!("give {name:?} a dead-letter exchange, or raise the time to live"),
+        };
+        match path.as_ref().map_or(without_route, |path| path.end.clone()) {
+            DeadLetterEnd::Watched => self.add(EXPIRY, ExitEffect::Keeps, expire, ""),
+            DeadLetterEnd::Elsewhere(end) | DeadLetterEnd::Unknown(end) => {
+                self.add(EXPIRY, ExitEffect::Unverified, format!("{expire}, and {end}"), "");
+            }
+            DeadLetterEnd::Dropped { cause, repair } => {
+                let effect = match self.query.target_use {
+                    TargetUse::Consumption if ttl >= MIN_PACED_TTL => {
+                        ExitEffect::NeedsPace(PaceRule::Expiring { queue: name.to_owned(), ttl })
+                    }
+                    TargetUse::Storage if ttl >= MIN_RETENTION => ExitEffect::Unverified,
+                    _ => ExitEffect::Drops,
+                };
+                return self.add(EXPIRY, effect, format!("{expire}, and {cause}"), &repair);
+            }
+        }
+        if let Some(path) = path {
+            self.add_limits(ExitKind::Expiry, path);
+        }
+    }
+
+    fn add_rejection(&mut self) {
+        let name = self.queue.name;
+        let named = |check| ExitName(ExitKind::Rejection, check);
+        let Some(path) = self.follow(DeadLetterReason::Rejected) else {
+            let cause = format!(
+                "{name:?} has no dead-letter exchange, so a message that fails again is kept only if its consumer publishes it"
+            );
+            return self.add(named("NoDeadLetterExchange"), ExitEffect::Unverified, cause, "");
+        };
+        let rejected = format!("a message that is rejected in {name:?}");
+        match &path.end {
+            DeadLetterEnd::Watched => self.add(named("FailuresKept"), ExitEffect::Keeps, rejected, ""),
+            DeadLetterEnd::Elsewhere(end) | DeadLetterEnd::Unknown(end) => {
+                let repair = "test it with select.limit 1 first";
+                self.add(
+                    named("FailuresElsewhere"),
+                    ExitEffect::Unverified,
+                    format!("{rejected} {end}"),
+                    repair,
+                );
+            }
+            DeadLetterEnd::Dropped { cause, repair } => {
+                return self.add(
+                    named("FailuresDropped"),
+                    ExitEffect::Drops,
+                    format!("{rejected} {cause}"),
+                    repair,
+                );
+            }
+        }
+        self.add_limits(ExitKind::Rejection, path);
+    }
+
+    fn add_unseen_failures(&mut self) {
+        if self.is_consumed() {
+            let cause = format!("the failures in {:?} can't be seen", self.queue.name);
+            self.add(
+                ExitName(ExitKind::Rejection, "NoDeadLetterExchange"),
+                ExitEffect::Unverified,
+                cause,
+                "",
+            );
+        }
+    }
+
+    fn follow(&mut self, reason: DeadLetterReason) -> Option<DeadLetterPath> {
+        let mut follower = DeadLetterFollower::new(self.vhost, self.query, reason);
+        let path = follower.follow_all(&self.queue, self.messages)?;
+        self.listed.examined.extend(follower.examined);
+        if self.query.has_own_retries {
+            self.listed.delay_queues.extend(path.delay_queues.iter().cloned());
+        }
+        Some(path)
+    }
+
+    /// Each queue on the path needs room for all messages of the target.
+    fn add_limits(&mut self, kind: ExitKind, path: DeadLetterPath) {
+        let name = self.queue.name;
+        for (receiver, limits) in path.limited {
+            let is_replayed = self.query.replayed_queue.as_ref() == Some(&receiver);
+            let check = if is_replayed { "OriginFills" } else { "FailureQueueFills" };
+            let cause =
+                format!("{receiver:?} has a limit, and drops dead letters of {name:?} when it is full");
+            let repair = format!("raise the limit of {receiver:?}");
+            let rule = PaceRule::DeadLetterRoom { target: name.to_owned(), receiver, limits, is_replayed };
+            self.listed.examined.insert(name.to_owned());
+            self.add(ExitName(kind, check), ExitEffect::NeedsPace(rule), cause, &repair);
+        }
+    }
+
+    fn add_auto_acknowledgement(&mut self) {
+        let name = self.queue.name;
+        let statistics = self.vhost.statistics.get(name).filter(|statistics| statistics.consumers.is_some());
+        match statistics {
+            Some(statistics) if statistics.has_auto_acknowledgement => {
+                let cause = format!(
+                    "a consumer of {name:?} uses automatic acknowledgement, so a message that it fails or buffers when it stops is lost"
+                );
+                self.add(
+                    AUTO_ACKNOWLEDGEMENT,
+                    ExitEffect::Unverified,
+                    cause,
+                    "let it acknowledge after its work",
+                );
+            }
+            Some(_) => {}
+            None => {
+                let cause =
+                    format!("the broker does not report whether the consumers of {name:?} acknowledge");
+                let named = ExitName(ExitKind::AutoAcknowledgement, "ConsumersUnknown");
+                self.add(named, ExitEffect::Unverified, cause, "");
+            }
+        }
+    }
+
+    /// A consumer can publish a failed message to any queue without consumers that dead-letters to its work queue.
+    fn add_delay_queues(&mut self) {
+        if !self.query.has_own_retries {
+            return;
+        }
+        let senders = dead_letter_senders(self.queue.name, &self.vhost.observed, &self.vhost.policies);
+        let is_watched = |name: &str| self.query.failure_queues.iter().any(|watched| watched == name);
+        let others = senders.into_iter().filter(|(name, queue)| !is_watched(name) && !queue.exclusive);
+        for (name, _) in others.take(MAX_DELAY_QUEUES) {
+            self.listed.examined.insert(name.to_owned());
+            if self.vhost.consumers(name).is_none_or(|count| count == 0) {
+                self.listed.delay_queues.insert(name.to_owned());
+            }
+        }
+    }
+}

@@ -1,0 +1,34 @@
+//! What a user can do about an exit that holds a run back.
+
+use super::{ExitKind, TargetExit};
+
+impl ExitKind {
+    /// The values of `spec.acceptLoss` and of `--accept-loss`. `None` for an exit that never holds a run back.
+    const fn names(self) -> Option<(&'static str, &'static str)> {
+        match self {
+            Self::Rejection => Some(("Rejection", "rejection")),
+            Self::Expiry => Some(("Expiry", "expiry")),
+            Self::Overflow => Some(("Overflow", "overflow")),
+            Self::QueueDeletion => Some(("QueueDeletion", "queue-deletion")),
+            Self::OtherRoute | Self::AutoAcknowledgement => None,
+        }
+    }
+}
+
+impl TargetExit {
+    /// The repair, and how to accept the loss instead.
+    pub(super) fn remedies(&self) -> String {
+        let repair = &self.repair;
+        match self.kind.names() {
+            Some((field, flag)) => {
+                format!("{repair}. To accept the loss, use --accept-loss {flag} (acceptLoss: [{field}])")
+            }
+            None => repair.clone(),
+        }
+    }
+
+    /// Why no message may move through an exit that drops.
+    pub(crate) fn refusal(&self) -> String {
+        format!("{}: {}", self.cause, self.remedies())
+    }
+}

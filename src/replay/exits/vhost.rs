@@ -1,0 +1,96 @@
+//! One read of a vhost, as the exits see it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::topology::effective::PolicyIndex;
+use crate::topology::model::QueueType;
+use crate::topology::observed::{BrokerFacts, Observed, ObservedQueue};
+use crate::topology::queue_settings::QueueSettings;
+use crate::topology::routes::DeadLetterRoute;
+
+/// The broker's statistics of a queue, which are some seconds old. `None` is a value that it has not reported.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct QueueStatistics {
+    /// Ready and unacknowledged messages.
+    pub(crate) messages: Option<u64>,
+    /// The size of those messages.
+    pub(crate) bytes: Option<u64>,
+    pub(crate) unacknowledged: Option<u64>,
+    pub(crate) consumers: Option<u64>,
+    /// Whether a consumer, or a client that polls, takes messages without acknowledging them.
+    pub(crate) has_auto_acknowledgement: bool,
+    /// The messages that consumers finish per second.
+    pub(crate) handled_per_second: f64,
+}
+
+/// The declarations of a vhost, and the statistics of some of its queues.
+#[derive(Clone, Debug)]
+pub(crate) struct VhostState {
+    pub(super) observed: Observed,
+    pub(super) policies: PolicyIndex,
+    /// `None` stands for any version from 4.0 on.
+    broker: Option<BrokerFacts>,
+    pub(crate) statistics: BTreeMap<String, QueueStatistics>,
+}
+
+impl VhostState {
+    pub(crate) fn new(observed: Observed, broker: Option<BrokerFacts>) -> Self {
+        Self { policies: PolicyIndex::of(&observed), observed, broker, statistics: BTreeMap::new() }
+    }
+
+    pub(super) fn queue<'a>(&'a self, name: &str) -> Option<VhostQueue<'a>> {
+        let (name, declared) = self.observed.queues.get_key_value(name)?;
+        Some(VhostQueue {
+            name,
+            declared,
+            settings: QueueSettings::new(name, declared, &self.policies, self.broker.as_ref()),
+            dead_letter_route: DeadLetterRoute::of(name, declared, &self.policies),
+            counts_header_bytes: declared.kind == QueueType::Quorum
+                && self.broker.as_ref().is_none_or(BrokerFacts::limits_header_bytes),
+        })
+    }
+
+    /// The number of consumers, if the statistics have it.
+    pub(super) fn consumers(&self, queue: &str) -> Option<u64> {
+        self.statistics.get(queue)?.consumers
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LengthLimits {
+    pub(super) messages: Option<u64>,
+    pub(super) bytes: Option<u64>,
+    pub(super) counts_header_bytes: bool,
+}
+
+/// A queue with its effective settings.
+pub(super) struct VhostQueue<'a> {
+    pub(super) name: &'a str,
+    pub(super) declared: &'a ObservedQueue,
+    pub(super) settings: QueueSettings<'a>,
+    pub(super) dead_letter_route: Option<DeadLetterRoute<'a>>,
+    counts_header_bytes: bool,
+}
+
+impl VhostQueue<'_> {
+    pub(super) fn message_ttl(&self) -> Option<Duration> {
+        self.duration("message-ttl")
+    }
+
+    /// The time without consumers after which the broker deletes the queue.
+    pub(super) fn expires(&self) -> Option<Duration> {
+        self.duration("expires")
+    }
+
+    fn duration(&self, key: &str) -> Option<Duration> {
+        self.settings.lowest(key).map(|millis| Duration::from_millis(millis.unsigned_abs()))
+    }
+
+    pub(super) fn limits(&self) -> Option<LengthLimits> {
+        let messages = self.settings.lowest("max-length").map(i64::unsigned_abs);
+        let bytes = self.settings.lowest("max-length-bytes").map(i64::unsigned_abs);
+        messages.or(bytes)?;
+        Some(LengthLimits { messages, bytes, counts_header_bytes: self.counts_header_bytes })
+    }
+}

@@ -23,6 +23,8 @@ mod read_safety;
 mod replay;
 mod replay_plan;
 mod restore;
+#[path = "../support/seeded.rs"]
+mod seeded;
 #[path = "../support/broker.rs"]
 mod support;
 #[path = "../support/tls_listener.rs"]

@@ -71,6 +71,7 @@ mod replay_consent;
 mod replay_control;
 mod replay_edit;
 mod replay_examples;
+mod replay_exits;
 mod replay_input;
 mod replay_kill;
 mod replay_ledger;
@@ -82,6 +83,8 @@ mod replay_sums;
 mod replicas;
 mod rights;
 mod runbooks;
+#[path = "../support/seeded.rs"]
+mod seeded;
 mod shared;
 mod size;
 mod soak;

@@ -287,6 +287,13 @@ updates:
 refused:
   - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
 ---
+case: acceptLoss is added
+base: replay
+updates:
+  - {spec: {acceptLoss: [Expiry]}}
+refused:
+  - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
+---
 case: allowFanout is removed
 base: replay
 manifest: {spec: {allowFanout: true}}

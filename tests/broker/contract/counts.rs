@@ -30,3 +30,23 @@ async fn a_queue_whose_leader_is_silent_is_not_taken_for_empty(#[values(V43, V40
     })
     .await;
 }
+
+/// The exits of a target rely on this: only a classic queue needs room for the messages that fail again.
+#[rstest]
+#[tokio::test]
+async fn full_queue_drops_dead_letters_only_if_it_is_classic(#[values(V43, V40)] version: Version) {
+    in_vhost(version, "full-dlq", async |v| {
+        for (name, kind) in [("classic", QueueType::Classic), ("quorum", QueueType::Quorum)] {
+            v.queue(name, kind, [("x-max-length", 2.into()), ("x-overflow", "reject-publish".into())]).await;
+            v.bind("amq.fanout", name, "", []).await;
+        }
+        v.queue("work", QueueType::Classic, [("x-dead-letter-exchange", "amq.fanout".into())]).await;
+        for count in 1..=6 {
+            v.publish("", "work").await;
+            v.reject("work").await;
+            v.wait_ready("quorum", count).await;
+        }
+        assert_eq!(v.ready("classic").await, 2);
+    })
+    .await;
+}

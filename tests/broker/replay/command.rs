@@ -21,11 +21,11 @@ use crate::support::Version::{self, V40, V43};
 use crate::support::{Vhost, eventually, in_vhost};
 use crate::tls_listener::{Listener, Protocol, Shows};
 
-fn directory(v: &Vhost) -> PathBuf {
+pub(super) fn directory(v: &Vhost) -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join(&v.name)
 }
 
-fn command(v: &Vhost, words: &str) -> Command {
+pub(super) fn command(v: &Vhost, words: &str) -> Command {
     let endpoint = v.version.endpoint();
     let mut command = redrive(&words.split(' ').collect::<Vec<_>>());
     command.args(["--broker", &endpoint.base_url(), "--username", &endpoint.credentials.username]);

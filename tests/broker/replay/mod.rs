@@ -6,6 +6,7 @@ mod asked;
 mod command;
 mod guards;
 pub(crate) mod lab;
+mod ledger;
 mod limits;
 mod loss;
 mod moves;

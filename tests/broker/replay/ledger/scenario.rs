@@ -1,0 +1,131 @@
+//! The target of one round, and what changes in it.
+
+use lapin::BasicProperties;
+use redrive::topology::model::QueueType::Classic;
+use serde_json::json;
+
+use super::super::lab::{DLQ, WORK};
+use super::consumer::Behaviour;
+use crate::seeded::{Choices, kinds};
+use crate::support::{Vhost, encode};
+
+/// The dead letters have the ids below this number, and live messages the following ones.
+pub(super) const DEAD_LETTERS: usize = 30;
+
+const LIVE_MESSAGES: usize = 9;
+
+kinds!(TargetSetting: Ordinary, NoExchange, Unbound, Expiring, ExpiringToDlq, FewMessages, FewBytes, FullDlq);
+kinds!(Moment: Never, Prompt, Run);
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Change {
+    Setting(TargetSetting),
+    Behaviour(Behaviour),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Scenario {
+    pub(super) setting: TargetSetting,
+    pub(super) behaviour: Behaviour,
+    pub(super) moment: Moment,
+    pub(super) change: Change,
+}
+
+impl Scenario {
+    pub(super) fn draw(choices: &mut Choices) -> Self {
+        let setting = choices.pick_unused(TargetSetting::ALL);
+        let behaviour = choices.pick_unused(Behaviour::ALL);
+        // A consumer can't change its mode of acknowledgement.
+        let change = match behaviour == Behaviour::AutoAcknowledges || choices.below(3) > 0 {
+            true => Change::Setting(choices.pick(TargetSetting::ALL)),
+            false => Change::Behaviour(choices.pick(&[
+                Behaviour::Acknowledges,
+                Behaviour::Rejects,
+                Behaviour::Stalls,
+            ])),
+        };
+        Self { setting, behaviour, moment: choices.pick_unused(Moment::ALL), change }
+    }
+
+    fn has_setting(&self, wanted: TargetSetting) -> bool {
+        self.setting == wanted
+            || self.moment != Moment::Never
+                && matches!(self.change, Change::Setting(later) if later == wanted)
+    }
+
+    fn has_behaviour(&self, wanted: Behaviour) -> bool {
+        self.behaviour == wanted
+            || self.moment != Moment::Never
+                && matches!(self.change, Change::Behaviour(later) if later == wanted)
+    }
+
+    fn changes_setting_during_run(&self) -> bool {
+        self.moment == Moment::Run && matches!(self.change, Change::Setting(_))
+    }
+
+    /// Whether no check before a move can save every message, so that some may be only in the archive.
+    pub(super) fn may_need_the_archive(&self) -> bool {
+        let lacks_route =
+            self.has_setting(TargetSetting::NoExchange) || self.has_setting(TargetSetting::Expiring);
+        self.changes_setting_during_run()
+            || self.has_behaviour(Behaviour::AutoAcknowledges)
+            || lacks_route && self.has_behaviour(Behaviour::Rejects)
+            || self.has_setting(TargetSetting::Expiring)
+                && (self.has_behaviour(Behaviour::Stalls) || self.has_behaviour(Behaviour::Slow))
+    }
+
+    pub(super) async fn declare(&self, v: &Vhost) {
+        v.queue(DLQ, Classic, []).await;
+        v.queue(WORK, Classic, []).await;
+        v.exchange("dlx", "fanout", []).await;
+        v.exchange("unbound", "fanout", []).await;
+        v.bind("dlx", DLQ, "", []).await;
+        for id in 0..DEAD_LETTERS {
+            publish(v, DLQ, id, 1_000).await;
+        }
+        self.setting.apply(v).await;
+    }
+
+    /// Returns the ids. There are none where the target would drop them without a replay.
+    pub(super) async fn publish_live(&self, v: &Vhost) -> Vec<usize> {
+        if self.changes_setting_during_run() || self.has_setting(TargetSetting::Expiring) {
+            return Vec::new();
+        }
+        let ids = Vec::from_iter(DEAD_LETTERS..DEAD_LETTERS + LIVE_MESSAGES);
+        for id in &ids {
+            publish(v, WORK, *id, 10_500).await;
+        }
+        ids
+    }
+}
+
+impl TargetSetting {
+    pub(super) async fn apply(self, v: &Vhost) {
+        let work = match self {
+            Self::Ordinary | Self::FullDlq => json!({"dead-letter-exchange": "dlx"}),
+            Self::NoExchange => json!({"max-length": 1_000}),
+            Self::Unbound => json!({"dead-letter-exchange": "unbound"}),
+            Self::Expiring => json!({"message-ttl": 8_000}),
+            Self::ExpiringToDlq => json!({"message-ttl": 8_000, "dead-letter-exchange": "dlx"}),
+            Self::FewMessages => json!({"max-length": 15, "dead-letter-exchange": "dlx"}),
+            Self::FewBytes => json!({"max-length-bytes": 100_000, "dead-letter-exchange": "dlx"}),
+        };
+        let limit = if self == Self::FullDlq { DEAD_LETTERS } else { 1_000 };
+        let dead = json!({"max-length": limit, "overflow": "reject-publish"});
+        for (queue, definition) in [(WORK, work), (DLQ, dead)] {
+            let policy =
+                json!({"pattern": format!("^{queue}$"), "definition": definition, "apply-to": "queues"});
+            let (status, text) =
+                v.raw("PUT", &format!("/api/policies/{}/{queue}", encode(&v.name)), Some(policy)).await;
+            assert!(status < 300, "{text}");
+        }
+    }
+}
+
+async fn publish(v: &Vhost, queue: &str, id: usize, size: usize) {
+    let properties = BasicProperties::default().with_message_id(id.to_string().into());
+    let body = vec![b'x'; size];
+    let confirm =
+        v.channel.basic_publish("".into(), queue.into(), Default::default(), &body, properties).await;
+    assert!(confirm.unwrap().await.unwrap().is_ack());
+}

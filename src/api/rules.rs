@@ -115,7 +115,14 @@ pub(crate) const BREAKER_NEEDS_RETRIES: &str = "the circuit breaker pauses the r
 pub(crate) const RECOVERY_NEEDS_TARGET: &str =
     "recovery replays to the work queue: add WorkQueue to replayPolicy.allowedTargets, or leave out recovery";
 
-const PIPELINE: [(&str, &str); 15] = [
+const PIPELINE: [(&str, &str); 16] = [
+    (
+        concat!(
+            unset!("replayPolicy", "keepOriginals"),
+            " || !self.replayPolicy.keepOriginals || has(self.replayPolicy.originalsQueue)"
+        ),
+        KEEP_ORIGINALS_NEEDS_QUEUE,
+    ),
     (
         concat!(
             unset!("replayPolicy", "allowEdit"),
@@ -345,7 +352,7 @@ pub(super) fn select() -> Value {
 }
 
 /// The fields of a DlqReplay that never change and may be left out.
-const REPLAY_IMMUTABLE: [&str; 19] = [
+const REPLAY_IMMUTABLE: [&str; 20] = [
     "from",
     "to",
     "select",
@@ -357,6 +364,7 @@ const REPLAY_IMMUTABLE: [&str; 19] = [
     "allowFanout",
     "allowIncompatible",
     "acceptLoss",
+    "stringHeaders",
     "dryRun",
     "requestedBy",
     "notBefore",
@@ -369,6 +377,7 @@ const REPLAY_IMMUTABLE: [&str; 19] = [
 ];
 
 pub(crate) const EDIT_NEEDS_QUEUE: &str = "replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue";
+pub(crate) const KEEP_ORIGINALS_NEEDS_QUEUE: &str = "replayPolicy.keepOriginals needs a queue for the original messages: declare a durable queue, and name it in replayPolicy.originalsQueue";
 pub(super) const EMPTY_EDIT: &str = "the edit changes nothing: write setHeaders, removeHeaders or patch";
 pub(super) const HEADER_NAME: &str = "a header's name has 1 to 127 bytes, and no control characters";
 pub(super) const HEADER_TWICE: &str = "a header is set or removed twice: name it once";

@@ -160,6 +160,10 @@ pub(super) struct ReplayArguments {
     )]
     accept_loss: Vec<super::accept_loss::ExitArgument>,
 
+    /// Write all of Redrive's headers as strings, for consumers that accept no other type.
+    #[arg(long, help_heading = "Source and target")]
+    string_headers: bool,
+
     #[command(flatten)]
     select: SelectionArguments,
 

@@ -1,7 +1,7 @@
 //! Checks fields that exclude each other. The API server's rules refuse them, and
 //! `topology::validate` can't: its input no longer has these fields.
 
-use crate::api::rules::{EDIT_NEEDS_QUEUE, EXTERNAL_DLQ};
+use crate::api::rules::{EDIT_NEEDS_QUEUE, EXTERNAL_DLQ, KEEP_ORIGINALS_NEEDS_QUEUE};
 use crate::api::{ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source, check_trace_url};
 
 /// A field below `spec` and what to write instead.
@@ -17,6 +17,9 @@ pub(super) fn check(spec: &RetryPipelineSpec) -> Vec<RuleViolation> {
     found.extend(external_dlq(spec));
     if let Some(policy) = &spec.replay_policy {
         let has_parking_lot = spec.dead_letter.as_ref().is_some_and(|dlq| dlq.parking_lot);
+        if policy.keep_originals && policy.originals_queue.is_none() {
+            found.push(("replayPolicy", KEEP_ORIGINALS_NEEDS_QUEUE));
+        }
         if policy.allow_edit && policy.originals_queue.is_none() && !has_parking_lot {
             found.push(("replayPolicy", EDIT_NEEDS_QUEUE));
         }

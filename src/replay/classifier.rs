@@ -5,8 +5,9 @@ use std::cell::Cell;
 use jiff::{SignedDuration, Timestamp};
 
 use super::compatibility::{CompatibilityRules, ConsumerPreparation, IncompatibleFormat, check_amqp10};
-use super::edit::{AppliedEdit, EditFailure, MessageEdit};
+use super::edit::{AppliedChanges, AppliedEdit, EditFailure, MessageEdit};
 use super::fingerprint::Fingerprint;
+use super::header_types::{HeaderTypes, read_integer};
 use super::message::{HeaderValue, Message, Outgoing};
 use super::origin;
 use super::pipeline_queues::PipelineQueues;
@@ -27,7 +28,7 @@ pub trait MessageClassifier: Send + 'static {
     /// Classifies a message. Called off the task that does the IO.
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision;
 
-    /// The edit of the message for which [`Self::classify`] has just decided on a publish.
+    /// The edit and the original of the message for which [`Self::classify`] has just decided on a publish or a discard.
     fn take_edit(&mut self) -> Option<AppliedEdit> {
         None
     }
@@ -38,7 +39,7 @@ pub trait MessageClassifier: Send + 'static {
 #[must_use]
 pub fn was_moved_by(message: &Message, request: &str, fence: RunFence) -> bool {
     let header = |name| message.properties.header(name);
-    let moved_at = header(header::AT).and_then(HeaderValue::as_count);
+    let moved_at = header(header::AT).and_then(read_integer);
     header(header::REQUEST).and_then(HeaderValue::as_text) == Some(request)
         && moved_at.is_some_and(|moved_at| moved_at >= fence.time)
 }
@@ -217,17 +218,20 @@ impl ReplayClassifier {
     }
 
     fn route(&self, mut message: Message, fence: RunFence) -> MessageDecision {
+        self.applied_edit.set(None);
         if self.target == ReplayTarget::Discard {
-            return MessageDecision::Discard;
+            return self.discard(message);
         }
         if let (ReplayTarget::Queue(queue), true) = (&self.target, self.compatibility.only_stores) {
-            let to = PublishAddress { exchange: "", routing_key: queue };
-            return self.publish_to(message, to, Purpose::Quarantine);
+            return self.set_aside(message, queue);
         }
         let criteria = self.selection.criteria();
         if criteria.leaves_superseded(&message) {
             return MessageDecision::Leave(KeptReason::Superseded);
         }
+        // Recovery counts its replay in the message, and the original must not have that count.
+        let needs_original = self.changing_edit().is_some() || self.originals_queue().is_some();
+        let original = needs_original.then(|| message.clone());
         let is_over_limit = match &criteria.recovery {
             None => {
                 replays(&message).saturating_sub(recoveries(&message))
@@ -246,8 +250,7 @@ impl ReplayClassifier {
             let Some(queue) = &self.rewriting.replay_limit_queue else {
                 return MessageDecision::Leave(KeptReason::TooManyReplays);
             };
-            let to = PublishAddress { exchange: "", routing_key: queue };
-            return self.publish_to(message, to, Purpose::Quarantine);
+            return self.set_aside(message, queue);
         }
         match &self.target {
             ReplayTarget::Queue(queue) => {
@@ -256,10 +259,11 @@ impl ReplayClassifier {
                     (Some(exchange), Some(routing_key)) => PublishAddress { exchange, routing_key },
                     _ => PublishAddress { exchange: "", routing_key: queue },
                 };
-                self.publish_to(message, to, Purpose::Replay)
+                self.publish_to(message, original, to, Purpose::Replay)
             }
             ReplayTarget::Exchange { name, routing_key } => {
-                self.publish_to(message, PublishAddress { exchange: name, routing_key }, Purpose::Replay)
+                let to = PublishAddress { exchange: name, routing_key };
+                self.publish_to(message, original, to, Purpose::Replay)
             }
             ReplayTarget::Origin { exchanges } => {
                 let allowed = |origin: &origin::Origin| {
@@ -271,22 +275,57 @@ impl ReplayClassifier {
                     return MessageDecision::Leave(KeptReason::UnknownOrigin);
                 };
                 let to = PublishAddress { exchange: &origin.exchange, routing_key: &origin.routing_key };
-                self.publish_to(message, to, Purpose::Replay)
+                self.publish_to(message, original, to, Purpose::Replay)
             }
-            ReplayTarget::Discard => MessageDecision::Discard,
+            ReplayTarget::Discard => self.discard(message),
         }
     }
 
-    fn publish_to(&self, mut message: Message, to: PublishAddress<'_>, purpose: Purpose) -> MessageDecision {
-        let (identity, now) = (DeadLetterIdentity::of(&message, &self.rewriting), (self.clock)());
-        let edit =
-            self.edit.as_ref().filter(|_| purpose == Purpose::Replay).map(|edit| (edit, message.clone()));
-        if edit.is_some() && failure::Failure::of(&message, self.queues()).is_foreign(self.queues()) {
+    fn changing_edit(&self) -> Option<&MessageEdit> {
+        self.edit.as_ref().filter(|edit| edit.has_changes())
+    }
+
+    fn originals_queue(&self) -> Option<&str> {
+        self.edit.as_ref()?.originals_queue.as_deref()
+    }
+
+    fn identify(&self, message: &Message) -> DeadLetterIdentity {
+        let requested = self.edit.as_ref().map_or(HeaderTypes::Any, |edit| edit.header_types);
+        DeadLetterIdentity::of(message, &self.rewriting, requested)
+    }
+
+    /// A message whose original must be kept and can't be published stays.
+    fn discard(&self, message: Message) -> MessageDecision {
+        let Ok(original) = self.copy_original(message, (self.clock)()) else {
+            return MessageDecision::Leave(KeptReason::Unmovable);
+        };
+        self.applied_edit.set(original.is_some().then_some(AppliedEdit { original, changes: None }));
+        MessageDecision::Discard
+    }
+
+    fn set_aside(&self, message: Message, queue: &str) -> MessageDecision {
+        let to = PublishAddress { exchange: "", routing_key: queue };
+        self.publish_to(message, None, to, Purpose::Quarantine)
+    }
+
+    /// `original` is the message as it was read, if it is edited or its original is kept.
+    fn publish_to(
+        &self,
+        mut message: Message,
+        original: Option<Message>,
+        to: PublishAddress<'_>,
+        purpose: Purpose,
+    ) -> MessageDecision {
+        let identity = self.identify(&message);
+        let now = (self.clock)();
+        let queues = self.queues();
+        let edit = self.changing_edit().filter(|_| purpose == Purpose::Replay);
+        if edit.is_some() && failure::Failure::of(&message, queues).is_foreign(queues) {
             return MessageDecision::Leave(KeptReason::EditNotApplicable(EditFailure::OtherQueue));
         }
         let mut incompatibility = check_amqp10(&message.properties);
         if purpose == Purpose::Replay {
-            let (queues, keep_expiration) = (self.queues(), self.rewriting.keep_expiration);
+            let keep_expiration = self.rewriting.keep_expiration;
             incompatibility = ConsumerPreparation { queues, keep_expiration, now }
                 .prepare(&mut message)
                 .or(incompatibility);
@@ -295,16 +334,14 @@ impl ReplayClassifier {
         if incompatibility.is_some() && !self.compatibility.allows_incompatible {
             return MessageDecision::Leave(KeptReason::Incompatible);
         }
-        if let Some(Err(why)) = edit.as_ref().map(|(edit, _)| edit.apply(&mut message)) {
+        if let Some(Err(why)) = edit.map(|edit| edit.apply(&mut message)) {
             self.incompatibility.set(None);
             return MessageDecision::Leave(KeptReason::EditNotApplicable(why));
         }
-        let edit = edit.map(|(edit, original)| (edit, original, message.clone()));
+        let edited = edit.map(|_| message.clone());
         let rewritten = rewrite_edited(message, identity, to, purpose, &self.rewriting, self.wire, now);
         let decision = rewritten.and_then(|message| {
-            let applied = edit.map(|(edit, original, edited)| {
-                self.to_applied_edit(edit, original, edited, message.clone(), now)
-            });
+            let applied = original.map(|original| self.to_applied_edit(original, edited, &message, now));
             self.applied_edit.set(applied.transpose()?);
             let over_limit = purpose == Purpose::Quarantine && !self.compatibility.only_stores;
             Ok(MessageDecision::Publish { message: Box::new(message), over_limit })
@@ -312,30 +349,35 @@ impl ReplayClassifier {
         decision.unwrap_or(MessageDecision::Leave(KeptReason::Unmovable))
     }
 
-    /// The original is set aside as superseded, without an expiration.
     fn to_applied_edit(
         &self,
-        edit: &MessageEdit,
-        mut original: Message,
-        edited: Message,
-        Outgoing { exchange, routing_key, properties, body }: Outgoing,
+        original: Message,
+        edited: Option<Message>,
+        outgoing: &Outgoing,
         now: u64,
     ) -> Result<AppliedEdit, Unmovable> {
-        let published = Message { exchange, routing_key, properties, body, redelivered: false };
-        let record = edit.to_record(&original, &published);
-        let rewriting = Rewriting { keep_expiration: false, idempotency: None, ..self.rewriting.clone() };
-        let to =
-            edit.originals_queue.as_deref().map(|routing_key| PublishAddress { exchange: "", routing_key });
-        let identity = DeadLetterIdentity::of(&original, &rewriting);
-        original
-            .properties
-            .headers
-            .get_or_insert_default()
-            .insert(header::SUPERSEDED.to_owned(), "true".into());
-        let original = to.map(|to| {
-            rewrite_edited(original, identity, to, Purpose::Quarantine, &rewriting, self.wire, now)
+        let changes = self.changing_edit().zip(edited).map(|(edit, edited)| {
+            let Outgoing { exchange, routing_key, properties, body } = outgoing.clone();
+            let published = Message { exchange, routing_key, properties, body, redelivered: false };
+            AppliedChanges { edited, record: edit.to_record(&original, &published) }
         });
-        Ok(AppliedEdit { original: original.transpose()?, edited, record })
+        Ok(AppliedEdit { original: self.copy_original(original, now)?, changes })
+    }
+
+    /// The copy for the queue of originals, if the run has one. It is set aside without an expiration.
+    ///
+    /// Replays leave a copy that is marked as superseded. An unedited copy in a separate queue needs no mark, so it is
+    /// an ordinary dead letter once it is restored.
+    fn copy_original(&self, mut original: Message, now: u64) -> Result<Option<Outgoing>, Unmovable> {
+        let Some((edit, queue)) = self.edit.as_ref().zip(self.originals_queue()) else { return Ok(None) };
+        let identity = self.identify(&original);
+        if edit.has_changes() || edit.uses_parking_lot {
+            let headers = original.properties.headers.get_or_insert_default();
+            headers.insert(header::SUPERSEDED.to_owned(), "true".into());
+        }
+        let to = PublishAddress { exchange: "", routing_key: queue };
+        let rewriting = Rewriting { keep_expiration: false, idempotency: None, ..self.rewriting.clone() };
+        rewrite_edited(original, identity, to, Purpose::Quarantine, &rewriting, self.wire, now).map(Some)
     }
 }
 
@@ -424,6 +466,10 @@ mod tests {
         ReplayTarget::Queue("orders".to_owned())
     }
 
+    fn removing_a_header() -> MessageEdit {
+        MessageEdit { headers: [("debug".to_owned(), None)].into(), ..MessageEdit::default() }
+    }
+
     fn published(decision: MessageDecision) -> (Outgoing, bool) {
         match decision {
             MessageDecision::Publish { message, over_limit } => (*message, over_limit),
@@ -478,7 +524,7 @@ mod tests {
 
     #[test]
     fn original_of_an_edit_reaches_consumers_only_if_it_is_selected_by_its_header() {
-        let edit = MessageEdit { originals_queue: Some("kept".to_owned()), ..MessageEdit::default() };
+        let edit = MessageEdit { originals_queue: Some("kept".to_owned()), ..removing_a_header() };
         let mut editing = classifier(queue(), Criteria::default(), None).with_edit(Some(edit));
         let (edited, _) = published(editing.classify(with([]), FENCE));
         let properties = editing.take_edit().unwrap().original.unwrap().properties;
@@ -500,6 +546,78 @@ mod tests {
         assert!(!is_marked(decide(queue(), Criteria { headers, ..Criteria::default() }, false)));
     }
 
+    fn keeping_originals(target: ReplayTarget, criteria: Criteria) -> ReplayClassifier {
+        let edit = MessageEdit { originals_queue: Some("kept".to_owned()), ..MessageEdit::default() };
+        classifier(target, criteria, Some("limit")).with_edit(Some(edit))
+    }
+
+    #[test]
+    fn original_of_a_replay_or_discard_keeps_its_failure_and_is_not_superseded() {
+        for target in [queue(), ReplayTarget::Discard] {
+            let mut keeping = keeping_originals(target, Criteria::default());
+            let message = Message { body: b"order".to_vec(), ..with([died_at("shop", 1)]) };
+            assert!(!matches!(keeping.classify(message, FENCE), MessageDecision::Leave(_)));
+            let AppliedEdit { original, changes } = keeping.take_edit().unwrap();
+            let Outgoing { routing_key, properties, body, .. } = original.unwrap();
+            assert!(changes.is_none());
+            assert_eq!((routing_key.as_str(), &body[..]), ("kept", &b"order"[..]));
+            assert_eq!(properties.header("x-death"), Some(&died_at("shop", 1).1));
+            assert_eq!(properties.header(header::SET_ASIDE_BY), Some(&"shop/run".into()));
+            assert_eq!(properties.header(header::COUNT), Some(&HeaderValue::I64(0)));
+            assert_eq!(properties.header(header::SUPERSEDED), None);
+        }
+    }
+
+    #[test]
+    fn original_in_the_parking_lot_is_superseded() {
+        let originals_queue = Some("parking".to_owned());
+        let edit = MessageEdit { originals_queue, uses_parking_lot: true, ..MessageEdit::default() };
+        let mut keeping = classifier(queue(), Criteria::default(), None).with_edit(Some(edit));
+        published(keeping.classify(with([]), FENCE));
+        let original = keeping.take_edit().unwrap().original.unwrap();
+        assert!(original.properties.header(header::SUPERSEDED).is_some());
+    }
+
+    #[test]
+    fn original_of_an_automatic_replay_lacks_the_count_of_that_replay() {
+        let delays = vec![std::time::Duration::from_secs(60)];
+        let recovery = Some(RecoverySchedule { delays, others_succeed: true, has_quarantine: false });
+        let mut keeping = keeping_originals(queue(), Criteria { recovery, ..Criteria::default() });
+        let (replayed, _) = published(keeping.classify(with([died_at("shop", 1)]), FENCE));
+        let original = keeping.take_edit().unwrap().original.unwrap();
+        assert_eq!(replayed.properties.header(header::RECOVERIES), Some(&HeaderValue::I64(1)));
+        assert_eq!(original.properties.header(header::RECOVERIES), None);
+    }
+
+    #[test]
+    fn message_above_the_replay_limit_is_set_aside_without_an_original() {
+        let mut keeping = keeping_originals(queue(), Criteria::default());
+        published(keeping.classify(with([]), FENCE));
+        published(keeping.classify(with([(header::COUNT, HeaderValue::I64(2))]), FENCE));
+        assert!(keeping.take_edit().is_none());
+    }
+
+    #[test]
+    fn discard_leaves_a_message_whose_original_can_not_be_published() {
+        let mut keeping = keeping_originals(ReplayTarget::Discard, Criteria::default());
+        let large = Message { body: vec![0; 101], ..Message::default() };
+        assert_eq!(keeping.classify(large, FENCE), MessageDecision::Leave(KeptReason::Unmovable));
+    }
+
+    #[test]
+    fn string_headers_apply_to_any_message_and_to_the_counts_of_recovery() {
+        let delays = vec![std::time::Duration::from_secs(60)];
+        let recovery = Some(RecoverySchedule { delays, others_succeed: true, has_quarantine: false });
+        let edit = MessageEdit { header_types: HeaderTypes::Strings, ..MessageEdit::default() };
+        let mut classifier =
+            classifier(queue(), Criteria { recovery, ..Criteria::default() }, None).with_edit(Some(edit));
+        let (replayed, _) = published(classifier.classify(with([died_at("shop", 1)]), FENCE));
+        let headers = replayed.properties.headers.unwrap();
+        assert!(headers.values().all(|value| value.as_text().is_some()), "{headers:?}");
+        assert_eq!(headers[header::RECOVERIES], "1".into());
+        assert!(classifier.take_edit().is_none());
+    }
+
     #[test]
     fn edit_leaves_a_selected_message_of_another_work_queue() {
         let death = HeaderTable::from([
@@ -510,7 +628,7 @@ mod tests {
         let queues = PipelineQueues { work_queue: Some("orders".to_owned()), ..PipelineQueues::default() };
         let criteria =
             Criteria { queues, first_death_queues: ["bills".to_owned()].into(), ..Criteria::default() };
-        let mut editing = classifier(queue(), criteria, None).with_edit(Some(MessageEdit::default()));
+        let mut editing = classifier(queue(), criteria, None).with_edit(Some(removing_a_header()));
         let left = KeptReason::EditNotApplicable(EditFailure::OtherQueue);
         assert_eq!(editing.classify(message, FENCE), MessageDecision::Leave(left));
     }

@@ -36,6 +36,7 @@ pub mod framework;
 #[cfg(any(test, fuzzing))]
 pub(crate) mod fuzz;
 pub(crate) mod header_spread;
+pub(crate) mod header_types;
 pub mod id;
 pub(crate) mod json_difference;
 pub mod message;

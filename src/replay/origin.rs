@@ -7,6 +7,7 @@
 use super::death::{self, Death};
 pub use super::framework::OriginWitness;
 use super::framework::{FAILURE_STAMP, FRAMEWORKS};
+use super::header_types::read_list;
 use super::message::{HeaderValue, Message};
 use crate::topology::names::MAX_NAME_BYTES;
 
@@ -23,7 +24,7 @@ pub mod header {
     pub const KEYS: &str = "x-redrive-origin-keys";
     /// Why it was first dead-lettered.
     pub const REASON: &str = "x-redrive-origin-reason";
-    /// When it was first dead-lettered.
+    /// When it was first dead-lettered, a timestamp.
     pub const TIME: &str = "x-redrive-origin-time";
     /// The user who first published it. The property `user_id` can only name the replay's user.
     pub const USER_ID: &str = "x-redrive-origin-user-id";
@@ -71,8 +72,7 @@ fn text(message: &Message, name: &str) -> Option<String> {
 
 fn by_redrive(message: &Message) -> Option<Origin> {
     let exchange = text(message, header::EXCHANGE)?;
-    let Some(HeaderValue::Array(keys)) = message.properties.header(header::KEYS) else { return None };
-    let routing_key = keys.first()?.as_text()?.to_owned();
+    let routing_key = read_list(message.properties.header(header::KEYS)?)?.into_iter().next()?;
     Some(Origin { exchange, routing_key, witness: OriginWitness::Redrive })
 }
 

@@ -7,6 +7,7 @@
 
 use super::death::Death;
 use super::framework::{self, FieldLocation};
+use super::header_types::{HeaderTypes, TypedHeader, read_integer};
 use super::id::replay_id;
 use super::message::{HeaderTable, HeaderValue, Message, Outgoing, Properties};
 use super::origin::{arrival, first_failure, header as origin};
@@ -37,9 +38,9 @@ pub mod header {
     pub const ON_FAILURE: &str = "x-redrive-on-failure";
     /// When it was set aside, in milliseconds since 1970. A replay removes this header.
     pub const SET_ASIDE_AT: &str = "x-redrive-set-aside-at";
-    /// The `DlqReplay` that has set it aside, as `namespace/name`. A replay removes this header.
+    /// The `DlqReplay` that has set it aside or kept it as an original, as `namespace/name`. A replay removes this header.
     pub const SET_ASIDE_BY: &str = "x-redrive-set-aside-by";
-    /// `true` on the kept original of an edited message. A replay removes this header.
+    /// `true` on the kept original of an edited message, and on any original in the parking lot. A replay removes this header.
     pub const SUPERSEDED: &str = "x-redrive-superseded";
 }
 
@@ -52,6 +53,17 @@ const SET_ASIDE_HEADERS: [&str; 5] = [
     header::SUPERSEDED,
     origin::ARRIVAL_EXCHANGE,
     origin::ARRIVAL_KEY,
+];
+
+/// Those of Redrive's headers whose type depends on the consumer. All others are always strings.
+const TYPED_HEADERS: [(&str, TypedHeader); 7] = [
+    (header::COUNT, TypedHeader::Integer),
+    (header::RECOVERIES, TypedHeader::Integer),
+    (header::EXCUSED, TypedHeader::Integer),
+    (header::AT, TypedHeader::Integer),
+    (header::SET_ASIDE_AT, TypedHeader::Integer),
+    (origin::TIME, TypedHeader::Timestamp),
+    (origin::KEYS, TypedHeader::List),
 ];
 
 /// Headers that record how the message got here, or that would misroute it.
@@ -142,7 +154,7 @@ pub enum Unmovable {
 /// How often a message was replayed so far; a header that is no number counts as never.
 #[must_use]
 pub fn replays(message: &Message) -> u64 {
-    message.properties.header(header::COUNT).and_then(HeaderValue::as_count).unwrap_or_default()
+    message.properties.header(header::COUNT).and_then(read_integer).unwrap_or_default()
 }
 
 /// The message as it will be published at `now`, in milliseconds since 1970.
@@ -159,7 +171,7 @@ pub fn rewrite(
     wire: Wire,
     now: u64,
 ) -> Result<Outgoing, Unmovable> {
-    let identity = DeadLetterIdentity::of(&message, rewriting);
+    let identity = DeadLetterIdentity::of(&message, rewriting, HeaderTypes::Any);
     rewrite_edited(message, identity, to, purpose, rewriting, wire, now)
 }
 
@@ -167,18 +179,24 @@ pub fn rewrite(
 pub(super) struct DeadLetterIdentity {
     id: String,
     first: Option<Death>,
+    header_types: HeaderTypes,
 }
 
 impl DeadLetterIdentity {
-    pub(super) fn of(message: &Message, rewriting: &Rewriting) -> Self {
-        Self { id: replay_id(&rewriting.run, message), first: first_failure(message) }
+    /// The message's framework can restrict the `requested` header types.
+    pub(super) fn of(message: &Message, rewriting: &Rewriting, requested: HeaderTypes) -> Self {
+        let header_types = match requested {
+            HeaderTypes::Any => framework::accepted_header_types(message),
+            HeaderTypes::Strings => requested,
+        };
+        Self { id: replay_id(&rewriting.run, message), first: first_failure(message), header_types }
     }
 }
 
 /// As [`rewrite`], for a message that was edited since it was read.
 pub(super) fn rewrite_edited(
     message: Message,
-    DeadLetterIdentity { id, first }: DeadLetterIdentity,
+    DeadLetterIdentity { id, first, header_types }: DeadLetterIdentity,
     to: PublishAddress<'_>,
     purpose: Purpose,
     rewriting: &Rewriting,
@@ -187,11 +205,14 @@ pub(super) fn rewrite_edited(
 ) -> Result<Outgoing, Unmovable> {
     check(&message, rewriting, wire)?;
     let replay_headers = replay_headers(&message, purpose, rewriting, id, now);
-    let origin_headers = origin_headers(&message, first);
+    let mut origin_headers = origin_headers(&message, first);
+    header_types.convert(&mut origin_headers, &TYPED_HEADERS);
     let counters = framework::formats(&message).flat_map(|format| format.retry_state);
     let counters: Vec<_> = counters.copied().filter(|counter| !counter.is_content()).collect();
     let mut properties = strip(message.properties, purpose, &counters, rewriting);
-    properties.headers.get_or_insert_default().extend(replay_headers);
+    let headers = properties.headers.get_or_insert_default();
+    headers.extend(replay_headers);
+    header_types.convert(headers, &TYPED_HEADERS);
     let fits = |bytes: usize| wire.frame_max == 0 || bytes <= wire.frame_max as usize;
     let bytes = size::header_frame(&properties);
     if !fits(bytes) {

@@ -93,6 +93,18 @@ impl VhostRoutes {
         later.exchange.as_ref() == Some(exchange) && later.routing_keys.first() == key
     }
 
+    /// The queue with the name of the message's topic, and the queues behind the fanout exchange with that name.
+    fn subscribers_of_topic(&self, message: &Message) -> Option<ReachedQueueNames> {
+        let topic = framework::values(message, |row| row.topic).next()?;
+        let topic = topic.as_text().filter(|name| !name.is_empty())?;
+        let is_fanout = self.observed.exchanges.get(topic).is_some_and(|exchange| exchange.kind == "fanout");
+        let bound = is_fanout.then(|| self.work_queues_behind(topic, "")).flatten();
+        match (self.work_queues_behind("", topic), bound) {
+            (Some(named), Some(bound)) => Some(Arc::new(&*named | &*bound)),
+            (named, bound) => named.or(bound),
+        }
+    }
+
     /// The queues in which a message can have failed that a consumer has published to the DLQ. `delay` is its last
     /// death. `None` if nothing is known.
     pub(super) fn possible_work_queues(
@@ -105,7 +117,8 @@ impl VhostRoutes {
         let delivered = (origin
             .as_ref()
             .and_then(|origin| self.work_queues_behind(&origin.exchange, &origin.routing_key)))
-        .or_else(|| Some(self.after_delay(delay?)?.1));
+        .or_else(|| Some(self.after_delay(delay?)?.1))
+        .or_else(|| self.subscribers_of_topic(message));
         // A key that the message had before its failure may equal the name of any queue.
         let has_new_key = origin.map_or_else(
             || FAILURE_STAMP.read(message).is_some(),

@@ -35,6 +35,8 @@ use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions, read_r
 /// The room for findings that are added to those of the preflight checks.
 const LATER_FINDINGS: usize = 5;
 
+const ORIGINALS_KEPT_CHECK: &str = "OriginalsKept";
+
 /// A plan, with its fingerprints if it is exact.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct NewPlan {
@@ -181,7 +183,7 @@ async fn check_routing_keys(
     Ok(Some(Finding { severity: Severity::Warning, check, message: cut(&message, MAX_FINDING) }))
 }
 
-/// Names the queue that keeps the originals of an edit. The finding is an error if that queue may lose them.
+/// Names the queue that keeps the originals. The finding is an error if that queue may lose them.
 async fn check_originals(
     run: &ReplayRun,
     facts: &PreflightFacts,
@@ -195,11 +197,29 @@ async fn check_originals(
         Some(why) => {
             (Severity::Error, "OriginalsQueue", format!("the queue for the originals, {queue:?}, {why}"))
         }
-        None => {
+        None if run.edits_messages() => {
             (Severity::Info, "Edit", format!("the messages are edited, and {queue:?} keeps their originals"))
         }
+        None => (Severity::Info, ORIGINALS_KEPT_CHECK, describe_kept_originals(queue)),
     };
     Ok(Some(Finding { severity, check: check.to_owned(), message: cut(&message, MAX_FINDING) }))
+}
+
+fn describe_kept_originals(queue: &str) -> String {
+    cut(&format!("{queue:?} keeps the originals of the messages"), MAX_FINDING)
+}
+
+/// Why the run must end: its plan names a queue for the originals that the pipeline no longer uses.
+pub(super) fn check_planned_originals(run: &ReplayRun, shown: &ReplayPlan) -> Option<String> {
+    let planned = shown.finding(ORIGINALS_KEPT_CHECK)?;
+    let is_planned_queue =
+        run.originals_queue().is_some_and(|queue| describe_kept_originals(queue) == planned);
+    let changed = if run.keeps_originals() { "originalsQueue" } else { "keepOriginals" };
+    (!is_planned_queue).then(|| {
+        format!(
+            "the plan reports that {planned}, but replayPolicy.{changed} has changed since: make a new replay"
+        )
+    })
 }
 
 /// A hash of the pace and the replay guard of a run.
@@ -299,7 +319,7 @@ pub(super) async fn check_again(
 pub(super) struct PreflightResult {
     /// What forbids the run by now.
     pub(super) danger: Option<String>,
-    /// Why the originals of edited messages may be lost. This also ends a run that has started.
+    /// Why the originals may be lost. This also ends a run that has started.
     pub(super) originals_danger: Option<String>,
     /// The exits of the target; `None` for a discard.
     pub(super) target: Option<TargetWatch>,

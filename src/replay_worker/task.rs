@@ -8,7 +8,9 @@ use jiff::Timestamp;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::plan::{PreflightResult, build_classifier, check_again, reaches_work_queue};
+use super::plan::{
+    PreflightResult, build_classifier, check_again, check_planned_originals, reaches_work_queue,
+};
 use super::progress::Progress;
 use super::round::RoundClassifier;
 use crate::api::{AcceptedLoss, ReplayPlan, ReplayProgress, ReplayRun};
@@ -194,7 +196,8 @@ impl ReplayTask {
         let WorkerPlan { run, accepted_losses, shown, from, reader, .. } = &mut self.plan;
         let mean_size = shown.matching_bytes.and_then(|bytes| bytes.checked_div(shown.matching));
         run.limits.resources.mean_size = mean_size.unwrap_or_default().unsigned_abs();
-        let checked = check_again(run, accepted_losses, &shown.routes, management, from, *reader).await?;
+        let mut checked = check_again(run, accepted_losses, &shown.routes, management, from, *reader).await?;
+        checked.originals_danger = checked.originals_danger.or_else(|| check_planned_originals(run, shown));
         self.returns.criteria.queues = checked.queues.clone();
         run.criteria.queues = checked.queues.clone();
         run.limits.resources.channels = checked.channels;

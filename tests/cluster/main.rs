@@ -75,6 +75,7 @@ mod replay_exits;
 mod replay_input;
 mod replay_kill;
 mod replay_ledger;
+mod replay_originals;
 mod replay_plans;
 mod replay_refused;
 mod replay_returns;

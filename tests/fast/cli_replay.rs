@@ -21,7 +21,7 @@ fn the_shortest_replay_names_pipeline_and_reason() {
 #[test]
 fn every_flag_of_a_replay_has_its_field() {
     let flags = "--print --name orders-1 -n shop --dry-run --from quarantine:poison --to exchange:shop.events --to-key a.b \
-                 --allow-fanout --allow-incompatible \
+                 --allow-fanout --allow-incompatible --string-headers \
                  --header x-tenant-id=42 --header a=b=c --reason rejected,expired --reason maxlen \
                  --first-death-queue q1 --first-death-queue q2 --routing-key orders.* --message-id m1 --message-id m2 \
                  --older-than 10m --newer-than 48h --limit 500 --scan-limit 1000 --rate 20 --batch 5 --pause 10s \

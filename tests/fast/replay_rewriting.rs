@@ -199,7 +199,7 @@ fn putting_aside_is_no_replay_and_asks_for_no_dead_letter() {
 
 #[test]
 fn a_count_that_is_none_counts_as_never() {
-    for odd in [HeaderValue::from("3"), HeaderValue::I64(-1), HeaderValue::Void, HeaderValue::F64(2.0)] {
+    for odd in ["three".into(), "-1".into(), HeaderValue::I64(-1), HeaderValue::Void, HeaderValue::F64(2.0)] {
         assert_eq!(replays(&with_headers([(header::COUNT, odd)])), 0);
     }
 }

@@ -131,6 +131,12 @@ manifest: {spec: {replayPolicy: {allowEdit: true}}}
 refused:
   - 'spec: replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue'
 ---
+case: kept originals without a named queue
+base: pipeline
+manifest: {spec: {replayPolicy: {keepOriginals: true}, deadLetter: {parkingLot: true}}}
+refused:
+  - 'spec: replayPolicy.keepOriginals needs a queue for the original messages: declare a durable queue, and name it in replayPolicy.originalsQueue'
+---
 case: a trace link that is a script
 base: pipeline
 manifest: {spec: {replayPolicy: {traceUrl: "javascript:open({traceId})"}}}

@@ -294,6 +294,13 @@ updates:
 refused:
   - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
 ---
+case: stringHeaders is added
+base: replay
+updates:
+  - {spec: {stringHeaders: true}}
+refused:
+  - 'spec: only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
+---
 case: allowFanout is removed
 base: replay
 manifest: {spec: {allowFanout: true}}

@@ -1,6 +1,7 @@
 //! The replay that a recovery rule creates. It follows from the rule alone, so that any other one can be refused.
 
 use super::run::numbers::DEFAULT_RATE;
+use super::run::originals::KEEP_ORIGINALS_FIELD;
 use super::{DlqReplay, DlqReplaySpec, PipelineRef, ReplayRecovery, ReplayRun, RunName};
 use crate::api::rules::{BREAKER_NEEDS_RETRIES, RECOVERY_NEEDS_TARGET};
 use crate::api::{Duration, Guard, Pace, RetryMode, RetryPipeline, RetryPipelineSpec};
@@ -57,6 +58,7 @@ impl RetryPipelineSpec {
         }
         let in_rule = |found: Problem| match found.field.as_str() {
             "to" => problem("recovery", RECOVERY_NEEDS_TARGET),
+            KEEP_ORIGINALS_FIELD => problem("replayPolicy.originalsQueue", &found.message),
             field => problem(&format!("recovery.{field}"), &found.message),
         };
         let name = RunName { namespace: "", name: "", uid: "" };

@@ -125,6 +125,11 @@ pub struct DlqReplaySpec {
     #[schemars(length(max = 4), extend("x-kubernetes-list-type" = "set"))]
     pub accept_loss: Vec<AcceptedLoss>,
 
+    /// Write all of Redrive's headers as strings, for consumers that accept no other type. Messages of Watermill, and
+    /// of a pipeline with replayPolicy.stringHeaders, always get strings. Default false.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub string_headers: bool,
+
     /// Only make the plan; move no messages. Default false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub dry_run: bool,

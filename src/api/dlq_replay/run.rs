@@ -2,6 +2,7 @@
 //! default filled in.
 
 pub(super) mod numbers;
+pub(super) mod originals;
 mod places;
 
 use kube::ResourceExt;
@@ -10,6 +11,7 @@ use crate::replay::compatibility::CompatibilityRules;
 use crate::replay::edit::MessageEdit;
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework::FRAMEWORKS;
+use crate::replay::header_types::HeaderTypes;
 use crate::replay::pipeline_queues::{OWN_HEADERS, PipelineQueues};
 use crate::replay::plan::preflight::RequestedRun;
 use crate::replay::rewrite;
@@ -66,7 +68,7 @@ pub struct ReplayRun {
     pub audit_headers: Vec<String>,
     /// How it rewrites messages.
     pub rewriting: replay::Rewriting,
-    /// The user's changes to each message.
+    /// The user's changes to each message, and the settings for string headers and originals.
     pub edit: Option<MessageEdit>,
     /// How it treats the formats of frameworks.
     pub compatibility: CompatibilityRules,
@@ -108,10 +110,6 @@ impl DlqReplay {
 }
 
 impl ReplayRun {
-    pub(crate) fn originals_queue(&self) -> Option<&String> {
-        self.edit.as_ref()?.originals_queue.as_ref()
-    }
-
     pub(crate) fn operation(&self) -> ReplayOperation {
         match self.target {
             replay::ReplayTarget::Discard => ReplayOperation::Discard,
@@ -135,17 +133,11 @@ impl DlqReplaySpec {
         policy: &ReplayPolicy,
     ) -> Result<ReplayRun, Vec<Problem>> {
         let mut run = self.to_archived_run(name, pipeline, listed, policy)?;
-        if let Some(edit) = &mut run.edit {
-            let queue = places::originals_queue(&run.from, pipeline, policy);
-            edit.uses_parking_lot =
-                pipeline.spec.dead_letter.parking_lot && queue == Ok(pipeline.names().parking_lot());
-            edit.originals_queue =
-                Some(queue.map_err(|message| vec![Problem { field: "to.edited".to_owned(), message }])?);
-        }
+        run.choose_originals_queue(pipeline, policy).map_err(|problem| vec![problem])?;
         Ok(run)
     }
 
-    /// As [`Self::to_run`], but the worker keeps no originals of edited messages: the caller must archive them first.
+    /// As [`Self::to_run`], but the worker keeps no originals: the caller must archive them first.
     pub(crate) fn to_archived_run(
         &self,
         name: RunName<'_>,
@@ -166,7 +158,10 @@ impl DlqReplaySpec {
         });
         criteria.recovery_scope = self.recovery_scope(pipeline);
         let limits = self.limits(&mut problems);
-        let edit = collected(self.to_edit(policy), &mut problems).flatten();
+        let mut edit = collected(self.to_edit(policy), &mut problems).flatten();
+        if self.string_headers || policy.string_headers {
+            edit.get_or_insert_default().header_types = HeaderTypes::Strings;
+        }
         let pace = collected(self.to_pace(policy), &mut problems);
         let guard = collected(self.to_guard(), &mut problems);
         let (Some(from), Some(target), Some(pace), Some(guard)) = (from, target, pace, guard) else {

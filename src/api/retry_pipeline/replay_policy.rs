@@ -67,10 +67,21 @@ pub struct ReplayPolicy {
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_edit: bool,
 
-    /// An existing, durable queue that keeps the originals of edited messages. Default: the parking lot.
+    /// Whether every replay and discard, including those of recovery, first copies each message to originalsQueue,
+    /// which must be set. Default false.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub keep_originals: bool,
+
+    /// An existing, durable queue that keeps the originals of edited messages, and with keepOriginals of all replayed
+    /// and discarded messages. Default: the parking lot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::own_name")]
     pub originals_queue: Option<String>,
+
+    /// Whether every replay, including those of recovery, writes all of Redrive's headers as strings, for consumers
+    /// that accept no other type. Default false.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub string_headers: bool,
 
     /// Headers that the console and the commands may show and search in addition to auditHeaders, at most 32. Plans and
     /// audit records don't contain them.

@@ -11,7 +11,7 @@ use super::read_check::HighestDeliveryCount;
 use super::signals::{ClassifierInput, OutgoingPublish, ReaderOutput};
 use super::size_limit::MessageSizeLimit;
 use crate::replay::classifier::{MessageClassifier, arrived_later};
-use crate::replay::edit::EditRecord;
+use crate::replay::edit::{AppliedEdit, EditRecord};
 use crate::replay::engine::{MessageAction, Tag};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::{Message, Outgoing, Properties};
@@ -27,7 +27,7 @@ pub(super) struct MessageContent {
     pub(super) fingerprint: Option<Fingerprint>,
     /// Its place in an exact plan.
     pub(super) position: Option<PlanPosition>,
-    /// What is to be published; nothing for a discard, and while it is under way.
+    /// What is to be published; nothing for a discard that keeps no original, and while it is under way.
     pub(super) outgoing: Option<Arc<OutgoingPublish>>,
     /// What was read, without its body, where records are kept.
     pub(super) original: Option<Arc<Message>>,
@@ -130,14 +130,18 @@ impl<J: MessageClassifier> ClassifierThread<J> {
         match self.classifier.classify(message, fence) {
             MessageDecision::Leave(why) => leave(why),
             _ if is_above_limit => leave(KeptReason::NotSelected),
-            MessageDecision::Discard => classified(MessageAction::Discard, Some(content)),
+            MessageDecision::Discard => match self.prepare_discard(content) {
+                Some((action, content)) => classified(action, Some(content)),
+                None => leave(KeptReason::Unmovable),
+            },
             MessageDecision::Publish { message, over_limit } => {
-                let (edited_size, return_key) = (message.body.len(), (!over_limit).then_some(return_key));
-                let Some(content) = self.add_outgoing(MessageContent { return_key, ..content }, *message)
-                else {
+                let edit = self.classifier.take_edit();
+                // The original is in memory too.
+                let bytes = (size + edit.as_ref().map_or(0, |_| message.body.len())) as u64;
+                let content = MessageContent { return_key: (!over_limit).then_some(return_key), ..content };
+                let Some(content) = self.add_outgoing(content, *message, edit) else {
                     return leave(KeptReason::Unmovable);
                 };
-                let bytes = (size + content.edit.as_ref().map_or(0, |_| edited_size)) as u64;
                 ClassifiedMessage {
                     bytes,
                     ..classified(MessageAction::Publish { over_limit }, Some(content))
@@ -146,25 +150,47 @@ impl<J: MessageClassifier> ClassifierThread<J> {
         }
     }
 
-    /// `None` if the message, or the original of an edited message, can't be published.
-    fn add_outgoing(&mut self, mut content: MessageContent, message: Outgoing) -> Option<MessageContent> {
-        let pack = |message: Outgoing| {
-            self.size_limit.takes(message.body.len()).then(|| OutgoingPublish::pack(message).ok()).flatten()
+    /// A discard that keeps an original is a publish for the engine, which thus waits for the confirm. `None` if the
+    /// original can't be published.
+    fn prepare_discard(&mut self, content: MessageContent) -> Option<(MessageAction, MessageContent)> {
+        let Some(original) = self.classifier.take_edit().and_then(|edit| edit.original) else {
+            return Some((MessageAction::Discard, content));
         };
+        let outgoing = Some(self.pack_original(original)?);
+        Some((MessageAction::Publish { over_limit: false }, MessageContent { outgoing, ..content }))
+    }
+
+    /// `None` if the message or its original can't be published.
+    fn add_outgoing(
+        &self,
+        mut content: MessageContent,
+        message: Outgoing,
+        edit: Option<AppliedEdit>,
+    ) -> Option<MessageContent> {
         content.target = Some((message.exchange.clone(), message.routing_key.clone()));
-        let mut outgoing = pack(message)?;
-        if let Some(edit) = self.classifier.take_edit() {
-            if let Some(original) = edit.original {
-                outgoing.original = Some(Arc::new(pack(original)?));
+        let mut outgoing = self.pack(message)?;
+        if let Some(AppliedEdit { original, changes }) = edit {
+            if let Some(original) = original {
+                outgoing.original = Some(self.pack_original(original)?);
             }
-            (content.return_key, content.edit) =
-                (Some(ReturnKey::of(&edit.edited)), Some(Box::new(edit.record)));
+            if let Some(changes) = changes {
+                content.return_key = Some(ReturnKey::of(&changes.edited));
+                content.edit = Some(Box::new(changes.record));
+            }
         }
         Some(MessageContent {
             replay_id: Some(outgoing.id.clone()),
             outgoing: Some(Arc::new(outgoing)),
             ..content
         })
+    }
+
+    fn pack(&self, message: Outgoing) -> Option<OutgoingPublish> {
+        self.size_limit.takes(message.body.len()).then(|| OutgoingPublish::pack(message).ok()).flatten()
+    }
+
+    fn pack_original(&self, original: Outgoing) -> Option<Arc<OutgoingPublish>> {
+        Some(Arc::new(OutgoingPublish { is_original: true, ..self.pack(original)? }))
     }
 }
 

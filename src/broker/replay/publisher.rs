@@ -139,16 +139,16 @@ impl Publisher {
         }
     }
 
-    /// Publishes the originals of edited messages, and waits for their confirms. A message whose original is not kept
+    /// Publishes the originals of a batch, and waits for their confirms. A message whose original is not kept
     /// leaves the batch as refused. Returns these results, and those of earlier publishes.
     async fn keep_originals(
         &mut self,
         batch: &mut Vec<(Tag, Arc<OutgoingPublish>)>,
     ) -> lapin::Result<Vec<Published>> {
-        let pending = |edited: &OutgoingPublish| {
-            edited.original.clone().filter(|one| !one.is_kept.load(Ordering::Relaxed))
+        let pending = |outgoing: &OutgoingPublish| {
+            outgoing.original.clone().filter(|one| !one.is_kept.load(Ordering::Relaxed))
         };
-        let originals: Vec<_> = batch.iter().filter_map(|(_, edited)| pending(edited)).collect();
+        let originals: Vec<_> = batch.iter().filter_map(|(_, outgoing)| pending(outgoing)).collect();
         let mut settled = Vec::new();
         let Some(queue) = originals.first().map(|one| one.routing_key.clone()) else { return Ok(settled) };
         // A confirm can carry the return of any message in flight (see `confirms`), so only originals may be in flight.
@@ -167,10 +167,10 @@ impl Publisher {
             original.is_kept.store(is_routed && confirm.is_ack(), Ordering::Relaxed);
         }
         if !is_routed || !confirms.iter().all(Confirmation::is_ack) {
-            tracing::warn!(%queue, "the queue for the originals of edited messages is full or missing");
+            tracing::warn!(%queue, "the queue for the originals is full or missing");
         }
-        let refused = batch.extract_if(.., |(_, edited)| pending(edited).is_some());
-        settled.extend(refused.map(|(tag, edited)| Published::Refused(tag, edited)));
+        let refused = batch.extract_if(.., |(_, outgoing)| pending(outgoing).is_some());
+        settled.extend(refused.map(|(tag, outgoing)| Published::Refused(tag, outgoing)));
         Ok(settled)
     }
 
@@ -185,6 +185,8 @@ impl Publisher {
                     exchange.give_up();
                     Published::Refused(tag, outgoing)
                 }
+                // A discard waits for the queue of originals, as a replay does.
+                (PublishResult::Unroutable, _) if outgoing.is_original => Published::Refused(tag, outgoing),
                 (PublishResult::Confirmed, _) => Published::Confirmed(tag),
                 (PublishResult::Unroutable, _) => Published::Unroutable(tag),
                 (PublishResult::Refused, _) => Published::Refused(tag, outgoing),

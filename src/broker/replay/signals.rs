@@ -59,8 +59,10 @@ pub(super) struct OutgoingPublish {
     pub(super) properties: BasicProperties,
     pub(super) body: Vec<u8>,
     pub(super) id: String,
-    /// The original of an edited message, which must be confirmed first.
+    /// The copy for the queue of originals, which must be confirmed first.
     pub(super) original: Option<Arc<OutgoingPublish>>,
+    /// Whether this is such a copy. A discard publishes nothing else.
+    pub(super) is_original: bool,
     /// Set on a confirmed original, so that another attempt does not duplicate it.
     pub(super) is_kept: AtomicBool,
 }
@@ -80,6 +82,7 @@ impl OutgoingPublish {
             body: message.body,
             id,
             original: None,
+            is_original: false,
             is_kept: AtomicBool::new(false),
         })
     }

@@ -49,6 +49,7 @@ pub(super) fn manifest(
         allow_fanout: arguments.allow_fanout,
         allow_incompatible: arguments.allow_incompatible,
         accept_loss: to_accepted_losses(&arguments.accept_loss),
+        string_headers: arguments.string_headers,
         dry_run: arguments.dry_run,
         justification: justification.to_owned(),
         requested_by: None,

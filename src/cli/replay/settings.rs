@@ -142,6 +142,7 @@ fn messages(spec: &DlqReplaySpec) -> Vec<String> {
         (spec.expiration == Some(Expiration::Keep), "keep their time to live"),
         (spec.allow_fanout, "may be copied to several queues"),
         (spec.allow_incompatible, "move even if their consumer may refuse or lose them"),
+        (spec.string_headers, "get Redrive's headers as strings"),
     ];
     let mut parts: Vec<String> =
         flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text.to_owned()).collect();

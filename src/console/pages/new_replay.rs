@@ -127,9 +127,13 @@ async fn render(
     let (select, policy, is_edit) = (form.selection()?, policy(queue), form.edit.is_present());
     let limits = policy.as_ref().map(ReplayPolicy::resolved);
     let kind = target(console, filter, "")?.map_or(TargetKind::WorkQueue, |to| to.kind());
+    let keeps_originals = policy.as_ref().is_some_and(|policy| policy.keep_originals);
     let replay_title = if is_edit { "Edit and replay" } else { "Replay messages" };
     let (title, to, destination) = match (kind, is_direct) {
         (TargetKind::Discard, true) => ("Discard messages", "", "an archive on this machine"),
+        (TargetKind::Discard, false) if keeps_originals => {
+            ("Discard messages", " --to discard", "the pipeline's queue of originals")
+        }
         (TargetKind::Discard, false) => ("Discard messages", " --to discard", "no queue"),
         (TargetKind::ParkingLot, _) => ("Set messages aside", " --to parking-lot", "its parking lot"),
         (_, true) => (replay_title, "", "the queue in which each message has failed"),
@@ -142,7 +146,7 @@ async fn render(
         h1 { (title) }
         @if let Some(refusal) = policy_refusal(queue, filter, kind, is_edit) { (refusal) } @else { form.card.form method="post" action=(address) {
             @if let Some(problem) = problem { p.notice.bad role="alert" { (capitalized(&problem)) } }
-            @if kind == TargetKind::Discard && !is_direct { p.notice.bad { b { "A discard deletes messages permanently." } " To keep a copy, export them first." } }
+            @if kind == TargetKind::Discard && !is_direct && !keeps_originals { p.notice.bad { b { "A discard deletes messages permanently." } " To keep a copy, export them first." } }
             input type="hidden" name="name" value=(form.name);
             input type="hidden" name="select" value=(form.select);
             @if let Some(count) = form.shown { input type="hidden" name="shown" value=(count); }

@@ -4,7 +4,7 @@
 use super::Cause;
 use crate::replay::death::{self, Death};
 use crate::replay::error_type::{HEADER, first_word};
-use crate::replay::framework::{self, EASYNETQ, REBUS_DETAILS, SNEAKERS_INFO};
+use crate::replay::framework::{self, EASYNETQ, REBUS_DETAILS, SNEAKERS_INFO, WATERMILL_REASON};
 use crate::replay::message::{HeaderValue, Message};
 use crate::replay::origin;
 use crate::replay::pipeline_queues::PipelineQueues;
@@ -26,6 +26,7 @@ pub(in crate::replay) fn earlier_id(message: &Message, queues: &PipelineQueues) 
     let mut reduced = Message { properties, routing_key, ..Message::default() };
     let headers = reduced.properties.headers.get_or_insert_default();
     headers.retain(|name, _| name != SNEAKERS_INFO && !name.starts_with("X-Message-Stamp-"));
+    headers.remove(WATERMILL_REASON);
     // A delay queue was the origin.
     if let Some(Death { exchange: Some(exchange), queue: Some(key), .. }) = delay {
         headers.entry(origin::header::EXCHANGE.to_owned()).or_insert(exchange.as_str().into());

@@ -18,6 +18,7 @@ use super::compatibility::{ConsumerPreparation, is_signature_header};
 pub use super::edit_failure::EditFailure;
 use super::fingerprint::Fingerprint;
 use super::framework::FRAMEWORKS;
+use super::header_types::HeaderTypes;
 use super::message::{HeaderValue, Message, Outgoing};
 use super::pipeline_queues::PipelineQueues;
 
@@ -31,13 +32,16 @@ pub(crate) fn is_protected_header(name: &str) -> bool {
         || FRAMEWORKS.iter().flat_map(|row| row.retry_state).any(|state| state.is_in_header(name))
 }
 
-/// A checked `spec.to.edited`.
+/// A checked `spec.to.edited`, with the settings for string headers and originals. A run that needs only those
+/// settings has an edit without changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MessageEdit {
     /// `None` removes the header.
     pub(crate) headers: BTreeMap<String, Option<String>>,
     pub(crate) patch: Option<JsonPatch>,
-    /// `None` if the caller archives the originals before the run.
+    /// The types of Redrive's own headers, unless the framework of a message accepts fewer.
+    pub(crate) header_types: HeaderTypes,
+    /// `None` if the run keeps no originals, or the caller archives them.
     pub(crate) originals_queue: Option<String>,
     /// Whether that queue is the pipeline's own parking lot.
     pub(crate) uses_parking_lot: bool,
@@ -65,17 +69,28 @@ pub struct EditRecord {
     pub(crate) originals_queue: Option<String>,
 }
 
-/// What a worker needs of an edited message in addition to the message itself.
+/// What a worker needs of a message that is edited or whose original is kept, in addition to the message itself.
 #[derive(Debug)]
 pub struct AppliedEdit {
     /// The copy for the queue of originals.
     pub(crate) original: Option<Outgoing>,
+    /// `None` if the edit has no changes, and for a discard.
+    pub(crate) changes: Option<AppliedChanges>,
+}
+
+/// The result of a user's changes to one message.
+#[derive(Debug)]
+pub(crate) struct AppliedChanges {
     /// The edited dead letter, which still has the markers of its framework. A return resembles it, not the original.
     pub(crate) edited: Message,
     pub(crate) record: EditRecord,
 }
 
 impl MessageEdit {
+    pub(crate) fn has_changes(&self) -> bool {
+        self.patch.is_some() || !self.headers.is_empty()
+    }
+
     pub(crate) fn preview(
         &self,
         message: &Message,

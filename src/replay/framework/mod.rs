@@ -7,7 +7,8 @@ mod table;
 
 pub use self::location::{FieldLocation, FrameworkMarker};
 pub use self::table::FRAMEWORKS;
-pub(super) use self::table::{EASYNETQ, FAILURE_STAMP, REBUS_DETAILS, SNEAKERS_INFO};
+pub(super) use self::table::{EASYNETQ, FAILURE_STAMP, REBUS_DETAILS, SNEAKERS_INFO, WATERMILL_REASON};
+use super::header_types::HeaderTypes;
 use super::message::{HeaderValue, Message};
 
 /// The places of one value, the preferred place first.
@@ -34,6 +35,8 @@ pub struct FrameworkFormat {
     pub work_queue: FieldLocations,
     /// Whether the framework can publish a dead letter with the name of its work queue as the routing key.
     pub routes_by_queue_name: bool,
+    /// The topic of the failed consumer: the name of its queue, or of a fanout exchange that leads to its queue.
+    pub(super) topic: FieldLocations,
     /// The exchange, and the routing key unless it is empty, with which the consumer has received the message.
     pub origin: Option<(OriginWitness, FieldLocation, Option<FieldLocation>)>,
     /// The message's type, or the name of its task.
@@ -54,6 +57,8 @@ pub struct FrameworkFormat {
     pub hazard: Option<FrameworkHazard>,
     /// The beginnings of the headers, other than error texts, that every export contains.
     pub(super) exported: &'static [&'static str],
+    /// The header types that its consumers accept.
+    pub(super) header_types: HeaderTypes,
 }
 
 /// What recorded the origin of a message.
@@ -117,6 +122,12 @@ pub(super) fn values(
 ) -> impl Iterator<Item = HeaderValue> {
     let rows = FRAMEWORKS.iter().filter(move |row| !column(row).is_empty() && row.applies_to(message));
     rows.flat_map(column).filter_map(|location| location.read(message))
+}
+
+/// The header types that all frameworks of a message accept.
+pub(super) fn accepted_header_types(message: &Message) -> HeaderTypes {
+    let mut restricted = FRAMEWORKS.iter().filter(|row| row.header_types != HeaderTypes::Any);
+    restricted.find(|row| row.applies_to(message)).map_or(HeaderTypes::Any, |row| row.header_types)
 }
 
 /// The warning for a user who has read this message, if its framework treats redelivered messages differently.

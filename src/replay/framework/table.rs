@@ -4,6 +4,7 @@
 use super::FieldLocation::{self, Address, Body, Header, InHeader, Rejection, Stamp};
 use super::FrameworkMarker::{ContentType, Field, HeaderPrefix, JsonBody, MessageType, PhpEnvelope};
 use super::{EnvelopeFormat, FrameworkFormat, FrameworkHazard, OriginWitness};
+use crate::replay::header_types::HeaderTypes;
 
 /// All formats. If several rows have a value for a message, the first row wins.
 pub static FRAMEWORKS: &[FrameworkFormat] = &[
@@ -24,11 +25,13 @@ pub static FRAMEWORKS: &[FrameworkFormat] = &[
     DRAMATIQ,
     SNEAKERS,
     OLD_SNEAKERS,
+    WATERMILL,
     OTHERS,
 ];
 
 pub(crate) const REBUS_DETAILS: &str = "rbs2-error-details";
 pub(crate) const SNEAKERS_INFO: &str = "retry_info";
+pub(crate) const WATERMILL_REASON: &str = "reason_poisoned";
 /// Symfony drops a failed message that has this stamp.
 pub(crate) const FAILURE_STAMP: FieldLocation = Stamp("SentToFailureTransportStamp", "originalReceiverName");
 
@@ -42,6 +45,7 @@ const EMPTY: FrameworkFormat = FrameworkFormat {
     failure_time: &[],
     work_queue: &[],
     routes_by_queue_name: false,
+    topic: &[],
     origin: None,
     message_type: &[],
     id: &[],
@@ -52,6 +56,7 @@ const EMPTY: FrameworkFormat = FrameworkFormat {
     envelope: None,
     hazard: None,
     exported: &[],
+    header_types: HeaderTypes::Any,
 };
 
 const REDRIVE: FrameworkFormat = FrameworkFormat {
@@ -292,6 +297,19 @@ const OLD_SNEAKERS: FrameworkFormat = FrameworkFormat {
     failure_time: &[Body("failed_at")],
     attempts: Some((Body("num_attempts"), 0)),
     envelope: Some(EnvelopeFormat::SneakersBody),
+    ..EMPTY
+};
+
+/// `middleware/poison.go`, and `marshaler.go` of watermill-amqp. The default marshaler refuses a message with any header
+/// that is not a string, including `x-death` and the delivery counters. Applications can rename the header of the id.
+const WATERMILL: FrameworkFormat = FrameworkFormat {
+    name: "Watermill",
+    markers: &[Field(Header("_watermill_message_uuid")), Field(Header("topic_poisoned"))],
+    error_message: &[Header(WATERMILL_REASON)],
+    topic: &[Header("topic_poisoned")],
+    id: &[Header("_watermill_message_uuid")],
+    exported: &["topic_poisoned", "handler_poisoned", "subscriber_poisoned"],
+    header_types: HeaderTypes::Strings,
     ..EMPTY
 };
 

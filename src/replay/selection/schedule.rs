@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::super::cause::Cause;
 use super::super::failure::{self, Failure};
+use super::super::header_types::read_integer;
 use super::super::message::{HeaderValue, Message};
 use super::super::rewrite::header;
 use super::Criteria;
@@ -100,7 +101,7 @@ impl RecoverySchedule {
 /// How often recovery has replayed a message.
 #[must_use]
 pub fn recoveries(message: &Message) -> u64 {
-    message.properties.header(header::RECOVERIES).and_then(HeaderValue::as_count).unwrap_or_default()
+    message.properties.header(header::RECOVERIES).and_then(read_integer).unwrap_or_default()
 }
 
 fn attempts(message: &Message, criteria: &Criteria) -> MessageAttempts {
@@ -109,8 +110,8 @@ fn attempts(message: &Message, criteria: &Criteria) -> MessageAttempts {
     let same_cause = same_cause.filter(|(id, _)| *id == Cause::of(message, &criteria.queues).id());
     MessageAttempts {
         recoveries: recoveries(message),
-        excused: property(header::EXCUSED).and_then(HeaderValue::as_count).unwrap_or_default(),
+        excused: property(header::EXCUSED).and_then(read_integer).unwrap_or_default(),
         repeats: same_cause.and_then(|(_, count)| count.parse().ok()).unwrap_or_default(),
-        replayed_at: property(header::AT).and_then(HeaderValue::as_count),
+        replayed_at: property(header::AT).and_then(read_integer),
     }
 }

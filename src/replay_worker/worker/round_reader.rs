@@ -119,8 +119,8 @@ impl MessageVisitor for RoundReader {
         match is_planned.then(|| self.classifier.classify(message, self.fence)) {
             Some(MessageDecision::Publish { over_limit, .. }) => {
                 self.below_limit -= 1;
-                if let Some(edit) = self.classifier.take_edit() {
-                    paced.return_key = ReturnKey::of(&edit.edited).0;
+                if let Some(changes) = self.classifier.take_edit().and_then(|edit| edit.changes) {
+                    paced.return_key = ReturnKey::of(&changes.edited).0;
                 }
                 if over_limit { self.poison.push(paced.id) } else { self.pace.add_waiting(paced) }
             }

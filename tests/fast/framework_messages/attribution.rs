@@ -42,9 +42,9 @@ fn routes() -> Option<Arc<VhostRoutes>> {
             },
         );
     }
-    for name in ["shop", "dlx"] {
+    for (name, kind) in [("shop", "topic"), ("dlx", "topic"), ("placed", "fanout"), ("sent", "fanout")] {
         let exchange = ObservedExchange {
-            kind: "topic".to_owned(),
+            kind: kind.to_owned(),
             durable: true,
             auto_delete: false,
             internal: false,
@@ -57,6 +57,9 @@ fn routes() -> Option<Arc<VhostRoutes>> {
         ("shop", "order.#", "orders"),
         ("shop", "#.mail", "mails"),
         ("shop", "audit.#", "audit"),
+        ("placed", "", "orders"),
+        ("sent", "", "orders"),
+        ("sent", "", "mails"),
     ];
     observed.set_bindings(bindings.map(|(source, key, queue)| Binding {
         source: source.to_owned(),
@@ -88,6 +91,11 @@ fn delayed() -> Value {
 #[case::wolverine_exchange(json!({"headers": {"exception-type": "E", "original-destination": "rabbitmq://exchange/orders"}}), None)]
 #[case::sneakers(recorded("kicks"), Some("orders"))]
 #[case::symfony(recorded("symfony"), Some("orders"))]
+#[case::watermill(recorded("watermill"), Some("orders"))]
+#[case::watermill_other_queue(json!({"headers": {"topic_poisoned": "mails"}}), Some("mails"))]
+#[case::watermill_fanout(json!({"headers": {"topic_poisoned": "placed"}}), Some("orders"))]
+#[case::watermill_two_subscribers(json!({"headers": {"topic_poisoned": "sent"}}), None)]
+#[case::watermill_topic_as_routing_key(json!({"headers": {"topic_poisoned": "order.placed"}}), None)]
 #[case::by_origin(spring("order", "error"), Some("orders"))]
 #[case::by_origin(spring("mail", "error"), Some("mails"))]
 #[case::origin_with_two_queues(spring("order.mail", "error"), None)]

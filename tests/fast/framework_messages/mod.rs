@@ -2,6 +2,7 @@
 //! The other messages imitate the frameworks' sources.
 
 mod attribution;
+mod header_types;
 mod reading;
 mod replaying;
 

@@ -21,6 +21,7 @@ use super::*;
 #[case("spring-republish", "error without a type", None)]
 #[case("symfony", r"App\InvalidOrder", Some(4))]
 #[case("symfony-json", r"App\InvalidOrder", Some(4))]
+#[case("watermill", "error without a type", None)]
 fn a_recorded_error_is_the_cause_and_its_released_id_still_selects(
     #[case] name: &str,
     #[case] summary: &str,

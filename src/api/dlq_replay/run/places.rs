@@ -142,7 +142,7 @@ fn parking_lot(field: &str, pipeline: &Pipeline, problems: &mut Vec<Problem>) ->
     None
 }
 
-/// The queue that keeps the originals of edited messages. In any other queue of the pipeline, consumers or recovery would
+/// The queue that keeps the originals. In any other queue of the pipeline, consumers or recovery would
 /// take them.
 pub(super) fn originals_queue(
     from: &str,

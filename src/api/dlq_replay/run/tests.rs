@@ -336,6 +336,55 @@ fn edit_is_part_of_the_plan_hash_and_keeps_originals_in_the_parking_lot() {
 }
 
 #[test]
+fn replays_and_discards_keep_originals_only_on_request_and_with_the_same_plan_hash() {
+    let targets = "allowedTargets: [WorkQueue, Discard, ParkingLot], originalsQueue: kept";
+    for (lines, keeps) in [("", true), ("to: {discard: {}}", true), ("to: {parkingLot: {}}", false)] {
+        let released = run(lines, EVERYTHING, &format!("{{{targets}}}")).unwrap();
+        let keeping = run(lines, EVERYTHING, &format!("{{{targets}, keepOriginals: true}}")).unwrap();
+        assert_eq!(released.edit, None);
+        assert_eq!((keeping.keeps_originals(), keeping.edits_messages()), (keeps, false), "{lines}");
+        assert_eq!(ReplayRun { edit: None, ..keeping }, released);
+    }
+}
+
+#[test]
+fn keeping_originals_needs_a_named_queue_that_the_pipeline_does_not_read() {
+    for (policy, remedy) in [
+        ("{keepOriginals: true}", "name it in replayPolicy.originalsQueue"),
+        ("{keepOriginals: true, originalsQueue: orders.dlq}", "name another queue"),
+    ] {
+        let problems = run("", EVERYTHING, policy).unwrap_err();
+        assert!(problems[0].contains(remedy), "{problems:?}");
+    }
+}
+
+#[test]
+fn recovery_follows_the_policy_for_originals_and_string_headers() {
+    let recovery_run = |queue: &str| {
+        let spec: RetryPipelineSpec = from_yaml(&format!(
+            "broker: {{secretRef: {{name: rabbit}}}}
+source: {{queue: {{name: orders}}}}
+recovery: {{}}
+replayPolicy: {{keepOriginals: true, originalsQueue: {queue}, stringHeaders: true}}"
+        ));
+        spec.recovery_run(&pipeline("{}"))
+    };
+    let run = recovery_run("kept").unwrap().unwrap();
+    assert_eq!(run.originals_queue().unwrap(), "kept");
+    assert_eq!(run.edit.unwrap().header_types, HeaderTypes::Strings);
+    assert_eq!(recovery_run("orders").unwrap_err()[0].field, "replayPolicy.originalsQueue");
+}
+
+#[test]
+fn string_headers_are_no_edit_and_are_hashed_only_if_they_are_set() {
+    let with_strings = run("stringHeaders: true", "{}", "{}").unwrap();
+    assert!(!with_strings.edits_messages() && !with_strings.keeps_originals());
+    assert!(with_strings.immutable.contains("stringHeaders"));
+    assert_eq!(with_strings.edit.unwrap().header_types, HeaderTypes::Strings);
+    assert!(!replay("").immutable().contains("stringHeaders"));
+}
+
+#[test]
 fn edit_that_a_released_crd_has_pruned_is_no_valid_replay() {
     let released = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/f263f3a/crd-fields.tsv");
     let (fields, mut spec) = (std::fs::read_to_string(released).unwrap(), replay(""));

@@ -50,7 +50,7 @@ pub(crate) const EDIT_CHECK: &str = "EditNotApplicable";
 const SUPERSEDED_CHECK: &str = "Superseded";
 
 /// Continues "some messages".
-pub(crate) const SUPERSEDED_ADVICE: &str = "are the originals of edited messages, and stay: to replay them, select them with --header x-redrive-superseded=true";
+pub(crate) const SUPERSEDED_ADVICE: &str = "are the originals of edited or replayed messages, and stay: to replay them, select them with --header x-redrive-superseded=true";
 
 /// What of a run bears on the findings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

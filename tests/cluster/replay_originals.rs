@@ -1,0 +1,91 @@
+//! Pipelines that keep the originals of all replays.
+
+use serde_json::json;
+
+use crate::inspect::run;
+use crate::support::amqp::{Wire, header};
+use crate::support::replays::{DLQ, SOURCE, moved, text_of};
+use crate::support::world::World;
+
+const ORIGINALS: &str = "originals";
+
+/// The pipeline `orders` with three dead letters, and a queue of originals with this length limit.
+async fn world_with_originals(purpose: &str, max_length: u32) -> World {
+    let policy = json!({
+        "keepOriginals": true, "originalsQueue": ORIGINALS, "allowedTargets": ["WorkQueue", "Discard"],
+    });
+    let world = World::with_dead_letters(purpose, policy, 3).await;
+    let arguments =
+        json!({"x-queue-type": "classic", "x-max-length": max_length, "x-overflow": "reject-publish"});
+    let queue = json!({"durable": true, "arguments": arguments});
+    world.broker.put(&["queues", &world.vhost, ORIGINALS], queue).await;
+    world
+}
+
+#[tokio::test]
+async fn replay_is_undone_from_its_originals() {
+    let world = world_with_originals("ro-undo", 100).await;
+    let guard = json!({"waitForReturns": "0s"});
+    world.replay("r", json!({"guard": guard, "stringHeaders": true})).await;
+    let ended = world.until_phase("r", "Completed").await;
+    let findings = json!(ended.status)["plan"]["findings"].to_string();
+    assert!(findings.contains(r#"\"originals\" keeps the originals"#), "{findings}");
+
+    let amqp = Wire::open(&world).await;
+    let replayed = amqp.drain(SOURCE).await;
+    assert_eq!(header(&replayed[0], "x-redrive-replay-count").as_deref(), Some("1"));
+
+    let selector = format!("x-redrive-set-aside-by={}/r", world.namespace);
+    let secret = world.secret();
+    let broker = ["--broker", &secret["uri"], "--amqp", &secret["amqpUri"], "--vhost", &world.vhost];
+    let export = ["export", "--username", &secret["username"], "--queue", ORIGINALS, "--header", &selector];
+    let password = [("REDRIVE_BROKER_PASSWORD", secret["password"].as_str())];
+    let (code, exported, error) = run(&[&export[..], &broker].concat(), &password).await;
+    assert_eq!(code, 0, "{error}");
+    let file = format!("{}/{}.jsonl", env!("CARGO_TARGET_TMPDIR"), world.namespace);
+    std::fs::write(&file, exported).unwrap();
+    let (code, _, error) = run(&["restore", &file, "orders", "-n", &world.namespace], &[]).await;
+    assert_eq!(code, 0, "{error}");
+
+    world.replay("again", json!({"guard": guard})).await;
+    assert_eq!(moved(&world.until_phase("again", "Completed").await), 3);
+    let again = amqp.drain(SOURCE).await;
+    assert!(again.iter().map(|one| &one.data).eq(replayed.iter().map(|one| &one.data)));
+    amqp.close().await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn discard_deletes_a_message_only_after_its_original_is_confirmed() {
+    let world = world_with_originals("ro-discard", 3).await;
+    world.broker.fill(&world.vhost, ORIGINALS, 3).await;
+    world.replay("r", json!({"to": {"discard": {}}})).await;
+    world.until_phase("r", "AwaitingApproval").await;
+    world.approve("r", 3).await;
+    let paused = world
+        .until_replay("r", "a pause", |replay| text_of(replay, "Succeeded").contains("refuses the originals"))
+        .await;
+    assert_eq!(moved(&paused), 0);
+
+    world.broker.purge(&world.vhost, ORIGINALS).await;
+    assert_eq!(moved(&world.until_phase("r", "Completed").await), 3);
+    let amqp = Wire::open(&world).await;
+    assert_eq!((amqp.ready(DLQ).await, amqp.ready(ORIGINALS).await), (0, 3));
+    let (_, audit, _) = run(&["audit", "r", "-n", &world.namespace], &[]).await;
+    assert_eq!(audit.to_lowercase().matches(r#""outcome":"discarded""#).count(), 3, "{audit}");
+    amqp.close().await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn discard_fails_if_the_pipeline_no_longer_keeps_the_originals_of_its_plan() {
+    let world = world_with_originals("ro-changed", 100).await;
+    world.replay("r", json!({"to": {"discard": {}}})).await;
+    world.until_phase("r", "AwaitingApproval").await;
+    world.edit("orders", json!({"replayPolicy": {"keepOriginals": null}})).await;
+    world.approve("r", 3).await;
+    let ended = world.until_phase("r", "Failed").await;
+    assert!(text_of(&ended, "Succeeded").contains("keepOriginals has changed"));
+    assert_eq!(moved(&ended), 0);
+    world.leave().await;
+}

@@ -46,6 +46,19 @@ const SPRING: Setup = Setup { cause: &["can't handle"], ..setup("spring-boot", "
 const SYMFONY: Setup = Setup { needs_dlq_flag: true, polls: true, ..setup("symfony", "orders", "failed", 4) };
 /// Rascal records no error type.
 const RASCAL: Setup = Setup { cause: &["can't handle"], ..setup("rascal", "orders", "dead_letters", 3) };
+/// Watermill records no error type.
+const WATERMILL: Setup =
+    Setup { needs_dlq_flag: true, cause: &["can't handle"], ..setup("watermill", "orders", "poison", 3) };
+/// Each topic is a fanout exchange, and the names of the queues have a suffix.
+const WATERMILL_PUB_SUB: Setup = Setup {
+    edit: Some((
+        "NewDurableQueueConfig(url)",
+        r#"NewDurablePubSubConfig(url, amqp.GenerateQueueNameTopicNameWithSuffix("billing"))"#,
+    )),
+    work_queue: "orders_billing",
+    dlq: "poison_billing",
+    ..WATERMILL
+};
 
 #[rstest]
 #[case::celery(Setup { cause: &["rejected"], ..setup("celery", "celery", "celery.dead", 4) })]
@@ -58,6 +71,8 @@ const RASCAL: Setup = Setup { cause: &["can't handle"], ..setup("rascal", "order
 #[case::spring_cloud_stream(setup("spring-cloud-stream", "orders.billing", "orders.billing.dlq", 3))]
 #[case::symfony_php(SYMFONY)]
 #[case::symfony_json(Setup { edit: Some(("native_php_serializer", "symfony_serializer")), ..SYMFONY })]
+#[case::watermill_queue(WATERMILL)]
+#[case::watermill_pub_sub(WATERMILL_PUB_SUB)]
 #[tokio::test]
 #[ignore = "make frameworks"]
 async fn replayed_messages_get_fresh_retries_and_are_kept_until_they_succeed(#[case] setup: Setup) {

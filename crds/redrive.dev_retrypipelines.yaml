@@ -579,6 +579,9 @@ spec:
                     maxItems: 32
                     type: array
                     x-kubernetes-list-type: set
+                  keepOriginals:
+                    description: Whether every replay and discard, including those of recovery, first copies each message to originalsQueue, which must be set. Default false.
+                    type: boolean
                   maxRate:
                     description: The maximum number of messages per second, 1 to 100000. Default 100.
                     format: int32
@@ -591,7 +594,7 @@ spec:
                     minimum: 0.0
                     type: integer
                   originalsQueue:
-                    description: 'An existing, durable queue that keeps the originals of edited messages. Default: the parking lot.'
+                    description: 'An existing, durable queue that keeps the originals of edited messages, and with keepOriginals of all replayed and discarded messages. Default: the parking lot.'
                     maxLength: 255
                     minLength: 1
                     type: string
@@ -620,6 +623,9 @@ spec:
                     required:
                     - name
                     type: object
+                  stringHeaders:
+                    description: Whether every replay, including those of recovery, writes all of Redrive's headers as strings, for consumers that accept no other type. Default false.
+                    type: boolean
                   traceUrl:
                     description: 'The link to a message''s trace: an http or https URL that contains {traceId}. Default: none.'
                     maxLength: 2048
@@ -1060,6 +1066,8 @@ spec:
               rule: '(has(self.source.queue.singleActiveConsumer) ? self.source.queue.singleActiveConsumer : false) == (has(oldSelf.source.queue.singleActiveConsumer) ? oldSelf.source.queue.singleActiveConsumer : false)'
             - message: 'source.queue.groupSize is fixed once declared: create a new RetryPipeline with another queue name'
               rule: '(has(self.source.queue.groupSize) ? self.source.queue.groupSize : 0) == (has(oldSelf.source.queue.groupSize) ? oldSelf.source.queue.groupSize : 0)'
+            - message: 'replayPolicy.keepOriginals needs a queue for the original messages: declare a durable queue, and name it in replayPolicy.originalsQueue'
+              rule: (!has(self.replayPolicy) || !has(self.replayPolicy.keepOriginals)) || !self.replayPolicy.keepOriginals || has(self.replayPolicy.originalsQueue)
             - message: 'replayPolicy.allowEdit needs a queue for the original messages: set deadLetter.parkingLot, or name an existing queue in replayPolicy.originalsQueue'
               rule: (!has(self.replayPolicy) || !has(self.replayPolicy.allowEdit)) || !self.replayPolicy.allowEdit || has(self.replayPolicy.originalsQueue) || has(self.deadLetter) && has(self.deadLetter.parkingLot) && self.deadLetter.parkingLot
             - message: 'the circuit breaker pauses the retry queues of mode Broker: leave out recovery.circuitBreaker, or use that mode'

@@ -68,6 +68,7 @@ spec:
     routingKeys:
     - orders.*
     scanLimit: 1000
+  stringHeaders: true
   suspend: true
   to:
     exchange:

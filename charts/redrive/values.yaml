@@ -154,7 +154,7 @@ console:
     caSecretName: ""
     # The scopes to request. Empty: `openid`, `email`, `profile`, and `groupsClaim` if the provider has such a scope.
     scopes: []
-    # The claim with the user's name. Users must not be able to change it.
+    # The claim with the user's name. With `approvals.names: SameAsCluster`, users must not be able to change it.
     usernameClaim: email
     # A prefix for that name, such as the one that the API server adds.
     usernamePrefix: ""

@@ -6,16 +6,24 @@ use serde_json::json;
 
 use super::cluster::{Connected, UNMAPPED_SUFFIX};
 use super::error::ActionError;
-use crate::api::{DlqReplay, ReplayPlan, Severity};
+use crate::api::{Approval, DlqReplay, OidcAccount, ReplayPlan, Severity};
 
 /// How often an approval is sent while other writers change the replay.
 const MAX_ATTEMPTS: u32 = 5;
+
+/// The user who approves.
+pub(crate) struct Approver {
+    /// As the admission policies know the user.
+    pub(crate) name: String,
+    /// Only in the team console.
+    pub(crate) account: Option<OidcAccount>,
+}
 
 /// A replay that the user can approve.
 pub(crate) struct PendingApproval {
     pub(crate) replay: DlqReplay,
     pub(crate) plan: ReplayPlan,
-    pub(crate) approver: String,
+    pub(crate) approver: Approver,
 }
 
 /// Reads a replay for its approval. With `plan_hash` it must have that plan.
@@ -23,9 +31,10 @@ pub(crate) async fn review(
     cluster: &Connected,
     name: &str,
     plan_hash: Option<&str>,
+    account: Option<OidcAccount>,
 ) -> Result<PendingApproval, ActionError> {
     let replay = cluster.api::<DlqReplay>().get(name).await?;
-    let approver = cluster.own_name().await?;
+    let approver = Approver { name: cluster.own_name().await?, account };
     let plan = approvable(&replay, &approver)?.clone();
     if let Some(wanted) = plan_hash.filter(|wanted| *wanted != plan.hash) {
         let why = format!(
@@ -45,10 +54,13 @@ pub(crate) async fn approve(
     comment: Option<&str>,
 ) -> Result<DlqReplay, ActionError> {
     let PendingApproval { replay, plan, approver } = pending;
-    let mut approval = json!({"approvedBy": approver, "maxMessages": max_messages, "planHash": plan.hash});
-    if let Some(comment) = comment {
-        approval["comment"] = comment.into();
-    }
+    let approval = Approval {
+        approved_by: approver.name.clone(),
+        approver_account: approver.account.clone(),
+        max_messages,
+        plan_hash: plan.hash.clone(),
+        comment: comment.map(str::to_owned),
+    };
     let (api, name) = (cluster.api::<DlqReplay>(), replay.name_any());
     let mut attempt = 1;
     loop {
@@ -82,8 +94,25 @@ pub(crate) fn has_unmapped_requester(replay: &DlqReplay) -> bool {
     replay.spec.requested_by.as_ref().is_some_and(|requester| requester.ends_with(UNMAPPED_SUFFIX))
 }
 
+fn require_other_user(replay: &DlqReplay, approver: &Approver) -> Result<(), ActionError> {
+    let Approver { name, account } = approver;
+    let noun = replay.spec.operation().noun();
+    let requester = replay.spec.requested_by.as_deref().unwrap_or_default();
+    let request = if requester.to_lowercase() == name.to_lowercase() {
+        format!("{name} requested this {noun}")
+    } else if replay.spec.is_requested_by(account.as_ref()) {
+        format!("the account of {name} requested this {noun} as {requester},")
+    } else {
+        return Ok(());
+    };
+    Err(ActionError::Forbidden(format!("{request} and can't approve it: ask another user to approve it")))
+}
+
 /// The plan, if this user can approve it.
-pub(crate) fn approvable<'a>(replay: &'a DlqReplay, approver: &str) -> Result<&'a ReplayPlan, ActionError> {
+pub(crate) fn approvable<'a>(
+    replay: &'a DlqReplay,
+    approver: &Approver,
+) -> Result<&'a ReplayPlan, ActionError> {
     let conflict = |why: &str| Err(ActionError::Conflict(why.to_owned()));
     let (status, noun) = (replay.status.as_ref(), replay.spec.operation().noun());
     if let Some(summary) = status.and_then(|status| status.summary.as_ref()) {
@@ -109,16 +138,7 @@ pub(crate) fn approvable<'a>(replay: &'a DlqReplay, approver: &str) -> Result<&'
             "no user can approve this {noun}, because it was requested in the team console without the chart value console.approvals.names: request it again with redrive replay, or after that value is set"
         ));
     }
-    if replay
-        .spec
-        .requested_by
-        .as_ref()
-        .is_some_and(|requester| requester.to_lowercase() == approver.to_lowercase())
-    {
-        let why =
-            format!("{approver} requested this {noun} and can't approve it: ask another user to approve it");
-        return Err(ActionError::Forbidden(why));
-    }
+    require_other_user(replay, approver)?;
     let Some(plan) = status.and_then(|status| status.plan.as_ref()) else {
         return conflict(&format!(
             "there is no plan to approve yet ({}): try again in a moment",

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::cluster::Connected;
 use super::error::ActionError;
 use super::missing::explain_pipeline;
-use crate::api::{DlqReplay, InvalidRun, RetryPipeline, Selection};
+use crate::api::{DlqReplay, DlqReplaySpec, InvalidRun, RetryPipeline, Selection};
 
 /// The longest name of a DlqReplay.
 const MAX_NAME: usize = 63;
@@ -32,8 +32,9 @@ pub(crate) async fn create(
     // Required if no admission policy sets it. A policy sets the same name.
     replay.spec.requested_by = Some(cluster.own_name().await?);
     let (api, name) = (cluster.api::<DlqReplay>(), replay.name_any());
-    // The API server drops fields that its CRD lacks, and the replay would then select more messages.
-    let mut dry_run = replay.spec.select.is_some();
+    // The API server drops fields that its CRD lacks, and the replay would then select more messages, or lose its
+    // requester's account.
+    let mut dry_run = replay.spec.select.is_some() || replay.spec.requester_account.is_some();
     let mut attempt = 1;
     loop {
         match api.create(&PostParams { dry_run, ..PostParams::default() }, &replay).await {
@@ -52,6 +53,7 @@ pub(crate) async fn create(
                 ));
             }
             Ok(stored) if dry_run => {
+                require_account(&replay.spec, &stored.spec)?;
                 require_selectors(replay.spec.select.as_ref(), &stored.spec.select.unwrap_or_default())?;
                 dry_run = false;
             }
@@ -66,6 +68,15 @@ pub(crate) async fn why_invalid(cluster: &Connected, replay: &DlqReplay) -> Opti
     let pipeline = cluster.api::<RetryPipeline>().get(&replay.spec.pipeline_ref.name).await.ok()?;
     let is_current = pipeline.status.as_ref()?.observed_generation == pipeline.metadata.generation;
     replay.to_run(&pipeline).err().filter(|error| is_current && matches!(error, InvalidRun::Replay(_)))
+}
+
+/// Fails if the API server has dropped the requester's account.
+fn require_account(sent: &DlqReplaySpec, stored: &DlqReplaySpec) -> Result<(), ActionError> {
+    if sent.requester_account == stored.requester_account {
+        return Ok(());
+    }
+    let why = "the cluster's CRDs have no spec.requesterAccount: upgrade Redrive first";
+    Err(ActionError::Invalid(why.to_owned()))
 }
 
 /// Fails if the API server has dropped a field of the selection.
@@ -99,6 +110,14 @@ mod tests {
         assert_eq!(require_selectors(Some(&sent), &sent), Ok(()));
         let error = require_selectors(Some(&sent), &stored).unwrap_err().to_string();
         assert_eq!(error, "the cluster's CRDs have no select.fingerprints: upgrade Redrive first");
+    }
+
+    #[test]
+    fn account_that_older_crds_drop_is_refused() {
+        let stored = DlqReplaySpec::default();
+        let sent = DlqReplaySpec { requester_account: Some(Default::default()), ..stored.clone() };
+        assert_eq!(require_account(&sent, &sent), Ok(()));
+        assert!(require_account(&sent, &stored).unwrap_err().to_string().contains("upgrade Redrive"));
     }
 
     #[test]

@@ -352,7 +352,7 @@ pub(super) fn select() -> Value {
 }
 
 /// The fields of a DlqReplay that never change and may be left out.
-const REPLAY_IMMUTABLE: [&str; 20] = [
+const REPLAY_IMMUTABLE: [&str; 21] = [
     "from",
     "to",
     "select",
@@ -367,6 +367,7 @@ const REPLAY_IMMUTABLE: [&str; 20] = [
     "stringHeaders",
     "dryRun",
     "requestedBy",
+    "requesterAccount",
     "notBefore",
     "planExpiresAfter",
     "deadline",
@@ -428,6 +429,10 @@ pub(super) fn dlq_replay() -> Value {
         {
             "rule": "!has(self.approval) || !has(self.requestedBy) || self.approval.approvedBy != self.requestedBy",
             "message": "the requester may not approve their own replay: let another user approve",
+        },
+        {
+            "rule": "!has(self.approval) || !has(self.approval.approverAccount) || !has(self.requesterAccount) || self.approval.approverAccount.issuer != self.requesterAccount.issuer || self.approval.approverAccount.subject != self.requesterAccount.subject",
+            "message": "the approver's account has requested this replay: let another user approve",
         },
         {
             "rule": "!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancel) && self.cancel)",

@@ -67,8 +67,9 @@ pub(super) fn run(arguments: &ApproveArguments) -> Ending {
 
 async fn approve(arguments: &ApproveArguments) -> Result<Ending, String> {
     let cluster = arguments.cluster.connect().await?;
-    let pending = approve::review(&cluster, &arguments.name, arguments.plan_hash.as_deref()).await?;
-    let PendingApproval { replay, plan, approver: me } = &pending;
+    let pending = approve::review(&cluster, &arguments.name, arguments.plan_hash.as_deref(), None).await?;
+    let PendingApproval { replay, plan, approver } = &pending;
+    let me = &approver.name;
     let most = arguments.max_messages.unwrap_or_else(|| text::most(replay, plan));
     print(&format!("{}\n", text::plan(replay, plan)));
     let stop = print_examples(&cluster, replay).await?;

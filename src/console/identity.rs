@@ -38,8 +38,7 @@ pub(super) async fn provide(State(console): State<Arc<Console>>, request: Reques
         }
         ConsoleSource::Team(team) => {
             let person = request.extensions().get::<Person>();
-            let Some(user) = person.and_then(|person| TeamUser::new(team, &person.name, &person.groups))
-            else {
+            let Some(user) = person.and_then(|person| TeamUser::new(team, person)) else {
                 let why = "The request has no user name and groups that Kubernetes accepts.\n";
                 return (StatusCode::FORBIDDEN, why).into_response();
             };

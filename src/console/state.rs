@@ -19,7 +19,7 @@ use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
 use crate::actions::list::{self, Listable};
 use crate::actions::port_forward::ReachedBroker;
-use crate::api::{ReplayFrom, RetryPipeline};
+use crate::api::{OidcAccount, ReplayFrom, RetryPipeline};
 use crate::replay::trace_link::TraceUrl;
 
 pub(super) const READ_ONLY: &str =
@@ -92,6 +92,11 @@ impl Console {
 
     pub(super) fn team(&self) -> Option<&Arc<TeamCluster>> {
         if let ConsoleSource::Team(team) = &self.source { Some(team) } else { None }
+    }
+
+    /// The account of the request's user, which only the team console knows.
+    pub(super) fn account(&self) -> Result<Option<OidcAccount>, ActionError> {
+        self.team().map(|_| Ok(TeamUser::current()?.account)).transpose()
     }
 
     pub(super) fn allows_approval(&self) -> bool {

@@ -176,6 +176,14 @@ async function linksSurviveRestartAndRescan(links) {
   for (const link of links) await reader.get(link, "order-id");
 }
 
+async function renamedRequesterIsRefused(replay, approval) {
+  provider.claims = { email: "renamed@example.com" };
+  const renamed = user("zoë-李", "viewers", "operators");
+  await renamed.get(replay, "the account of renamed@example.com requested this replay");
+  provider.claims = {};
+  await renamed.post(`${replay}/approve`, approval, 403);
+}
+
 async function editIsApprovedByAnotherUser() {
   const replay = `${REPLAYS}/fix`;
   await reader.post(`${ORDERS}/replay`, request("fix", PATCH), 303);
@@ -184,7 +192,11 @@ async function editIsApprovedByAnotherUser() {
   await inspector.get(replay, "read-bodies", BODIES);
   const approval = approvalOf(await inspector.until(replay, "Approve this plan"));
   await reader.post(`${replay}/approve`, approval, 403);
+  await renamedRequesterIsRefused(replay, approval);
   await inspector.post(`${replay}/approve`, approval, 303);
+  const { spec } = JSON.parse(kubectl(["get", "dlqreplay", "fix", "-o", "json"]));
+  assert.deepEqual(spec.requesterAccount, { issuer: provider.issuer, subject: "zoë-李" });
+  assert.deepEqual(spec.approval.approverAccount, { issuer: provider.issuer, subject: "ivan" });
   await reader.post(`${replay}/resume`, {}, 303);
   await viewer.until(replay, "Audit records", ["Cancel the replay"]);
   const records = execFileSync(binary, ["audit", "fix", "-n", namespace, "-o", "json"], { encoding: "utf8" });

@@ -23,14 +23,18 @@ fn replay(spec: Value, status: Value) -> DlqReplay {
     serde_json::from_value(object).unwrap()
 }
 
+fn named(name: &str) -> Approver {
+    Approver { name: name.to_owned(), account: None }
+}
+
 fn refused(spec: Value, status: Value, me: &str) -> String {
-    approvable(&replay(spec, status), me).unwrap_err().to_string()
+    approvable(&replay(spec, status), &named(me)).unwrap_err().to_string()
 }
 
 #[test]
 fn another_user_approves_a_plan() {
     let replay = replay(json!({}), json!({"plan": plan()}));
-    assert_eq!(approvable(&replay, "approver@example.com").unwrap().hash, "abc");
+    assert_eq!(approvable(&replay, &named("approver@example.com")).unwrap().hash, "abc");
 }
 
 #[rstest]
@@ -49,6 +53,34 @@ fn a_replay_that_this_user_can_not_approve_is_refused(
 ) {
     let why = refused(spec, json!({"plan": plan()}), me);
     assert!(why.starts_with(beginning), "{why}");
+}
+
+#[rstest]
+#[case::renamed("new@example.com", "https://id.example", "ann", Some("as requester@example.com, and can't"))]
+#[case::reassigned_name("requester@example.com", "https://id.example", "bob", Some("can't approve it"))]
+#[case::other_subject("bob@example.com", "https://id.example", "bob", None)]
+#[case::other_issuer("bob@example.com", "https://other.example", "ann", None)]
+fn approver_needs_another_name_and_another_account(
+    #[case] name: &str,
+    #[case] issuer: &str,
+    #[case] subject: &str,
+    #[case] refusal: Option<&str>,
+) {
+    let spec = json!({"requesterAccount": {"issuer": "https://id.example", "subject": "ann"}});
+    let replay = replay(spec, json!({"plan": plan()}));
+    let account = Some(OidcAccount { issuer: issuer.to_owned(), subject: subject.to_owned() });
+    let result = approvable(&replay, &Approver { account, ..named(name) });
+    match refusal {
+        Some(part) => assert!(result.unwrap_err().to_string().contains(part)),
+        None => assert_eq!(result.unwrap().hash, "abc"),
+    }
+}
+
+#[test]
+fn request_without_an_account_can_be_approved_in_the_team_console() {
+    let replay = replay(json!({}), json!({"plan": plan()}));
+    let approver = Approver { account: Some(OidcAccount::default()), ..named("approver@example.com") };
+    assert!(approvable(&replay, &approver).is_ok());
 }
 
 #[test]
@@ -103,7 +135,7 @@ fn approval_after_a_change_needs_the_reviewed_plan(
     let reviewed = replay(json!({}), json!({"plan": plan()}));
     let plan = reviewed.plan().unwrap().clone();
     let current = hash.map(|hash| ReplayPlan { hash: hash.to_owned(), ..plan.clone() });
-    let pending = PendingApproval { replay: reviewed, plan, approver: "approver@example.com".to_owned() };
+    let pending = PendingApproval { replay: reviewed, plan, approver: named("approver@example.com") };
     let result = require_unchanged(&pending, &replay(spec, json!({"plan": current})));
     match refusal {
         Some(beginning) => assert!(result.unwrap_err().to_string().starts_with(beginning)),

@@ -1,6 +1,7 @@
 //! `DlqReplay`: one audited, throttled run that moves dead letters.
 
 mod accepted_loss;
+mod account;
 mod automatic;
 mod counts;
 mod edit;
@@ -10,6 +11,8 @@ mod status;
 mod stayed;
 
 pub use accepted_loss::AcceptedLoss;
+pub(crate) use account::MAX_ACCOUNT_FIELD;
+pub use account::OidcAccount;
 pub use edit::{EditedHeader, EditedTarget, ReplayEdit};
 pub(crate) use plan::{MAX_FINDING, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, buckets, timestamp};
 pub(crate) use run::InvalidRun;
@@ -142,6 +145,10 @@ pub struct DlqReplaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub requested_by: Option<String>,
+
+    /// The requester's account, which can't approve this replay under any name. Only the team console sets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requester_account: Option<OidcAccount>,
 
     /// Another user's approval of the plan. It can't be set at creation or changed later, and is valid for
     /// 24 hours.
@@ -437,12 +444,15 @@ pub struct Idempotency {
 }
 
 /// Another user's approval of a plan.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Approval {
     /// The user who approves, who must not be the requester.
     #[schemars(length(min = 1, max = 253))]
     pub approved_by: String,
+    /// The approver's account, which must not be the requester's. Only the team console sets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approver_account: Option<OidcAccount>,
     /// The maximum number of messages to move.
     #[schemars(range(min = 1))]
     pub max_messages: i64,

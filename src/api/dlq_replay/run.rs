@@ -207,6 +207,8 @@ impl DlqReplaySpec {
     pub fn immutable(&self) -> String {
         let immutable =
             Self { suspend: false, cancel: false, pace: None, guard: None, approval: None, ..self.clone() };
+        // Earlier versions don't know the account, and have to compute the same hashes after a rollback.
+        let immutable = Self { requester_account: None, ..immutable };
         // A struct of texts and numbers always has a JSON form.
         serde_json::to_string(&immutable).unwrap_or_default()
     }

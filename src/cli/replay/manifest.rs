@@ -53,6 +53,7 @@ pub(super) fn manifest(
         dry_run: arguments.dry_run,
         justification: justification.to_owned(),
         requested_by: None,
+        requester_account: None,
         approval: None,
         not_before: arguments.not_before.map(Time),
         plan_expires_after: None,

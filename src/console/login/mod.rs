@@ -106,7 +106,12 @@ impl TeamLogin {
         let person = Person::from_claims(&claims, &self.settings)
             .inspect_err(|reason| tracing::warn!(reason, "a sign-in is refused"))
             .map_err(LoginNotice::NotAdmitted)?;
-        tracing::info!(user = person.name, groups = person.groups.join(","), "a user has signed in");
+        tracing::info!(
+            user = person.name,
+            subject = person.account.subject,
+            groups = person.groups.join(","),
+            "a user has signed in"
+        );
         let id = random_secret();
         self.sessions().insert(
             &id,

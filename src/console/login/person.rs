@@ -1,7 +1,8 @@
-//! The name and the groups of a user, from verified claims.
+//! The account, the name and the groups of a user, from verified claims.
 
 use serde_json::Value;
 
+use crate::api::{MAX_ACCOUNT_FIELD, OidcAccount};
 use crate::console::settings::TeamSettings;
 
 const MAX_NAME_BYTES: usize = 200;
@@ -9,14 +10,15 @@ const MAX_NAME_BYTES: usize = 200;
 /// The signed-in user: an extension of each request that reaches a page of the team console.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Person {
-    /// With `usernamePrefix`.
+    pub(crate) account: OidcAccount,
+    /// With `usernamePrefix`. The provider may let the user change it.
     pub(crate) name: String,
     /// Only groups that the settings list, and at least one.
     pub(crate) groups: Vec<String>,
 }
 
 impl Person {
-    /// The first source that has a claim decides it. The error is a sentence for the user.
+    /// The first source is the ID token, and the first that has a claim decides it. The error is a sentence for the user.
     pub(super) fn from_claims(sources: &[Value], settings: &TeamSettings) -> Result<Self, String> {
         let (name_claim, groups_claim) = (&settings.oidc.username_claim, &settings.oidc.groups_claim);
         let claim = |name: &str| sources.iter().map(|claims| &claims[name]).find(|value| !value.is_null());
@@ -53,8 +55,22 @@ impl Person {
                  console.groups."
             ));
         }
-        Ok(Self { name, groups })
+        let account = sources.first().and_then(account_of).ok_or_else(|| {
+            format!(
+                "The claim \"iss\" or \"sub\" of your ID token is empty, or longer than {MAX_ACCOUNT_FIELD} bytes. Ask \
+                 your administrator to check the provider."
+            )
+        })?;
+        Ok(Self { account, name, groups })
     }
+}
+
+fn account_of(id_token: &Value) -> Option<OidcAccount> {
+    let claim = |name: &str| {
+        let value = id_token[name].as_str()?;
+        (1..=MAX_ACCOUNT_FIELD).contains(&value.len()).then(|| value.to_owned())
+    };
+    Some(OidcAccount { issuer: claim("iss")?, subject: claim("sub")? })
 }
 
 #[cfg(test)]
@@ -65,20 +81,22 @@ mod tests {
     use super::*;
     use crate::console::settings::tests::MINIMAL;
 
-    fn person(prefix: &str, id_token: Value) -> Result<Person, String> {
+    fn person(prefix: &str, claims: Value) -> Result<Person, String> {
         let mut settings = TeamSettings::from_yaml(MINIMAL).unwrap();
         settings.oidc.username_prefix = prefix.to_owned();
-        Person::from_claims(
-            &[id_token, json!({"email": "ann", "groups": ["system:masters", "leads"]})],
-            &settings,
-        )
+        let mut id_token = json!({"iss": "https://id.example", "sub": "7"});
+        id_token.as_object_mut().unwrap().extend(claims.as_object().unwrap().clone());
+        let userinfo =
+            json!({"iss": "https://other.example", "email": "ann", "groups": ["system:masters", "leads"]});
+        Person::from_claims(&[id_token, userinfo], &settings)
     }
 
     #[test]
-    fn a_person_has_the_prefix_and_only_listed_groups() {
+    fn a_person_has_the_account_of_the_id_token_the_prefix_and_only_listed_groups() {
+        let account = OidcAccount { issuer: "https://id.example".into(), subject: "7".into() };
         assert_eq!(
             person("id:", json!({})),
-            Ok(Person { name: "id:ann".into(), groups: vec!["leads".into()] })
+            Ok(Person { account, name: "id:ann".into(), groups: vec!["leads".into()] })
         );
     }
 
@@ -89,6 +107,8 @@ mod tests {
     #[case::padded_name("", json!({"email": "ann "}), "spaces")]
     #[case::line_break("", json!({"email": "a\nb"}), "control")]
     #[case::unverified_as_string("", json!({"email_verified": "false"}), "not verified")]
+    #[case::empty_subject("", json!({"sub": ""}), "is empty")]
+    #[case::long_subject("", json!({"sub": "7".repeat(MAX_ACCOUNT_FIELD + 1)}), "longer than")]
     #[case::similar_group("", json!({"groups": "oncall,x"}), "no group")]
     fn unusable_claims_are_refused(#[case] prefix: &str, #[case] claims: Value, #[case] expected: &str) {
         let error = person(prefix, claims).unwrap_err();

@@ -25,7 +25,7 @@ impl LoginSessions {
     /// At a limit, the new session replaces the oldest.
     pub(super) fn insert(&mut self, id: &str, person: Person, now: Instant, lifetime: Duration) {
         self.0.retain(|session| now < session.end);
-        let own = (0..self.0.len()).filter(|&index| self.0[index].person.name == person.name);
+        let own = (0..self.0.len()).filter(|&index| self.0[index].person.account == person.account);
         if let Some(oldest) =
             own.rev().nth(MAX_SESSIONS_PER_PERSON - 1).or(self.0.len().checked_sub(MAX_SESSIONS))
         {
@@ -52,13 +52,16 @@ impl LoginSessions {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::api::OidcAccount;
 
     #[test]
     fn many_logins_of_one_user_displace_only_that_users_sessions() {
         let (mut sessions, now, hour) = (LoginSessions::default(), Instant::now(), Duration::from_secs(3600));
         for id in 0..=MAX_SESSIONS {
-            let name = if id == 0 { "ann" } else { "bob" }.to_owned();
-            sessions.insert(&id.to_string(), Person { name, groups: Vec::new() }, now, hour);
+            let subject = if id == 0 { "ann" } else { "bob" }.to_owned();
+            let account = OidcAccount { subject, ..OidcAccount::default() };
+            let person = Person { account, name: format!("name-{id}"), groups: Vec::new() };
+            sessions.insert(&id.to_string(), person, now, hour);
         }
         let kept = [0, 1, MAX_SESSIONS].map(|id| sessions.find(&id.to_string(), now).is_some());
         assert_eq!((kept, sessions.0.len()), ([true, false, true], 1 + MAX_SESSIONS_PER_PERSON));

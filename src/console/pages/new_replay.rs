@@ -339,6 +339,7 @@ pub(in crate::console) async fn create(
         "guard": form.without_consumers.then(|| json!({"requireConsumers": false})),
         "adaptivePace": form.is_adaptive,
         "justification": form.justification,
+        "requesterAccount": console.account()?,
         "suspend": has_cluster,
         "planExpiresAfter": has_cluster.then_some(PLAN_LIFETIME),
     }))

@@ -12,7 +12,7 @@ use super::parts::{
     NO_REQUESTER, badge, capitalized, command, counted, link_button, operation_badge, replay_phase,
 };
 use super::{ConsoleState, PageResult, edit, replay_sections as sections, rest};
-use crate::actions::approve::{approvable, approve, has_unmapped_requester, review};
+use crate::actions::approve::{Approver, approvable, approve, has_unmapped_requester, review};
 use crate::actions::cluster::Connected;
 use crate::actions::control::{ReplayAction, control};
 use crate::actions::error::ActionError;
@@ -207,8 +207,9 @@ async fn approval(
     let (may_approve, user) =
         tokio::try_join!(is_permitted(cluster, "approve", Some(&name)), cluster.own_name())?;
     let Some(plan) = replay.plan() else { return Ok(html! {}) };
+    let approver = Approver { name: user, account: console.account()? };
     let obstacle =
-        approvable(replay, &user).and(require_approvals(console)).err().map(|error| error.to_string());
+        approvable(replay, &approver).and(require_approvals(console)).err().map(|error| error.to_string());
     let obstacle = obstacle.or_else(|| (!may_approve).then(|| NO_APPROVER.to_owned()));
     let (class, label) = proceed_button(replay, "Approve this plan");
     Ok(html! {
@@ -302,7 +303,7 @@ pub(in crate::console) async fn change(
         }
         "approve" => {
             require_approvals(&console)?;
-            let pending = review(&cluster, &name, Some(&form.plan)).await?;
+            let pending = review(&cluster, &name, Some(&form.plan), console.account()?).await?;
             let comment = Some(form.comment.trim()).filter(|comment| !comment.is_empty());
             approve(&cluster, &pending, form.messages, comment).await?
         }

@@ -151,6 +151,7 @@ pub(super) fn request(replay: &DlqReplay) -> Markup {
         "guard",
         "justification",
         "requestedBy",
+        "requesterAccount",
         "approval",
         "recovery",
         "suspend",

@@ -7,6 +7,8 @@ use kube::client::Body;
 use super::TeamCluster;
 use crate::actions::cluster::CONSOLE_USER;
 use crate::actions::error::ActionError;
+use crate::api::OidcAccount;
+use crate::console::login::Person;
 use crate::console::settings::ApprovalNames;
 
 /// Keeps the provider's groups apart from the groups of existing bindings.
@@ -18,6 +20,7 @@ tokio::task_local! {
 
 #[derive(Clone)]
 pub(in crate::console) struct TeamUser {
+    pub(in crate::console) account: OidcAccount,
     pub(in crate::console) name: String,
     /// As role bindings name them.
     pub(in crate::console) groups: Vec<String>,
@@ -26,7 +29,8 @@ pub(in crate::console) struct TeamUser {
 
 impl TeamUser {
     /// `None` if the API server would not receive exactly this name and these groups.
-    pub(in crate::console) fn new(team: &TeamCluster, name: &str, groups: &[String]) -> Option<Self> {
+    pub(in crate::console) fn new(team: &TeamCluster, person: &Person) -> Option<Self> {
+        let Person { account, name, groups } = person;
         let groups: Vec<_> = groups.iter().map(|group| format!("{GROUP_PREFIX}{group}")).collect();
         let (mut headers, own_client) = (impersonation_headers(name, &groups)?, team.own_client.clone());
         let names = match team.names {
@@ -43,7 +47,7 @@ impl TeamUser {
             let own_client = own_client.clone();
             async move { own_client.send(request).await }
         });
-        Some(Self { name: name.to_owned(), groups, client: Client::new(service, "") })
+        Some(Self { account: account.clone(), name: name.clone(), groups, client: Client::new(service, "") })
     }
 
     /// Fails outside [`Self::scope`], including in a task that a request has spawned.

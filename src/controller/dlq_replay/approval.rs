@@ -19,6 +19,8 @@ pub(super) enum ApprovalState {
     Expired,
     /// The approval is for another plan.
     Mismatch,
+    /// The requester's account has approved. The API server refuses that, unless the CRD's rules were removed.
+    OwnRequest,
 }
 
 /// The approval or budget that lets a replay move messages.
@@ -68,6 +70,9 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     }
     // An approval binds even if none was needed, as its author expects.
     if let Some(approval) = &replay.spec.approval {
+        if replay.spec.is_requested_by(approval.approver_account.as_ref()) {
+            return ApprovalState::OwnRequest;
+        }
         let age = approved_since(replay).map(|since| facts.since(since)).unwrap_or_default();
         return match approval.plan_hash == plan.hash {
             false => ApprovalState::Mismatch,

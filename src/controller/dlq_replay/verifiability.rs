@@ -6,8 +6,9 @@
 //!
 //! Guarantees: a policy counts only if it matches the same requests, under the same conditions,
 //! with every one of our rules, refuses what it can't evaluate, and is bound everywhere with `Deny`.
-//! Stricter is fine: further rules, and other wording of messages. A policy that takes no names from the team console
-//! counts too, so that the operator can be upgraded before the policies and rolled back after them.
+//! Stricter is fine: further rules, and other wording of messages. A policy that takes no names from the team console,
+//! or has no rule about accounts, counts too, so that the operator can be upgraded before the policies and rolled back
+//! after them. The CRD also compares the accounts, and keeps them from changing.
 //!
 //! Limits: a user who may change these policies can weaken and restore them unnoticed, and cluster administrators
 //! can bypass them. The policy that fills in the requester is for convenience, and is not checked.
@@ -17,7 +18,7 @@ use std::fmt;
 use futures::future::try_join_all;
 use k8s_openapi::api::admissionregistration::v1::{
     MatchResources, NamedRuleWithOperations, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
-    Variable,
+    Validation, Variable,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::SignedDuration;
@@ -41,8 +42,11 @@ const CLUSTER_FLOOR: &str = "clusterFloor";
 const CALLER: &str = "caller";
 const AUTHENTICATED_USER: &str = "request.userInfo.username";
 
-/// The number of rules at the end of `replay-identity.yaml` that only the team console needs.
+/// The number of rules about the team console's names. In `replay-identity.yaml`, only rules about accounts follow.
 const TEAM_CONSOLE_RULES: usize = 4;
+
+/// The fields by which a rule about accounts is recognised.
+const ACCOUNT_FIELDS: [&str; 2] = ["requesterAccount", "approverAccount"];
 
 /// How long API servers may take until a new policy is in effect. They need about one second.
 const SETTLING: SignedDuration = SignedDuration::from_secs(5);
@@ -288,15 +292,23 @@ fn policy_faults(wanted: &ValidatingAdmissionPolicy, found: &Installed) -> Vec<P
         faults.push(PolicyFault::Rewritten);
     }
     let rules = found.validations.as_deref().unwrap_or_default();
-    let required = wanted.validations.as_deref().unwrap_or_default();
-    let is_without_console = wanted_variables.iter().zip(found_variables).any(omits_team_console);
-    let optional = if is_without_console { TEAM_CONSOLE_RULES } else { 0 };
-    let lacking = required.iter().take(required.len().saturating_sub(optional)).filter(|wanted| {
-        // Messages may differ, and further rules are allowed.
-        !rules.iter().any(|rule| rule.expression == wanted.expression)
-    });
+    // Messages may differ, and further rules are allowed.
+    let is_installed = |wanted: &Validation| rules.iter().any(|rule| rule.expression == wanted.expression);
+    let (account_rules, mut required): (Vec<_>, Vec<_>) =
+        wanted.validations.iter().flatten().partition(|rule| is_about_accounts(rule));
+    if wanted_variables.iter().zip(found_variables).any(omits_team_console) {
+        required.truncate(required.len().saturating_sub(TEAM_CONSOLE_RULES));
+    }
+    if account_rules.iter().any(|rule| is_installed(rule)) {
+        required.extend(account_rules);
+    }
+    let lacking = required.into_iter().filter(|rule| !is_installed(rule));
     faults.extend(lacking.map(|rule| PolicyFault::RuleMissing(rule.message.clone().unwrap_or_default())));
     faults
+}
+
+fn is_about_accounts(rule: &Validation) -> bool {
+    ACCOUNT_FIELDS.iter().any(|field| rule.expression.contains(field))
 }
 
 fn binding_faults(wanted: &ValidatingAdmissionPolicy, found: &Installed) -> Vec<PolicyFault> {

@@ -165,6 +165,45 @@ async fn one_user_is_never_both_requester_and_approver() {
     console.leave().await;
 }
 
+fn account(subject: &str) -> Value {
+    json!({"issuer": "https://id.example.com", "subject": subject})
+}
+
+async fn approve_with_account(user: &Person, name: &str, subject: &str) -> Result<Value, String> {
+    let approval = json!({
+        "approvedBy": user.name, "approverAccount": account(subject), "maxMessages": 500, "planHash": "abc",
+    });
+    user.edit(name, json!({"spec": {"approval": approval}})).await
+}
+
+#[tokio::test]
+async fn account_can_not_approve_its_own_request_under_another_name() {
+    let console = ConsoleAccount::install(Place::new("console-accounts").await, SAME_NAMES.1).await;
+    let kubectl = console.place.person(APPROVER, &ROLES).await;
+    let ann = console.user(REQUESTER).await;
+    let renamed = console.user("renamed@example.com").await;
+    let bob = console.user("bob@example.com").await;
+    let request_of_ann =
+        |name| replay(name, json!({"requestedBy": null, "requesterAccount": account("ann")}));
+    ann.create(&request_of_ann("first")).await.unwrap();
+    ann.create(&request_of_ann("second")).await.unwrap();
+
+    assert_refused(approve_with_account(&renamed, "first", "ann").await, "account has requested this replay");
+    assert_refused(renamed.approve("first").await, "does not report the approver's account");
+    for changed in [Value::Null, account("eve")] {
+        let patch = json!({"spec": {"requesterAccount": changed}});
+        assert_refused(ann.edit("first", patch).await, "create a new DlqReplay");
+    }
+    assert_refused(kubectl.create(&request_of_ann("forged")).await, "only the team console sets");
+    assert_refused(approve_with_account(&kubectl, "first", "bob").await, "only the team console sets");
+
+    approve_with_account(&bob, "first", "bob").await.unwrap();
+    kubectl.approve("second").await.unwrap();
+    request(&ann, "without-account").await;
+    approve_with_account(&bob, "without-account", "bob").await.unwrap();
+    console.leave().await;
+}
+
 #[tokio::test]
 async fn approvals_stay_verified_through_a_rollback_to_f263f3a_and_an_upgrade() {
     let console = ConsoleAccount::install(Place::new("console-upgrade").await, SAME_NAMES.1).await;

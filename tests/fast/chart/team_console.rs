@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use redrive::controller::dlq_replay::verifiability::policies;
+use rstest::rstest;
 use serde_json::{Value, json};
 
 use crate::chart::{check_fresh, folder};
@@ -31,11 +32,14 @@ fn the_chart_renders_the_same_without_the_consoles_defaults() {
 }
 
 /// That operator requires its own variables and rules, and is still the leader when Helm changes the policy.
-#[test]
-fn the_operator_of_f263f3a_accepts_the_default_identity_policy() {
-    let released =
-        policies(&[include_str!("../../released/f263f3a/replay-identity.yaml")]).unwrap().remove(0);
-    let rendered = policies(&[&Helm::Four.template(&["--show-only=templates/admission.yaml"])]).unwrap();
+#[rstest]
+#[case::f263f3a(include_str!("../../released/f263f3a/replay-identity.yaml"), false)]
+#[case::with_team_console(include_str!("../../released/8379fc7/replay-identity.yaml"), true)]
+fn released_operator_accepts_the_identity_policy(#[case] released: &str, #[case] has_console: bool) {
+    let released = policies(&[released]).unwrap().remove(0);
+    let console = format!("--set=admission.teamConsole={has_console}");
+    let rendered = Helm::Four.template(&["--show-only=templates/admission.yaml", &console]);
+    let rendered = policies(&[&rendered]).unwrap();
     let found = rendered.into_iter().find(|policy| policy.metadata.name == released.metadata.name).unwrap();
     let [mut released, mut found] = [released, found].map(|policy| policy.spec.unwrap());
     let rules = found.validations.take().unwrap();

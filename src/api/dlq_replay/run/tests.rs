@@ -289,6 +289,8 @@ fn what_may_change_is_no_part_of_the_immutable_form() {
     let base = replay("dryRun: true").immutable();
     let may_change = "dryRun: true\nsuspend: true\ncancel: true\npace: {batch: 1}\nguard: {sample: 9}\napproval: {approvedBy: b, maxMessages: 3, planHash: h}";
     assert_eq!(replay(may_change).immutable(), base);
+    let with_account = "dryRun: true\nrequesterAccount: {issuer: 'https://id.example', subject: ann}";
+    assert_eq!(replay(with_account).immutable(), base, "a rollback drops the account");
     for other in [
         "",
         "dryRun: true\ndeadline: 2h",

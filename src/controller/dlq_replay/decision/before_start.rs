@@ -245,6 +245,10 @@ pub(super) fn await_approval(
             ReplayReason::ApprovalExpired,
             format!("the approval has expired (by default after 24 hours): {advice}"),
         )),
+        ApprovalState::OwnRequest => end((
+            ReplayReason::ApprovalUnverifiable,
+            format!("the approver's account has requested this replay: {advice} by another user"),
+        )),
         ApprovalState::Mismatch => end((
             ReplayReason::ApprovalMismatch,
             format!("spec.approval.planHash differs from the hash of the plan, {}: {advice}", plan.hash),

@@ -383,6 +383,16 @@ fn an_approval_binds_even_if_none_is_required(#[case] status: Value, #[case] exp
 }
 
 #[rstest]
+#[case("ann", "End ApprovalUnverifiable: the approver's account has requested this replay")]
+#[case("bob", "Admit Approval Some(10)")]
+fn approval_counts_only_from_another_account(#[case] subject: &str, #[case] expected: &str) {
+    let mut spec = approval("p1");
+    spec["requesterAccount"] = json!({"issuer": "https://id.example", "subject": "ann"});
+    spec["approval"]["approverAccount"] = json!({"issuer": "https://id.example", "subject": subject});
+    assert_step(&planned(&json!({"spec": spec}), &json!({})), expected);
+}
+
+#[rstest]
 #[case(approval("p1"), "End ApprovalUnverifiable: no policies")]
 #[case(json!({}), "End ApprovalUnverifiable: no policies")]
 #[case(json!({"select": {"limit": 1}}), "Admit Budget")]

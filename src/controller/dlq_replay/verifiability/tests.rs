@@ -3,9 +3,9 @@
 
 use k8s_openapi::api::admissionregistration::v1::{
     MatchCondition, ParamKind, ParamRef, ValidatingAdmissionPolicyBindingSpec, ValidatingAdmissionPolicySpec,
-    Validation,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use rstest::rstest;
 
 use super::*;
 
@@ -273,9 +273,10 @@ fn policies_that_may_not_be_read_need_a_right_and_no_installation() {
     assert!(Verifiability::Unverified(vec![problem]).to_string().ends_with("rbac.readPolicies"));
 }
 
-#[test]
-fn the_identity_policy_of_f263f3a_counts_only_with_all_its_rules() {
-    let text = include_str!("../../../../tests/released/f263f3a/replay-identity.yaml");
+#[rstest]
+#[case::f263f3a(include_str!("../../../../tests/released/f263f3a/replay-identity.yaml"))]
+#[case::with_team_console(include_str!("../../../../tests/released/8379fc7/replay-identity.yaml"))]
+fn released_identity_policy_counts_only_with_all_its_rules(#[case] text: &str) {
     let released = policies(&[text]).unwrap().remove(0).spec.unwrap();
     assert_eq!(found_in_policy(|policy| *policy = released.clone()), []);
     for index in 0..released.validations.as_ref().unwrap().len() {

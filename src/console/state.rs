@@ -14,7 +14,7 @@ use super::error::PageError;
 use super::filter::{MessageFilter, ShownSelection};
 use super::scans::{QueueSource, Scans};
 use super::settings::{ApprovalNames, TeamSettings};
-use super::team::{QueueAccess, TeamCluster, TeamUser};
+use super::team::{MessageData, QueueAccess, TeamCluster, TeamUser};
 use crate::actions::cluster::Connected;
 use crate::actions::error::ActionError;
 use crate::actions::list::{self, Listable};
@@ -211,9 +211,7 @@ impl Console {
         } else {
             self.pipeline_queue(&scope, &name, filter.queue()?).await?
         };
-        if !filter.body.is_empty() {
-            source.access().require_bodies()?;
-        }
+        source.access().require_visible(&MessageData::read_by_filter(filter))?;
         let trace_url = match &self.source {
             ConsoleSource::Broker { trace_url, .. } => trace_url.clone(),
             ConsoleSource::Cluster { .. } | ConsoleSource::Team(_) => source

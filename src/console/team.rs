@@ -2,6 +2,7 @@
 
 mod grant;
 mod user;
+mod visibility;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -11,6 +12,7 @@ use kube::Client;
 use self::grant::RecentReads;
 pub(super) use self::grant::{QueueAccess, ReadScope};
 pub(super) use self::user::TeamUser;
+pub(super) use self::visibility::MessageData;
 use super::settings::{ApprovalNames, TeamSettings};
 use crate::broker::AddressGuard;
 

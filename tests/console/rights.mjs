@@ -156,6 +156,8 @@ async function plansRevealNothingHidden() {
   await reader.post(`${ORDERS}/replay`, request("e", { select: '{"expression":"size(body) > 1"}' }), "another pipeline");
   await reader.post(`${ORDERS}/replay`, request("f", { select: '{"routingKeys":["#"]}' }), "another pipeline");
   await reader.post(`${ORDERS}/replay`, request("g", { select: '{"headers":{"hidden":"guess"}}' }), "visibleHeaders");
+  const guess = JSON.stringify({ expression: "headers['hidden'].startsWith('a')", fingerprints: ["bcdfghjklmnpqrst"] });
+  await reader.post(`${ORDERS}/replay`, request("h", { select: guess }), "hidden headers");
   await reader.post(`${ORDERS}/export?header=hidden=guess`, {}, "visibleHeaders");
   await viewer.post(`${ORDERS}/replay`, request("d"), 403);
 }

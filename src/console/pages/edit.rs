@@ -7,9 +7,9 @@ use super::body::FormattedBody;
 use super::parts::capitalized;
 use crate::actions::create::direct::flag_names::name_form_fields;
 use crate::actions::edit_examples::{EditExample, describe_edit};
-use crate::api::{DlqReplaySpec, EditedHeader, ReplayEdit, ReplayPolicy};
+use crate::api::{EditedHeader, ReplayEdit, ReplayPolicy};
 use crate::console::index::MessageDetails;
-use crate::console::team::QueueAccess;
+use crate::console::team::{MessageData, QueueAccess};
 use crate::replay::edit::MessageEdit;
 use crate::replay::export::ExportReader;
 use crate::replay::json_difference::{differences, to_patch};
@@ -94,7 +94,7 @@ impl EditFields {
             } @else if let Some(set_headers) = &self.set_headers {
                 @if policy.is_some_and(|policy| !policy.allow_body) {
                     p.notice.plain { "To edit bodies too, set " code { "replayPolicy.allowBody: true" } " in the pipeline." }
-                } @else if let Err(why) = access.require_bodies() {
+                } @else if let Err(why) = access.require_visible(&[MessageData::Bodies]) {
                     p.notice.plain { "You can edit only headers. " (capitalized(&why.to_string())) "." }
                 } @else if self.original.is_empty() {
                     label { "JSON Patch" textarea name="patch" rows="5" spellcheck="false" { (self.patch) }
@@ -113,12 +113,6 @@ impl EditFields {
             }
         }
     }
-}
-
-/// Whether the messages that a replay takes can depend on their bodies.
-pub(super) fn may_read_bodies(spec: &DlqReplaySpec) -> bool {
-    spec.edit().is_some_and(|edit| edit.patch.is_some())
-        || spec.select.as_ref().is_some_and(|select| select.expression.is_some())
 }
 
 fn filled_lines(text: &str) -> impl Iterator<Item = &str> {

@@ -17,6 +17,7 @@ use crate::actions::error::ActionError;
 use crate::actions::export::MessageExport;
 use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
+use crate::console::team::MessageData;
 use crate::replay::export::ExportedMessage;
 
 /// How long a browser that takes no more data may keep the queue locked.
@@ -37,7 +38,7 @@ pub(in crate::console) async fn download(
     } else {
         console.selection(&source, &filter)?.select
     };
-    source.access().require_visible(&select)?;
+    source.access().require_visible(&MessageData::read_by_scan(&select))?;
     let busy = "the console is at its limit of parallel exports and previews: try again in a moment";
     let turn = console
         .scans

@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::edit::{EditFields, may_read_bodies};
+use super::edit::EditFields;
 use super::layout::PageLayout;
 use super::parts::{NO_REQUESTER, capitalized, command, counted, facts};
 use super::replay_sections::selection;
@@ -27,6 +27,7 @@ use crate::console::error::PageError;
 use crate::console::filter::{MessageFilter, ShownSelection};
 use crate::console::index::MessageDetails;
 use crate::console::state::{Console, ShownQueue};
+use crate::console::team::MessageData;
 
 /// The messages of a test replay.
 const TEST_MESSAGES: i64 = 5;
@@ -304,12 +305,10 @@ async fn check_team_request(
         return Ok(());
     }
     let source = console.pipeline_queue(namespace, &spec.pipeline_ref.name, spec.from()).await?;
-    if may_read_bodies(spec) {
-        source.access().require_bodies()?;
+    let read = MessageData::read_by_plan(spec);
+    source.access().require_visible(&read)?;
+    if read.contains(&MessageData::Bodies) {
         source.access().log_read("plan", None);
-    }
-    if let Some(select) = &spec.select {
-        source.access().require_visible(select)?;
     }
     Ok(())
 }

@@ -24,6 +24,7 @@ use crate::console::error::PageError;
 use crate::console::filter::MessageFilter;
 use crate::console::scans::QueueSource;
 use crate::console::state::Console;
+use crate::console::team::MessageData;
 
 /// More fingerprints would make the address too long.
 const MAX_LINKED_MESSAGES: usize = 200;
@@ -115,10 +116,7 @@ async fn granted_queue(console: &Console, replay: &DlqReplay) -> Result<Option<Q
         return Ok(None);
     }
     let source = console.pipeline_queue(&namespace, &spec.pipeline_ref.name, spec.from()).await?;
-    source.access().require_messages()?;
-    if edit::may_read_bodies(spec) {
-        source.access().require_bodies()?;
-    }
+    source.access().require_visible(&MessageData::read_by_examples(spec))?;
     Ok(Some(source))
 }
 

@@ -6,14 +6,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use jiff::Timestamp;
 use kube::ResourceExt;
 
+use super::visibility::{BodyVisibility, MessageData, Visibility};
 use super::{TeamCluster, TeamUser};
 use crate::actions::cluster::Connected;
 use crate::actions::credentials;
 use crate::actions::error::ActionError;
 use crate::actions::port_forward::ReachedBroker;
-use crate::actions::readable_queue::{ASK_FOR_BODIES, ReadableQueue};
+use crate::actions::readable_queue::ReadableQueue;
 use crate::actions::rights::{is_permitted, is_permitted_on};
-use crate::api::{Broker, ReplayFrom, RetryPipeline, Selection};
+use crate::api::{Broker, ReplayFrom, RetryPipeline};
 use crate::broker::replay::scanner::LockPolicy;
 use crate::replay::fingerprint::Fingerprint;
 
@@ -45,9 +46,7 @@ pub(in crate::console) struct ReadGrant {
     pipeline: String,
     secret: String,
     scope: ReadScope,
-    headers: Vec<String>,
-    /// The pipeline allows bodies, but the user lacks the verb.
-    lacks_body_right: bool,
+    visibility: Visibility,
 }
 
 /// The current minute, and the reads that were logged in it. An open page repeats its request every few seconds.
@@ -106,39 +105,14 @@ impl QueueAccess {
         self.refusal().map_or(Ok(()), |why| Err(ActionError::Forbidden(why.to_owned())))
     }
 
-    /// For expressions and patches, whose matches reveal what bodies contain.
-    pub(in crate::console) fn require_bodies(&self) -> Result<(), ActionError> {
-        match self {
-            Self::Granted(grant) if grant.lacks_body_right => {
-                Err(ActionError::Forbidden(format!("patches and expressions read bodies: {ASK_FOR_BODIES}")))
-            }
-            _ => self.require_messages(),
-        }
-    }
-
-    /// Refuses a selection whose number of matches would reveal what the pages hide.
-    pub(in crate::console) fn require_visible(&self, select: &Selection) -> Result<(), ActionError> {
-        let grant = match self {
-            Self::Local => return Ok(()),
-            Self::Granted(grant) => Some(grant),
-            Self::Refused(_) => None,
+    /// Refuses a request whose result depends on data that the pages hide from the user.
+    pub(in crate::console) fn require_visible(&self, read: &[MessageData]) -> Result<(), ActionError> {
+        let why_hidden = |data| match self {
+            Self::Local => None,
+            Self::Granted(grant) => grant.visibility.why_hidden(data),
+            Self::Refused(why) => Some(why.clone()),
         };
-        let is_shown = |name: &&String| grant.is_some_and(|grant| grant.headers.contains(name));
-        // The pages show fingerprints only of the pipeline's own messages.
-        let has_only_own =
-            !select.fingerprints.is_empty() || grant.is_some_and(|grant| !grant.scope.is_shared);
-        let why = if let Some(name) = select.headers.keys().find(|name| !is_shown(name)) {
-            self.require_messages()?;
-            format!("the pipeline doesn't show the header {name}: add it to replayPolicy.visibleHeaders")
-        } else if !select.first_death_queues.is_empty()
-            || !select.routing_keys.is_empty()
-            || (select.expression.is_some() && !has_only_own)
-        {
-            "this selection can match messages of another pipeline: narrow the search, or use the command line".to_owned()
-        } else {
-            return Ok(());
-        };
-        Err(ActionError::Forbidden(why))
+        read.iter().find_map(why_hidden).map_or(Ok(()), |why| Err(ActionError::Forbidden(why)))
     }
 
     /// Logs who reads. It omits the filter, which can quote a body.
@@ -187,7 +161,15 @@ impl ReadGrant {
             is_shared: checked.shares_dlq,
             with_bodies: allows_bodies && may_read_bodies,
         };
-        let lacks_body_right = allows_bodies && !may_read_bodies;
+        let visibility = Visibility {
+            headers: pipeline.spec.replay_policy.clone().unwrap_or_default().shown_headers(),
+            bodies: match (allows_bodies, may_read_bodies) {
+                (true, true) => BodyVisibility::Shown,
+                (true, false) => BodyVisibility::HiddenFromUser,
+                (false, _) => BodyVisibility::HiddenByPipeline,
+            },
+            is_shared: scope.is_shared,
+        };
         Ok(Self {
             team: team.clone(),
             user,
@@ -195,8 +177,7 @@ impl ReadGrant {
             pipeline: pipeline.name_any(),
             secret,
             scope,
-            headers: pipeline.spec.replay_policy.clone().unwrap_or_default().shown_headers(),
-            lacks_body_right,
+            visibility,
         })
     }
 
@@ -211,7 +192,7 @@ impl ReadGrant {
         broker.guard = self.team.guard.clone();
         let queue = ReadableQueue {
             allows_bodies: self.scope.with_bodies,
-            lacks_body_right: self.lacks_body_right,
+            lacks_body_right: self.visibility.bodies == BodyVisibility::HiddenFromUser,
             is_isolated: true,
             // The reads of two users would hide messages from each other.
             lock_policy: LockPolicy::Required,

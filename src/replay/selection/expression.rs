@@ -35,6 +35,14 @@ pub struct Expression {
     length: u64,
 }
 
+/// The variables that an expression reads. An evaluation provides no others.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ExpressionVariables {
+    pub(crate) headers: bool,
+    pub(crate) properties: bool,
+    pub(crate) body: bool,
+}
+
 /// The environment, which has no `Debug` of its own.
 struct SharedEnvironment(Arc<Env>);
 
@@ -87,12 +95,21 @@ impl Expression {
         Ok(Self { program, env: SharedEnvironment(Arc::new(env)), uses, length: source.len() as u64 })
     }
 
+    pub(crate) fn variables(&self) -> ExpressionVariables {
+        ExpressionVariables {
+            headers: self.uses.headers,
+            properties: self.uses.properties,
+            body: self.uses.bodies > 0,
+        }
+    }
+
     /// Whether it is true for a message.
     ///
     /// # Errors
     /// Why it fails on this message, and what to write instead. The text has no content of the message.
     pub fn evaluate(&self, message: &Message) -> Result<bool, String> {
-        let body = if self.uses.bodies > 0 { Some(body::decoded(message)?) } else { None };
+        let variables = self.variables();
+        let body = if variables.body { Some(body::decoded(message)?) } else { None };
         if cost::steps(&self.uses, self.length, message, body.as_ref().map_or(0, |body| body.len()))
             > cost::MAX_STEPS
         {
@@ -102,10 +119,10 @@ impl Expression {
             );
         }
         let mut context = Context::with_env(Arc::clone(&self.env.0));
-        if self.uses.headers {
+        if variables.headers {
             context.add_variable_from_value("headers", convert::headers(message));
         }
-        if self.uses.properties {
+        if variables.properties {
             context.add_variable_from_value("properties", convert::properties(message));
         }
         if let Some(body) = body {

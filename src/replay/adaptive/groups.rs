@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
+use super::causes::CauseRecords;
+
 /// The messages that test one group.
 pub(super) const TEST_MESSAGES: usize = 5;
 /// A group has stopped working if so many successes were expected, by its earlier results, and none came.
@@ -45,6 +47,8 @@ pub struct PacedMessage {
 pub(super) struct WaitingMessage {
     pub(super) id: u64,
     return_key: u64,
+    /// The last group has several causes.
+    cause: u64,
     /// Its place among the waiting messages of all groups.
     pub(super) position: u32,
     group: u16,
@@ -127,6 +131,7 @@ pub(super) struct MessageGroups {
     groups: Vec<MessageGroup>,
     numbers: HashMap<GroupKey, u16>,
     pub(super) waiting: u32,
+    pub(super) causes: CauseRecords,
     /// The moved messages that have not returned, by their return key, group and segment.
     moved: BTreeMap<(u64, u16, u8), u32>,
     /// The segment in which each waiting message was first seen.
@@ -139,11 +144,13 @@ pub(super) struct MessageGroups {
 impl MessageGroups {
     pub(super) fn begin_read(&mut self) {
         self.waiting = 0;
+        self.causes.begin_read();
         self.groups.iter_mut().for_each(|group| group.waiting.clear());
         self.returns.values_mut().for_each(|(copies, _)| *copies = 0);
     }
 
     pub(super) fn add_waiting(&mut self, message: PacedMessage) {
+        self.causes.add_waiting(message.group.cause, message.group.was_replayed);
         if !self.numbers.contains_key(&message.group) && self.groups.len() < MAX_GROUPS {
             self.numbers.insert(message.group, self.groups.len() as u16);
             self.groups.push(MessageGroup { key: message.group, ..MessageGroup::default() });
@@ -157,6 +164,7 @@ impl MessageGroups {
             waiting.push(WaitingMessage {
                 id,
                 return_key,
+                cause: message.group.cause,
                 position: self.waiting,
                 group,
                 segment: 0,
@@ -217,6 +225,7 @@ impl MessageGroups {
             let group = &mut self.groups[usize::from(message.group)];
             group.sent += 1;
             group.segments[usize::from(message.segment)].0 += 1;
+            self.causes.on_moved(message.cause);
             self.last_moved = Some(message.group);
         }
     }
@@ -259,6 +268,18 @@ impl MessageGroups {
             let replays: usize = group.waiting.iter().map(|message| usize::from(message.replays)).sum();
             let newest = group.waiting.last().map(|message| message.position);
             (group.key.is_suspect, group.returned * 4 / group.sent.max(1), replays, Reverse(newest))
+        });
+        groups
+    }
+
+    /// The untested groups. Causes take turns across replays: those that were replayed longest ago come first, and each
+    /// cause gets one test before any gets a second.
+    pub(super) fn in_test_order(&self) -> Vec<&MessageGroup> {
+        let mut groups = self.in_state(GroupState::Untested);
+        groups.sort_by_cached_key(|group| {
+            let cause = self.causes.get(group.key.cause);
+            let is_second_test = cause.sent > 0 || (group.key.was_replayed && cause.has_new_messages);
+            (group.key.is_suspect, is_second_test, cause.last_replay)
         });
         groups
     }

@@ -4,11 +4,16 @@
 //! The broker reports no single acknowledgement. A message therefore counts as a success if it has not returned, the messages
 //! ahead of it are delivered, and the target has not grown by it. Times count from the start of the replay.
 
+mod causes;
 mod groups;
 mod rate;
+#[cfg(test)]
+mod tests;
 
+use std::collections::HashSet;
 use std::time::Duration;
 
+pub(crate) use self::causes::RemainingCauses;
 pub use self::groups::{GroupKey, PacedMessage};
 use self::groups::{GroupState, MessageGroup, MessageGroups, TEST_MESSAGES, WaitingMessage};
 use self::rate::AdaptiveRate;
@@ -27,6 +32,8 @@ const MAX_WAIT_WITH_RETRIES: Duration = Duration::from_secs(120);
 const MAX_SEARCH: Duration = Duration::from_secs(60);
 /// The test messages of one round.
 pub(crate) const MAX_TESTS: usize = 4 * TEST_MESSAGES;
+/// Without any success, a replay that tests every cause ends after so many messages. Each uses one of its replays.
+const MAX_FAILED_TESTS: u64 = 100;
 /// The replay ends if so many rounds in a row move no message.
 const MAX_EMPTY_ROUNDS: u32 = 3;
 
@@ -63,7 +70,7 @@ pub enum AdaptiveStep {
     Wait(Duration),
     /// No more messages move.
     End {
-        /// The messages that stay because their cause keeps failing.
+        /// The messages that stay because their cause keeps failing, or was not tested.
         left: u64,
         /// Moved messages that may still be in the target or its retry queues.
         unfinished: u64,
@@ -111,6 +118,7 @@ impl OpenRound {
 #[derive(Debug)]
 pub struct AdaptivePace {
     settings: AdaptiveSettings,
+    tests_every_cause: bool,
     groups: MessageGroups,
     rate: AdaptiveRate,
     round: Option<OpenRound>,
@@ -128,6 +136,7 @@ impl AdaptivePace {
     pub fn new(settings: AdaptiveSettings, pace: &RunPace) -> Self {
         Self {
             settings,
+            tests_every_cause: false,
             groups: MessageGroups::default(),
             rate: AdaptiveRate::new(pace.ramp.as_ref().map_or(pace.per_second.div_ceil(4), |ramp| ramp.from)),
             round: None,
@@ -138,6 +147,11 @@ impl AdaptivePace {
             empty_rounds: 0,
             unfinished: 0,
         }
+    }
+
+    /// Whether further causes are tested although all tests so far have failed. Recovery takes that for an outage instead.
+    pub(crate) fn testing_every_cause(self, tests_every_cause: bool) -> Self {
+        Self { tests_every_cause, ..self }
     }
 
     /// Forgets the waiting messages of the last read.
@@ -154,6 +168,16 @@ impl AdaptivePace {
     /// Adds a message that this replay has moved, and that is a dead letter again.
     pub fn add_return(&mut self, message: PacedMessage) {
         self.groups.add_return(message);
+    }
+
+    /// Adds the time of a message's last replay, even if the message is not selected. Its cause has had a turn then.
+    pub(crate) fn add_replay_time(&mut self, cause: u64, time: u64) {
+        self.groups.causes.add_replay(cause, time);
+    }
+
+    /// The causes of the waiting messages of the last read.
+    pub(crate) fn remaining_causes(&self) -> RemainingCauses {
+        self.groups.causes.remaining(self.unfinished == 0)
     }
 
     /// Ends a read.
@@ -229,17 +253,34 @@ impl AdaptivePace {
         None
     }
 
+    /// The test messages of the next round.
+    fn choose_tests(&self, successes: u64) -> Vec<WaitingMessage> {
+        let AdaptiveSettings { others_succeed, searches_all, .. } = self.settings;
+        let mut groups = self.groups.in_test_order();
+        let is_first_round = self.moved < TEST_MESSAGES as u64;
+        let mut limit = MAX_TESTS;
+        if !(is_first_round || others_succeed || searches_all || successes > 0) {
+            // Further tests would only wait behind the unfinished ones.
+            if !self.tests_every_cause || self.unfinished > 0 {
+                return Vec::new();
+            }
+            let mut chosen = HashSet::new();
+            groups.retain(|group| {
+                let cause = group.key.cause;
+                self.groups.causes.get(cause).sent < TEST_MESSAGES as u64 && chosen.insert(cause)
+            });
+            limit = limit.min(MAX_FAILED_TESTS.saturating_sub(self.moved) as usize);
+        }
+        groups.into_iter().flat_map(MessageGroup::test_messages).take(limit).collect()
+    }
+
     /// The messages of the next round, and whether all are test messages.
     fn choose_messages(&mut self, size: usize, now: Duration) -> (Vec<WaitingMessage>, bool) {
         let (AdaptiveSettings { others_succeed, searches_all, .. }, groups) = (self.settings, &self.groups);
         let succeeding = groups.in_state(GroupState::Succeeding);
         let mut messages = Vec::from_iter(succeeding.into_iter().flat_map(MessageGroup::messages).take(size));
         let (is_test, successes) = (messages.is_empty(), groups.successes());
-        // After the first round, only a success justifies further tests.
-        if self.moved < TEST_MESSAGES as u64 || others_succeed || searches_all || successes > 0 {
-            let untested = groups.in_state(GroupState::Untested).into_iter();
-            messages.extend(untested.flat_map(MessageGroup::test_messages).take(MAX_TESTS));
-        }
+        messages.extend(self.choose_tests(successes));
         if !messages.is_empty() || now > *self.search_began.get_or_insert(now) + MAX_SEARCH {
             return (messages, is_test);
         }

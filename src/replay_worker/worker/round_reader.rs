@@ -10,11 +10,11 @@ use crate::replay::cause::Cause;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
 use crate::replay::count::Count;
 use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::Message;
+use crate::replay::message::{HeaderValue, Message};
 use crate::replay::outcome::Checkpoint;
 use crate::replay::plan::messages::PlanChecklist;
 use crate::replay::returns::{ReturnCounter, ReturnKey};
-use crate::replay::rewrite::replays;
+use crate::replay::rewrite::{header, replays};
 use crate::replay::run::{MessageDecision, RunFence};
 use crate::replay::selection::ExpressionError;
 use crate::replay_worker::task::ReplayTask;
@@ -111,11 +111,15 @@ impl RoundReader {
 impl MessageVisitor for RoundReader {
     fn visit(&mut self, mut message: Message) {
         let (is_planned, has_returned) = (self.is_planned(&message), self.has_returned(&message));
-        if !is_planned && !has_returned {
+        self.classifier.prepare(&mut message);
+        let replayed_at = message.properties.header(header::AT).and_then(HeaderValue::as_count);
+        if !is_planned && !has_returned && replayed_at.is_none() {
             return;
         }
-        self.classifier.prepare(&mut message);
         let mut paced = self.describe(&message);
+        if let Some(time) = replayed_at {
+            self.pace.add_replay_time(paced.group.cause, time);
+        }
         match is_planned.then(|| self.classifier.classify(message, self.fence)) {
             Some(MessageDecision::Publish { over_limit, .. }) => {
                 self.below_limit -= 1;

@@ -26,7 +26,9 @@ impl Worker<'_> {
             recent_successes: criteria.recovery_scope.recent_successes,
             has_retries: self.task.plan.has_retries,
         };
-        let (mut pace, mut delay) = (AdaptivePace::new(settings, &self.pace_limit()), Duration::ZERO);
+        let mut pace =
+            AdaptivePace::new(settings, &self.pace_limit()).testing_every_cause(criteria.recovery.is_none());
+        let mut delay = Duration::ZERO;
         let mut reached = ReplayOutcome::Completed;
         loop {
             if let Some(end) = self.wait_between_rounds(delay).await {
@@ -67,7 +69,11 @@ impl Worker<'_> {
                     tracing::info!(left, unfinished, returned, ?target, "the rounds end");
                     let unfinished = (unfinished > 0).then_some(unfinished.cast_signed());
                     self.progress.update(|progress| progress.unfinished = unfinished);
-                    let outcome = if left > 0 { self.outcome_with_failing_causes(returned) } else { reached };
+                    let outcome = if left > 0 {
+                        self.outcome_with_failing_causes(&pace, returned)
+                    } else {
+                        reached
+                    };
                     return self.quarantine_poison(parts, read.poison, outcome).await;
                 }
             }
@@ -109,16 +115,9 @@ impl Worker<'_> {
         Ok(RunEnd::Finished(outcome))
     }
 
-    fn outcome_with_failing_causes(&self, returned: u64) -> ReplayOutcome {
-        let next = match self.task.plan.run.criteria.recovery {
-            Some(_) => "recovery tests again later",
-            None => "repair their consumer, then create a new replay",
-        };
-        let why = match returned {
-            0 => "the remaining messages have causes whose test messages have shown no success",
-            _ => "the remaining messages have causes that still fail",
-        };
-        ReplayOutcome::Stopped(format!("{why}: {next}"))
+    fn outcome_with_failing_causes(&self, pace: &AdaptivePace, returned: u64) -> ReplayOutcome {
+        let is_recovery = self.task.plan.run.criteria.recovery.is_some();
+        ReplayOutcome::Stopped(pace.remaining_causes().describe(returned > 0, is_recovery))
     }
 
     /// Waits for `time`, and while the replay is paused. Returns an end if there is to be no further round.

@@ -1,0 +1,113 @@
+//! Which causes an adaptive replay has tested, and when earlier replays have.
+//!
+//! A replay stores nothing for the next one. The messages that have failed again are its only history.
+
+use std::collections::HashMap;
+
+/// The maximum number of causes to remember.
+const MAX_CAUSES: usize = 100_000;
+
+/// The messages of one cause in the last read, and those that this replay has moved.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct CauseRecord {
+    /// When one of its messages was last replayed, in milliseconds since 1970.
+    pub(super) last_replay: Option<u64>,
+    /// Whether a waiting message has never been replayed.
+    pub(super) has_new_messages: bool,
+    is_waiting: bool,
+    pub(super) sent: u64,
+}
+
+/// The causes of the messages that stay in the queue.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct RemainingCauses {
+    /// Some of their messages have moved, and did not succeed or stopped succeeding.
+    pub(crate) tested: u64,
+    /// None of their messages has moved.
+    pub(crate) untested: u64,
+    /// Whether consumers have finished the last round. Otherwise its messages may still succeed.
+    pub(crate) has_results: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct CauseRecords(HashMap<u64, CauseRecord>);
+
+impl CauseRecords {
+    pub(super) fn begin_read(&mut self) {
+        self.0.retain(|_, record| record.sent > 0);
+        for record in self.0.values_mut() {
+            *record = CauseRecord { sent: record.sent, ..CauseRecord::default() };
+        }
+    }
+
+    pub(super) fn add_waiting(&mut self, cause: u64, was_replayed: bool) {
+        if let Some(record) = self.record(cause) {
+            record.is_waiting = true;
+            record.has_new_messages |= !was_replayed;
+        }
+    }
+
+    pub(super) fn add_replay(&mut self, cause: u64, time: u64) {
+        if let Some(record) = self.record(cause) {
+            record.last_replay = record.last_replay.max(Some(time));
+        }
+    }
+
+    /// `None` for a new cause beyond the limit.
+    fn record(&mut self, cause: u64) -> Option<&mut CauseRecord> {
+        let has_room = self.0.len() < MAX_CAUSES || self.0.contains_key(&cause);
+        has_room.then(|| self.0.entry(cause).or_default())
+    }
+
+    pub(super) fn on_moved(&mut self, cause: u64) {
+        if let Some(record) = self.0.get_mut(&cause) {
+            record.sent += 1;
+        }
+    }
+
+    pub(super) fn get(&self, cause: u64) -> CauseRecord {
+        self.0.get(&cause).copied().unwrap_or_default()
+    }
+
+    pub(super) fn remaining(&self, has_results: bool) -> RemainingCauses {
+        let mut remaining = RemainingCauses { has_results, ..RemainingCauses::default() };
+        for record in self.0.values().filter(|record| record.is_waiting) {
+            match record.sent {
+                0 => remaining.untested += 1,
+                _ => remaining.tested += 1,
+            }
+        }
+        remaining
+    }
+}
+
+impl RemainingCauses {
+    /// Why the messages stay, and what follows. `has_returns` is whether a moved message is known to have failed again.
+    pub(crate) fn describe(self, has_returns: bool, is_recovery: bool) -> String {
+        let Self { tested, untested, has_results } = self;
+        let is_failing = has_returns && has_results;
+        let not_tested = match untested {
+            1 => "1 cause was not tested".to_owned(),
+            _ => format!("{untested} causes were not tested"),
+        };
+        let why = match (tested, untested, is_failing) {
+            (_, 0, true) => "the remaining messages have causes that still fail".to_owned(),
+            (_, 0, false) => {
+                "the remaining messages have causes whose test messages have shown no success".to_owned()
+            }
+            (0, _, _) => format!("{not_tested}, because the tests of other causes have shown no success"),
+            (1, _, true) => format!("1 cause still fails, and {not_tested}"),
+            (_, _, true) => format!("{tested} causes still fail, and {not_tested}"),
+            (1, _, false) => format!("1 cause has shown no success, and {not_tested}"),
+            (_, _, false) => format!("{tested} causes have shown no success, and {not_tested}"),
+        };
+        let next = match (is_recovery, untested) {
+            (true, _) => "recovery tests again later",
+            (false, 0) => "repair their consumer, then create a new replay",
+            (false, _) => {
+                "create a new replay, which starts with the causes that have waited longest for a test"
+            }
+        };
+        format!("{why}: {next}")
+    }
+}

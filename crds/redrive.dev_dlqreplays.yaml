@@ -98,6 +98,23 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
+                  approverAccount:
+                    description: The approver's account, which must not be the requester's. Only the team console sets it.
+                    properties:
+                      issuer:
+                        description: The claim iss of the ID token.
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      subject:
+                        description: The claim sub of the ID token.
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                    required:
+                    - issuer
+                    - subject
+                    type: object
                   comment:
                     description: A comment by the approver.
                     maxLength: 1024
@@ -427,6 +444,23 @@ spec:
                 maxLength: 253
                 minLength: 1
                 type: string
+              requesterAccount:
+                description: The requester's account, which can't approve this replay under any name. Only the team console sets it.
+                properties:
+                  issuer:
+                    description: The claim iss of the ID token.
+                    maxLength: 1024
+                    minLength: 1
+                    type: string
+                  subject:
+                    description: The claim sub of the ID token.
+                    maxLength: 1024
+                    minLength: 1
+                    type: string
+                required:
+                - issuer
+                - subject
+                type: object
               select:
                 description: 'Selects the messages to move: all given conditions must match. Default: all messages.'
                 properties:
@@ -567,9 +601,6 @@ spec:
                   rule: '!has(self.fingerprints) || self.fingerprints.all(one, one.matches(''^[bcdfghj-np-t]{16}$''))'
                 - message: 'no message fails after failedAfter and before failedBefore: make failedBefore the later time'
                   rule: '!has(self.failedAfter) || !has(self.failedBefore) || self.failedAfter < self.failedBefore'
-              stringHeaders:
-                description: Write all of Redrive's headers as strings, for consumers that accept no other type. Messages of Watermill, and of a pipeline with replayPolicy.stringHeaders, always get strings. Default false.
-                type: boolean
               suspend:
                 description: Pause the replay. No message stays unacknowledged. Default false.
                 type: boolean
@@ -791,7 +822,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
-              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.adaptivePace) ? has(oldSelf.adaptivePace) && self.adaptivePace == oldSelf.adaptivePace : !has(oldSelf.adaptivePace)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.stringHeaders) ? has(oldSelf.stringHeaders) && self.stringHeaders == oldSelf.stringHeaders : !has(oldSelf.stringHeaders)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.planExpiresAfter) ? has(oldSelf.planExpiresAfter) && self.planExpiresAfter == oldSelf.planExpiresAfter : !has(oldSelf.planExpiresAfter)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
+              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.adaptivePace) ? has(oldSelf.adaptivePace) && self.adaptivePace == oldSelf.adaptivePace : !has(oldSelf.adaptivePace)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.requesterAccount) ? has(oldSelf.requesterAccount) && self.requesterAccount == oldSelf.requesterAccount : !has(oldSelf.requesterAccount)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.planExpiresAfter) ? has(oldSelf.planExpiresAfter) && self.planExpiresAfter == oldSelf.planExpiresAfter : !has(oldSelf.planExpiresAfter)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
             - message: 'a DlqReplay can''t be created with its approval: leave it out, and let another user add it to the plan'
               optionalOldSelf: true
               rule: oldSelf.hasValue() || !has(self.approval)
@@ -799,6 +830,8 @@ spec:
               rule: '!has(oldSelf.approval) || (has(self.approval) && self.approval == oldSelf.approval)'
             - message: 'the requester may not approve their own replay: let another user approve'
               rule: '!has(self.approval) || !has(self.requestedBy) || self.approval.approvedBy != self.requestedBy'
+            - message: 'the approver''s account has requested this replay: let another user approve'
+              rule: '!has(self.approval) || !has(self.approval.approverAccount) || !has(self.requesterAccount) || self.approval.approverAccount.issuer != self.requesterAccount.issuer || self.approval.approverAccount.subject != self.requesterAccount.subject'
             - message: 'a cancelled replay never runs again: create a new DlqReplay'
               rule: '!has(oldSelf.cancel) || !oldSelf.cancel || (has(self.cancel) && self.cancel)'
             - message: 'from and to are the same queue: choose another target'

@@ -673,6 +673,21 @@ spec:
       variables.requester.replace(r''\E'', r''\e'') + r''\E$'')'
     message: 'the names of requester and approver differ only in letter case: let another
       user approve'
+  - expression: request.operation != 'CREATE' || !has(object.spec.requesterAccount)
+      || request.userInfo.username == 'redrive:console'
+    message: 'only the team console sets spec.requesterAccount: leave it out'
+  - expression: request.operation != 'UPDATE' || object.spec.?requesterAccount == oldObject.spec.?requesterAccount
+    message: 'spec.requesterAccount never changes: create a new DlqReplay'
+  - expression: '!variables.isApproved || !has(object.spec.approval.approverAccount)
+      || request.userInfo.username == ''redrive:console'''
+    message: 'only the team console sets spec.approval.approverAccount: leave it out'
+  - expression: '!variables.isApproved || !has(object.spec.requesterAccount) || has(object.spec.approval.approverAccount)
+      || request.userInfo.username != ''redrive:console'''
+    message: 'this team console does not report the approver''s account: upgrade it,
+      or use redrive approve'
+  - expression: '!variables.isApproved || !has(object.spec.requesterAccount) || object.spec.approval.?approverAccount
+      != object.spec.?requesterAccount'
+    message: 'the approver''s account has requested this replay: let another user approve'
   variables:
   - expression: 'request.userInfo.username != ''redrive:console'' ? request.userInfo.username
       : request.userInfo.extra[''redrive.dev/user''][0] + (''redrive.dev/names'' in

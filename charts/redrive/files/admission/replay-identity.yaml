@@ -94,6 +94,27 @@ spec:
         !variables.isApproved
         || !variables.approver.matches(r'(?i)^\Q' + variables.requester.replace(r'\E', r'\e') + r'\E$')
       message: "the names of requester and approver differ only in letter case: let another user approve"
+    # A provider may let users change their names, so the team console also records their accounts. The API server
+    # trusts it with the accounts as it does with the names. These rules add no variable, because earlier operators
+    # accept only their own variables.
+    - expression: >-
+        request.operation != 'CREATE' || !has(object.spec.requesterAccount)
+        || request.userInfo.username == 'redrive:console'
+      message: "only the team console sets spec.requesterAccount: leave it out"
+    - expression: request.operation != 'UPDATE' || object.spec.?requesterAccount == oldObject.spec.?requesterAccount
+      message: "spec.requesterAccount never changes: create a new DlqReplay"
+    - expression: >-
+        !variables.isApproved || !has(object.spec.approval.approverAccount)
+        || request.userInfo.username == 'redrive:console'
+      message: "only the team console sets spec.approval.approverAccount: leave it out"
+    - expression: >-
+        !variables.isApproved || !has(object.spec.requesterAccount) || has(object.spec.approval.approverAccount)
+        || request.userInfo.username != 'redrive:console'
+      message: "this team console does not report the approver's account: upgrade it, or use redrive approve"
+    - expression: >-
+        !variables.isApproved || !has(object.spec.requesterAccount)
+        || object.spec.approval.?approverAccount != object.spec.?requesterAccount
+      message: "the approver's account has requested this replay: let another user approve"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -93,6 +93,8 @@ impl MessageData {
             max_replays_per_message: _,
             allow_fanout: _,
             allow_incompatible: _,
+            accept_loss: _,
+            string_headers: _,
             adaptive_pace: _,
             recovery: _,
             // These read no message.

@@ -13,13 +13,13 @@ use super::port_forward::ReachedBroker;
 use super::readable_queue::ReadableQueue;
 use crate::api::{MAX_SELECTED_FINGERPRINTS, Selection};
 use crate::broker::replay::queue_read::ScanError;
-use crate::broker::replay::scanner::MessageVisitor;
+use crate::broker::replay::scanner::{CoveredScan, MessageVisitor};
 use crate::replay::cause::Cause;
+use crate::replay::coverage::{ReadCounts, ReadCoverage};
 use crate::replay::export::{ExportRules, ExportedMessage};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::framework;
 use crate::replay::message::Message;
-use crate::replay::plan::facts::QueueKind;
 use crate::replay::run::RunFence;
 use crate::replay::search::{SearchGaps, SearchableText, TextSearch};
 use crate::replay::selection::{CompiledSelection, SelectionAnswer, UnjudgedBy};
@@ -32,8 +32,8 @@ const MAX_OMITTED: usize = 10;
 pub(crate) struct ExportSummary {
     pub(crate) read: u64,
     pub(crate) exported: u64,
-    /// Messages behind the scan limit.
-    pub(crate) unread: u64,
+    pub(crate) coverage: ReadCoverage,
+    pub(crate) counts: ReadCounts,
     /// Listed fingerprints for which no message was read.
     pub(crate) missing_fingerprints: u64,
     /// Messages to which the selection can't be applied.
@@ -45,8 +45,6 @@ pub(crate) struct ExportSummary {
     pub(crate) redelivery_warning: Option<String>,
     pub(crate) omitted_headers: BTreeSet<String>,
     pub(crate) is_unlocked: bool,
-    /// Consumers hold messages that the export can't see.
-    pub(crate) has_consumers: bool,
     /// What a search could not read of the messages that it has left out.
     pub(crate) search_gaps: SearchGaps,
     /// With a search, the exported messages, up to the number that a selection can list.
@@ -123,26 +121,23 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()> + Send + 'static> MessageExpor
         let (scanner, queues) = scanner.read_routes(&readable.queues, &readable.name).await?;
         self.selection.set_queues(queues.clone());
         self.queue.queues = queues;
-        let (ready, is_unlocked) = (scanner.queue.as_ref().and_then(|queue| queue.ready), !scanner.has_lock);
-        let has_consumers = scanner
-            .queue
-            .as_ref()
-            .is_some_and(|queue| queue.kind != QueueKind::Stream && queue.consumers > Some(0));
+        let is_unlocked = !scanner.has_lock;
         let output = self.output.clone();
-        let export = scanner.scan(scan_limit, stop, self).await;
+        let export = scanner.scan_with_coverage(scan_limit, stop, self).await;
         scanner.close().await;
         let is_complete = export.is_ok();
         let flush = move || output.lock().unwrap_or_else(PoisonError::into_inner).flush(is_complete);
         let flushed = spawn_blocking(flush).await.unwrap_or_else(|error| Err(error.into()));
-        let Self { selection, written, summary, .. } = export?;
+        let CoveredScan { visitor, coverage, counts } = export?;
+        let Self { selection, written, summary, .. } = visitor;
         written
             .and(flushed)
             .map_err(|error| ScanError::Failed(format!("the export is incomplete: {error}")))?;
         Ok(ExportSummary {
-            unread: ready.unwrap_or_default().saturating_sub(summary.read),
+            coverage,
+            counts,
             missing_fingerprints: selection.missing_fingerprints(),
             is_unlocked,
-            has_consumers,
             ..summary
         })
     }

@@ -19,6 +19,7 @@ use super::readable_queue::ReadableQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::MessageVisitor;
 use crate::replay::cause::{Cause, CauseVariant, cause_of_id};
+use crate::replay::coverage::ReadCoverage;
 use crate::replay::export::ExportRules;
 use crate::replay::failure::Failure;
 use crate::replay::fingerprint::Fingerprint;
@@ -64,12 +65,13 @@ pub(crate) async fn inspect(
     let now = Timestamp::now().as_millisecond().unsigned_abs();
     let queue = scanner.queue.as_ref().filter(|queue| queue.kind != QueueKind::Stream);
     let (messages, is_unlocked) = (queue.and_then(|queue| queue.ready), queue.is_some() && !scanner.has_lock);
-    let has_consumers = queue.is_some_and(|queue| queue.consumers > Some(0));
     let mut counter = InspectionCounter::new(readable, queues, request, now);
     counter.report = InspectReport { messages, is_unlocked, ..counter.report };
-    let counter = scanner.scan(counter.request.scan_limit, stop, counter).await;
+    let scan = scanner.scan_with_coverage(counter.request.scan_limit, stop, counter).await;
     scanner.close().await;
-    counter.map(|counter| counter.into_report(has_consumers))
+    let scan = scan?;
+    let report = scan.visitor.into_report(scan.coverage);
+    Ok(InspectReport { requeue_warning: scan.counts.requeue_warning(), ..report })
 }
 
 /// Counts messages, and keeps the permitted parts of the first ones.
@@ -109,19 +111,16 @@ impl InspectionCounter {
         }
     }
 
-    pub(crate) fn into_report(self, has_consumers: bool) -> InspectReport {
+    pub(crate) fn into_report(self, coverage: ReadCoverage) -> InspectReport {
         let mut report = self.report.with_counts(&self.statistics);
+        report.messages = report.messages.map(|_| report.read + coverage.missed());
+        report.not_read = coverage.gaps().iter().map(ToString::to_string).collect();
+        report.coverage = coverage;
         report.causes.iter_mut().chain(&mut report.rows).for_each(|cause| self.details.add_to_report(cause));
         report.hidden_headers = self.details.hidden_headers();
         if self.request.search.is_some() {
             let mut not_searched = self.search_gaps.describe();
-            if report.messages.map_or(report.read == self.request.scan_limit, |all| all > report.read) {
-                not_searched
-                    .push(format!("the messages after the first {}: raise --scan-limit", report.read));
-            }
-            if has_consumers {
-                not_searched.push("the messages that the queue's consumers hold: stop them".to_owned());
-            }
+            not_searched.extend(report.not_read.iter().cloned());
             report.search =
                 Some(SearchReport { matches: report.shown(), not_searched, ..SearchReport::default() });
         }
@@ -171,8 +170,6 @@ impl MessageVisitor for InspectionCounter {
             (is_selected && self.report.oldest.len() < *samples).then(|| Fingerprint::of(&message));
         self.queues.remove_foreign_headers(&mut message);
         self.report.read += 1;
-        // Messages can arrive between the count and the read.
-        self.report.messages = self.report.messages.map(|counted| counted.max(self.report.read));
         self.report.redelivery_warning =
             self.report.redelivery_warning.take().or_else(|| framework::redelivery_warning(&message));
         if !is_selected {

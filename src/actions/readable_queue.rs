@@ -12,9 +12,9 @@ use super::port_forward::ReachedBroker;
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
 use crate::broker::BrokerError;
-use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::scanner::{LockPolicy, Scanner};
+use crate::broker::replay::{QueueLock, ReplayedQueue};
 use crate::replay::export::ExportRules;
 use crate::replay::failure::Failure;
 use crate::replay::message::Message;
@@ -141,6 +141,15 @@ impl ReadableQueue {
         ExportRules { headers: self.headers.clone(), with_bodies: self.allows_bodies }
     }
 
+    pub(crate) fn on_broker(&self, broker: &ReachedBroker) -> ReplayedQueue {
+        ReplayedQueue {
+            endpoint: broker.endpoint.clone(),
+            guard: broker.guard.clone(),
+            vhost: self.vhost.clone(),
+            queue: self.name.clone(),
+        }
+    }
+
     /// Connects, and waits for the lock. The broker shows the connection as `command`.
     pub(crate) async fn open(
         &self,
@@ -148,16 +157,36 @@ impl ReadableQueue {
         command: &str,
         stop: &CancellationToken,
     ) -> Result<Scanner, ScanError> {
-        let (endpoint, guard) = (broker.endpoint.clone(), broker.guard.clone());
-        let from = ReplayedQueue { endpoint, guard, vhost: self.vhost.clone(), queue: self.name.clone() };
+        let from = self.on_broker(broker);
         let open_within = |wait| Box::pin(Scanner::open_within(&from, command, self.lock_policy, wait));
-        let open = async {
-            match open_within(SILENT_WAIT).await {
+        Ok(self.wait_for_lock(open_within, stop).await?.for_reader(self.reader))
+    }
+
+    /// As [`Self::open`], for a command that publishes to the queue and does not read it.
+    pub(crate) async fn lock(
+        &self,
+        broker: &ReachedBroker,
+        command: &str,
+        stop: &CancellationToken,
+    ) -> Result<QueueLock, ScanError> {
+        let target = self.on_broker(broker);
+        let acquire_within =
+            |wait| Box::pin(QueueLock::acquire_within(&target, command, self.lock_policy, wait));
+        self.wait_for_lock(acquire_within, stop).await
+    }
+
+    async fn wait_for_lock<T, F: Future<Output = Result<T, BrokerError>>>(
+        &self,
+        acquire_within: impl Fn(Duration) -> F,
+        stop: &CancellationToken,
+    ) -> Result<T, ScanError> {
+        let acquire = async {
+            match acquire_within(SILENT_WAIT).await {
                 Err(BrokerError::InUse { .. }) => (self.on_wait)(LOCK_TIMEOUT),
-                scanner => return scanner,
+                locked => return locked,
             }
-            open_within(LOCK_TIMEOUT).await
+            acquire_within(LOCK_TIMEOUT).await
         };
-        Ok(stop.run_until_cancelled(open).await.ok_or(ScanError::Cancelled)??.for_reader(self.reader))
+        Ok(stop.run_until_cancelled(acquire).await.ok_or(ScanError::Cancelled)??)
     }
 }

@@ -317,6 +317,11 @@ impl Management {
         Ok(self.totals_row(vhost, queue).await?.totals().messages)
     }
 
+    /// The totals of a queue, with one request. Only those of a classic queue are current.
+    pub(crate) async fn totals(&self, vhost: &str, queue: &str) -> Result<Totals, BrokerError> {
+        Ok(self.totals_row(vhost, queue).await?.totals())
+    }
+
     async fn totals_row(&self, vhost: &str, queue: &str) -> Result<QueueRow, BrokerError> {
         let mut row = self.queue_row(vhost, queue, TOTALS).await?;
         self.complete_rows(vhost, std::slice::from_mut(&mut row)).await?;

@@ -10,12 +10,13 @@ use super::replay::selection::{SelectionArguments, scan_limit, selection_gaps};
 use super::replay::text::{clean, is_invisible};
 use super::{CommandOutcome, fail};
 use crate::actions::export::{ExportSummary, MessageExport};
+use crate::replay::coverage::CoverageGap;
 use crate::replay::export::ExportedMessage;
 
 const AFTER_HELP: &str = "\
 The command writes one line for each selected message to standard output, and
-a summary to standard error. All messages stay in the queue, and RabbitMQ marks
-them as redelivered: see docs/reference/reading.md.
+a summary to standard error. It requeues all messages, and RabbitMQ marks them
+as redelivered: see docs/reference/reading.md.
 
 With a pipeline, a line has the body only if replayPolicy.allowBody is true. It
 has the headers in replayPolicy.visibleHeaders and auditHeaders, and those that
@@ -59,19 +60,26 @@ async fn export(arguments: &ExportArguments) -> Result<CommandOutcome, String> {
         MessageExport::new(&chosen.queue, &select, write_line)?.with_search(arguments.select.to_search());
     let summary = export.run(&chosen.queue, scan_limit(&select), &chosen.broker, &chosen.stop).await;
     let summary = summary.map_err(|error| chosen.explain(&error, &arguments.broker))?;
-    eprintln!(
-        "{}: {} of {} messages exported; all stay in the queue",
-        clean(&chosen.queue.name),
-        summary.exported,
-        summary.read
-    );
+    eprintln!("{}: {}", clean(&chosen.queue.name), totals(&summary));
     if summary.of_other_queues > 0 {
         eprintln!("{} messages have failed in other queues, and are not exported", summary.of_other_queues);
     }
     summary.redelivery_warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    summary.counts.requeue_warning().iter().for_each(|warning| eprintln!("warning: {warning}"));
     let gaps = gaps(&summary, chosen.queue.allows_bodies);
     gaps.iter().for_each(|gap| eprintln!("warning: {gap}"));
     Ok(if gaps.is_empty() { CommandOutcome::Nothing } else { CommandOutcome::Changes })
+}
+
+fn totals(summary: &ExportSummary) -> String {
+    let gaps = summary.coverage.gaps();
+    let bound = if gaps.iter().all(|gap| gap.messages().is_some()) { "" } else { "at least " };
+    // Another client may acknowledge the messages that it holds.
+    let is_undisturbed = gaps.iter().all(|gap| matches!(gap, CoverageGap::BeyondScanLimit(_)));
+    let assurance =
+        if is_undisturbed && summary.counts.has_kept_all() { "; all stay in the queue" } else { "" };
+    let in_queue = summary.read + summary.coverage.missed();
+    format!("{} of {bound}{in_queue} messages exported{assurance}", summary.exported)
 }
 
 /// What keeps the export from being a complete archive.
@@ -106,4 +114,24 @@ fn write_line(message: &ExportedMessage) -> io::Result<()> {
     }
     line.push('\n');
     io::stdout().write_all(line.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+    use crate::replay::coverage::ReadCoverage::{self, Complete, Partial, Unknown};
+
+    #[rstest]
+    #[case(Complete, "6 of 6 messages exported; all stay in the queue")]
+    #[case(Partial(vec![CoverageGap::BeyondScanLimit(Some(4))]), "6 of 10 messages exported; all stay in the queue")]
+    #[case(Partial(vec![CoverageGap::Held(4)]), "6 of 10 messages exported")]
+    #[case(Unknown(vec![CoverageGap::OtherConsumers]), "6 of at least 6 messages exported")]
+    fn totals_claim_only_what_the_read_has_seen(#[case] coverage: ReadCoverage, #[case] expected: &str) {
+        assert_eq!(
+            totals(&ExportSummary { read: 6, exported: 6, coverage, ..ExportSummary::default() }),
+            expected
+        );
+    }
 }

@@ -79,24 +79,41 @@ fn files_in(directory: &Path, recursive: bool) -> std::io::Result<Vec<PathBuf>> 
 
 /// The text of a file, or of standard input for `-`.
 pub(super) fn read_text(argument: &str, limit: SizeLimit) -> Result<String, String> {
-    if argument == "-" { text(std::io::stdin().lock(), limit) } else { file(Path::new(argument), limit) }
+    to_text(read_bytes(argument, limit)?)
+}
+
+/// The content of a file, or of standard input for `-`.
+pub(super) fn read_bytes(argument: &str, limit: SizeLimit) -> Result<Vec<u8>, String> {
+    if argument == "-" {
+        read_limited(std::io::stdin().lock(), limit)
+    } else {
+        file_bytes(Path::new(argument), limit)
+    }
 }
 
 fn file(path: &Path, limit: SizeLimit) -> Result<String, String> {
+    to_text(file_bytes(path, limit)?)
+}
+
+fn file_bytes(path: &Path, limit: SizeLimit) -> Result<Vec<u8>, String> {
     match File::open(path) {
-        Ok(open) => text(open, limit),
+        Ok(open) => read_limited(open, limit),
         Err(error) if error.kind() == ErrorKind::NotFound => Err("does not exist".to_owned()),
         Err(error) => Err(format!("can't be read: {error}")),
     }
 }
 
-fn text(file: impl Read, limit: SizeLimit) -> Result<String, String> {
+fn read_limited(file: impl Read, limit: SizeLimit) -> Result<Vec<u8>, String> {
     let max_bytes = limit.mebibytes * 1024 * 1024;
     let mut bytes = Vec::new();
     file.take(max_bytes + 1).read_to_end(&mut bytes).map_err(|error| format!("can't be read: {error}"))?;
     if bytes.len() as u64 > max_bytes {
         return Err(format!("is larger than {} MiB{}", limit.mebibytes, limit.explanation));
     }
+    Ok(bytes)
+}
+
+pub(super) fn to_text(bytes: Vec<u8>) -> Result<String, String> {
     let text = decode(bytes).ok_or("is not text in UTF-8 or UTF-16")?;
     if text.contains('\0') {
         return Err("is not text: it contains a zero byte".to_owned());

@@ -24,8 +24,8 @@ use crate::replay::search::TextSearch;
 use crate::replay::trace_link::TraceUrl;
 
 const AFTER_HELP: &str = "\
-All messages stay in the queue, and RabbitMQ marks them as redelivered. The
-command refuses a queue that a read could harm: see docs/reference/reading.md.
+The command requeues all messages, and RabbitMQ marks them as redelivered. It
+refuses a queue that a read could harm: see docs/reference/reading.md.
 
 The output begins with the causes of their failures, which include error texts.
 Each cause has its variants, what sets its bodies apart, and the values of the
@@ -139,15 +139,19 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
     let request = arguments.to_request(&chosen, is_short)?;
     let report = inspect::inspect(&chosen.queue, request, &chosen.broker, &chosen.stop).await;
     let mut report = report.map_err(|error| chosen.explain(&error, &arguments.broker))?;
-    report.redelivery_warning.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    for warning in report.redelivery_warning.iter().chain(&report.requeue_warning) {
+        eprintln!("warning: {warning}");
+    }
     if report.is_unlocked {
         eprintln!("{UNLOCKED}");
     }
     if let Some(id) = arguments.message_id.as_ref().filter(|_| report.with_other_ids == report.read) {
-        return Err(explain_missing_id(id, &report));
+        let error = format!("no message has the id {id:?} among the {} that were read", report.read);
+        return Err(with_gaps(error, &report));
     }
     if let Some(id) = arguments.cause.as_ref().filter(|_| report.shown() == 0) {
-        return Err(format!("none of the {} messages that were read has the cause {id}", report.read));
+        let error = format!("none of the {} messages that were read has the cause {id}", report.read);
+        return Err(with_gaps(error, &report));
     }
     if report.search.is_some() && report.shown() == 0 {
         let (searched, gaps) = (report.without_match, text::not_searched(&report));
@@ -198,7 +202,7 @@ impl InspectArguments {
             false => only_work_queue(&chosen.broker, &chosen.queue).await,
         };
         // A search in a replay would otherwise find messages that this one has not read.
-        let scan_limit = (self.search.is_some() && report.messages > Some(report.read))
+        let scan_limit = (self.search.is_some() && report.coverage.has_reached_scan_limit())
             .then(|| self.scan_limit.to_string());
         let filters = [
             ("--message-id", self.message_id.clone()),
@@ -218,7 +222,7 @@ impl InspectArguments {
     }
 }
 
-fn explain_missing_id(id: &str, report: &InspectReport) -> String {
-    let advice = if report.messages > Some(report.read) { ": raise --scan-limit" } else { "" };
-    format!("no message has the id {id:?} among the {} that were read{advice}", report.read)
+/// Adds the reasons why a message that was not found may still exist.
+fn with_gaps(error: String, report: &InspectReport) -> String {
+    format!("{error}\n{}", text::not_read(report)).trim_end().to_owned()
 }

@@ -1,5 +1,7 @@
 //! The flags that choose the queue of `redrive inspect`, `export` and `restore`.
 
+use std::time::Duration;
+
 use tokio_util::sync::CancellationToken;
 
 use super::broker_access::BrokerAccess;
@@ -154,6 +156,10 @@ impl QueueAccess {
     }
 }
 
+pub(super) fn report_lock_wait(timeout: Duration) {
+    eprintln!("waiting up to {}s until a replay or another reader releases the queue", timeout.as_secs());
+}
+
 impl ChosenQueue {
     pub(super) async fn prepare(
         mut queue: ReadableQueue,
@@ -161,12 +167,7 @@ impl ChosenQueue {
         pipeline: Option<RetryPipeline>,
         lift_delivery_limit: bool,
     ) -> Result<Self, String> {
-        queue.on_wait = |timeout| {
-            eprintln!(
-                "waiting up to {}s until a replay or another reader releases the queue",
-                timeout.as_secs()
-            );
-        };
+        queue.on_wait = report_lock_wait;
         super::delivery_limit::offer_to_lift(&queue, &broker, lift_delivery_limit).await?;
         let stop = CancellationToken::new();
         stop_on_signals(stop.clone())?;

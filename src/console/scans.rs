@@ -23,6 +23,7 @@ use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplayFrom, RetryPipeline};
 use crate::broker::Management;
 use crate::broker::replay::scanner::MessageVisitor;
+use crate::replay::coverage::ReadCoverage;
 use crate::replay::message::Message;
 
 /// The maximum number of messages that a scan reads. It reads more than an index takes, because a partial read can
@@ -164,6 +165,8 @@ pub(super) struct ScanProgress {
     pub(super) index: Option<MessageIndex>,
     /// The ready messages at the start.
     pub(super) in_queue: u64,
+    /// Unknown until the scan has succeeded.
+    pub(super) coverage: ReadCoverage,
     /// Whether it reads without the lock of replays.
     pub(super) is_unlocked: bool,
     /// `None` while it runs.
@@ -203,7 +206,12 @@ impl ScanProgress {
     fn depth_change(&self) -> Option<QueueChange> {
         let index = self.index.as_ref().filter(|_| self.result.is_some())?;
         let Some(depth) = self.depths.get(&index.queue.name) else { return Some(QueueChange::Unknown) };
-        let (before, now) = (self.in_queue.max(index.read), depth.unsigned_abs());
+        let before = if self.coverage.missed() > 0 {
+            index.read + self.coverage.missed_in_queue()
+        } else {
+            self.in_queue.max(index.read)
+        };
+        let now = depth.unsigned_abs();
         (before != now).then_some(QueueChange::Depth { before, now })
     }
 
@@ -342,11 +350,8 @@ impl QueueScan {
                 let mut progress = self.progress();
                 (progress.in_queue, progress.is_unlocked) = (ready.unwrap_or_default(), !scanner.has_lock);
             }
-            scanner
-                .scan(SCAN_LIMIT, &scans.stop, self.clone())
-                .await
-                .map(drop)
-                .map_err(|error| error.to_string())
+            let scan = scanner.scan_with_coverage(SCAN_LIMIT, &scans.stop, self.clone()).await;
+            scan.map(|scan| self.progress().coverage = scan.coverage).map_err(|error| error.to_string())
         };
         scanner.close().await;
         result
@@ -360,7 +365,8 @@ impl QueueScan {
         progress.retry = (result.is_err() && !has_read).then(|| Timestamp::now() + RETRY_DELAY);
         progress.index.take_if(|_| result.is_err());
         if let Some(index) = &mut progress.index {
-            index.is_complete = index.rows.len() as u64 + index.of_other_queues >= progress.in_queue;
+            let has_all_rows = index.rows.len() as u64 + index.of_other_queues >= index.read;
+            index.is_complete = has_all_rows && progress.coverage.is_complete();
             index.finish();
         }
         if let Some(previous) = &progress.previous {

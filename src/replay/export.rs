@@ -1,6 +1,7 @@
 //! A message as one line of `redrive export`.
 
 mod header_types;
+mod integrity;
 mod read;
 #[cfg(test)]
 mod tests;
@@ -8,7 +9,8 @@ mod tests;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-pub(crate) use self::read::ExportReader;
+pub(crate) use self::integrity::LineIntegrity;
+pub(crate) use self::read::{ExportLineError, ExportReader, ParsedExportLine};
 use super::cause::{Cause, CauseVariant, cause_of_id};
 use super::error_text::is_error_text;
 use super::fingerprint::Fingerprint;

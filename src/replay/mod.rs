@@ -20,6 +20,7 @@ pub mod cause;
 pub mod classifier;
 pub mod compatibility;
 pub(crate) mod count;
+pub(crate) mod coverage;
 pub mod death;
 pub mod drain;
 pub mod edit;

@@ -1,22 +1,44 @@
-//! `redrive restore`.
+//! `redrive restore`, and exports that miss messages.
 
+use std::io::{BufRead as _, BufReader};
+use std::process::{Command, Stdio};
+
+use lapin::BasicProperties;
+use lapin::options::{BasicGetOptions, BasicPublishOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use redrive::broker::convert;
+use redrive::broker::replay::lock;
 use redrive::replay::message::HeaderValue;
-use redrive::topology::model::QueueType::{Classic, Quorum};
+use redrive::topology::model::QueueType::{self, Classic, Quorum};
 
 use crate::command::{Ended, feed, redrive};
+use crate::replay_plan::reading::{fill, readable};
 use crate::support::Version::V43;
-use crate::support::{Vhost, header, in_vhost};
+use crate::support::{Vhost, header, in_vhost, open_channel};
 
 const RELEASED: &str =
     include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/f263f3a/export.jsonl"));
 
-fn run(v: &Vhost, arguments: &[&str], queue: &str, input: &str) -> Ended {
+fn command(v: &Vhost, arguments: &[&str], queue: &str) -> Command {
     let broker = std::env::var("REDRIVE_BROKER_43_URI").unwrap();
     let amqp = format!("amqp://{}", v.version.endpoint().amqp_address());
-    let flags = ["--broker", &broker, "--amqp", &amqp, "--vhost", &v.name, "--queue", queue];
-    feed(redrive(arguments).args(flags), input).into()
+    let mut command = redrive(arguments);
+    command.args(["--broker", &broker, "--amqp", &amqp, "--vhost", &v.name, "--queue", queue]);
+    command
+}
+
+fn run(v: &Vhost, arguments: &[&str], queue: &str, input: &str) -> Ended {
+    feed(&mut command(v, arguments, queue), input).into()
+}
+
+/// An export with bodies of these sizes.
+fn export_of(sizes: &[usize]) -> String {
+    let line = |size: &usize| {
+        let body = "x".repeat(*size);
+        format!(r#"{{"exchange":"","routingKey":"q","properties":{{}},"headers":{{}},"body":"{body}"}}"#)
+            + "\n"
+    };
+    sizes.iter().map(line).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -102,6 +124,90 @@ async fn released_export_is_checked_first_and_continues_after_a_full_queue() {
             (&last.data[..], header(&last, "x-last-death-queue").unwrap().as_str()),
             (&b"m2 "[..], "none.queue")
         );
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restore_waits_for_the_lock_and_then_counts_the_room() {
+    in_vhost(V43, "restore-lock", async |v| {
+        v.queue("q", Classic, [("x-max-length", 3.into())]).await;
+        let (reader, _) = open_channel(V43, &v.name).await;
+        lock::acquire(&reader, &V43.endpoint(), &v.name, "q").await.unwrap();
+        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/8379fc7/discard.archive.jsonl");
+        let mut restore = command(&v, &["restore", file], "q").stderr(Stdio::piped()).spawn().unwrap();
+        let mut errors = BufReader::new(restore.stderr.take().unwrap()).lines().map(Result::unwrap);
+        assert!(errors.any(|line| line.starts_with("waiting up to")));
+        for _ in 0..3 {
+            v.publish("", "q").await;
+        }
+        lock::unlock(&reader, "q").await;
+        assert!(errors.any(|line| line.contains("drops its oldest messages above 3")));
+        assert_eq!(restore.wait().unwrap().code(), Some(1));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn body_above_the_size_limit_is_named_and_the_advice_duplicates_nothing() {
+    in_vhost(V43, "restore-large", async |v| {
+        v.queue("q", Classic, []).await;
+        let export = export_of(&[5, 5, 17 << 20, 5]);
+        let ended = run(&v, &["restore", "-"], "q", &export);
+        assert!(ended.err.contains("line 3: the body exceeds"), "{}", ended.err);
+        assert!(
+            ended.err.ends_with("2 of 4 messages restored. To continue, use --from-line 3\n"),
+            "{}",
+            ended.err
+        );
+        let ended = run(&v, &["restore", "-", "--from-line", "3", "--skip-lines", "3"], "q", &export);
+        assert_eq!((ended.code, v.ready("q").await), (0, 3), "{}", ended.err);
+    })
+    .await;
+}
+
+/// The totals of the quorum queue are outdated throughout.
+#[rstest::rstest]
+#[case(Classic, "2 messages were not read, because another client holds them")]
+#[case(Quorum, "unacknowledged: stop")]
+#[tokio::test(flavor = "multi_thread")]
+async fn export_is_incomplete_exactly_while_another_client_holds_messages(
+    #[case] kind: QueueType,
+    #[case] reason: &str,
+) {
+    in_vhost(V43, "export-held", async |v| {
+        readable(&v, "q", kind).await;
+        fill(&v, "q", 5).await;
+        let (_connection, holder) = open_channel(V43, &v.name).await;
+        for _ in 0..2 {
+            holder.basic_get("q".into(), BasicGetOptions::default()).await.unwrap().unwrap();
+        }
+        let ended = run(&v, &["export"], "q", "");
+        assert!(ended.code == 2 && ended.err.contains(reason), "{}", ended.err);
+        holder.close(200, "OK".into()).await.unwrap();
+        v.wait_ready("q", 5).await;
+        let ended = run(&v, &["export"], "q", "");
+        assert_eq!(
+            (ended.code, ended.err.as_str()),
+            (0, "q: 5 of 5 messages exported; all stay in the queue\n")
+        );
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn export_reports_messages_that_expire_during_the_read() {
+    in_vhost(V43, "export-expired", async |v| {
+        v.queue("q", Classic, []).await;
+        // A message expires only at the head of its queue.
+        v.publish("", "q").await;
+        let expiring = BasicProperties::default().with_expiration("1".into());
+        let publish =
+            v.channel.basic_publish("".into(), "q".into(), BasicPublishOptions::default(), b"", expiring);
+        publish.await.unwrap().await.unwrap();
+        let ended = run(&v, &["export"], "q", "");
+        assert!(ended.err.starts_with("q: 1 of 2 messages exported\n"), "{}", ended.err);
+        assert!(ended.code == 2 && ended.err.contains("the broker expired it"), "{}", ended.err);
     })
     .await;
 }

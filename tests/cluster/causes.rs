@@ -211,6 +211,6 @@ async fn an_export_follows_the_rules_of_the_pipeline_and_leaves_all_messages() {
     let wire = Wire::open(&world).await;
     let _consumer = wire.keep(DLQ).await;
     let (code, _, err) = export(&[]).await;
-    assert!(code == 2 && err.contains("consumers hold"), "{err}");
+    assert!(code == 2 && err.contains("unacknowledged: stop"), "{err}");
     world.leave().await;
 }

@@ -7,6 +7,7 @@ use serde::{Serialize, Serializer};
 use super::causes::CauseReport;
 use super::sample::MessageSample;
 use crate::api::Bucket;
+use crate::replay::coverage::ReadCoverage;
 use crate::replay::sketch::TopValues;
 use crate::replay::statistics::MessageStatistics;
 
@@ -16,10 +17,17 @@ const MAX_ROWS: usize = 20;
 #[serde(rename_all = "camelCase")]
 pub(crate) struct InspectReport {
     pub(crate) queue: String,
-    /// Missing for a stream, which has no such count.
+    /// Includes the messages that other clients are known to hold. Missing for a stream, which has no such count.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) messages: Option<u64>,
     pub(crate) read: u64,
+    #[serde(serialize_with = "serialize_coverage")]
+    pub(crate) coverage: ReadCoverage,
+    /// The gaps of the coverage, each with its remedy.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) not_read: Vec<String>,
+    #[serde(skip)]
+    pub(crate) requeue_warning: Option<String>,
     /// Messages that were read and not counted: dead-lettered since the start, or by a broker whose clock is ahead.
     pub(crate) later: u64,
     /// Messages in a shared External queue that belong to other work queues.
@@ -133,6 +141,14 @@ impl InspectReport {
 
 fn serialize_similar<S: Serializer>(rows: &[CauseReport], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(rows.iter().filter(|row| row.ids.len() > 1))
+}
+
+fn serialize_coverage<S: Serializer>(coverage: &ReadCoverage, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(match coverage {
+        ReadCoverage::Complete => "complete",
+        ReadCoverage::Partial(_) => "partial",
+        ReadCoverage::Unknown(_) => "unknown",
+    })
 }
 
 fn is_zero(count: &u64) -> bool {

@@ -24,6 +24,7 @@ use super::super::http::REQUEST_TIMEOUT;
 use super::super::reading::Deliveries;
 use super::super::{BrokerError, Endpoint, MessageSink, ReadingConnection, amqp};
 use crate::broker::convert;
+use crate::replay::coverage::ReadCounts;
 use crate::replay::selection::ExpressionError;
 
 /// The first portion; the next ones follow from the size of the bodies.
@@ -172,11 +173,18 @@ impl QueueRead<'_> {
     /// # Errors
     /// [`ScanError`]; `sink` may have seen a part of the messages by then.
     pub async fn run(&self, sink: &mut impl MessageSink) -> Result<u64, ScanError> {
+        Ok(self.run_counted(sink).await?.read)
+    }
+
+    /// As [`Self::run`], with the counts that explain a short read.
+    pub(super) async fn run_counted(&self, sink: &mut impl MessageSink) -> Result<ReadCounts, ScanError> {
         let before = self.ready().await?;
         let wanted = u64::from(before).min(self.limit);
         let mut held = Vec::new();
         let read = self.read(wanted, &mut held, sink).await;
         let count = held.iter().map(|held| held.messages).sum();
+        let is_at_limit = read.is_ok() && count >= self.limit;
+        let ready_at_limit = if is_at_limit { self.ready().await } else { Ok(0) };
         let requeued = self.requeue(held).await;
         if let Err(ScanError::Broker(BrokerError::Unreadable { action })) = read {
             return Err(BrokerError::Unreadable {
@@ -186,8 +194,18 @@ impl QueueRead<'_> {
         }
         read?;
         requeued?;
-        self.wait_until_ready(before).await?;
-        if self.stop.is_cancelled() { Err(ScanError::Cancelled) } else { Ok(count) }
+        let counts = ReadCounts {
+            ready_at_start: before.into(),
+            read: count,
+            ready_at_limit: ready_at_limit?.into(),
+            missing_after_requeue: 0,
+        };
+        let expected = counts.ready_at_start - counts.expired_or_taken();
+        let ready = self.wait_until_ready(u32::try_from(expected).unwrap_or(before)).await?;
+        if self.stop.is_cancelled() {
+            return Err(ScanError::Cancelled);
+        }
+        Ok(ReadCounts { missing_after_requeue: expected.saturating_sub(ready.into()), ..counts })
     }
 
     async fn read(
@@ -338,13 +356,16 @@ impl QueueRead<'_> {
         Ok(())
     }
 
-    /// Waits until requeued messages count as ready again, as far as no other client takes them.
-    async fn wait_until_ready(&self, before: u32) -> Result<(), ScanError> {
+    /// Waits until requeued messages count as ready again, as far as no other client takes them. Returns the last count.
+    async fn wait_until_ready(&self, expected: u32) -> Result<u32, ScanError> {
         let start = Instant::now();
-        while self.ready().await? < before && start.elapsed() < REQUEUE_TIMEOUT {
+        loop {
+            let ready = self.ready().await?;
+            if ready >= expected || start.elapsed() >= REQUEUE_TIMEOUT {
+                return Ok(ready);
+            }
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
-        Ok(())
     }
 
     async fn ready(&self) -> Result<u32, ScanError> {

@@ -14,6 +14,7 @@ use super::queue_read::{QueueRead, ScanError};
 use super::read_check::HighestDeliveryCount;
 use super::replayed_queue::ReplayedQueue;
 use crate::broker::{BrokerError, Management, MessageSink, ReadingConnection, amqp, stream};
+use crate::replay::coverage::{ReadCounts, ReadCoverage};
 use crate::replay::message::Message;
 use crate::replay::plan::facts::{QueueFacts, QueueKind};
 use crate::replay::size;
@@ -40,6 +41,13 @@ pub enum LockPolicy {
 pub trait MessageVisitor: Send + 'static {
     /// Takes the next message, in the order of the queue.
     fn visit(&mut self, message: Message);
+}
+
+/// The result of a scan.
+pub(crate) struct CoveredScan<V> {
+    pub(crate) visitor: V,
+    pub(crate) coverage: ReadCoverage,
+    pub(crate) counts: ReadCounts,
 }
 
 /// A connection that has the lock on a queue.
@@ -186,21 +194,62 @@ impl Scanner {
         stop: &CancellationToken,
         visitor: V,
     ) -> Result<V, ScanError> {
-        let ReplayedQueue { endpoint, vhost, queue, .. } = &self.from;
+        let (visitor, _) = self.read(self.readable_kind()?, limit, stop, visitor).await?;
+        Ok(visitor)
+    }
+
+    /// As [`Self::scan`], and finds out whether the visitor has seen all messages. It does not wait for statistics.
+    pub(crate) async fn scan_with_coverage<V: MessageVisitor>(
+        &self,
+        limit: u64,
+        stop: &CancellationToken,
+        visitor: V,
+    ) -> Result<CoveredScan<V>, ScanError> {
+        let kind = self.readable_kind()?;
+        let others = self.preflight().other_clients(&self.from.queue, kind).await?;
+        let (visitor, counts) = self.read(kind, limit, stop, visitor).await?;
+        let coverage = match kind {
+            QueueKind::Stream => ReadCoverage::of_stream(counts.read, limit),
+            QueueKind::Classic | QueueKind::Quorum => ReadCoverage::of_queue(counts, others),
+        };
+        Ok(CoveredScan { visitor, coverage, counts })
+    }
+
+    /// The type of the queue, unless it must not be read.
+    fn readable_kind(&self) -> Result<QueueKind, ScanError> {
+        let queue = &self.from.queue;
         let facts = self.queue.as_ref().ok_or_else(|| ScanError::Missing { queue: queue.clone() })?;
         if !facts.available {
             return Err(ScanError::Unavailable { queue: queue.clone() });
         }
         self.check()?;
+        Ok(facts.kind)
+    }
+
+    async fn read<V: MessageVisitor>(
+        &self,
+        kind: QueueKind,
+        limit: u64,
+        stop: &CancellationToken,
+        visitor: V,
+    ) -> Result<(V, ReadCounts), ScanError> {
+        let ReplayedQueue { endpoint, vhost, queue, .. } = &self.from;
         let (stop, delivery_count) = (&stop.child_token(), &self.delivery_count);
-        let mut sink =
-            VisitorThread { visitor: Some(visitor), batch: Vec::new(), bytes: 0, stop, delivery_count };
-        let read = if facts.kind == QueueKind::Stream {
+        let mut sink = VisitorThread {
+            visitor: Some(visitor),
+            batch: Vec::new(),
+            bytes: 0,
+            taken: 0,
+            stop,
+            delivery_count,
+        };
+        let read = if kind == QueueKind::Stream {
             stream::read(&self.connection, queue, None, limit, stop, &mut sink)
                 .await
+                .map(|()| ReadCounts { read: sink.taken, ..ReadCounts::default() })
                 .map_err(ScanError::Failed)
         } else {
-            let (connection, is_quorum) = (&*self.connection, facts.kind == QueueKind::Quorum);
+            let (connection, is_quorum) = (&*self.connection, kind == QueueKind::Quorum);
             let consumer_timeout =
                 (is_quorum && self.broker.has_timeout_per_consumer()).then_some(CONSUMER_TIMEOUT);
             let read = QueueRead {
@@ -213,7 +262,7 @@ impl Scanner {
                 appends_requeued: is_quorum,
                 stop,
             };
-            read.run(&mut sink).await.map(drop)
+            read.run_counted(&mut sink).await
         };
         sink.flush().await;
         let panicked = || {
@@ -222,10 +271,10 @@ impl Scanner {
             )
         };
         let visitor = sink.visitor.ok_or_else(panicked)?;
-        read?;
+        let counts = read?;
         // Only the messages show how much of a delivery limit is used.
         self.check()?;
-        if stop.is_cancelled() { Err(ScanError::Cancelled) } else { Ok(visitor) }
+        if stop.is_cancelled() { Err(ScanError::Cancelled) } else { Ok((visitor, counts)) }
     }
 
     /// Releases the lock, and closes the connection.
@@ -243,6 +292,8 @@ struct VisitorThread<'a, V> {
     visitor: Option<V>,
     batch: Vec<Message>,
     bytes: usize,
+    /// The messages of all batches.
+    taken: u64,
     stop: &'a CancellationToken,
     delivery_count: &'a HighestDeliveryCount,
 }
@@ -264,6 +315,7 @@ impl<V: MessageVisitor> MessageSink for VisitorThread<'_, V> {
     async fn take(&mut self, message: Message) {
         self.delivery_count.record(&message);
         self.bytes += message.body.len() + size::header_frame(&message.properties);
+        self.taken += 1;
         self.batch.push(message);
         if self.batch.len() >= BATCH_MESSAGES || self.bytes >= BATCH_BYTES {
             self.flush().await;

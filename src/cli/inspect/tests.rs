@@ -6,6 +6,7 @@ use super::*;
 use crate::actions::inspect::InspectionCounter;
 use crate::broker::replay::scanner::MessageVisitor as _;
 use crate::cli::suggested_command::SuggestedCommand;
+use crate::replay::coverage::{CoverageGap, ReadCoverage};
 use crate::replay::fingerprint::Fingerprint;
 use crate::replay::message::Message;
 
@@ -25,6 +26,15 @@ fn orders() -> Vec<Message> {
 
 /// The short output, which must fit one screen, and the JSON form, for a pipeline that shows the header `version`.
 fn output(messages: Vec<Message>, allows_bodies: bool, search: Option<&str>) -> (String, Value) {
+    output_with_coverage(messages, allows_bodies, search, ReadCoverage::Complete)
+}
+
+fn output_with_coverage(
+    messages: Vec<Message>,
+    allows_bodies: bool,
+    search: Option<&str>,
+    coverage: ReadCoverage,
+) -> (String, Value) {
     let queue = ReadableQueue::without_pipeline("/".to_owned(), "dead".to_owned());
     let queue = ReadableQueue { headers: Some(vec!["version".to_owned()]), allows_bodies, ..queue };
     let request = InspectRequest {
@@ -45,7 +55,7 @@ fn output(messages: Vec<Message>, allows_bodies: bool, search: Option<&str>) -> 
         work_queue: None,
         without_queue: HashMap::new(),
     };
-    let mut report = counter.into_report(false);
+    let mut report = counter.into_report(coverage);
     let text = describe(&mut report, &commands, true);
     assert!(text.lines().count() <= 28 && text.lines().all(|line| line.chars().count() <= 100), "{text}");
     assert!(!json!(report).to_string().contains('\u{202e}'), "{report:?}");
@@ -116,6 +126,17 @@ fn search_suggests_fingerprints_only_if_it_lists_all_matches() {
         text.contains("4 more") && text.ends_with("orders --search eur --to discard -j REASON\n"),
         "{text}"
     );
+}
+
+#[test]
+fn report_and_search_name_held_messages_and_do_not_advise_the_scan_limit() {
+    for search in [None, Some("4711")] {
+        let coverage = ReadCoverage::Partial(vec![CoverageGap::Held(40)]);
+        let (text, report) = output_with_coverage(orders(), true, search, coverage);
+        assert!(text.contains("40 messages were not read, because another client holds"), "{text}");
+        assert!(!text.contains("--scan-limit"), "{text}");
+        assert_eq!(report["coverage"], "partial");
+    }
 }
 
 #[test]

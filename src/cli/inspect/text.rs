@@ -19,6 +19,7 @@ pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_shor
     if report.search.is_some() {
         return out + &matches(report, commands, is_short);
     }
+    out += &not_read(report);
     if report.without_match > 0 {
         let _ =
             writeln!(out, "{} not shown: they have other causes or variants", count(report.without_match));
@@ -139,6 +140,14 @@ fn matches(report: &InspectReport, commands: &InspectCommands, is_short: bool) -
     }
     let [replay, discard] = commands.for_matches(report).map(|command| command.to_block());
     format!("{out}\n{}To replay {them}:\n{replay}To discard {them}:\n{discard}", not_searched(report))
+}
+
+pub(super) fn not_read(report: &InspectReport) -> String {
+    let mut out = String::new();
+    for gap in &report.not_read {
+        paragraph(&mut out, "Incomplete: ", gap);
+    }
+    out
 }
 
 pub(super) fn not_searched(report: &InspectReport) -> String {

@@ -23,7 +23,7 @@ pub(super) enum FingerprintListError {
     #[error("line {0}: {1}")]
     Invalid(usize, #[source] InvalidFingerprint),
     #[error(
-        "line {0} is not a JSON object with a fingerprint: export the messages again, and filter with `jq -c`"
+        "line {0} is not a JSON object with a fingerprint: export the messages again, and keep each on one line"
     )]
     NotExported(usize, #[source] serde_json::Error),
 }

@@ -153,11 +153,9 @@ pub(in crate::cli) fn scan_limit(select: &Selection) -> u64 {
 
 /// Why a scan may have missed messages that the user wants.
 pub(in crate::cli) fn selection_gaps(summary: &ExportSummary, participle: &str) -> Vec<String> {
-    let ExportSummary { unread, missing_fingerprints, unjudged, work_queue_unknown, .. } = summary;
+    let ExportSummary { missing_fingerprints, unjudged, work_queue_unknown, .. } = summary;
     let gaps = [
         (*missing_fingerprints > 0, format!("{missing_fingerprints} of the listed fingerprints were not found in the queue")),
-        (*unread > 0, format!("{unread} messages were not read: raise --scan-limit")),
-        (summary.has_consumers, "it lacks the messages that the queue's consumers hold: stop them".to_owned()),
         (
             summary.is_unlocked,
             "it may lack messages that a replay or a survey holds: give the broker user configure permission on redrive.lock.*".to_owned(),
@@ -169,7 +167,9 @@ pub(in crate::cli) fn selection_gaps(summary: &ExportSummary, participle: &str) 
         ),
     ];
     let unsearched = summary.search_gaps.describe().into_iter().map(|gap| format!("not searched: {gap}"));
-    gaps.into_iter().filter_map(|(is_gap, text)| is_gap.then_some(text)).chain(unsearched).collect()
+    let unread = summary.coverage.gaps().iter().map(ToString::to_string);
+    let unselected = gaps.into_iter().filter_map(|(is_gap, text)| is_gap.then_some(text));
+    unread.chain(unselected).chain(unsearched).collect()
 }
 
 /// A resource stores whole seconds, as a message does. Rounding up selects the same messages as the given time.

@@ -60,8 +60,9 @@ pub(in crate::console) async fn download(
         let result = export.run(&queue, u64::MAX, &broker, &stop).await;
         drop(turn);
         let error = match result {
-            Ok(summary) if summary.unread > 0 || summary.has_consumers => {
-                "the export is incomplete, because consumers of the queue hold messages: stop them".to_owned()
+            Ok(summary) if !summary.coverage.is_complete() => {
+                let gaps = Vec::from_iter(summary.coverage.gaps().iter().map(ToString::to_string));
+                format!("the export is incomplete: {}", gaps.join("; "))
             }
             Ok(summary) if summary.missing_fingerprints > 0 => {
                 "the export is incomplete, because messages have left the queue: choose Read again".to_owned()

@@ -92,7 +92,7 @@ fn results(
                 Some(_) if search.filter.is_filtered() => {
                     p.empty { "No message matches. " a href=(search.address("", &search.filter.cleared())) { "Show all" } }
                 }
-                Some(_) if progress.change.is_some() => { p.empty { "The last read found no dead letters." } }
+                Some(_) if progress.change.is_some() || !progress.coverage.is_complete() => { p.empty { "The last read found no dead letters." } }
                 Some(_) => { p.empty { "There are no dead letters." } }
                 None => {
                     @if let Some(survey) = survey.filter(|_| search.filter.from.is_empty()) {

@@ -186,8 +186,11 @@ impl QueueSearch {
             }
             (self.change(progress))
             @if let Some(Err(why)) = &progress.result { p.notice.warn { b { "The messages can't be read: " } (why) } }
-            @if progress.result == Some(Ok(())) && listed + others < progress.in_queue {
-                p.notice.warn { "This page and its search cover the oldest " (number(listed + others)) " of " (number(progress.in_queue)) " messages. The command redrive replay can select the others." }
+            @if progress.result == Some(Ok(())) {
+                @if listed + others < read {
+                    p.notice.warn { "This page and its search cover the oldest " (number(listed + others)) " of " (number(progress.in_queue.max(read))) " messages. The command redrive replay can select the others." }
+                }
+                @for gap in progress.coverage.gaps() { p.notice.warn { b { "Incomplete: " } (plain_text(&gap.to_string())) "." } }
             }
             @if others > 0 { p.notice.plain { (counted(others, "message")) " in this queue belong to other " @if self.is_team { "or unknown " } "work queues, and are not shown." } }
             @if let Some(warning) = progress.index.as_ref().and_then(|index| index.redelivery_warning.as_ref()) { p.notice.warn { (warning) } }

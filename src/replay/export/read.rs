@@ -4,6 +4,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
 use super::header_types::{RawFields, read_bytes, read_table};
+use super::integrity::LineIntegrity;
 use crate::replay::message::{HeaderTable, Message, Properties};
 
 const ALLOW_PARTIAL: &str = "To restore the lines that it has, add --allow-partial";
@@ -12,7 +13,7 @@ const ALLOW_PARTIAL: &str = "To restore the lines that it has, add --allow-parti
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ExportLineError {
     #[error(
-        "the line ends inside a message: export again if the file was cut off, or use `jq -c` if it was reformatted"
+        "the line ends inside a message: the file was cut off or reformatted. Use the original export, which has each message on one line"
     )]
     CutOff,
     #[error("this is not a message as `redrive export` writes it: {0}")]
@@ -24,9 +25,19 @@ pub(crate) enum ExportLineError {
     )]
     OmittedHeaders(String),
     #[error(
-        "the body has {found} bytes, but bodyBytes is {exported}: if you have edited the body, remove bodyBytes"
+        "the body has {found} bytes, but bodyBytes is {exported}: if you have edited the body, add --allow-edited"
     )]
     BodySize { found: usize, exported: usize },
+    #[error(
+        "the message differs from its fingerprint: use the original export, or add --allow-edited if you have edited it on purpose"
+    )]
+    Changed,
+    #[error(
+        "the message differs from its fingerprint, and has a number that looks rounded. Tools such as jq and Node.js \
+         round large integers: use the original export, and filter it with a tool that copies whole lines, such as \
+         grep. To restore the changed message, add --allow-edited"
+    )]
+    Rounded,
     #[error("the body is invalid: write a string, or {{\"base64\": \"…\"}}")]
     InvalidBody,
     #[error("the header {0:?} does not fit its entry in headerTypes: correct the value, or remove the entry")]
@@ -44,6 +55,8 @@ pub(crate) enum ExportLineError {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", expecting = "one JSON object on each line")]
 struct ExportLine<'a> {
+    /// Missing in the first version of the format.
+    fingerprint: Option<String>,
     exchange: String,
     routing_key: String,
     #[serde(with = "ExportedProperties")]
@@ -95,18 +108,26 @@ pub(crate) struct ParsedExportLine {
     pub(crate) message: Message,
     pub(crate) has_types: bool,
     pub(crate) has_sequence: bool,
+    pub(crate) integrity: LineIntegrity,
 }
 
-/// Reads one export or several concatenated exports, and detects missing lines.
+/// Reads one export or several concatenated exports, and detects missing and changed lines.
+#[derive(Clone)]
 pub(crate) struct ExportReader {
     /// The sequence number of the previous line: 0 between exports, and `None` if that line was skipped.
     previous: Option<u64>,
     allows_partial: bool,
+    allows_edits: bool,
 }
 
 impl ExportReader {
     pub(crate) fn new(first_line: u64, allows_partial: bool) -> Self {
-        Self { previous: (first_line == 1).then_some(0), allows_partial }
+        Self { previous: (first_line == 1).then_some(0), allows_partial, allows_edits: false }
+    }
+
+    /// Whether to accept lines that differ from their `fingerprint` or `bodyBytes`.
+    pub(crate) fn allowing_edits(self, allows_edits: bool) -> Self {
+        Self { allows_edits, ..self }
     }
 
     pub(crate) fn read_line(&mut self, line: &[u8]) -> Result<ParsedExportLine, ExportLineError> {
@@ -121,7 +142,12 @@ impl ExportReader {
             }
             self.previous = Some(if line.last { 0 } else { found });
         }
-        parse_message(line)
+        let body_bytes = line.body_bytes;
+        let parsed = parse_message(line)?;
+        if !self.allows_edits {
+            check_unedited(&parsed, body_bytes)?;
+        }
+        Ok(parsed)
     }
 
     /// Fails if the last export lacks its end.
@@ -133,15 +159,23 @@ impl ExportReader {
     }
 }
 
+/// Removing `bodyBytes` marks a single line as edited on purpose. That does not excuse a rounded number.
+fn check_unedited(line: &ParsedExportLine, body_bytes: Option<usize>) -> Result<(), ExportLineError> {
+    let found = line.message.body.len();
+    match (line.integrity, body_bytes) {
+        (LineIntegrity::Rounded, _) => Err(ExportLineError::Rounded),
+        (_, Some(exported)) if exported != found => Err(ExportLineError::BodySize { found, exported }),
+        (LineIntegrity::Changed, Some(_)) => Err(ExportLineError::Changed),
+        _ => Ok(()),
+    }
+}
+
 fn parse_message(line: ExportLine<'_>) -> Result<ParsedExportLine, ExportLineError> {
     let ExportLine { exchange, routing_key, mut properties, headers, header_types, .. } = line;
     let body =
         read_bytes(line.body.ok_or(ExportLineError::MissingBody)?).ok_or(ExportLineError::InvalidBody)?;
     if !line.omitted_headers.is_empty() {
         return Err(ExportLineError::OmittedHeaders(line.omitted_headers.join(", ")));
-    }
-    if let Some(exported) = line.body_bytes.filter(|bytes| *bytes != body.len()) {
-        return Err(ExportLineError::BodySize { found: body.len(), exported });
     }
     let has_types = header_types.is_some() || headers.is_empty();
     let types = header_types.flatten();
@@ -150,5 +184,6 @@ fn parse_message(line: ExportLine<'_>) -> Result<ParsedExportLine, ExportLineErr
         properties.headers = Some(table.map_err(ExportLineError::HeaderType)?);
     }
     let message = Message { exchange, routing_key, redelivered: false, properties, body };
-    Ok(ParsedExportLine { message, has_types, has_sequence: line.sequence.is_some() })
+    let integrity = LineIntegrity::of(&message, line.fingerprint.as_deref());
+    Ok(ParsedExportLine { message, has_types, has_sequence: line.sequence.is_some(), integrity })
 }

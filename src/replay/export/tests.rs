@@ -8,7 +8,8 @@ use crate::replay::pipeline_queues::PipelineQueues;
 fn to_line(message: &Message) -> String {
     let cause = Cause::of(message, &PipelineQueues::default());
     let rules = ExportRules { headers: None, with_bodies: true };
-    serde_json::to_string(&ExportedMessage::new(message.clone(), &cause, &rules)).expect("JSON")
+    let exported = ExportedMessage::new(message.clone(), &cause, &rules);
+    serde_json::to_string(&exported.with_fingerprint(Fingerprint::of(message))).expect("JSON")
 }
 
 fn read_line(line: &[u8]) -> Result<(Message, bool), read::ExportLineError> {
@@ -78,7 +79,7 @@ fn headers_deeper_than_the_limit_of_serde_json_are_read() {
 #[case::no_body(r#","body":"hi""#, "", "has no body")]
 #[case::omitted(r#""body":"#, r#""omittedHeaders":["tenant"],"body":"#, "lacks the headers tenant")]
 #[case::cut_off(r#"hi"}"#, "h", "ends inside a message")]
-#[case::edited(r#""hi""#, r#""hello""#, "remove bodyBytes")]
+#[case::edited(r#""hi""#, r#""hello""#, "add --allow-edited")]
 #[case::body_as_json(r#""hi""#, r#"{"id":1}"#, "write a string")]
 #[case::overflow(r#""n":1"#, r#""n":300"#, r#""n" does not fit"#)]
 #[case::misspelt(r#""properties":{"#, r#""properties":{"messageID":"1""#, "unknown field `messageID`")]
@@ -87,6 +88,48 @@ fn incomplete_line_is_refused(#[case] from: &str, #[case] to: &str, #[case] reas
     message.properties.headers = Some([("n".to_owned(), HeaderValue::I8(1))].into());
     let error = read_line(to_line(&message).replace(from, to).as_bytes()).expect_err("a refusal");
     assert!(error.to_string().contains(reason), "{error}");
+}
+
+#[rstest]
+#[case::export(include_str!("../../../tests/released/8379fc7/export.jsonl"), LineIntegrity::Unchanged)]
+#[case::archive(include_str!("../../../tests/released/8379fc7/discard.archive.jsonl"), LineIntegrity::Unchanged)]
+#[case::first_format(include_str!("../../../tests/released/f263f3a/export.jsonl"), LineIntegrity::WithoutFingerprint)]
+fn released_file_passes_the_check(#[case] file: &str, #[case] integrity: LineIntegrity) {
+    let mut reader = ExportReader::new(1, false);
+    for line in file.lines() {
+        assert_eq!(reader.read_line(line.as_bytes()).expect("a whole message").integrity, integrity);
+    }
+    reader.check_end().expect("a whole file");
+}
+
+#[rstest]
+#[case::rounded(&[("123456789", "123456800")], "Err(Rounded)")]
+#[case::exponent(&[("1790000000123456789", "1.79e+18")], "Err(Rounded)")]
+#[case::header(&[("123456789", "123456788")], "Err(Changed)")]
+#[case::body_of_the_same_size(&[(r#""hi""#, r#""ho""#)], "Err(Changed)")]
+#[case::marked_as_edited(&[(r#""bodyBytes":2,"body":"hi""#, r#""body":"hello""#)], "Ok(Changed)")]
+#[case::marked_and_rounded(&[(r#""bodyBytes":2,"#, ""), ("123456789", "123456800")], "Err(Rounded)")]
+#[case::reformatted(&[("2.0", "2"), (",", ", ")], "Ok(Unchanged)")]
+fn changed_line_is_refused_unless_edits_are_allowed(#[case] edits: &[(&str, &str)], #[case] expected: &str) {
+    let mut message = Message { body: b"hi".to_vec(), ..Message::default() };
+    let values = vec![HeaderValue::I64(1_790_000_000_123_456_789), HeaderValue::F64(2.0)];
+    message.properties.headers = Some([("ids".to_owned(), HeaderValue::Array(values))].into());
+    let line = edits.iter().fold(to_line(&message), |line, (from, to)| line.replace(from, to));
+    let read = |allows_edits| {
+        let mut reader = ExportReader::new(1, false).allowing_edits(allows_edits);
+        reader.read_line(line.as_bytes()).map(|line| line.integrity)
+    };
+    assert_eq!(format!("{:?}", read(false)), expected);
+    assert!(read(true).is_ok());
+}
+
+#[test]
+fn unchanged_line_with_an_unusual_nan_is_accepted() {
+    let mut message = Message::default();
+    let nan_of_go = HeaderValue::F64(f64::from_bits(0x7FF8_0000_0000_0001));
+    message.properties.headers = Some([("ratio".to_owned(), nan_of_go)].into());
+    let line = ExportReader::new(1, false).read_line(to_line(&message).as_bytes()).expect("a whole message");
+    assert_eq!(line.integrity, LineIntegrity::HasNan);
 }
 
 #[test]

@@ -1,0 +1,61 @@
+//! Why a restore does not start, or ends early.
+
+use std::io;
+
+use crate::broker::BrokerError;
+use crate::broker::queue_writer::{QueueWriteError, UnpublishableMessage};
+use crate::broker::replay::queue_read::ScanError;
+use crate::replay::export::ExportLineError;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RestoreError {
+    #[error("the export can't be read: {0}")]
+    Unreadable(#[from] io::Error),
+    #[error("line {0}: {1}")]
+    InvalidLine(u64, #[source] ExportLineError),
+    #[error("line {0}: {1}")]
+    Unpublishable(u64, #[source] UnpublishableMessage),
+    #[error(transparent)]
+    Incomplete(ExportLineError),
+    #[error("the export has no message at or after line {0}")]
+    Empty(u64),
+    #[error("the file has become shorter")]
+    Shortened,
+    #[error("the vhost {vhost:?} has no queue {queue:?}")]
+    MissingQueue { vhost: String, queue: String },
+    #[error(
+        "the queue drops its oldest messages above {limit} {unit}, and {added} more may exceed that: raise the \
+         limit, set overflow to reject-publish, or choose another queue"
+    )]
+    NoRoom { limit: i64, added: u64, unit: &'static str },
+    #[error("a replay or another reader still has the queue's lock: wait until it has ended")]
+    Locked,
+    #[error("the connection with the queue's lock was lost")]
+    LockLost,
+    #[error("the restore was interrupted")]
+    Interrupted,
+    #[error(
+        "line {0}: the body exceeds the broker's max_message_size: raise that limit, or add the line to --skip-lines"
+    )]
+    LargeBody(u64),
+    #[error(transparent)]
+    Write(QueueWriteError),
+    #[error(transparent)]
+    Broker(ScanError),
+}
+
+impl From<ScanError> for RestoreError {
+    fn from(error: ScanError) -> Self {
+        match error {
+            ScanError::Cancelled => Self::Interrupted,
+            ScanError::Broker(BrokerError::InUse { .. }) => Self::Locked,
+            error => Self::Broker(error),
+        }
+    }
+}
+
+impl From<BrokerError> for RestoreError {
+    fn from(error: BrokerError) -> Self {
+        ScanError::Broker(error).into()
+    }
+}

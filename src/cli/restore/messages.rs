@@ -1,0 +1,162 @@
+//! Turns the lines of an export into the messages that a restore publishes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::error::RestoreError;
+use super::file::ExportFile;
+use crate::broker::queue_writer::{PreparedMessage, QueueWriter};
+use crate::broker::replay::ReplayedQueue;
+use crate::replay::export::{ExportReader, LineIntegrity, ParsedExportLine};
+use crate::replay::message::Properties;
+use crate::replay::relocate;
+
+const WITHOUT_TYPES: &str = "the export has no headerTypes, so headers can change their type: integers and floats get \
+    64 bits, strings that are not UTF-8 become byte arrays, and a table whose only key is base64, timestamp or decimal \
+    can become a value of that type";
+
+/// A batch ends at either limit.
+const BATCH_MESSAGES: usize = 100;
+const BATCH_BYTES: usize = 4 << 20;
+
+/// The number and the size of the messages to publish.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct RestoreTotals {
+    pub(super) messages: u64,
+    pub(super) body_bytes: u64,
+    /// All properties, including the headers that the restore adds.
+    pub(super) header_bytes: u64,
+}
+
+impl RestoreTotals {
+    fn add(&mut self, message: &PreparedMessage) {
+        self.messages += 1;
+        self.body_bytes += message.body_bytes() as u64;
+        self.header_bytes += message.header_bytes as u64;
+    }
+
+    /// Saturates, because the file can change after its check.
+    pub(super) fn subtract(&mut self, message: &PreparedMessage) {
+        self.messages = self.messages.saturating_sub(1);
+        self.body_bytes = self.body_bytes.saturating_sub(message.body_bytes() as u64);
+        self.header_bytes = self.header_bytes.saturating_sub(message.header_bytes as u64);
+    }
+}
+
+/// What the check of a file has found.
+#[derive(Default)]
+pub(super) struct CheckedExport {
+    pub(super) totals: RestoreTotals,
+    /// How many messages each warning concerns.
+    pub(super) warnings: BTreeMap<&'static str, u64>,
+}
+
+/// Messages, and the number of each one's line.
+#[derive(Default)]
+pub(super) struct RestoreBatch {
+    pub(super) messages: Vec<PreparedMessage>,
+    pub(super) lines: Vec<u64>,
+}
+
+struct RestoredMessage {
+    prepared: PreparedMessage,
+    warnings: Vec<&'static str>,
+}
+
+pub(super) struct ExportMessages<'a> {
+    pub(super) file: ExportFile,
+    /// In its state before `from_line`.
+    pub(super) reader: ExportReader,
+    pub(super) from_line: u64,
+    pub(super) skipped_lines: BTreeSet<u64>,
+    pub(super) target: &'a ReplayedQueue,
+}
+
+impl ExportMessages<'_> {
+    /// Refuses a file with an invalid, changed or missing line. Afterwards the first message is the next one.
+    pub(super) fn check(&mut self, writer: &QueueWriter<'_>) -> Result<CheckedExport, RestoreError> {
+        let unused_reader = self.reader.clone();
+        let mut checked = CheckedExport::default();
+        self.file.seek_line(self.from_line)?;
+        while let Some(message) = self.next_message(writer)? {
+            checked.totals.add(&message.prepared);
+            for warning in message.warnings {
+                *checked.warnings.entry(warning).or_default() += 1;
+            }
+        }
+        self.reader.check_end().map_err(RestoreError::Incomplete)?;
+        if checked.totals.messages == 0 {
+            return Err(RestoreError::Empty(self.from_line));
+        }
+        self.file.seek_line(self.from_line)?;
+        self.reader = unused_reader;
+        Ok(checked)
+    }
+
+    /// At most `remaining` messages, so that lines which were appended after the check are not published.
+    pub(super) fn next_batch(
+        &mut self,
+        writer: &QueueWriter<'_>,
+        remaining: u64,
+    ) -> Result<RestoreBatch, RestoreError> {
+        let mut batch = RestoreBatch::default();
+        let mut bytes = 0;
+        while batch.lines.len() < BATCH_MESSAGES
+            && bytes < BATCH_BYTES
+            && (batch.lines.len() as u64) < remaining
+        {
+            let message = self.next_message(writer)?.ok_or(RestoreError::Shortened)?.prepared;
+            bytes += message.body_bytes();
+            batch.messages.push(message);
+            batch.lines.push(self.file.line);
+        }
+        Ok(batch)
+    }
+
+    fn next_message(&mut self, writer: &QueueWriter<'_>) -> Result<Option<RestoredMessage>, RestoreError> {
+        while let Some(text) = self.file.next_line()? {
+            let number = self.file.line;
+            let line =
+                self.reader.read_line(&text).map_err(|error| RestoreError::InvalidLine(number, error))?;
+            if self.skipped_lines.contains(&number) {
+                continue;
+            }
+            let user = &self.target.endpoint.credentials.username;
+            let properties = relocate::restore(&line.message, &self.target.queue, user);
+            let warnings = warnings(&line, &properties);
+            let prepared = writer
+                .prepare(properties, line.message.body)
+                .map_err(|error| RestoreError::Unpublishable(number, error))?;
+            return Ok(Some(RestoredMessage { prepared, warnings }));
+        }
+        Ok(None)
+    }
+}
+
+fn warnings(line: &ParsedExportLine, restored: &Properties) -> Vec<&'static str> {
+    let exported = &line.message.properties;
+    let integrity = match line.integrity {
+        LineIntegrity::Unchanged => None,
+        LineIntegrity::Changed => Some("the line was edited after the export"),
+        LineIntegrity::Rounded => {
+            Some("the line was edited after the export, and has a number that looks rounded")
+        }
+        LineIntegrity::WithoutFingerprint => {
+            Some("the line has no fingerprint, so changes can't be detected")
+        }
+        LineIntegrity::HasNan => Some("a header is NaN, so changes of the line can't be detected"),
+    };
+    let warnings = [
+        (!line.has_sequence, "the export has no sequence numbers, so missing lines can't be detected"),
+        (!line.has_types, WITHOUT_TYPES),
+        (
+            exported.user_id != restored.user_id,
+            "the userId of another user moves to the header x-redrive-origin-user-id",
+        ),
+        (
+            exported.header("CC").or(exported.header("BCC")).is_some(),
+            "the headers CC and BCC are removed, because they would route copies to other queues",
+        ),
+        (exported.expiration.is_some(), "the expiration starts again"),
+    ];
+    warnings.into_iter().filter_map(|(applies, text)| applies.then_some(text)).chain(integrity).collect()
+}

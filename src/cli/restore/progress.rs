@@ -1,0 +1,82 @@
+//! Which lines of a restore are in the queue, and the flags that continue it without publishing one of them again.
+
+use std::collections::BTreeSet;
+
+use crate::broker::queue_writer::WriteOutcome;
+
+pub(super) struct RestoreProgress {
+    total: u64,
+    /// The messages that the broker has confirmed.
+    pub(super) restored: u64,
+    /// The first line that is not confirmed.
+    pub(super) next_line: u64,
+    /// The lines of `--skip-lines`, and those that the queue has accepted after it had refused an earlier one.
+    skipped_lines: BTreeSet<u64>,
+    lines_in_doubt: Vec<u64>,
+}
+
+impl RestoreProgress {
+    pub(super) fn new(total: u64, from_line: u64, skipped_lines: BTreeSet<u64>) -> Self {
+        Self { total, restored: 0, next_line: from_line, skipped_lines, lines_in_doubt: Vec::new() }
+    }
+
+    /// Records a batch. No batch may follow one with an unconfirmed message.
+    pub(super) fn record(&mut self, lines: &[u64], outcomes: &[WriteOutcome]) {
+        let mut has_gap = false;
+        for (&line, &outcome) in lines.iter().zip(outcomes) {
+            let is_confirmed = outcome == WriteOutcome::Confirmed;
+            self.restored += u64::from(is_confirmed);
+            if !has_gap {
+                self.next_line = line + u64::from(is_confirmed);
+                has_gap = !is_confirmed;
+            } else if is_confirmed {
+                self.skipped_lines.insert(line);
+            }
+            if outcome == WriteOutcome::InDoubt {
+                self.lines_in_doubt.push(line);
+            }
+        }
+    }
+
+    /// The end of the error message of a restore that has stopped.
+    pub(super) fn describe_stop(&self) -> String {
+        let Self { total, restored, next_line, .. } = self;
+        let doubt = match self.lines_in_doubt.as_slice() {
+            [] if *restored == 0 => return "No message was restored.".to_owned(),
+            [] => String::new(),
+            [line] => format!("Line {line} may have arrived too, and would then be duplicated.\n"),
+            [first, .., last] => {
+                format!("Lines {first} to {last} may have arrived too, and would then be duplicated.\n")
+            }
+        };
+        let mut text = format!(
+            "{doubt}{restored} of {total} messages restored. To continue, use --from-line {next_line}"
+        );
+        let skipped = Vec::from_iter(self.skipped_lines.range(next_line..).map(u64::to_string));
+        if !skipped.is_empty() {
+            text += &format!(" --skip-lines {}", skipped.join(","));
+        }
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::WriteOutcome::{Absent, Confirmed, InDoubt};
+    use super::*;
+
+    /// The user has skipped the lines 2 and 9.
+    #[rstest]
+    #[case::nothing([Absent; 3], "No message was restored.")]
+    #[case::interrupted([Confirmed; 3], "3 of 8 messages restored. To continue, use --from-line 5 --skip-lines 9")]
+    #[case::refused([Confirmed, Absent, Absent], "1 of 8 messages restored. To continue, use --from-line 3 --skip-lines 9")]
+    #[case::accepted_after_a_refusal([Confirmed, Absent, Confirmed], "2 of 8 messages restored. To continue, use --from-line 3 --skip-lines 4,9")]
+    #[case::connection_lost([InDoubt, InDoubt, Absent], "Lines 1 to 3 may have arrived too, and would then be duplicated.\n0 of 8 messages restored. To continue, use --from-line 1 --skip-lines 2,9")]
+    fn advice_repeats_no_confirmed_line(#[case] outcomes: [WriteOutcome; 3], #[case] expected: &str) {
+        let mut progress = RestoreProgress::new(8, 1, BTreeSet::from([2, 9]));
+        progress.record(&[1, 3, 4], &outcomes);
+        assert_eq!(progress.describe_stop(), expected);
+    }
+}

@@ -1,0 +1,254 @@
+//! Whether a read has seen every message of its queue, and if not, why.
+//!
+//! No conclusion rests on the broker's statistics. They lag by five seconds, and can show the messages of an earlier
+//! reader as unacknowledged.
+
+use std::fmt;
+
+/// How much of a queue a read has seen. Messages that arrive after its start don't count.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ReadCoverage {
+    Complete,
+    /// At least one of the gaps has certainly hidden messages.
+    Partial(Vec<CoverageGap>),
+    /// The gaps may have hidden messages.
+    Unknown(Vec<CoverageGap>),
+}
+
+/// One reason why a read has missed messages, or may have. It displays as a sentence with the remedy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CoverageGap {
+    /// Messages that other clients held unacknowledged at the start.
+    Held(u64),
+    /// Messages that were ready at the start, and were never delivered. The broker does not report who removed them.
+    ExpiredOrTaken(u64),
+    /// Messages behind the scan limit; `None` for a stream, which has no count.
+    BeyondScanLimit(Option<u64>),
+    /// Other clients consume from the queue, and the number of their messages is unknown.
+    OtherConsumers,
+    /// The broker has not reported the unacknowledged messages.
+    HeldNotReported,
+}
+
+/// The messages that other clients have when a read starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct OtherClients {
+    /// `None` if the broker has no current count.
+    pub(crate) unacknowledged: Option<u64>,
+    pub(crate) consumers: u64,
+}
+
+/// The exact counts of one read.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ReadCounts {
+    pub(crate) ready_at_start: u64,
+    pub(crate) read: u64,
+    /// The messages that were still ready when the read stopped at its limit.
+    pub(crate) ready_at_limit: u64,
+    /// The messages that did not become ready again after the read had requeued them.
+    pub(crate) missing_after_requeue: u64,
+}
+
+impl ReadCounts {
+    fn unread(self) -> u64 {
+        self.ready_at_start.saturating_sub(self.read)
+    }
+
+    fn beyond_limit(self) -> u64 {
+        self.unread().min(self.ready_at_limit)
+    }
+
+    pub(crate) fn expired_or_taken(self) -> u64 {
+        self.unread() - self.beyond_limit()
+    }
+
+    /// Whether the queue still has every message that was ready at the start.
+    pub(crate) fn has_kept_all(self) -> bool {
+        self.expired_or_taken() == 0 && self.missing_after_requeue == 0
+    }
+
+    /// A sentence about the messages that were read, and have left the queue since.
+    pub(crate) fn requeue_warning(self) -> Option<String> {
+        let missing = self.missing_after_requeue;
+        (missing > 0).then(|| {
+            format!(
+                "some messages expired, or another client took them, after they were read ({missing} in all)"
+            )
+        })
+    }
+}
+
+impl ReadCoverage {
+    /// The coverage of a read of a classic or quorum queue.
+    pub(crate) fn of_queue(counts: ReadCounts, others: OtherClients) -> Self {
+        let mut gaps = Vec::new();
+        match others.unacknowledged {
+            Some(held @ 1..) => gaps.push(CoverageGap::Held(held)),
+            _ if others.consumers > 0 => gaps.push(CoverageGap::OtherConsumers),
+            None => gaps.push(CoverageGap::HeldNotReported),
+            Some(0) => {}
+        }
+        if counts.expired_or_taken() > 0 {
+            gaps.push(CoverageGap::ExpiredOrTaken(counts.expired_or_taken()));
+        }
+        if counts.beyond_limit() > 0 {
+            gaps.push(CoverageGap::BeyondScanLimit(Some(counts.beyond_limit())));
+        }
+        Self::from_gaps(gaps)
+    }
+
+    /// The coverage of a read of a stream, from which other clients take nothing.
+    pub(crate) fn of_stream(read: u64, limit: u64) -> Self {
+        Self::from_gaps(Vec::from_iter((read >= limit).then_some(CoverageGap::BeyondScanLimit(None))))
+    }
+
+    fn from_gaps(gaps: Vec<CoverageGap>) -> Self {
+        if gaps.is_empty() {
+            Self::Complete
+        } else if gaps.iter().any(|gap| gap.messages().is_some()) {
+            Self::Partial(gaps)
+        } else {
+            Self::Unknown(gaps)
+        }
+    }
+
+    pub(crate) fn is_complete(&self) -> bool {
+        *self == Self::Complete
+    }
+
+    pub(crate) fn gaps(&self) -> &[CoverageGap] {
+        match self {
+            Self::Complete => &[],
+            Self::Partial(gaps) | Self::Unknown(gaps) => gaps,
+        }
+    }
+
+    /// The number of messages that the read has certainly missed.
+    pub(crate) fn missed(&self) -> u64 {
+        self.gaps().iter().filter_map(|gap| gap.messages()).sum()
+    }
+
+    /// The part of [`Self::missed`] that is known to be still in the queue.
+    pub(crate) fn missed_in_queue(&self) -> u64 {
+        let remaining = self.gaps().iter().filter(|gap| !matches!(gap, CoverageGap::ExpiredOrTaken(_)));
+        remaining.filter_map(|gap| gap.messages()).sum()
+    }
+
+    pub(crate) fn has_reached_scan_limit(&self) -> bool {
+        self.gaps().iter().any(|gap| matches!(gap, CoverageGap::BeyondScanLimit(_)))
+    }
+}
+
+/// Before a read has ended, nothing is known.
+impl Default for ReadCoverage {
+    fn default() -> Self {
+        Self::Unknown(Vec::new())
+    }
+}
+
+impl CoverageGap {
+    /// The number of missed messages, if it is known.
+    pub(crate) fn messages(self) -> Option<u64> {
+        match self {
+            Self::Held(count) | Self::ExpiredOrTaken(count) => Some(count),
+            Self::BeyondScanLimit(count) => count,
+            Self::OtherConsumers | Self::HeldNotReported => None,
+        }
+    }
+}
+
+impl fmt::Display for CoverageGap {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (subject, pronoun) = match self.messages() {
+            Some(1) => ("1 message was not read".to_owned(), "it"),
+            Some(count) => (format!("{count} messages were not read"), "them"),
+            None => ("some messages may not have been read".to_owned(), "them"),
+        };
+        match self {
+            Self::Held(_) => write!(
+                formatter,
+                "{subject}, because another client holds {pronoun} unacknowledged: stop that client, and read again"
+            ),
+            Self::ExpiredOrTaken(_) => {
+                write!(
+                    formatter,
+                    "{subject}: the broker expired {pronoun}, or another client took {pronoun} during the read"
+                )
+            }
+            Self::BeyondScanLimit(_) => write!(formatter, "{subject}: raise --scan-limit"),
+            Self::OtherConsumers => write!(
+                formatter,
+                "{subject}, because other clients consume from the queue and can hold them unacknowledged: stop \
+                 those clients, and read again"
+            ),
+            Self::HeldNotReported => write!(
+                formatter,
+                "{subject}, because the management API did not report whether another client holds any: read again"
+            ),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::CoverageGap::{BeyondScanLimit, ExpiredOrTaken, Held, HeldNotReported, OtherConsumers};
+    use super::ReadCoverage::{Complete, Partial, Unknown};
+    use super::*;
+
+    #[rstest]
+    #[case::all(100, 0, Complete)]
+    #[case::arrivals_behind_the_limit(100, 7, Complete)]
+    #[case::arrivals_with_priority(103, 0, Complete)]
+    #[case::expired(1, 0, Partial(vec![ExpiredOrTaken(99)]))]
+    #[case::limit(30, 70, Partial(vec![BeyondScanLimit(Some(70))]))]
+    #[case::limit_and_arrivals(30, 75, Partial(vec![BeyondScanLimit(Some(70))]))]
+    #[case::limit_and_expired(30, 50, Partial(vec![ExpiredOrTaken(20), BeyondScanLimit(Some(50))]))]
+    fn unread_messages_are_behind_the_limit_only_if_they_are_still_ready(
+        #[case] read: u64,
+        #[case] ready_at_limit: u64,
+        #[case] expected: ReadCoverage,
+    ) {
+        let counts = ReadCounts { ready_at_start: 100, read, ready_at_limit, ..ReadCounts::default() };
+        let others = OtherClients { unacknowledged: Some(0), consumers: 0 };
+        assert_eq!(ReadCoverage::of_queue(counts, others), expected);
+    }
+
+    #[rstest]
+    #[case(Some(40), 0, Partial(vec![Held(40)]))]
+    #[case(Some(40), 1, Partial(vec![Held(40)]))]
+    #[case(Some(0), 1, Unknown(vec![OtherConsumers]))]
+    #[case(None, 1, Unknown(vec![OtherConsumers]))]
+    #[case(None, 0, Unknown(vec![HeldNotReported]))]
+    fn read_of_all_ready_messages_is_not_complete_if_others_may_hold_some(
+        #[case] unacknowledged: Option<u64>,
+        #[case] consumers: u64,
+        #[case] expected: ReadCoverage,
+    ) {
+        let counts = ReadCounts { ready_at_start: 60, read: 60, ..ReadCounts::default() };
+        assert_eq!(ReadCoverage::of_queue(counts, OtherClients { unacknowledged, consumers }), expected);
+    }
+
+    #[test]
+    fn queue_has_kept_all_only_if_no_message_has_left_before_or_after_its_delivery() {
+        let limited = ReadCounts { ready_at_start: 9, read: 4, ready_at_limit: 5, missing_after_requeue: 0 };
+        assert!(limited.has_kept_all());
+        assert!(!ReadCounts { ready_at_limit: 0, ..limited }.has_kept_all());
+        assert!(!ReadCounts { missing_after_requeue: 1, ..limited }.has_kept_all());
+    }
+
+    #[test]
+    fn stream_that_fills_the_limit_may_have_more_messages() {
+        assert_eq!(ReadCoverage::of_stream(9, 10), Complete);
+        assert_eq!(ReadCoverage::of_stream(10, 10), Unknown(vec![BeyondScanLimit(None)]));
+    }
+
+    #[test]
+    fn only_the_scan_limit_advises_its_flag() {
+        for gap in [Held(2), ExpiredOrTaken(2), OtherConsumers, HeldNotReported] {
+            assert!(!gap.to_string().contains("--scan-limit"), "{gap}");
+        }
+        assert_eq!(BeyondScanLimit(Some(1)).to_string(), "1 message was not read: raise --scan-limit");
+    }
+}

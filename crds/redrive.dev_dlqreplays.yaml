@@ -81,6 +81,19 @@ spec:
           spec:
             description: One run that moves dead letters. Everything but suspend, cancel, pace, guard and approval is immutable.
             properties:
+              acceptLoss:
+                description: 'The exits of the target through which messages may be lost. The replay neither waits nor is refused for them. Default: none.'
+                items:
+                  description: A way in which the target can drop messages.
+                  enum:
+                  - Rejection
+                  - Expiry
+                  - Overflow
+                  - QueueDeletion
+                  type: string
+                maxItems: 4
+                type: array
+                x-kubernetes-list-type: set
               adaptivePace:
                 description: Test each cause with a few messages, speed up while they succeed, and slow down when they fail again. A cause whose messages all fail stays in the queue. The pace is the upper limit. Replaces the replay guard's failure check. Default false.
                 type: boolean
@@ -601,6 +614,9 @@ spec:
                   rule: '!has(self.fingerprints) || self.fingerprints.all(one, one.matches(''^[bcdfghj-np-t]{16}$''))'
                 - message: 'no message fails after failedAfter and before failedBefore: make failedBefore the later time'
                   rule: '!has(self.failedAfter) || !has(self.failedBefore) || self.failedAfter < self.failedBefore'
+              stringHeaders:
+                description: Write all of Redrive's headers as strings, for consumers that accept no other type. Messages of Watermill, and of a pipeline with replayPolicy.stringHeaders, always get strings. Default false.
+                type: boolean
               suspend:
                 description: Pause the replay. No message stays unacknowledged. Default false.
                 type: boolean
@@ -822,7 +838,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'only suspend, cancel, pace, guard and approval may change: create a new DlqReplay for anything else'
-              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.adaptivePace) ? has(oldSelf.adaptivePace) && self.adaptivePace == oldSelf.adaptivePace : !has(oldSelf.adaptivePace)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.requesterAccount) ? has(oldSelf.requesterAccount) && self.requesterAccount == oldSelf.requesterAccount : !has(oldSelf.requesterAccount)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.planExpiresAfter) ? has(oldSelf.planExpiresAfter) && self.planExpiresAfter == oldSelf.planExpiresAfter : !has(oldSelf.planExpiresAfter)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
+              rule: 'self.pipelineRef == oldSelf.pipelineRef && (has(self.from) ? has(oldSelf.from) && self.from == oldSelf.from : !has(oldSelf.from)) && (has(self.to) ? has(oldSelf.to) && self.to == oldSelf.to : !has(oldSelf.to)) && (has(self.select) ? has(oldSelf.select) && self.select == oldSelf.select : !has(oldSelf.select)) && (has(self.adaptivePace) ? has(oldSelf.adaptivePace) && self.adaptivePace == oldSelf.adaptivePace : !has(oldSelf.adaptivePace)) && (has(self.onFailure) ? has(oldSelf.onFailure) && self.onFailure == oldSelf.onFailure : !has(oldSelf.onFailure)) && (has(self.expiration) ? has(oldSelf.expiration) && self.expiration == oldSelf.expiration : !has(oldSelf.expiration)) && (has(self.maxReplaysPerMessage) ? has(oldSelf.maxReplaysPerMessage) && self.maxReplaysPerMessage == oldSelf.maxReplaysPerMessage : !has(oldSelf.maxReplaysPerMessage)) && (has(self.idempotency) ? has(oldSelf.idempotency) && self.idempotency == oldSelf.idempotency : !has(oldSelf.idempotency)) && (has(self.allowFanout) ? has(oldSelf.allowFanout) && self.allowFanout == oldSelf.allowFanout : !has(oldSelf.allowFanout)) && (has(self.allowIncompatible) ? has(oldSelf.allowIncompatible) && self.allowIncompatible == oldSelf.allowIncompatible : !has(oldSelf.allowIncompatible)) && (has(self.acceptLoss) ? has(oldSelf.acceptLoss) && self.acceptLoss == oldSelf.acceptLoss : !has(oldSelf.acceptLoss)) && (has(self.stringHeaders) ? has(oldSelf.stringHeaders) && self.stringHeaders == oldSelf.stringHeaders : !has(oldSelf.stringHeaders)) && (has(self.dryRun) ? has(oldSelf.dryRun) && self.dryRun == oldSelf.dryRun : !has(oldSelf.dryRun)) && (has(self.requestedBy) ? has(oldSelf.requestedBy) && self.requestedBy == oldSelf.requestedBy : !has(oldSelf.requestedBy)) && (has(self.requesterAccount) ? has(oldSelf.requesterAccount) && self.requesterAccount == oldSelf.requesterAccount : !has(oldSelf.requesterAccount)) && (has(self.notBefore) ? has(oldSelf.notBefore) && self.notBefore == oldSelf.notBefore : !has(oldSelf.notBefore)) && (has(self.planExpiresAfter) ? has(oldSelf.planExpiresAfter) && self.planExpiresAfter == oldSelf.planExpiresAfter : !has(oldSelf.planExpiresAfter)) && (has(self.deadline) ? has(oldSelf.deadline) && self.deadline == oldSelf.deadline : !has(oldSelf.deadline)) && (has(self.ttlAfterFinished) ? has(oldSelf.ttlAfterFinished) && self.ttlAfterFinished == oldSelf.ttlAfterFinished : !has(oldSelf.ttlAfterFinished)) && (has(self.recovery) ? has(oldSelf.recovery) && self.recovery == oldSelf.recovery : !has(oldSelf.recovery)) && (has(self.justification) ? has(oldSelf.justification) && self.justification == oldSelf.justification : !has(oldSelf.justification))'
             - message: 'a DlqReplay can''t be created with its approval: leave it out, and let another user add it to the plan'
               optionalOldSelf: true
               rule: oldSelf.hasValue() || !has(self.approval)

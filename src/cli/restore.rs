@@ -16,15 +16,18 @@ use self::error::RestoreError;
 use self::file::ExportFile;
 use self::messages::{CheckedExport, ExportMessages, RestoreTotals};
 use self::progress::RestoreProgress;
-use self::room::{LockedTarget, check_room};
+use self::room::RestoreTarget;
 use self::unfinished::UnfinishedArchiveArguments;
+use super::accept_loss::{ExitArgument, to_accepted_losses};
 use super::broker_access::BrokerAccess;
 use super::cluster::Cluster;
 use super::queue_access::{ChosenQueue, QueueArguments, report_lock_wait};
 use super::replay::text::clean;
 use super::signals::stop_on_signals;
 use super::{CommandOutcome, fail, print};
+use crate::api::AcceptedLoss;
 use crate::broker::queue_writer::{QueueWriteError, QueueWriter};
+use crate::broker::replay::QueueLock;
 use crate::replay::export::ExportReader;
 
 const AFTER_HELP: &str = "\
@@ -33,7 +36,7 @@ end of the pipeline's dead-letter queue or of --queue. The queue must exist. The
 command refuses an export that lacks lines, bodies or headers, or whose lines
 differ from their fingerprints. It waits for a replay or another reader of the
 queue. If you run it twice, the queue has each message twice. From the archive
-of a killed discard, it restores only the messages that the audit file lists.
+of a killed replay, it restores only the messages that the audit file lists.
 
 Exit codes:
   0  the broker has confirmed all messages
@@ -74,6 +77,10 @@ pub(super) struct RestoreArguments {
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     skip_lines: Vec<u64>,
 
+    /// Restore even if the queue can lose messages through this exit. Can be repeated.
+    #[arg(long, value_name = "EXIT", value_delimiter = ',', ignore_case = true)]
+    accept_loss: Vec<ExitArgument>,
+
     #[command(flatten)]
     unfinished: UnfinishedArchiveArguments,
 
@@ -97,6 +104,12 @@ pub(super) fn run(arguments: &RestoreArguments) -> CommandOutcome {
 }
 
 async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String> {
+    if arguments.accept_loss.contains(&ExitArgument::Rejection) {
+        return Err(
+            "--accept-loss: a restore does not check rejections: write expiry, overflow or queue-deletion"
+                .to_owned(),
+        );
+    }
     let name = if arguments.file == "-" { "standard input" } else { &arguments.file };
     let mut file = ExportFile::open(&arguments.file).map_err(|why| clean(&format!("{name} {why}")))?;
     let untouched = |why: String| format!("{}\nNo message was restored.", clean(&why));
@@ -134,7 +147,7 @@ async fn restore(arguments: &RestoreArguments) -> Result<CommandOutcome, String>
     let total = checked.totals.messages;
     let progress = RestoreProgress::new(total, arguments.from_line, skip_lines);
     let mut restore = QueueRestore { messages, writer, remaining: checked.totals, progress };
-    let result = restore.publish_under_lock(&chosen).await;
+    let result = restore.publish_under_lock(&chosen, &to_accepted_losses(&arguments.accept_loss)).await;
     restore.writer.close().await;
     match result {
         Ok(()) => Ok(print(&format!("{}: {total} of {total} messages restored\n", clean(&target.queue)))),
@@ -152,7 +165,7 @@ fn print_warnings(checked: &CheckedExport, undeleted_lines: Option<&BTreeSet<u64
     }
     if let Some(skipped) = undeleted_lines.map(BTreeSet::len) {
         eprintln!(
-            "warning: the discard or edit has not finished: skipping the messages that it has not removed, according to its \
+            "warning: the replay or discard has not finished: skipping the messages that it has not removed, according to its \
              audit file ({skipped} in all). Messages that were in flight can be duplicated"
         );
     }
@@ -161,33 +174,53 @@ fn print_warnings(checked: &CheckedExport, undeleted_lines: Option<&BTreeSet<u64
 impl QueueRestore<'_> {
     /// The messages that a reader holds don't count towards a length limit. When it requeues them into a queue that a
     /// restore has filled, the broker drops the oldest.
-    async fn publish_under_lock(&mut self, chosen: &ChosenQueue) -> Result<(), RestoreError> {
-        let management = chosen.broker.management()?;
+    async fn publish_under_lock(
+        &mut self,
+        chosen: &ChosenQueue,
+        accepted: &[AcceptedLoss],
+    ) -> Result<(), RestoreError> {
         let lock = chosen.queue.lock(&chosen.broker, COMMAND, &chosen.stop).await?;
         if !lock.is_taken {
             eprintln!("{UNLOCKED}");
         }
-        let target = LockedTarget { queue: self.messages.target, management: &management, lock: &lock };
+        let result = self.publish_all(chosen, &lock, accepted).await;
+        lock.release().await;
+        result
+    }
+
+    async fn publish_all(
+        &mut self,
+        chosen: &ChosenQueue,
+        lock: &QueueLock,
+        accepted: &[AcceptedLoss],
+    ) -> Result<(), RestoreError> {
+        let management = chosen.broker.management()?;
+        let read = RestoreTarget::read(self.messages.target, &management, lock, self.remaining, accepted);
+        let target =
+            chosen.stop.run_until_cancelled(Box::pin(read)).await.ok_or(RestoreError::Interrupted)??;
+        for warning in target.warnings() {
+            eprintln!("warning: {}", clean(&warning));
+        }
         let bar = ProgressBar::new(self.remaining.messages);
         let mut result = Ok(());
         while result.is_ok() && self.remaining.messages > 0 {
-            result = self.publish_batch(&target, &chosen.stop).await;
+            result = self.publish_batch(&target, lock, &chosen.stop).await;
             bar.set_position(self.progress.restored);
         }
         bar.finish_and_clear();
-        lock.release().await;
         result
     }
 
     /// The first Ctrl-C takes effect between two batches, when no message is in doubt.
     async fn publish_batch(
         &mut self,
-        target: &LockedTarget<'_>,
+        target: &RestoreTarget<'_>,
+        lock: &QueueLock,
         stop: &CancellationToken,
     ) -> Result<(), RestoreError> {
-        let room = check_room(target, self.remaining, self.progress.restored == 0);
-        stop.run_until_cancelled(room).await.ok_or(RestoreError::Interrupted)??;
-        if target.lock.is_lost() {
+        let check = target.check(self.progress.restored, self.remaining.messages);
+        stop.run_until_cancelled(check).await.ok_or(RestoreError::Interrupted)??;
+        if lock.is_lost() {
             return Err(RestoreError::LockLost);
         }
         let batch = self.messages.next_batch(&self.writer, self.remaining.messages)?;

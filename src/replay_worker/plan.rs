@@ -13,10 +13,11 @@ use crate::api::{
 };
 use crate::broker::replay::preflight::{PreflightReader, TouchedObjects};
 use crate::broker::replay::queue_read::ScanError;
-use crate::broker::replay::scanner::{LockPolicy, MessageVisitor, Scanner};
+use crate::broker::replay::scanner::{CoveredScan, LockPolicy, MessageVisitor, Scanner};
 use crate::broker::replay::{ReplayedQueue, TargetWatch};
 use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::classifier::ReplayClassifier;
+use crate::replay::coverage::{CoverageGap, ReadCoverage};
 use crate::replay::exits::{OutgoingMessages, TargetExit};
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
@@ -33,7 +34,10 @@ use crate::topology::observed::BrokerFacts;
 use crate::topology::read_safety::{ReadFacts, ReadRefusal, ReaderOptions, read_refusals};
 
 /// The room for findings that are added to those of the preflight checks.
-const LATER_FINDINGS: usize = 5;
+const LATER_FINDINGS: usize = 6;
+
+/// The finding for messages that the plan's read has missed. The plan's hash leaves it out, because it can pass.
+pub(crate) const INCOMPLETE_READ_CHECK: &str = "ReadIncomplete";
 
 const ORIGINALS_KEPT_CHECK: &str = "OriginalsKept";
 
@@ -86,7 +90,7 @@ pub(crate) async fn plan_with(
     // The status keeps whole seconds. Recovery has just found messages that are due by the exact time.
     let made = Timestamp::from_second(now.as_second()).unwrap_or(now);
     let as_of = if run.criteria.recovery.is_some() { now } else { made };
-    let counter = match dangers(run, &facts, &refusals) {
+    let scan = match dangers(run, &facts, &refusals) {
         Some(_) => None,
         None => {
             let mut run = ReplayRun {
@@ -97,6 +101,7 @@ pub(crate) async fn plan_with(
             Some(count_selection(scanner, &run, &facts, as_of, stop).await?)
         }
     };
+    let (counter, coverage) = scan.map(|scan| (scan.visitor, scan.coverage)).unzip();
     let outgoing = counter.as_ref().map(SelectionCounter::outgoing).cloned().unwrap_or_default();
     let exits = Box::pin(check_exits(run, accepted, &outgoing, &scanner.broker, scanner.preflight())).await?;
     let ReplayRun { immutable, pace, guard, asked, limits, .. } = run;
@@ -119,6 +124,7 @@ pub(crate) async fn plan_with(
     shown.findings.splice(..0, check_adaptive_reach(run, shown.in_queue.unsigned_abs()));
     shown.findings.truncate(MAX_PLAN_ITEMS - LATER_FINDINGS);
     shown.findings.extend(routing_keys);
+    shown.findings.extend(coverage.as_ref().and_then(check_coverage));
     let Some(counter) = counter else { return Ok(NewPlan { shown, messages: None }) };
     let messages = counter.planned_messages(limits.messages);
     shown.bind_to(messages.as_ref());
@@ -131,16 +137,29 @@ async fn count_selection(
     facts: &PreflightFacts,
     made: Timestamp,
     stop: &CancellationToken,
-) -> Result<SelectionCounter, ScanError> {
+) -> Result<CoveredScan<SelectionCounter>, ScanError> {
     let ready = facts.from_queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
     let classifier = build_classifier(run, facts.frame_max)?;
     let fence = RunFence::at(ready, made);
     let counter = SelectionCounter::new(classifier, &run.rewriting.run, fence, &run.audit_headers);
-    scanner.scan(run.limits.scan, stop, counter).await
+    scanner.scan_with_coverage(run.limits.scan, stop, counter).await
 }
 
 pub(super) fn reaches_work_queue(run: &ReplayRun, routes: &[String]) -> bool {
     matches!(run.target, ReplayTarget::Origin { .. }) || routes.contains(&run.rewriting.work_queue)
+}
+
+/// The scan limit and other consumers have findings of their own.
+fn check_coverage(coverage: &ReadCoverage) -> Option<Finding> {
+    let is_unreported =
+        |gap: &&CoverageGap| matches!(gap, CoverageGap::Held(_) | CoverageGap::ExpiredOrTaken(_));
+    let message =
+        Vec::from_iter(coverage.gaps().iter().filter(is_unreported).map(ToString::to_string)).join("; ");
+    (!message.is_empty()).then(|| Finding {
+        severity: Severity::Warning,
+        check: INCOMPLETE_READ_CHECK.to_owned(),
+        message,
+    })
 }
 
 /// The rounds of an adaptive replay depend on the returned messages, which are at the end of the queue.

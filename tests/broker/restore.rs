@@ -83,7 +83,7 @@ async fn headers_count_towards_the_byte_limit_of_a_quorum_queue() {
 
 /// The three bodies have nine bytes.
 #[rstest::rstest]
-#[case(&["restore", "-"], RELEASED, "may exceed that")]
+#[case(&["restore", "-"], RELEASED, "may not fit")]
 #[case(&["export"], "", "near its limit")]
 #[tokio::test(flavor = "multi_thread")]
 async fn messages_that_the_statistics_lack_count_towards_the_byte_limit(
@@ -106,8 +106,10 @@ async fn released_export_is_checked_first_and_continues_after_a_full_queue() {
     in_vhost(V43, "restore-full", async |v| {
         v.queue("drops", Classic, [("x-max-length", 2.into())]).await;
         v.queue("full", Classic, [("x-max-length", 2.into()), ("x-overflow", "reject-publish".into())]).await;
+        v.queue("expires", Classic, [("x-message-ttl", 60_000.into())]).await;
         for (queue, input, reason, ready) in [
-            ("drops", RELEASED, "drops its oldest messages above 2", 0),
+            ("expires", RELEASED, "use --accept-loss expiry\n", 0),
+            ("drops", RELEASED, "drops its oldest messages when it is full", 0),
             ("full", &RELEASED[..RELEASED.len() - 9], "line 3: the line ends inside", 0),
             ("full", RELEASED, "2 of 3 messages restored. To continue, use --from-line 3", 2),
         ] {
@@ -115,6 +117,8 @@ async fn released_export_is_checked_first_and_continues_after_a_full_queue() {
             assert!(ended.code == 1 && ended.err.contains(reason), "{}", ended.err);
             assert_eq!(v.ready(queue).await, ready);
         }
+        let accepted = run(&v, &["restore", "-", "--accept-loss", "expiry"], "expires", RELEASED);
+        assert!(accepted.code == 0 && accepted.err.contains("for 1m expires"), "{}", accepted.err);
         assert_eq!([v.wait("full").await.data, v.wait("full").await.data], [b"m0 ", b"m1 "]);
         let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/f263f3a/export.jsonl");
         let ended = run(&v, &["restore", file, "--from-line", "3"], "full", "");
@@ -142,7 +146,7 @@ async fn restore_waits_for_the_lock_and_then_counts_the_room() {
             v.publish("", "q").await;
         }
         lock::unlock(&reader, "q").await;
-        assert!(errors.any(|line| line.contains("drops its oldest messages above 3")));
+        assert!(errors.any(|line| line.contains("drops its oldest messages when it is full")));
         assert_eq!(restore.wait().unwrap().code(), Some(1));
     })
     .await;

@@ -31,13 +31,13 @@ use crate::api::{
 use crate::broker::BrokerError;
 use crate::broker::replay::ReplayedQueue;
 use crate::broker::replay::queue_read::ScanError;
-use crate::broker::replay::scanner::{LockPolicy, Scanner};
+use crate::broker::replay::scanner::{CoveredScan, LockPolicy, Scanner};
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::preflight::NO_CONSUMER_CHECK;
 use crate::replay::rewrite::header;
 use crate::replay::selection::{CompiledSelection, Criteria};
 use crate::replay::vhost_routes::VhostRoutes;
-use crate::replay_worker::plan::{NewPlan, plan_with};
+use crate::replay_worker::plan::{INCOMPLETE_READ_CHECK, NewPlan, plan_with};
 use crate::topology::names::is_replay_lock;
 use crate::topology::read_safety::ReaderOptions;
 
@@ -148,10 +148,11 @@ impl DirectReplay {
         let queues = observed.queues.keys().filter(|name| *name != dlq).cloned().collect();
         let mut assignment = TargetAssignment::new(selection, spec.to(), queues, whole.limits.messages);
         assignment.edit = EditExampleCollector::new(spec, queue);
-        let assignment = scanner.scan(whole.limits.scan, stop, assignment).await?;
+        let CoveredScan { visitor: assignment, coverage, .. } =
+            scanner.scan_with_coverage(whole.limits.scan, stop, assignment).await?;
         routes::refuse_external_queue(&observed, dlq, &assignment)?;
         self.in_queue = scanner.queue.as_ref().and_then(|queue| queue.ready).unwrap_or_default();
-        self.unplanned = assignment.unplanned(self.in_queue);
+        self.unplanned = assignment.unplanned(&coverage);
         self.examples = assignment.edit.map(|collector| collector.examples);
         let spec = DlqReplaySpec { requested_by: Some(management.whoami().await?.name), ..spec.clone() };
         for (target, messages) in assignment.targets.into_iter().filter(|(_, all)| all.within_limit > 0) {
@@ -161,6 +162,8 @@ impl DirectReplay {
             let lacks_exchange = !routes::has_replay_exchange(&observed, &target);
             let plan = Box::pin(plan_with(scanner, &run, &spec.accept_loss, lacks_exchange, stop)).await?;
             let mut shown = ReplayPlan { for_review: true, causes, variants, ..plan.shown.clone() };
+            // The warnings about unplanned messages cover all parts.
+            shown.findings.retain(|finding| finding.check != INCOMPLETE_READ_CHECK);
             shown.findings.extend(work_queues);
             for finding in shown.findings.iter_mut().filter(|finding| finding.check == "TargetMissing") {
                 let others = observed.queues.keys().filter(|name| *name != dlq && !is_replay_lock(name));

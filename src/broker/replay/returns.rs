@@ -6,6 +6,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::queue_read::ScanError;
 use super::scanner::{MessageVisitor, Scanner};
+use crate::replay::coverage::{CoverageGap, ReadCoverage};
 use crate::replay::message::Message;
 use crate::replay::outcome::Counts;
 use crate::replay::pipeline_queues::PipelineQueues;
@@ -60,8 +61,19 @@ impl ReturnTracker {
         self.moved.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Why a read of the scanner's queue may have missed returns.
+    pub(crate) fn gap(&self, scanner: &Scanner, coverage: &ReadCoverage) -> Option<String> {
+        // Messages expire at the head of a queue, and returns are at its end.
+        let hides_returns =
+            |gap: &CoverageGap| matches!(gap, CoverageGap::Held(_) | CoverageGap::OtherConsumers);
+        let queue = &scanner.queue.as_ref()?.name;
+        let other_client =
+            coverage.gaps().iter().any(hides_returns).then(|| format!("another client reads {queue}"));
+        self.unreachable_end(scanner).or(other_client)
+    }
+
     /// Why a read of the scanner's queue can't reach its end, where the returns are.
-    pub(crate) fn unreachable_end(&self, scanner: &Scanner) -> Option<String> {
+    fn unreachable_end(&self, scanner: &Scanner) -> Option<String> {
         let queue = scanner.queue.as_ref()?;
         let limit = self.scan_limit;
         (queue.ready > Some(limit))
@@ -79,8 +91,8 @@ impl ReturnTracker {
         if let Some(why) = self.unreachable_end(scanner) {
             return Ok(ReturnObservation::unknown(why));
         }
-        let counter = scanner.scan(self.scan_limit, stop, self.counter(fence, earlier)).await?;
-        Ok(counter.observation(None))
+        let scan = scanner.scan_with_coverage(self.scan_limit, stop, self.counter(fence, earlier)).await?;
+        Ok(scan.visitor.observation(self.gap(scanner, &scan.coverage)))
     }
 
     pub(crate) fn counter(&self, fence: RunFence, earlier: EarlierMessages) -> ReturnCounter {

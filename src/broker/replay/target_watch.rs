@@ -87,8 +87,15 @@ impl VhostReader {
         queues: BTreeSet<String>,
     ) -> Result<BTreeMap<String, QueueStatistics>, BrokerError> {
         let read = async |queue: String| {
-            let columns = self.management.queue_columns(&self.vhost, &queue, COLUMNS).await?;
-            Ok((queue, columns.as_ref().map(to_statistics).unwrap_or_default()))
+            let Some(columns) = self.management.queue_columns(&self.vhost, &queue, COLUMNS).await? else {
+                return Ok((queue, QueueStatistics::default()));
+            };
+            let mut statistics = to_statistics(&columns);
+            let totals = self.management.totals(&self.vhost, &queue).await?;
+            // The totals are newer, and are reported even without statistics.
+            let unacknowledged = totals.unacknowledged.and_then(|count| u64::try_from(count).ok());
+            statistics.unacknowledged = unacknowledged.or(statistics.unacknowledged);
+            Ok((queue, statistics))
         };
         stream::iter(queues).map(read).buffer_unordered(IN_FLIGHT).try_collect().await
     }

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use crate::actions::create::direct::flag_names::name_flags;
 use crate::broker::BrokerError;
 use crate::broker::queue_writer::{QueueWriteError, UnpublishableMessage};
 use crate::broker::replay::queue_read::ScanError;
@@ -23,11 +24,10 @@ pub(super) enum RestoreError {
     Shortened,
     #[error("the vhost {vhost:?} has no queue {queue:?}")]
     MissingQueue { vhost: String, queue: String },
-    #[error(
-        "the queue drops its oldest messages above {limit} {unit}, and {added} more may exceed that: raise the \
-         limit, set overflow to reject-publish, or choose another queue"
-    )]
-    NoRoom { limit: i64, added: u64, unit: &'static str },
+    #[error("{added} more messages may not fit. {}", name_flags(.limit))]
+    NoRoom { added: u64, limit: String },
+    #[error("{}", name_flags(.0))]
+    Exit(String),
     #[error("a replay or another reader still has the queue's lock: wait until it has ended")]
     Locked,
     #[error("the connection with the queue's lock was lost")]

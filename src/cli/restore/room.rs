@@ -1,48 +1,89 @@
-//! Refuses a restore for which the queue would drop messages.
+//! Refuses a restore for which an exit of the queue would drop messages.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
 
 use super::error::RestoreError;
 use super::messages::RestoreTotals;
-use crate::broker::replay::{QueueLock, ReplayedQueue};
-use crate::broker::{Management, amqp};
+use crate::api::AcceptedLoss;
+use crate::broker::Management;
+use crate::broker::replay::preflight::PreflightReader;
+use crate::broker::replay::{QueueLock, ReplayedQueue, TargetWatch};
+use crate::replay::exits::{
+    ExitEffect, ExitQuery, MessageSize, OutgoingMessages, RunDepth, TargetExit, TargetPermit,
+};
 
-/// The queue of a restore, while the restore has its lock.
-pub(super) struct LockedTarget<'a> {
-    pub(super) queue: &'a ReplayedQueue,
-    pub(super) management: &'a Management,
-    pub(super) lock: &'a QueueLock,
+/// The broker collects the statistics of a queue every five seconds.
+const STATISTICS_INTERVAL: Duration = Duration::from_secs(6);
+
+/// While the statistics catch up, restored messages can count twice.
+const MAX_WAIT_FOR_ROOM: Duration = Duration::from_secs(20);
+
+/// The exits of the queue, while the restore has its lock.
+pub(super) struct RestoreTarget<'a> {
+    reader: PreflightReader<'a>,
+    watch: TargetWatch,
 }
 
-/// Runs before every batch. `remaining` includes that batch.
-pub(super) async fn check_room(
-    target: &LockedTarget<'_>,
-    remaining: RestoreTotals,
-    is_first_batch: bool,
-) -> Result<(), RestoreError> {
-    if !is_first_batch {
-        return Ok(());
+impl<'a> RestoreTarget<'a> {
+    /// Reads the exits with statistics that cover the queue's present messages.
+    pub(super) async fn read(
+        target: &'a ReplayedQueue,
+        management: &'a Management,
+        lock: &'a QueueLock,
+        totals: RestoreTotals,
+        accepted: &[AcceptedLoss],
+    ) -> Result<Self, RestoreError> {
+        let ReplayedQueue { endpoint, vhost, queue, .. } = target;
+        let reader = PreflightReader { management, connection: lock.connection(), endpoint, vhost };
+        let overview = management.overview().await?;
+        if management.read_facts(&overview, target, lock.connection(), true).await?.is_none() {
+            return Err(RestoreError::MissingQueue { vhost: vhost.clone(), queue: queue.clone() });
+        }
+        let accepted = accepted.iter().map(|loss| (*loss).into()).collect();
+        let query = ExitQuery { accepted, ..ExitQuery::for_storage(queue) };
+        let messages = OutgoingMessages::for_queue(queue, mean_size(totals));
+        let watch = TargetWatch::open(management, vhost, &overview.facts, query, messages).await?;
+        // The statistics may lack the messages that a consumer holds.
+        if reader.depths(watch.exits().counted_queues()).await?.values().any(|depth| depth.consumers > 0) {
+            sleep(STATISTICS_INTERVAL).await;
+            watch.refresh().await?;
+        }
+        Ok(Self { reader, watch })
     }
-    let ReplayedQueue { endpoint, vhost, queue, .. } = target.queue;
-    let connection = target.lock.connection();
-    let overview = target.management.overview().await?;
-    let Some((facts, _)) = target.management.read_facts(&overview, target.queue, connection, true).await?
-    else {
-        return Err(RestoreError::MissingQueue { vhost: vhost.clone(), queue: queue.clone() });
-    };
-    let ready = match facts.max_length {
-        Some(_) => amqp::ready_count(connection, endpoint, vhost, queue).await?.map(i64::from),
-        None => None,
-    };
-    let bytes = remaining.body_bytes + if facts.counts_header_bytes { remaining.header_bytes } else { 0 };
-    let limits = [
-        (facts.max_length, ready, remaining.messages, "messages"),
-        (facts.max_bytes, facts.bytes, bytes, "bytes"),
-    ];
-    for (limit, used, added, unit) in limits {
-        if let Some(limit) = limit
-            && used.is_none_or(|used| used.saturating_add_unsigned(added) > limit)
-        {
-            return Err(RestoreError::NoRoom { limit, added, unit });
+
+    /// The exits that don't forbid the restore, but can take its messages.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let exits = self.watch.exits().exits.into_iter();
+        let is_open =
+            |exit: &TargetExit| matches!(exit.effect, ExitEffect::Unverified | ExitEffect::Accepted);
+        exits.filter(is_open).map(|exit| exit.cause).collect()
+    }
+
+    /// Runs before every batch. All `remaining` messages must fit, including that batch.
+    pub(super) async fn check(&self, restored: u64, remaining: u64) -> Result<(), RestoreError> {
+        let until = Instant::now() + if restored == 0 { Duration::ZERO } else { MAX_WAIT_FOR_ROOM };
+        loop {
+            let exits = self.watch.current_exits().await?;
+            let depths = self.reader.depths(exits.counted_queues()).await?;
+            let run = RunDepth { moved: restored, ..RunDepth::default() };
+            match self.watch.permit(&depths, run) {
+                TargetPermit::Allows(allowance) if allowance >= remaining => return Ok(()),
+                TargetPermit::Unsafe(why) | TargetPermit::End(why) => return Err(RestoreError::Exit(why)),
+                TargetPermit::Allows(_) | TargetPermit::Wait(_) if Instant::now() < until => {
+                    sleep(Duration::from_secs(1)).await;
+                }
+                TargetPermit::Allows(_) | TargetPermit::Wait(_) => {
+                    let limit = exits.limiting().map(TargetExit::refusal).unwrap_or_default();
+                    return Err(RestoreError::NoRoom { added: remaining, limit });
+                }
+            }
         }
     }
-    Ok(())
+}
+
+fn mean_size(totals: RestoreTotals) -> MessageSize {
+    let mean = |bytes: u64| bytes.div_ceil(totals.messages.max(1));
+    MessageSize { body: mean(totals.body_bytes), with_headers: mean(totals.body_bytes + totals.header_bytes) }
 }

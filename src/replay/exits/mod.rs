@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub(crate) use self::monitor::{RunDepth, TargetMonitor, TargetPermit, UnverifiedExits};
-pub(crate) use self::outgoing::OutgoingMessages;
+pub(crate) use self::outgoing::{MessageSize, OutgoingMessages};
 pub(crate) use self::pace::{PaceRule, QueueDepth, QueueDepths};
 use self::queue_exits::QueueExits;
 use self::route::RouteTracer;
@@ -131,6 +131,11 @@ impl TargetExits {
     /// The first exit that is known to drop messages.
     pub(crate) fn dropping(&self) -> Option<&TargetExit> {
         self.exits.iter().find(|exit| exit.effect == ExitEffect::Drops)
+    }
+
+    /// The first exit that limits the pace.
+    pub(crate) fn limiting(&self) -> Option<&TargetExit> {
+        self.rules().map(|(exit, _)| exit).next()
     }
 
     /// The queues whose depth limits the pace.

@@ -28,6 +28,13 @@ pub(crate) struct OutgoingMessages {
 }
 
 impl OutgoingMessages {
+    /// Messages that are published directly to a queue, and have this size on average.
+    pub(crate) fn for_queue(queue: &str, size: MessageSize) -> Self {
+        let mut messages = Self { largest: size, ..Self::default() };
+        messages.add_key("", queue);
+        messages
+    }
+
     /// Returns whether the summary has changed.
     pub(crate) fn add(&mut self, message: &Outgoing) -> bool {
         let before = (self.key_count, self.has_more_keys, self.largest, self.expiration);

@@ -7,6 +7,7 @@ use super::MIN_RETENTION;
 use super::outgoing::MessageSize;
 use super::vhost::{LengthLimits, QueueStatistics, VhostState};
 use crate::replay::count::Count;
+use crate::topology::model::QueueType;
 use crate::topology::names;
 
 /// A temporary queue holds only as many ready messages as its consumers finish in this time.
@@ -109,6 +110,23 @@ impl PaceMeasurements<'_> {
         self.vhost.statistics.get(queue).cloned().unwrap_or_default()
     }
 
+    /// The count of a quorum queue can be some seconds old, but each client that holds a message is its consumer.
+    fn unacknowledged(&self, queue: &str) -> Result<u64, PaceHold> {
+        let depth = self.depth(queue)?;
+        let is_quorum =
+            self.vhost.observed.queues.get(queue).is_some_and(|found| found.kind == QueueType::Quorum);
+        if is_quorum && depth.consumers == 0 && !depth.is_delayed {
+            return Ok(0);
+        }
+        match self.statistics(queue).unacknowledged {
+            Some(count) => Ok(count),
+            None if depth.consumers == 0 => Ok(0),
+            None => Err(PaceHold::Passing(format!(
+                "the broker has not reported the messages that consumers of {queue:?} hold"
+            ))),
+        }
+    }
+
     /// The ready messages of a queue that gets the moved messages.
     fn ready_in_target(&self, queue: &str) -> Result<u64, PaceHold> {
         let depth = self.depth(queue)?;
@@ -117,7 +135,7 @@ impl PaceMeasurements<'_> {
 
     fn target_contents(&self, queue: &str, size: u64) -> Result<QueueContents, PaceHold> {
         let statistics = self.statistics(queue);
-        let messages = self.ready_in_target(queue)? + statistics.unacknowledged.unwrap_or_default();
+        let messages = self.ready_in_target(queue)? + self.unacknowledged(queue)?;
         let bytes = estimate_bytes(queue, &statistics, messages, self.recently_moved, size);
         Ok(QueueContents { messages, bytes })
     }
@@ -133,7 +151,7 @@ impl PaceMeasurements<'_> {
         let messages = match is_replayed {
             // Messages in transit to the run are neither ready nor held.
             true => (ready + self.held).max(self.min_replayed_depth),
-            false => ready + statistics.unacknowledged.unwrap_or_default(),
+            false => ready + self.unacknowledged(queue)?,
         };
         Ok(QueueContents { messages, bytes: estimate_bytes(queue, &statistics, messages, 0, size) })
     }

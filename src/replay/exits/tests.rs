@@ -103,6 +103,9 @@ impl Replay {
     fn vhost(&self) -> VhostState {
         let mut vhost = VhostState::new(self.observed.clone(), None);
         vhost.statistics.extend(self.statistics.clone());
+        for name in self.observed.queues.keys() {
+            vhost.statistics.entry(name.clone()).or_default().unacknowledged.get_or_insert(0);
+        }
         vhost
     }
 

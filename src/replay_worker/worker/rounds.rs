@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::round_reader::RoundReader;
-use super::{RunParts, Worker};
+use super::{RETRY_DELAY, RunParts, Worker};
 use crate::api::ProgressState;
 use crate::broker::replay::queue_read::ScanError;
 use crate::broker::replay::returns::left_in_queue;
@@ -17,19 +17,16 @@ use crate::replay::run::RunPace;
 /// The interval at which a wait checks for a pause and the deadline.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Another client can hold messages for a moment. After so many incomplete reads in a row, the replay stops.
+const MAX_INCOMPLETE_READS: u32 = 5;
+
 impl Worker<'_> {
     pub(super) async fn drive_rounds(&self, parts: &RunParts<'_>) -> Result<RunEnd, ScanError> {
-        let (criteria, began) = (&self.task.plan.run.criteria, Instant::now());
-        let settings = AdaptiveSettings {
-            others_succeed: criteria.recovery.as_ref().is_some_and(|rule| rule.others_succeed),
-            searches_all: criteria.recovery_scope.searches_all,
-            recent_successes: criteria.recovery_scope.recent_successes,
-            has_retries: self.task.plan.has_retries,
-        };
-        let mut pace =
-            AdaptivePace::new(settings, &self.pace_limit()).testing_every_cause(criteria.recovery.is_none());
+        let began = Instant::now();
+        let mut pace = self.first_pace();
         let mut delay = Duration::ZERO;
         let mut reached = ReplayOutcome::Completed;
+        let mut incomplete_reads = 0;
         loop {
             if let Some(end) = self.wait_between_rounds(delay).await {
                 return Ok(end);
@@ -39,10 +36,16 @@ impl Worker<'_> {
                 Err(ScanError::Unsafe(why)) => return Ok(RunEnd::Finished(ReplayOutcome::Failed(why))),
                 read => read?,
             };
-            let Some(returned) = read.returned.complete() else {
-                return Ok(RunEnd::Finished(outcome_without_returns(&read.returned)));
-            };
             pace = read.pace;
+            let Some(returned) = read.returned.complete() else {
+                incomplete_reads += 1;
+                if incomplete_reads == MAX_INCOMPLETE_READS {
+                    return Ok(RunEnd::Finished(outcome_without_returns(&read.returned)));
+                }
+                delay = RETRY_DELAY;
+                continue;
+            };
+            incomplete_reads = 0;
             let target = self.task.target_counts(parts.management).await;
             match pace.decide(target, &self.pace_limit(), began.elapsed()) {
                 AdaptiveStep::Wait(time) => delay = time,
@@ -69,15 +72,23 @@ impl Worker<'_> {
                     tracing::info!(left, unfinished, returned, ?target, "the rounds end");
                     let unfinished = (unfinished > 0).then_some(unfinished.cast_signed());
                     self.progress.update(|progress| progress.unfinished = unfinished);
-                    let outcome = if left > 0 {
-                        self.outcome_with_failing_causes(&pace, returned)
-                    } else {
-                        reached
-                    };
+                    let outcome =
+                        if left > 0 { self.outcome_with_failing_causes(&pace, returned) } else { reached };
                     return self.quarantine_poison(parts, read.poison, outcome).await;
                 }
             }
         }
+    }
+
+    fn first_pace(&self) -> AdaptivePace {
+        let criteria = &self.task.plan.run.criteria;
+        let settings = AdaptiveSettings {
+            others_succeed: criteria.recovery.as_ref().is_some_and(|rule| rule.others_succeed),
+            searches_all: criteria.recovery_scope.searches_all,
+            recent_successes: criteria.recovery_scope.recent_successes,
+            has_retries: self.task.plan.has_retries,
+        };
+        AdaptivePace::new(settings, &self.pace_limit()).testing_every_cause(criteria.recovery.is_none())
     }
 
     fn pace_limit(&self) -> RunPace {
@@ -178,15 +189,17 @@ impl Worker<'_> {
                     reader.pace.begin_read(began.elapsed());
                 }
                 let read = match scanner.queue {
-                    Some(_) => scanner.scan(task.plan.run.limits.scan, &stop, reader).await,
+                    Some(_) => scanner
+                        .scan_with_coverage(task.plan.run.limits.scan, &stop, reader)
+                        .await
+                        .map(|mut scan| {
+                            scan.visitor.end_queue(task.returns.gap(&scanner, &scan.coverage));
+                            scan.visitor
+                        }),
                     None => Ok(reader),
                 };
-                let gap = task.returns.unreachable_end(&scanner);
                 scanner.close().await;
-                read.map(|mut reader| {
-                    reader.end_queue(gap);
-                    reader
-                })
+                read
             };
             reader = self.until_grace_ends(scan).await?;
         }

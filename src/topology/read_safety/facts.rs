@@ -68,7 +68,6 @@ impl<'a> ReadVhost<'a> {
             messages: queue.totals.ready.unwrap_or_default(),
             bytes: reported.bytes,
             sized_messages: reported.messages,
-            counts_header_bytes: queue.kind == QueueType::Quorum && self.broker.limits_header_bytes(),
             ..facts
         })
     }

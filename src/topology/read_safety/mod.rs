@@ -47,7 +47,6 @@ pub(crate) struct ReadFacts {
     pub(crate) bytes: Option<i64>,
     /// The count in the statistics that have reported `bytes`.
     pub(crate) sized_messages: i64,
-    pub(crate) counts_header_bytes: bool,
 }
 
 /// The deliveries after which a queue drops a message.

@@ -174,9 +174,11 @@ async fn replay(world: &World, name: &str, pipeline: &str, cause: &str, setup: S
 }
 
 fn assert_returns(result: &str, wanted: &str, setup: Setup) {
-    if setup.polls {
-        assert_eq!(result, "every selected message was moved");
-    } else {
-        assert!(result.contains(wanted), "{result}");
-    }
+    let wanted = match wanted {
+        _ if setup.polls => "whether some came back is unknown: the target has no consumer",
+        // Such a consumer publishes its failures itself.
+        "none came back" if result.contains("has no dead-letter exchange") => "no failure was seen",
+        wanted => wanted,
+    };
+    assert!(result.contains(wanted), "{result}");
 }

@@ -10,6 +10,7 @@ use crate::api::conditions::cut;
 use crate::api::{CauseCount, Finding, MAX_PLAN_ITEMS, MAX_PLAN_VALUE, ReplayTo, Severity, VariantCount};
 use crate::broker::replay::scanner::MessageVisitor;
 use crate::replay::cause::{Cause, CauseStatistics, CauseSummary, CauseValues};
+use crate::replay::coverage::{CoverageGap, ReadCoverage};
 use crate::replay::edit::EditFailure;
 use crate::replay::failure::{Failure, return_queue};
 use crate::replay::fingerprint::Fingerprint;
@@ -33,6 +34,10 @@ pub(crate) struct UnplannedMessages {
     pub(crate) too_many: u64,
     /// They are behind the scan limit.
     pub(crate) unread: u64,
+    /// Other clients hold them unacknowledged.
+    held: u64,
+    /// They have left the queue during the read.
+    gone: u64,
     pub(crate) missing_fingerprints: u64,
     superseded: u64,
     /// The edit does not apply to them, with the reason for the first.
@@ -41,8 +46,17 @@ pub(crate) struct UnplannedMessages {
 
 impl UnplannedMessages {
     pub(crate) fn warnings(self) -> impl Iterator<Item = String> {
-        let Self { without_queue, unjudged, too_many, unread, missing_fingerprints, superseded, uneditable } =
-            self;
+        let Self {
+            without_queue,
+            unjudged,
+            too_many,
+            unread,
+            held,
+            gone,
+            missing_fingerprints,
+            superseded,
+            uneditable,
+        } = self;
         let reasons = [
             (
                 without_queue,
@@ -51,6 +65,8 @@ impl UnplannedMessages {
             (unjudged, "stay, because they lack the time, reason or value that the selection needs"),
             (too_many, "stay, because they don't fit into one plan: run the command again"),
             (unread, "were not read: raise --scan-limit"),
+            (held, "were not read, because another client holds them unacknowledged: stop that client"),
+            (gone, "were not read, because they expired or another client took them"),
             (missing_fingerprints, "with the listed fingerprints are not in the queue"),
             (superseded, SUPERSEDED_ADVICE),
         ];
@@ -120,7 +136,6 @@ pub(super) struct TargetAssignment {
     existing_queues: BTreeSet<String>,
     fence: RunFence,
     limit: u64,
-    read: u64,
     assigned: u64,
     unplanned: UnplannedMessages,
 }
@@ -132,7 +147,7 @@ impl TargetAssignment {
         existing_queues: BTreeSet<String>,
         limit: Option<u64>,
     ) -> Self {
-        let (targets, work_queues, read, assigned, unplanned) = Default::default();
+        let (targets, work_queues, assigned, unplanned) = Default::default();
         let selection = selection.for_discard(matches!(to, ReplayTo::Discard {}));
         let (fence, limit) = (RunFence::at(0, Timestamp::now()), limit.unwrap_or(u64::MAX));
         Self {
@@ -144,18 +159,26 @@ impl TargetAssignment {
             existing_queues,
             fence,
             limit,
-            read,
             assigned,
             unplanned,
         }
     }
 
-    pub(super) fn unplanned(&self, in_queue: u64) -> UnplannedMessages {
+    pub(super) fn unplanned(&self, coverage: &ReadCoverage) -> UnplannedMessages {
+        let mut unplanned = self.unplanned;
+        for gap in coverage.gaps().iter().filter(|_| self.assigned < self.limit) {
+            match *gap {
+                CoverageGap::BeyondScanLimit(count) => unplanned.unread = count.unwrap_or_default(),
+                CoverageGap::Held(count) => unplanned.held = count,
+                CoverageGap::ExpiredOrTaken(count) => unplanned.gone = count,
+                // The plan has a finding for other consumers.
+                CoverageGap::OtherConsumers | CoverageGap::HeldNotReported => {}
+            }
+        }
         UnplannedMessages {
-            unread: if self.assigned < self.limit { in_queue.saturating_sub(self.read) } else { 0 },
             too_many: self.assigned.min(self.limit).saturating_sub(MAX_EXACT_PLAN as u64),
             missing_fingerprints: self.selection.missing_fingerprints(),
-            ..self.unplanned
+            ..unplanned
         }
     }
 
@@ -199,7 +222,6 @@ impl TargetAssignment {
 
 impl MessageVisitor for TargetAssignment {
     fn visit(&mut self, message: Message) {
-        self.read += 1;
         let fingerprint = Fingerprint::of(&message);
         match self.selection.select_next(&message, fingerprint, self.fence) {
             SelectionAnswer::Yes => self.assign(&message, fingerprint),

@@ -1286,6 +1286,10 @@ spec:
                     description: 'Planned messages that are no longer in the queue: taken by another replay or client, purged, or expired.'
                     format: int64
                     type: integer
+                  droppingExit:
+                    description: An exit that began to drop messages after the first one had moved.
+                    maxLength: 1024
+                    type: string
                   duplicatesPossible:
                     description: Messages that may have been published twice.
                     format: int64
@@ -1473,6 +1477,14 @@ spec:
                     description: Messages that the target routed to no queue; they stayed.
                     format: int64
                     type: integer
+                  unverifiedExits:
+                    description: The exits of the target through which moved messages may have left unseen.
+                    items:
+                      maxLength: 1024
+                      type: string
+                    maxItems: 4
+                    type: array
+                    x-kubernetes-list-type: atomic
                 required:
                 - beyondFence
                 - duplicatesPossible

@@ -218,7 +218,7 @@ impl QueueRestore<'_> {
         lock: &QueueLock,
         stop: &CancellationToken,
     ) -> Result<(), RestoreError> {
-        let check = target.check(self.progress.restored, self.remaining.messages);
+        let check = target.check(self.progress.restored, self.remaining);
         stop.run_until_cancelled(check).await.ok_or(RestoreError::Interrupted)??;
         if lock.is_lost() {
             return Err(RestoreError::LockLost);

@@ -58,7 +58,7 @@ fn from_string(value: &HeaderValue, kind: TypedHeader) -> Option<HeaderValue> {
 }
 
 /// A count, or a time in milliseconds, in either form.
-pub(super) fn read_integer(value: &HeaderValue) -> Option<u64> {
+pub(crate) fn read_integer(value: &HeaderValue) -> Option<u64> {
     value.as_count().or_else(|| value.as_text()?.parse().ok())
 }
 

@@ -4,12 +4,12 @@ use crate::api::{AcceptedLoss, ReplayOperation, ReplayRun};
 use crate::broker::BrokerError;
 use crate::broker::replay::TargetWatch;
 use crate::broker::replay::preflight::PreflightReader;
-use crate::replay::exits::{ExitQuery, OutgoingMessages, RunDepth, TargetUse};
+use crate::replay::exits::{ExitQuery, ORIGINALS_CHECK, OutgoingMessages, RunDepth, TargetUse};
 use crate::replay::plan::exit_findings::exit_findings;
 use crate::replay::plan::preflight::PreflightFinding;
 use crate::topology::observed::BrokerFacts;
 
-/// Reads the exits of the target. `None` for a discard, which has no target.
+/// Reads the exits of the target. `None` for a discard that keeps no originals.
 pub(super) async fn watch_target(
     run: &ReplayRun,
     accepted: &[AcceptedLoss],
@@ -19,8 +19,8 @@ pub(super) async fn watch_target(
 ) -> Result<Option<TargetWatch>, BrokerError> {
     let target_use = match run.operation() {
         ReplayOperation::Replay => TargetUse::Consumption,
-        ReplayOperation::SetAside => TargetUse::Storage,
-        ReplayOperation::Discard => return Ok(None),
+        ReplayOperation::Discard if !run.keeps_originals() => return Ok(None),
+        ReplayOperation::SetAside | ReplayOperation::Discard => TargetUse::Storage,
     };
     let query = ExitQuery {
         target: run.target.clone(),
@@ -28,6 +28,8 @@ pub(super) async fn watch_target(
         work_queue: Some(run.rewriting.work_queue.clone()),
         replayed_queue: Some(run.from.clone()),
         failure_queues: run.failure_queues.clone(),
+        limit_queue: run.rewriting.replay_limit_queue.clone(),
+        originals_queue: run.originals_queue().cloned(),
         has_own_retries: run.external_dlq.is_some(),
         accepted: accepted.iter().map(|loss| (*loss).into()).collect(),
     };
@@ -42,7 +44,7 @@ pub(super) async fn check_exits(
     broker: &BrokerFacts,
     reader: PreflightReader<'_>,
 ) -> Result<Vec<PreflightFinding>, BrokerError> {
-    if messages.is_empty() {
+    if messages.is_empty() && !messages.has_over_limit {
         return Ok(Vec::new());
     }
     let Some(watch) = watch_target(run, accepted, messages.clone(), broker, reader).await? else {
@@ -50,5 +52,8 @@ pub(super) async fn check_exits(
     };
     let exits = watch.exits();
     let depths = reader.depths(exits.counted_queues()).await?;
-    Ok(exit_findings(&exits, &watch.permit(&depths, RunDepth::default())))
+    let mut findings = exit_findings(&exits, &watch.permit(&depths, RunDepth::default()));
+    // The queue for the originals has a check of its own, which covers more than its exits.
+    findings.retain(|finding| finding.check != ORIGINALS_CHECK);
+    Ok(findings)
 }

@@ -18,7 +18,7 @@ use crate::broker::replay::{ReplayedQueue, TargetWatch};
 use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::classifier::ReplayClassifier;
 use crate::replay::coverage::{CoverageGap, ReadCoverage};
-use crate::replay::exits::{OutgoingMessages, TargetExit};
+use crate::replay::exits::{ORIGINALS_CHECK, OutgoingMessages, TargetExit};
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::plan::counts::SelectionCounter;
@@ -214,7 +214,7 @@ async fn check_originals(
     let problem = reader.originals_queue_problem(queue, is_own).await?;
     let (severity, check, message) = match problem.or(is_target) {
         Some(why) => {
-            (Severity::Error, "OriginalsQueue", format!("the queue for the originals, {queue:?}, {why}"))
+            (Severity::Error, ORIGINALS_CHECK, format!("the queue for the originals, {queue:?}, {why}"))
         }
         None if run.edits_messages() => {
             (Severity::Info, "Edit", format!("the messages are edited, and {queue:?} keeps their originals"))
@@ -318,7 +318,14 @@ pub(super) async fn check_again(
     // The exits that depend on a message are checked when it is read.
     let watch = watch_target(run, accepted, OutgoingMessages::default(), &overview.facts, reader);
     let target = Box::pin(watch).await?;
-    let danger = danger.or_else(|| target.as_ref()?.exits().dropping().map(TargetExit::refusal));
+    let danger = danger.or_else(|| {
+        target
+            .as_ref()?
+            .exits()
+            .dropping()
+            .filter(|exit| exit.check != ORIGINALS_CHECK)
+            .map(TargetExit::refusal)
+    });
     let originals = check_originals(run, &facts, reader).await?;
     Ok(PreflightResult {
         danger,
@@ -340,7 +347,7 @@ pub(super) struct PreflightResult {
     pub(super) danger: Option<String>,
     /// Why the originals may be lost. This also ends a run that has started.
     pub(super) originals_danger: Option<String>,
-    /// The exits of the target; `None` for a discard.
+    /// The exits of the target; `None` for a discard that keeps no originals.
     pub(super) target: Option<TargetWatch>,
     /// The pipeline's queues, with the current routes.
     pub(super) queues: PipelineQueues,

@@ -57,10 +57,10 @@ impl MessageClassifier for RoundClassifier {
 
     fn classify(&mut self, message: Message, fence: RunFence) -> MessageDecision {
         let decision = self.classify_in_round(message, fence);
-        if let (MessageDecision::Publish { message, over_limit: false }, Some(target)) =
-            (&decision, &self.target)
-        {
-            target.add(message);
+        match (&decision, &self.target) {
+            (MessageDecision::Publish { over_limit: true, .. }, Some(target)) => target.add_over_limit(),
+            (MessageDecision::Publish { message, .. }, Some(target)) => target.add(message),
+            _ => {}
         }
         decision
     }

@@ -158,7 +158,11 @@ impl ReplayTask {
     /// The ready and unacknowledged messages of the target and its retry queues. `None` if the broker does not report
     /// them.
     pub(super) async fn target_depth(&self, management: &Management) -> Option<u64> {
-        let names = ObjectNames { queues: &self.draining | &self.delay_queues(), ..ObjectNames::default() };
+        self.depth_of(&self.draining | &self.delay_queues(), management).await
+    }
+
+    pub(super) async fn depth_of(&self, queues: BTreeSet<String>, management: &Management) -> Option<u64> {
+        let names = ObjectNames { queues, ..ObjectNames::default() };
         let observed = management
             .read_objects(&self.plan.from.vhost, &names)
             .await

@@ -238,6 +238,9 @@ impl Worker<'_> {
                     *why = format!("{queue:?} is missing or refuses the originals, or {why}");
                 }
                 self.progress.show(&report);
+                if report.counts.replayed > before {
+                    self.unverified_exits();
+                }
                 if let Some(round) = round.filter(|_| report.counts.replayed > before)
                     && first_move.get_or_insert_with(Instant::now).elapsed() > round.time_limit
                 {

@@ -1,5 +1,6 @@
 //! After the last message a replay waits, and counts the moved messages that are dead letters again.
 
+use futures::StreamExt;
 use redrive::api::DlqReplay;
 use redrive::broker::amqp::connect;
 use redrive::broker::replay::lock;
@@ -37,8 +38,12 @@ async fn a_replay_whose_messages_fail_again_is_no_success() {
 async fn a_replay_whose_messages_are_worked_off_says_that_none_came_back() {
     let world = World::with_dead_letters("ro-gone", json!({}), 20).await;
     let amqp = Wire::open(&world).await;
-    let _working = amqp.succeed(SOURCE).await;
+    // With automatic acknowledgement no message could come back.
+    let mut deliveries = amqp.deliveries(SOURCE).await;
     world.replay("r", json!({"guard": {"requireConsumers": true, "waitForReturns": "1s"}})).await;
+    for _ in 0..20 {
+        deliveries.next().await.unwrap().unwrap().ack(Default::default()).await.unwrap();
+    }
     let replay = world.until_phase("r", "Completed").await;
     assert!(text_of(&replay, "Succeeded").contains("none came back within "));
     assert_eq!(returned(&replay), None);

@@ -93,7 +93,7 @@ fn a_replay_without_a_name_gets_one_with_the_time() {
 #[case::pipeline_and_broker(&["replay", "orders", "--dry-run", "--username", "ann"], "cannot be used with")]
 #[case::queue_and_resource(&["replay", "--queue", "dead", "--suspend"], "cannot be used with")]
 #[case::queue_and_target(&["replay", "--queue", "dead", "--to", "parking-lot"], "without a pipeline, write")]
-#[case::archive(&["replay", "--queue", "dead", "--archive", "a"], "--archive needs --to discard")]
+#[case::archive(&["replay", "--queue", "dead", "--archive", "a", "--no-archive"], "cannot be used with")]
 #[case::empty_patch(&["replay", "orders", "--dry-run", "--patch", ""], "--patch: ")]
 #[case::patch_file(&["replay", "orders", "--dry-run", "--patch-file", "nowhere"], "--patch-file: the input does not exist")]
 #[case::protected_header(&["replay", "orders", "--dry-run", "--set-header", "x-death=1"], "--set-header: \"x-death\"")]

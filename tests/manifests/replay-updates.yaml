@@ -23,6 +23,14 @@ updates:
 refused:
   - 'spec: the requester may not approve their own replay: let another user approve'
 ---
+case: the requester's account approves under another name
+base: replay
+manifest: {spec: {requesterAccount: {issuer: "https://id.example.com", subject: "7"}}}
+updates:
+  - {spec: {approval: {approvedBy: renamed@example.com, approverAccount: {issuer: "https://id.example.com", subject: "7"}, maxMessages: 500, planHash: abc}}}
+refused:
+  - "spec: the approver's account has requested this replay: let another user approve"
+---
 case: pace changes after the approval
 base: replay
 updates:

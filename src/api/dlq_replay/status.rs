@@ -392,6 +392,14 @@ pub struct ReplayProgress {
     /// queues.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfinished: Option<i64>,
+    /// The exits of the target through which moved messages may have left unseen.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4), inner(length(max = 1_024)), extend("x-kubernetes-list-type" = "atomic"))]
+    pub unverified_exits: Vec<String>,
+    /// An exit that began to drop messages after the first one had moved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1_024))]
+    pub dropping_exit: Option<String>,
     /// Audit records that the audit stream has confirmed; absent without a stream.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audited: Option<i64>,

@@ -19,13 +19,20 @@ const DELAY_QUEUE_INTERVAL: Duration = Duration::from_millis(250);
 #[derive(Clone)]
 pub(super) struct TargetCheck {
     pub(super) watch: TargetWatch,
-    /// The last count of the delay queues, and its time.
-    delayed: Arc<Mutex<Option<(Instant, u64)>>>,
+    delay_queues: Arc<Mutex<DelayQueueCounts>>,
+}
+
+#[derive(Default)]
+struct DelayQueueCounts {
+    /// The queues that had messages before the first move. Their growth says nothing about the moved ones.
+    busy: Option<BTreeSet<String>>,
+    /// The time of the last count, and the messages in the other queues.
+    last: Option<(Instant, u64)>,
 }
 
 impl TargetCheck {
     pub(super) fn new(watch: TargetWatch) -> Self {
-        Self { watch, delayed: Arc::default() }
+        Self { watch, delay_queues: Arc::default() }
     }
 
     pub(super) async fn observe(
@@ -43,15 +50,27 @@ impl TargetCheck {
         };
         let depths = count(counter, exits.counted_queues()).await?;
         let permit = self.watch.permit(&depths, run);
-        let mut last = self.delayed.lock().await;
-        let delayed = match *last {
-            Some((time, delayed)) if time.elapsed() < DELAY_QUEUE_INTERVAL => delayed,
-            _ => {
-                let depths = count(counter, exits.delay_queues).await?;
-                last.insert((Instant::now(), depths.values().map(|depth| depth.ready).sum())).1
-            }
-        };
+        let delayed = self.count_delayed(counter, exits.delay_queues).await?;
         Ok(TargetObservation { permit, delayed: Some(delayed) })
+    }
+
+    async fn count_delayed(
+        &self,
+        counter: &QueueCounter,
+        queues: BTreeSet<String>,
+    ) -> Result<u64, BrokerError> {
+        let mut counts = self.delay_queues.lock().await;
+        if let Some((_, delayed)) = counts.last.filter(|(time, _)| time.elapsed() < DELAY_QUEUE_INTERVAL) {
+            return Ok(delayed);
+        }
+        let depths = count(counter, queues).await?;
+        let with_messages =
+            || depths.iter().filter(|(_, depth)| depth.ready > 0).map(|(name, _)| name.clone());
+        let busy = counts.busy.get_or_insert_with(|| with_messages().collect());
+        let delayed =
+            depths.iter().filter(|(name, _)| !busy.contains(*name)).map(|(_, depth)| depth.ready).sum();
+        counts.last = Some((Instant::now(), delayed));
+        Ok(delayed)
     }
 }
 

@@ -95,6 +95,7 @@ impl VhostReader {
             // The totals are newer, and are reported even without statistics.
             let unacknowledged = totals.unacknowledged.and_then(|count| u64::try_from(count).ok());
             statistics.unacknowledged = unacknowledged.or(statistics.unacknowledged);
+            statistics.ready = totals.ready.and_then(|count| u64::try_from(count).ok());
             Ok((queue, statistics))
         };
         stream::iter(queues).map(read).buffer_unordered(IN_FLIGHT).try_collect().await
@@ -141,6 +142,15 @@ impl TargetWatch {
     /// Adds a message that is about to move.
     pub(crate) fn add(&self, message: &Outgoing) {
         self.monitor().add(message);
+    }
+
+    /// Adds a message that was replayed too often.
+    pub(crate) fn add_over_limit(&self) {
+        self.monitor().add_over_limit();
+    }
+
+    pub(crate) fn replace_messages(&self, messages: OutgoingMessages) {
+        self.monitor().replace_messages(messages);
     }
 
     /// Changes when a message is added that earlier permits don't cover.
@@ -214,10 +224,13 @@ fn to_statistics(columns: &Value) -> QueueStatistics {
     QueueStatistics {
         messages: columns["messages"].as_u64(),
         bytes: columns["message_bytes"].as_u64(),
+        ready: None,
         unacknowledged: columns["messages_unacknowledged"].as_u64(),
         consumers: consumers.map(|all| all.len() as u64),
         has_auto_acknowledgement: rate("get_no_ack_details") > 0.0
             || consumers.into_iter().flatten().any(|consumer| consumer["ack_required"] == false),
         handled_per_second: rate("ack_details") + without_acknowledgement,
+        delivered_per_second: rate("deliver_get_details"),
+        is_polled: rate("get_empty_details") > 0.0,
     }
 }

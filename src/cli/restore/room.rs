@@ -22,6 +22,7 @@ const MAX_WAIT_FOR_ROOM: Duration = Duration::from_secs(20);
 
 /// The exits of the queue, while the restore has its lock.
 pub(super) struct RestoreTarget<'a> {
+    queue: &'a str,
     reader: PreflightReader<'a>,
     watch: TargetWatch,
 }
@@ -50,7 +51,7 @@ impl<'a> RestoreTarget<'a> {
             sleep(STATISTICS_INTERVAL).await;
             watch.refresh().await?;
         }
-        Ok(Self { reader, watch })
+        Ok(Self { queue, reader, watch })
     }
 
     /// The exits that don't forbid the restore, but can take its messages.
@@ -61,8 +62,10 @@ impl<'a> RestoreTarget<'a> {
         exits.filter(is_open).map(|exit| exit.cause).collect()
     }
 
-    /// Runs before every batch. All `remaining` messages must fit, including that batch.
-    pub(super) async fn check(&self, restored: u64, remaining: u64) -> Result<(), RestoreError> {
+    /// Runs before every batch. All remaining messages must fit. `totals` includes that batch.
+    pub(super) async fn check(&self, restored: u64, totals: RestoreTotals) -> Result<(), RestoreError> {
+        let remaining = totals.messages;
+        self.watch.replace_messages(OutgoingMessages::for_queue(self.queue, mean_size(totals)));
         let until = Instant::now() + if restored == 0 { Duration::ZERO } else { MAX_WAIT_FOR_ROOM };
         loop {
             let exits = self.watch.current_exits().await?;

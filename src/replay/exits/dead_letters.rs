@@ -209,7 +209,7 @@ impl<'a> DeadLetterFollower<'a> {
             return DeadLetterPath::ending(self.cycle(name));
         }
         let mut path = self.follow_from(&queue, hop);
-        if let Some(limits) = queue.limits().filter(|_| self.drops_when_full(&queue, hop)) {
+        if let Some(limits) = queue.limits().filter(|_| Self::drops_when_full(&queue, hop)) {
             self.examined.insert(name.to_owned());
             path.limited.insert(name.to_owned(), limits);
         }
@@ -229,23 +229,30 @@ impl<'a> DeadLetterFollower<'a> {
         }
     }
 
-    fn drops_when_full(&self, queue: &VhostQueue<'_>, hop: DeadLetterHop<'_>) -> bool {
+    fn drops_when_full(queue: &VhostQueue<'_>, hop: DeadLetterHop<'_>) -> bool {
         let declared = queue.declared;
         if declared.kind == QueueType::Stream || declared.exclusive {
             return false;
         }
-        if queue.settings.rejects() {
-            // A quorum queue refuses only publishers that wait for a confirm.
-            return declared.kind == QueueType::Classic && !hop.is_at_least_once;
-        }
-        // A returned message takes the room that it has left.
-        self.query.replayed_queue.as_deref() != Some(queue.name)
+        // A quorum queue refuses only publishers that wait for a confirm.
+        !queue.settings.rejects() || declared.kind == QueueType::Classic && !hop.is_at_least_once
     }
 
     fn follow_from(&mut self, queue: &VhostQueue<'a>, hop: DeadLetterHop<'a>) -> DeadLetterPath {
         let name = queue.name;
         if self.query.failure_queues.iter().any(|watched| watched == name) {
-            return DeadLetterPath::default();
+            // A message that leaves such a queue early is missing from the count of returns.
+            let end = match queue.message_ttl().filter(|ttl| *ttl < MIN_RETENTION) {
+                Some(ttl) => DeadLetterEnd::Elsewhere(format!(
+                    "goes to {name:?}, and expires there after {}",
+                    describe_time(ttl)
+                )),
+                None if queue.declared.auto_delete => {
+                    DeadLetterEnd::Elsewhere(format!("goes to {name:?}, which is auto-delete"))
+                }
+                None => DeadLetterEnd::Watched,
+            };
+            return DeadLetterPath::ending(end);
         }
         if queue.declared.exclusive || queue.declared.auto_delete {
             return DeadLetterPath::ending(DeadLetterEnd::Dropped {

@@ -11,6 +11,7 @@ mod pace;
 mod queue_exits;
 mod remedy;
 mod route;
+mod stall;
 #[cfg(test)]
 mod tests;
 mod vhost;
@@ -32,6 +33,9 @@ const MIN_RETENTION: Duration = Duration::from_secs(3_600);
 
 /// The finding for a target that refuses messages when it is full.
 pub(crate) const REFUSING_LIMIT_CHECK: &str = "TargetLimit";
+
+/// The finding for an exit of the queue that keeps the originals.
+pub(crate) const ORIGINALS_CHECK: &str = "OriginalsQueue";
 
 /// How a message leaves its queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,6 +99,9 @@ pub(crate) struct ExitQuery {
     pub(crate) replayed_queue: Option<String>,
     /// The queues in which the run looks for messages that have failed again. The first is the DLQ.
     pub(crate) failure_queues: Vec<String>,
+    /// The queue for messages that were replayed too often.
+    pub(crate) limit_queue: Option<String>,
+    pub(crate) originals_queue: Option<String>,
     /// Whether the application may delay failed messages in queues of its own.
     pub(crate) has_own_retries: bool,
     pub(crate) accepted: BTreeSet<ExitKind>,
@@ -109,6 +116,8 @@ impl ExitQuery {
             work_queue: None,
             replayed_queue: None,
             failure_queues: Vec::new(),
+            limit_queue: None,
+            originals_queue: None,
             has_own_retries: false,
             accepted: BTreeSet::new(),
         }
@@ -155,55 +164,76 @@ impl TargetExits {
 pub(crate) fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &OutgoingMessages) -> TargetExits {
     let mut listed = TargetExits::default();
     let reached = reached_queues(vhost, query, messages, &mut listed);
-    let has_work_queue = query.work_queue.as_ref().is_some_and(|queue| reached.contains(queue));
-    for name in &reached {
-        let Some(queue) = vhost.queue(name) else { continue };
-        listed.targets.insert(name.clone());
-        let mut exits = QueueExits { vhost, query, messages, queue, listed: &mut listed };
-        // The other queues of a fan-out get copies, which their owners may drop. No copy may displace their messages.
-        if has_work_queue && query.work_queue.as_ref() != Some(name) {
-            exits.add_overflow();
-        } else {
-            exits.add_all();
-        }
-    }
+    let mut add = |name: &str, target_use, is_copy| {
+        let Some(queue) = vhost.queue(name) else { return };
+        let mut exits = QueueExits { vhost, query, messages, queue, target_use, listed: &mut listed };
+        if is_copy { exits.add_overflow() } else { exits.add_all() }
+    };
+    reached.receivers.iter().for_each(|name| add(name, query.target_use, false));
+    // The owners of a fan-out's other queues may drop their copies. No copy may displace their messages.
+    reached.copies.difference(&reached.receivers).for_each(|name| add(name, query.target_use, true));
+    let limit_queue = query.limit_queue.iter().filter(|_| messages.has_over_limit);
+    limit_queue.chain(&query.originals_queue).for_each(|name| add(name, TargetUse::Storage, false));
+    listed.targets = reached.receivers.into_iter().filter(|name| vhost.queue(name).is_some()).collect();
     for exit in listed.exits.iter_mut().filter(|exit| query.accepted.contains(&exit.kind)) {
         if matches!(exit.effect, ExitEffect::Drops | ExitEffect::NeedsPace(_)) {
             exit.effect = ExitEffect::Accepted;
         }
     }
+    // Originals are the last copy, so they must stay whatever the user has accepted. A refused one is published again.
+    for exit in listed.exits.iter_mut().filter(|exit| query.originals_queue.as_ref() == Some(&exit.queue)) {
+        if exit.check != REFUSING_LIMIT_CHECK {
+            exit.effect = ExitEffect::Drops;
+            exit.check = ORIGINALS_CHECK;
+        }
+    }
     listed
 }
 
-/// The queues that the messages can reach. Adds an exit if an exchange may take them elsewhere.
+#[derive(Default)]
+struct ReachedQueues {
+    /// The queues that may have the only copy of a message, or the one that matters.
+    receivers: BTreeSet<String>,
+    /// The queues that get a copy of a message which also reaches the work queue.
+    copies: BTreeSet<String>,
+}
+
+/// Adds an exit if an exchange may take the messages elsewhere.
 fn reached_queues(
     vhost: &VhostState,
     query: &ExitQuery,
     messages: &OutgoingMessages,
     listed: &mut TargetExits,
-) -> BTreeSet<String> {
-    let publishes: Vec<(&str, &str)> = match &query.target {
-        ReplayTarget::Discard => return BTreeSet::new(),
-        ReplayTarget::Queue(queue) => return BTreeSet::from([queue.clone()]),
-        ReplayTarget::Origin { .. } if messages.is_empty() => {
-            return query.work_queue.iter().cloned().collect();
-        }
-        ReplayTarget::Origin { .. } => messages.publishes().collect(),
-        ReplayTarget::Exchange { name, routing_key } => vec![(name, routing_key)],
-    };
-    let mut reached = BTreeSet::new();
+) -> ReachedQueues {
+    let mut reached = ReachedQueues::default();
     let mut other_route = None;
+    let mut publishes: Vec<(&str, &str)> = Vec::new();
+    match &query.target {
+        ReplayTarget::Discard => {}
+        ReplayTarget::Queue(queue) => reached.receivers.extend([queue.clone()]),
+        ReplayTarget::Exchange { name, routing_key } => publishes.push((name, routing_key)),
+        ReplayTarget::Origin { .. } => {
+            publishes.extend(messages.publishes());
+            if messages.is_empty() || messages.has_more_keys() {
+                reached.receivers.extend(query.work_queue.clone());
+            }
+            other_route = messages.has_more_keys().then(unchecked_keys_exit);
+        }
+    }
     for (exchange, key) in publishes {
         let mut tracer = RouteTracer::new(vhost, Some(key), None);
-        let queues = tracer.trace(exchange).queues();
+        let route = tracer.trace(exchange);
+        let queues = route.queues();
         if let Some(alternate) = tracer.alternate.filter(|_| !queues.is_empty()) {
             other_route.get_or_insert_with(|| alternate_exit(exchange, key, &alternate));
         }
-        reached.extend(queues);
-    }
-    if messages.has_more_keys() && matches!(query.target, ReplayTarget::Origin { .. }) {
-        other_route.get_or_insert_with(unchecked_keys_exit);
-        reached.extend(query.work_queue.clone());
+        match query.work_queue.as_ref().filter(|queue| route.always_reaches(queue)) {
+            Some(work_queue) => {
+                reached.receivers.insert(work_queue.clone());
+                reached.copies.extend(queues);
+            }
+            None => reached.receivers.extend(queues),
+        }
     }
     listed.exits.extend(other_route);
     reached

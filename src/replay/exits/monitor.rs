@@ -1,19 +1,17 @@
 //! Follows the exits of a target during a run, and decides how many messages may move.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use super::outgoing::OutgoingMessages;
 use super::pace::{PaceHold, PaceMeasurements, PaceRule, QueueDepths, describe_time};
+use super::stall::StallDetector;
 use super::vhost::{QueueStatistics, VhostState};
 use super::{ExitEffect, ExitQuery, TargetExit, TargetExits, list_exits};
 use crate::replay::message::Outgoing;
 
 /// The statistics of a queue can lack the messages of this time before they were read.
 const STATISTICS_DELAY: Duration = Duration::from_secs(10);
-
-/// Without checks for this long, it is unknown how long messages have waited.
-const MAX_CHECK_GAP: Duration = Duration::from_secs(3);
 
 /// The maximum number of exits that a result names.
 const MAX_UNVERIFIED: usize = 4;
@@ -44,7 +42,7 @@ pub(crate) struct RunDepth {
 /// The exits through which moved messages may have left unseen.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct UnverifiedExits {
-    causes: BTreeSet<String>,
+    pub(crate) causes: BTreeSet<String>,
     /// An exit that began to drop messages after the first one had moved.
     pub(crate) dropped: Option<String>,
 }
@@ -57,7 +55,7 @@ impl UnverifiedExits {
         (!clauses.is_empty()).then(|| clauses.join("; "))
     }
 
-    fn add(&mut self, cause: String) {
+    pub(crate) fn add(&mut self, cause: String) {
         if self.causes.len() < MAX_UNVERIFIED {
             self.causes.insert(cause);
         }
@@ -79,11 +77,8 @@ pub(crate) struct TargetMonitor {
     /// The number of moved messages at each check that has shown more of them, since the statistics were collected.
     moves: VecDeque<(Duration, u64)>,
     has_moved: bool,
-    last_check: Duration,
-    /// Since when the last moved messages are known to wait in a queue in which they expire.
-    expiring_since: Option<Duration>,
-    /// Whether they were taken in time.
-    were_taken: bool,
+    /// For each queue in which messages expire.
+    stalls: BTreeMap<String, StallDetector>,
     unverified: UnverifiedExits,
 }
 
@@ -102,11 +97,9 @@ impl TargetMonitor {
             messages,
             revision: 0,
             is_outdated: false,
-            last_check: now,
             moves: VecDeque::new(),
             has_moved: false,
-            expiring_since: None,
-            were_taken: true,
+            stalls: BTreeMap::new(),
             unverified: UnverifiedExits::default(),
         }
     }
@@ -117,6 +110,19 @@ impl TargetMonitor {
             self.revision += 1;
             self.is_outdated = true;
         }
+    }
+
+    /// Adds a message that goes to the query's `limit_queue` instead.
+    pub(crate) fn add_over_limit(&mut self) {
+        if !std::mem::replace(&mut self.messages.has_over_limit, true) {
+            self.revision += 1;
+            self.is_outdated = true;
+        }
+    }
+
+    pub(crate) fn replace_messages(&mut self, messages: OutgoingMessages) {
+        self.messages = messages;
+        self.is_outdated = true;
     }
 
     /// Changes when a message is added that earlier permits don't cover.
@@ -165,6 +171,12 @@ impl TargetMonitor {
         for deleted in before.iter().filter(|name| self.vhost.queue(name).is_none()) {
             self.unverified.add(format!("{deleted:?} was deleted during the replay"));
         }
+        // Other publishers have used the room that the pace has left.
+        for (exit, _) in
+            self.exits.rules().filter(|(_, rule)| rule.is_full(&self.vhost, self.messages.largest))
+        {
+            self.unverified.add(format!("{}, as it was during the replay", exit.cause));
+        }
         self.record_exits();
     }
 
@@ -187,8 +199,9 @@ impl TargetMonitor {
         }
     }
 
-    /// The exits that moved messages may have taken unseen, by all reads so far.
+    /// The exits that moved messages may have taken unseen, by all reads so far. Call it only after a move.
     pub(crate) fn unverified(&mut self) -> UnverifiedExits {
+        self.has_moved = true;
         self.record_exits();
         self.unverified.clone()
     }
@@ -196,10 +209,6 @@ impl TargetMonitor {
     /// `depths` has the [counted queues](TargetExits::counted_queues), counted after `run` was taken.
     pub(crate) fn permit(&mut self, depths: &QueueDepths, run: RunDepth, now: Duration) -> TargetPermit {
         let recently_moved = self.record_moves(run.moved, now);
-        if now > std::mem::replace(&mut self.last_check, now) + MAX_CHECK_GAP {
-            self.expiring_since = None;
-            self.were_taken = true;
-        }
         if let Some(exit) = self.exits.dropping() {
             return TargetPermit::Unsafe(exit.refusal());
         }
@@ -213,15 +222,16 @@ impl TargetMonitor {
         };
         let mut allowance = u64::MAX;
         let mut hold = None;
-        let mut is_expiring = false;
         for (exit, rule) in self.exits.rules() {
             let allowed = rule.allowance(&measured);
-            if let PaceRule::Expiring { queue, ttl } = rule {
-                // A check shows a move only after a moment, and must not take its expiry for a delivery.
-                if self.expiring_since.is_some_and(|since| since + *ttl * 3 / 4 <= now) {
+            if let PaceRule::Expiring { queue, ttl } = rule
+                && let Some(depth) = depths.get(queue).filter(|_| allowed != Ok(u64::MAX))
+            {
+                let detector = self.stalls.entry(queue.clone());
+                let detector = detector.or_insert_with(|| StallDetector::new(depth.ready, run.moved, now));
+                if detector.is_stalled(depth.ready, run.moved, *ttl, now) {
                     return TargetPermit::End(describe_expiry(exit, *ttl));
                 }
-                is_expiring |= allowed.is_err() && depths.get(queue).is_some_and(|depth| depth.ready > 0);
             }
             match allowed {
                 Ok(allowed) => allowance = allowance.min(allowed),
@@ -233,9 +243,6 @@ impl TargetMonitor {
                 }
             }
         }
-        self.were_taken |= !is_expiring;
-        let published = self.moves.back().map(|(time, _)| *time);
-        self.expiring_since = published.filter(|_| !self.were_taken);
         hold.map_or(TargetPermit::Allows(allowance), TargetPermit::Wait)
     }
 
@@ -244,7 +251,6 @@ impl TargetMonitor {
         let last = self.moves.back().map(|(_, count)| *count);
         if last != Some(moved) {
             self.moves.push_back((now, moved));
-            self.were_taken = last.is_none();
         }
         self.has_moved |= moved > 0;
         while self.moves.get(1).is_some_and(|(time, _)| *time + STATISTICS_DELAY <= self.read_at) {
@@ -264,7 +270,7 @@ fn describe_wait(exit: &TargetExit, rule: &PaceRule, why: &str) -> String {
 
 fn describe_expiry(exit: &TargetExit, ttl: Duration) -> String {
     format!(
-        "moved messages have waited in {:?} for most of their {} to live, and may expire: check its consumers, or {}",
+        "moved messages wait in {:?} without being taken, and may expire after {}: check its consumers, or {}",
         exit.queue,
         describe_time(ttl),
         exit.remedies()

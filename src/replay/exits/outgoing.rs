@@ -23,6 +23,8 @@ pub(crate) struct OutgoingMessages {
     key_count: usize,
     has_more_keys: bool,
     pub(super) largest: MessageSize,
+    /// Whether some were replayed too often, and go to another queue.
+    pub(crate) has_over_limit: bool,
     /// The shortest time to live that a message has of its own.
     pub(super) expiration: Option<Duration>,
 }

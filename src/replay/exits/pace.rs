@@ -13,6 +13,9 @@ use crate::topology::names;
 /// A temporary queue holds only as many ready messages as its consumers finish in this time.
 const TEMPORARY_BACKLOG: Duration = Duration::from_secs(1);
 
+/// Consumers that finish this share of their deliveries count as failing none. The two rates are never exactly equal.
+const MIN_HANDLED_SHARE: f64 = 0.95;
+
 /// A run leaves one in so many places of a limit to other publishers.
 const RESERVE_DIVISOR: u64 = 5;
 
@@ -79,6 +82,23 @@ impl PaceRule {
             Self::Room { queue, .. } | Self::Expiring { queue, .. } | Self::Temporary(queue) => vec![queue],
             Self::DeadLetterRoom { target, receiver, .. } => vec![target, receiver],
         }
+    }
+
+    /// Whether the queue has no room for one more message by its statistics, and so may have dropped some.
+    pub(super) fn is_full(&self, vhost: &VhostState, largest: MessageSize) -> bool {
+        let (queue, limits) = match self {
+            Self::Room { queue, limits, leaves_reserve: true } => (queue, limits),
+            Self::DeadLetterRoom { receiver, limits, .. } => (receiver, limits),
+            Self::Room { .. } | Self::Expiring { .. } | Self::Temporary(_) => return false,
+        };
+        let Some(statistics) = vhost.statistics.get(queue) else { return false };
+        let Some(ready @ 1..) = statistics.ready else { return false };
+        let size = limits.size_of(largest);
+        let mean =
+            statistics.bytes.zip(statistics.messages).and_then(|(bytes, count)| bytes.checked_div(count));
+        let bytes = ready.saturating_mul(mean.unwrap_or(size));
+        limits.messages.is_some_and(|limit| ready >= limit)
+            || limits.bytes.is_some_and(|limit| bytes.saturating_add(size) > limit)
     }
 
     /// The number of messages that may move, which is at least one.
@@ -179,7 +199,11 @@ impl PaceMeasurements<'_> {
         is_replayed: bool,
     ) -> Result<u64, PaceHold> {
         let size = limits.size_of(self.largest);
-        let waiting = self.target_contents(target, size)?;
+        let waiting = match is_replayed && self.consumers_succeed(target) {
+            // No other message of the target takes the place that a moved one has left.
+            true => QueueContents { messages: 0, bytes: Count::Complete(0) },
+            false => self.target_contents(target, size)?,
+        };
         let stored = self.receiver_contents(receiver, size, is_replayed)?;
         let full = || format!("{receiver:?} has no room for the messages of {target:?} if they fail");
         let left = |limit: u64, used: u64| limit.checked_sub(used).ok_or_else(|| PaceHold::Passing(full()));
@@ -193,14 +217,21 @@ impl PaceMeasurements<'_> {
             }
             room = left(limit, stored.messages + waiting.messages)?;
         }
-        if let Some(limit) = limits.bytes {
+        let frees_enough = is_replayed && waiting.messages == 0 && stored.bytes.complete().is_none();
+        if let Some(limit) = limits.bytes.filter(|_| !frees_enough) {
             room = room.min(fitting(left(limit, known(&stored.bytes)? + known(&waiting.bytes)?)?, size));
         }
         if is_replayed { Ok(u64::MAX) } else { at_least_one(room, full) }
     }
 
+    fn consumers_succeed(&self, queue: &str) -> bool {
+        let QueueStatistics { handled_per_second, delivered_per_second, .. } = self.statistics(queue);
+        handled_per_second > 0.0 && handled_per_second >= delivered_per_second * MIN_HANDLED_SHARE
+    }
+
     fn is_unused(&self, queue: &str) -> Result<bool, PaceHold> {
-        Ok(self.depth(queue)?.consumers == 0 && self.statistics(queue).handled_per_second <= 0.0)
+        let statistics = self.statistics(queue);
+        Ok(self.depth(queue)?.consumers == 0 && statistics.handled_per_second <= 0.0 && !statistics.is_polled)
     }
 
     /// Permits as many ready messages as the consumers have been seen to finish in `time`, or one.

@@ -33,6 +33,7 @@ pub(super) struct QueueExits<'a> {
     pub(super) query: &'a ExitQuery,
     pub(super) messages: &'a OutgoingMessages,
     pub(super) queue: VhostQueue<'a>,
+    pub(super) target_use: TargetUse,
     pub(super) listed: &'a mut TargetExits,
 }
 
@@ -54,7 +55,7 @@ impl QueueExits<'_> {
     }
 
     fn is_consumed(&self) -> bool {
-        self.query.target_use == TargetUse::Consumption
+        self.target_use == TargetUse::Consumption
     }
 
     fn add(&mut self, ExitName(kind, check): ExitName, effect: ExitEffect, cause: String, repair: &str) {
@@ -85,7 +86,7 @@ impl QueueExits<'_> {
     }
 
     fn temporary(&self) -> ExitEffect {
-        match self.query.target_use {
+        match self.target_use {
             TargetUse::Consumption => ExitEffect::NeedsPace(PaceRule::Temporary(self.queue.name.to_owned())),
             TargetUse::Storage => ExitEffect::Drops,
         }
@@ -133,7 +134,7 @@ impl QueueExits<'_> {
                 self.add(EXPIRY, ExitEffect::Unverified, format!("{expire}, and {end}"), "");
             }
             DeadLetterEnd::Dropped { cause, repair } => {
-                let effect = match self.query.target_use {
+                let effect = match self.target_use {
                     TargetUse::Consumption if ttl >= MIN_PACED_TTL => {
                         ExitEffect::NeedsPace(PaceRule::Expiring { queue: name.to_owned(), ttl })
                     }

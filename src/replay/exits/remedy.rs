@@ -1,6 +1,6 @@
 //! What a user can do about an exit that holds a run back.
 
-use super::{ExitKind, TargetExit};
+use super::{ExitKind, ORIGINALS_CHECK, TargetExit};
 
 impl ExitKind {
     /// The values of `spec.acceptLoss` and of `--accept-loss`. `None` for an exit that never holds a run back.
@@ -19,7 +19,7 @@ impl TargetExit {
     /// The repair, and how to accept the loss instead.
     pub(super) fn remedies(&self) -> String {
         let repair = &self.repair;
-        match self.kind.names() {
+        match self.kind.names().filter(|_| self.check != ORIGINALS_CHECK) {
             Some((field, flag)) => {
                 format!("{repair}. To accept the loss, use --accept-loss {flag} (acceptLoss: [{field}])")
             }

@@ -26,6 +26,16 @@ pub(super) enum MessageRoute {
 impl MessageRoute {
     const NOWHERE: Self = Self::All(Vec::new());
 
+    /// Whether every message reaches this queue.
+    pub(super) fn always_reaches(&self, queue: &str) -> bool {
+        match self {
+            Self::Queue(name) => name == queue,
+            Self::All(routes) => routes.iter().any(|route| route.always_reaches(queue)),
+            Self::OneOf(routes) => routes.iter().all(|route| route.always_reaches(queue)),
+            Self::Unknown => false,
+        }
+    }
+
     /// The queues that the message can reach.
     pub(super) fn queues(&self) -> BTreeSet<String> {
         match self {

@@ -177,6 +177,8 @@ const ELSEWHERE: &[&str] = &["FailuresElsewhere Unverified"];
 #[case::delay_without_an_end(via(routed_to("gone", json!({"x-message-ttl": 5_000}))), DROPPED)]
 #[case::cycle_of_delays(via(routed_to("other", json!({"x-message-ttl": 5_000}))), DROPPED)]
 #[case::held_at_least_once(Replay::to(routed_to("gone", json!({"quorum": 1, "x-overflow": "reject-publish", "x-dead-letter-strategy": "at-least-once"}))), ELSEWHERE)]
+#[case::dlq_that_expires(Replay::ordinary(json!({})).queue("dead", json!({"x-message-ttl": 5_000})), ELSEWHERE)]
+#[case::dlq_drops_its_oldest(Replay::ordinary(json!({})).queue("dead", json!({"x-max-length": 9})), &["OriginFills NeedsPace"])]
 #[case::classic_dlq_refuses(Replay::ordinary(json!({})).queue("dead", json!({"x-max-length": 9, "x-overflow": "reject-publish"})), &["OriginFills NeedsPace"])]
 #[case::quorum_dlq_takes_all(Replay::ordinary(json!({})).queue("dead", json!({"quorum": 1, "x-max-length": 9, "x-overflow": "reject-publish"})), &[])]
 fn rejected_message_is_followed_to_its_end(#[case] replay: Replay, #[case] wanted: &[&str]) {
@@ -347,4 +349,64 @@ fn route_that_was_gone_is_remembered_if_messages_had_moved(#[case] moved: u64, #
     monitor.replace_vhost(by_exchange("fanout", json!({}), &[]).vhost(), Duration::ZERO);
     monitor.replace_vhost(bound.vhost(), Duration::ZERO);
     assert_eq!(monitor.unverified().dropped.is_some(), is_reported);
+}
+
+#[test]
+fn queue_with_the_only_copy_of_some_messages_has_all_exits() {
+    let mut replay = Replay::ordinary(json!({}))
+        .queue("other", json!({"x-dead-letter-exchange": "gone"}))
+        .reporting("other", QueueStatistics { consumers: Some(1), ..Default::default() })
+        .exchange("in", "direct", json!({}), &[("key", "work"), ("b", "other")])
+        .sending("b", 1);
+    replay.query.target = ReplayTarget::Origin { exchanges: vec!["in".to_owned()] };
+    assert_eq!(replay.exits(), DROPPED);
+}
+
+#[test]
+fn queues_for_originals_and_for_messages_over_the_limit_are_watched_too() {
+    let mut replay = Replay::ordinary(json!({})).queue("kept", json!({"x-message-ttl": 5_000}));
+    replay.query.limit_queue = Some("kept".to_owned());
+    assert_eq!(replay.exits(), [""; 0]);
+    replay.messages.has_over_limit = true;
+    assert_eq!(replay.exits(), ["TargetExpires Drops"]);
+    replay.query.originals_queue = replay.query.limit_queue.take();
+    replay.query.accepted = [ExitKind::Expiry].into();
+    assert_eq!(replay.exits(), ["OriginalsQueue Drops"]);
+}
+
+fn with_limited_dlq() -> Replay {
+    Replay::ordinary(json!({})).queue("dead", json!({"x-max-length": 200, "x-overflow": "reject-publish"}))
+}
+
+#[rstest]
+#[case::succeeding(50.0, u64::MAX)]
+#[case::failing_some(40.0, 0)]
+fn backlog_needs_no_room_in_the_dlq_while_its_consumers_succeed(
+    #[case] handled: f64,
+    #[case] allowance: u64,
+) {
+    let rates =
+        QueueStatistics { handled_per_second: handled, delivered_per_second: 50.0, ..Default::default() };
+    assert_eq!(
+        with_limited_dlq().reporting("work", rates).allowance(&[("dead", 200), ("work", 300)]),
+        allowance
+    );
+}
+
+#[rstest]
+fn dlq_that_others_have_filled_after_the_move_is_reported(#[values(199, 200)] ready: u64) {
+    let mut monitor = with_limited_dlq().monitor();
+    assert_eq!(monitor.unverified().describe(), None);
+    let later =
+        with_limited_dlq().reporting("dead", QueueStatistics { ready: Some(ready), ..Default::default() });
+    monitor.replace_vhost(later.vhost(), Duration::ZERO);
+    assert_eq!(monitor.unverified().describe().is_some(), ready == 200);
+}
+
+#[test]
+fn client_that_polls_gets_a_first_message() {
+    let polled = QueueStatistics { is_polled: true, ..Default::default() };
+    let mut monitor = Replay::to(json!({"x-message-ttl": 10_000})).reporting("work", polled).monitor();
+    let unused = QueueDepths::from([("work".to_owned(), QueueDepth::default())]);
+    assert_eq!(monitor.permit(&unused, RunDepth::default(), Duration::ZERO), TargetPermit::Allows(1));
 }

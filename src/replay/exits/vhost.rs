@@ -16,12 +16,17 @@ pub(crate) struct QueueStatistics {
     pub(crate) messages: Option<u64>,
     /// The size of those messages.
     pub(crate) bytes: Option<u64>,
+    pub(crate) ready: Option<u64>,
     pub(crate) unacknowledged: Option<u64>,
     pub(crate) consumers: Option<u64>,
     /// Whether a consumer, or a client that polls, takes messages without acknowledging them.
     pub(crate) has_auto_acknowledgement: bool,
     /// The messages that consumers finish per second.
     pub(crate) handled_per_second: f64,
+    /// The messages that they receive per second.
+    pub(crate) delivered_per_second: f64,
+    /// Whether a client asks the queue for messages, without being its consumer.
+    pub(crate) is_polled: bool,
 }
 
 /// The declarations of a vhost, and the statistics of some of its queues.

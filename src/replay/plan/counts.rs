@@ -121,6 +121,7 @@ impl SelectionCounter {
                 counts.amqp10 += u64::from(is_amqp10);
                 counts.over_limit += u64::from(over_limit);
                 self.failure_route.iter_mut().for_each(|route| route.add(&message.routing_key));
+                self.outgoing.has_over_limit |= over_limit;
                 if !over_limit {
                     self.outgoing.add(&message);
                 }

@@ -19,7 +19,7 @@ use crate::replay::drain::{DrainState, TargetDrain};
 use crate::replay::exits::UnverifiedExits;
 use crate::replay::outcome::{Checkpoint, Counts};
 use crate::replay::returns::{EarlierMessages, ReturnObservation};
-use crate::replay::run::{RunFence, RunGuard};
+use crate::replay::run::{FailureHandling, RunFence, RunGuard};
 use crate::replay_worker::store::RequestedEnd;
 
 /// The interval between reads of the target's depth. The broker updates it every five seconds.
@@ -86,8 +86,18 @@ impl Worker<'_> {
         WorkResult::Ended(check.add_to(reached))
     }
 
+    /// Adds the exits that this worker has seen to the progress, so that its successor reports them too. Returns all.
     pub(super) fn unverified_exits(&self) -> UnverifiedExits {
-        self.task.target.as_ref().map(TargetWatch::unverified).unwrap_or_default()
+        let mut exits = self.task.target.as_ref().map(TargetWatch::unverified).unwrap_or_default();
+        self.progress.update(|progress| {
+            let seen =
+                std::mem::replace(&mut exits.causes, progress.unverified_exits.iter().cloned().collect());
+            seen.into_iter().for_each(|cause| exits.add(shortened(cause)));
+            exits.dropped = progress.dropping_exit.take().or(exits.dropped.take().map(shortened));
+            progress.unverified_exits = exits.causes.iter().cloned().collect();
+            progress.dropping_exit.clone_from(&exits.dropped);
+        });
+        exits
     }
 
     async fn reason_not_to_check(&self, guard: &RunGuard) -> Option<&'static str> {
@@ -127,6 +137,7 @@ impl Worker<'_> {
                 return None;
             }
             check.waited += delay;
+            self.unverified_exits();
             // Messages that still wait in the target can take an exit that has changed since their move.
             if let Some(target) = &self.task.target
                 && let Err(error) = target.refresh().await
@@ -139,9 +150,22 @@ impl Worker<'_> {
                 return Some(());
             }
             match drain.update(depth.unwrap_or(u64::MAX), began.elapsed()) {
-                DrainState::Drained => return Some(()),
+                DrainState::Drained => {
+                    self.check_delay_queues(management, check).await;
+                    return Some(());
+                }
                 DrainState::Draining if !self.is_past_deadline() => {}
                 DrainState::Draining | DrainState::Stalled => {
+                    // The application may delay other messages there too.
+                    let own =
+                        self.task.depth_of(self.task.delay_queues(), management).await.unwrap_or_default();
+                    let in_target = depth.map(|depth| depth.saturating_sub(own));
+                    if own > 0
+                        && in_target.is_some_and(|count| count <= before.unwrap_or_default().unsigned_abs())
+                    {
+                        self.check_delay_queues(management, check).await;
+                        return Some(());
+                    }
                     let why = depth.map_or_else(
                         || "the depth of the target can't be read".to_owned(),
                         |depth| format!("{depth} messages are still in the target or its retry queues"),
@@ -152,6 +176,23 @@ impl Worker<'_> {
             }
             self.report_waiting("waiting until the consumers have finished them".to_owned());
             delay = DEPTH_INTERVAL;
+        }
+    }
+
+    /// Moved messages that have failed can be among the messages that wait for a retry.
+    async fn check_delay_queues(&self, management: &Management, check: &mut FinalCheck) {
+        let plan = &self.task.plan;
+        let mut queues = self.task.delay_queues();
+        if plan.may_drop_headers || plan.run.rewriting.on_failure == FailureHandling::Retry {
+            queues.extend(plan.retry_queues.iter().cloned());
+        }
+        if queues.is_empty() {
+            return;
+        }
+        match self.task.depth_of(queues, management).await {
+            Some(0) => {}
+            Some(count) => check.add_gap(format!("{count} messages wait in the retry queues of the target")),
+            None => check.add_gap("the depth of the retry queues can't be read"),
         }
     }
 

@@ -10,7 +10,8 @@ use crate::replay::cause::Cause;
 use crate::replay::classifier::{MessageClassifier, ReplayClassifier};
 use crate::replay::count::Count;
 use crate::replay::fingerprint::Fingerprint;
-use crate::replay::message::{HeaderValue, Message};
+use crate::replay::header_types::read_integer;
+use crate::replay::message::Message;
 use crate::replay::outcome::Checkpoint;
 use crate::replay::plan::messages::PlanChecklist;
 use crate::replay::returns::{ReturnCounter, ReturnKey};
@@ -112,7 +113,7 @@ impl MessageVisitor for RoundReader {
     fn visit(&mut self, mut message: Message) {
         let (is_planned, has_returned) = (self.is_planned(&message), self.has_returned(&message));
         self.classifier.prepare(&mut message);
-        let replayed_at = message.properties.header(header::AT).and_then(HeaderValue::as_count);
+        let replayed_at = message.properties.header(header::AT).and_then(read_integer);
         if !is_planned && !has_returned && replayed_at.is_none() {
             return;
         }

@@ -75,9 +75,7 @@ mod tests {
     use super::*;
 
     fn dropped() -> UnverifiedExits {
-        let mut exits = UnverifiedExits::default();
-        exits.dropped = Some("the route was gone".to_owned());
-        exits
+        UnverifiedExits { dropped: Some("the route was gone".to_owned()), ..UnverifiedExits::default() }
     }
 
     #[rstest]

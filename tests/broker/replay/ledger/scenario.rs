@@ -116,7 +116,7 @@ impl TargetSetting {
             let policy =
                 json!({"pattern": format!("^{queue}$"), "definition": definition, "apply-to": "queues"});
             let (status, text) =
-                v.raw("PUT", &format!("/api/policies/{}/{queue}", encode(&v.name)), Some(policy)).await;
+                v.raw("PUT", &format!("/policies/{}/{queue}", encode(&v.name)), Some(policy)).await;
             assert!(status < 300, "{text}");
         }
     }

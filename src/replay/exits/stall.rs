@@ -1,0 +1,72 @@
+//! Notices when moved messages wait in a queue for so long that they may expire.
+//!
+//! An expiry lowers the depth like a delivery. The run must therefore end before the first one, or it would keep
+//! feeding a queue whose consumers have stopped.
+
+use std::time::Duration;
+
+/// Without checks for this long, it is unknown how long messages have waited.
+const MAX_CHECK_GAP: Duration = Duration::from_secs(3);
+
+/// The checks of one queue.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct StallDetector {
+    last_check: Duration,
+    ready: u64,
+    /// The moved messages when the queue was last empty.
+    moved_when_empty: u64,
+    /// The most moved messages that are known to have left the queue.
+    taken: u64,
+    /// When a message has last left it.
+    last_progress: Duration,
+}
+
+impl StallDetector {
+    pub(super) fn new(ready: u64, moved: u64, now: Duration) -> Self {
+        let taken = moved.saturating_sub(ready);
+        Self { last_check: now, ready, moved_when_empty: moved, taken, last_progress: now }
+    }
+
+    /// Adds a check, and returns whether a moved message is about to expire.
+    pub(super) fn is_stalled(&mut self, ready: u64, moved: u64, ttl: Duration, now: Duration) -> bool {
+        let has_moved_messages = moved > self.moved_when_empty && self.ready > 0;
+        let is_continuous = now <= self.last_check + MAX_CHECK_GAP;
+        // The first of several messages may have waited for half of its time before the consumers stopped.
+        let patience = if self.ready > 1 { ttl * 3 / 8 } else { ttl * 3 / 4 };
+        let is_stalled = has_moved_messages && is_continuous && self.last_progress + patience <= now;
+        let taken = moved.saturating_sub(ready);
+        if ready < self.ready || taken > self.taken || !has_moved_messages || !is_continuous {
+            self.last_progress = now;
+        }
+        if ready == 0 {
+            self.moved_when_empty = moved;
+        }
+        self.last_check = now;
+        self.ready = ready;
+        self.taken = self.taken.max(taken);
+        is_stalled
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rstest::rstest;
+
+    use super::*;
+
+    /// Each case has the ready and the moved messages of a check per second. The time to live is 8 seconds.
+    #[rstest]
+    #[case::prompt_consumer(&[(0, 5), (1, 10), (0, 15), (0, 20), (1, 25), (0, 30), (0, 35)], None)]
+    #[case::slow_consumer(&[(1, 1), (1, 1), (1, 1), (1, 1), (1, 1), (0, 1), (1, 2), (1, 2)], None)]
+    #[case::steady_live_backlog(&[(90, 1), (95, 2), (91, 3), (99, 4), (92, 5), (97, 6), (93, 7)], None)]
+    #[case::only_live_messages(&[(5, 0), (6, 0), (7, 0), (8, 0), (9, 0), (9, 0), (9, 0)], None)]
+    #[case::single_message(&[(1, 1), (1, 1), (1, 1), (1, 1), (1, 1), (1, 1), (1, 1), (1, 1)], Some(7))]
+    #[case::stall_while_messages_move(&[(0, 5), (5, 10), (10, 15), (15, 20), (20, 25), (20, 25)], Some(5))]
+    fn stall_is_noticed_before_the_first_expiry(#[case] checks: &[(u64, u64)], #[case] second: Option<u64>) {
+        let mut detector = StallDetector::new(0, 0, Duration::ZERO);
+        let stalled = (1..).zip(checks).find(|(second, (ready, moved))| {
+            detector.is_stalled(*ready, *moved, Duration::from_secs(8), Duration::from_secs(*second))
+        });
+        assert_eq!(stalled.map(|(second, _)| second), second);
+    }
+}

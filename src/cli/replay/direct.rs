@@ -147,7 +147,7 @@ pub(super) async fn run(arguments: &ReplayArguments, spec: DlqReplaySpec) -> Res
         Ok(file) => file,
         Err(error) => return Ok(untouched(&error.to_string())),
     };
-    let ending = run_parts(arguments, &direct, &audit_file, &chosen.stop).await;
+    let ending = run_parts(arguments, &direct, &audit_file, &chosen).await;
     print(&warnings);
     Ok(if warnings.is_empty() { ending } else { ending.max(Ending::WithFailures) })
 }
@@ -225,7 +225,7 @@ async fn run_parts(
     arguments: &ReplayArguments,
     direct: &DirectReplay,
     audit_file: &Arc<File>,
-    cancel: &CancellationToken,
+    ChosenQueue { queue, stop: cancel, .. }: &ChosenQueue,
 ) -> Ending {
     let mut worst = Ending::Good;
     for part in &direct.parts {
@@ -250,10 +250,13 @@ async fn run_parts(
         summary.message = name_flags(&summary.message);
         print(&text::wrap_for(&std::io::stdout(), text::summary(&states.borrow(), &summary)));
         if let Some(archive) = part.kept_archive() {
-            let file = text::clean(&shell_word(&archive.to_string_lossy()));
+            let file = archive.to_string_lossy();
+            let restore = arguments.broker.command_with(&["restore", &file], &queue.vhost, &queue.name);
             print(&format!(
-                "The originals are in {file}. `redrive restore` puts them back into the queue.\n"
+                "The originals are in {}. To put them back into the queue:\n",
+                text::clean(&file)
             ));
+            print(&restore.to_block());
         }
         // Its exit code promises that no message was moved, but an earlier part may have moved some.
         let ending = Ending::of(summary.result);

@@ -17,7 +17,7 @@ use crate::replay::exits::{
 /// The broker collects the statistics of a queue every five seconds.
 const STATISTICS_INTERVAL: Duration = Duration::from_secs(6);
 
-/// While the statistics catch up, restored messages can count twice.
+/// Until the statistics have caught up, a size can be unknown, or restored messages can count twice.
 const MAX_WAIT_FOR_ROOM: Duration = Duration::from_secs(20);
 
 /// The exits of the queue, while the restore has its lock.
@@ -66,22 +66,25 @@ impl<'a> RestoreTarget<'a> {
     pub(super) async fn check(&self, restored: u64, totals: RestoreTotals) -> Result<(), RestoreError> {
         let remaining = totals.messages;
         self.watch.replace_messages(OutgoingMessages::for_queue(self.queue, mean_size(totals)));
-        let until = Instant::now() + if restored == 0 { Duration::ZERO } else { MAX_WAIT_FOR_ROOM };
+        let until = Instant::now() + MAX_WAIT_FOR_ROOM;
         loop {
             let exits = self.watch.current_exits().await?;
             let depths = self.reader.depths(exits.counted_queues()).await?;
             let run = RunDepth { moved: restored, ..RunDepth::default() };
+            let may_wait = Instant::now() < until;
             match self.watch.permit(&depths, run) {
                 TargetPermit::Allows(allowance) if allowance >= remaining => return Ok(()),
-                TargetPermit::Unsafe(why) | TargetPermit::End(why) => return Err(RestoreError::Exit(why)),
-                TargetPermit::Allows(_) | TargetPermit::Wait(_) if Instant::now() < until => {
-                    sleep(Duration::from_secs(1)).await;
-                }
+                TargetPermit::Unmeasured(_) if may_wait => {}
+                TargetPermit::Allows(_) | TargetPermit::Wait(_) if may_wait && restored > 0 => {}
                 TargetPermit::Allows(_) | TargetPermit::Wait(_) => {
                     let limit = exits.limiting().map(TargetExit::refusal).unwrap_or_default();
                     return Err(RestoreError::NoRoom { added: remaining, limit });
                 }
+                TargetPermit::Unmeasured(why) | TargetPermit::Unsafe(why) | TargetPermit::End(why) => {
+                    return Err(RestoreError::Exit(why));
+                }
             }
+            sleep(Duration::from_secs(1)).await;
         }
     }
 }

@@ -131,7 +131,7 @@ impl QueueChecks {
                 self.permitted = moved.saturating_add(allowance);
                 problem
             }
-            TargetPermit::Wait(why) => {
+            TargetPermit::Wait(why) | TargetPermit::Unmeasured(why) => {
                 self.waiting_since = Some(waiting_since);
                 problem
                     .or((now >= waiting_since + SHORT_WAIT || self.target_problem.is_some()).then_some(why))

@@ -180,23 +180,24 @@ impl<'a> DeadLetterFollower<'a> {
 
     fn unroutable(&self, hop: DeadLetterHop<'_>) -> DeadLetterEnd {
         let DeadLetterHop { sender, exchange, key, is_at_least_once } = hop;
-        let fault = match key {
-            _ if !exchange.is_empty() && !self.vhost.observed.exchanges.contains_key(exchange) => {
-                format!("the dead-letter exchange {exchange:?} does not exist")
+        let dlq = self.query.failure_queues.first().map_or("a queue".to_owned(), |dlq| format!("{dlq:?}"));
+        let (fault, repair) = match key {
+            _ if !exchange.is_empty() && !self.vhost.observed.exchanges.contains_key(exchange) => (
+                format!("the dead-letter exchange {exchange:?} does not exist"),
+                format!("declare that exchange, and bind {dlq} to it"),
+            ),
+            Some(key) if exchange.is_empty() => {
+                (format!("there is no queue {key:?}"), "declare that queue".to_owned())
             }
-            Some(key) if exchange.is_empty() => format!("there is no queue {key:?}"),
-            Some(key) => format!("the exchange {exchange:?} routes the key {key:?} to no queue"),
-            None => format!("the exchange {exchange:?} routes to no queue"),
+            Some(key) => (
+                format!("the exchange {exchange:?} routes the key {key:?} to no queue"),
+                format!("bind {dlq} to it with that key"),
+            ),
+            None => (format!("the exchange {exchange:?} routes to no queue"), format!("bind {dlq} to it")),
         };
         if is_at_least_once {
             return DeadLetterEnd::Elsewhere(format!("stays hidden in {sender:?} while {fault}"));
         }
-        let dlq = self.query.failure_queues.first().map_or("a queue".to_owned(), |dlq| format!("{dlq:?}"));
-        let by_policy = format!("give {sender:?} a dead-letter-routing-key by policy");
-        let repair = match exchange {
-            "" => format!("declare that queue, or {by_policy}"),
-            _ => format!("bind {dlq} to that exchange with the message's key, or {by_policy}"),
-        };
         DeadLetterEnd::Dropped { cause: format!("is lost, because {fault}"), repair }
     }
 

@@ -21,6 +21,8 @@ const MAX_UNVERIFIED: usize = 4;
 pub(crate) enum TargetPermit {
     /// So many messages may move before the next check.
     Allows(u64),
+    /// The broker has not reported a number that the pace needs.
+    Unmeasured(String),
     /// Consumers can make room.
     Wait(String),
     /// The target would drop messages until a user repairs it.
@@ -236,14 +238,19 @@ impl TargetMonitor {
             match allowed {
                 Ok(allowed) => allowance = allowance.min(allowed),
                 Err(PaceHold::Passing(why)) => {
-                    hold = hold.or_else(|| Some(describe_wait(exit, rule, &why)));
+                    hold = hold.or_else(|| Some(TargetPermit::Wait(describe_wait(exit, rule, &why))));
+                }
+                Err(PaceHold::Unmeasured(why)) => {
+                    let why =
+                        exit.with_acceptance(&format!("{why}: wait for its statistics, or enable them"));
+                    hold = hold.or(Some(TargetPermit::Unmeasured(why)));
                 }
                 Err(PaceHold::Lasting(why)) => {
                     return TargetPermit::Unsafe(format!("{why}: {}", exit.remedies()));
                 }
             }
         }
-        hold.map_or(TargetPermit::Allows(allowance), TargetPermit::Wait)
+        hold.unwrap_or(TargetPermit::Allows(allowance))
     }
 
     /// Returns the moved messages that the statistics may lack.

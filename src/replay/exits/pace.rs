@@ -53,7 +53,9 @@ pub(crate) type QueueDepths = BTreeMap<String, QueueDepth>;
 /// Why a rule permits no message now, as a clause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum PaceHold {
-    /// Consumers, or the next statistics, can end it.
+    /// The next statistics can end it.
+    Unmeasured(String),
+    /// Consumers can end it.
     Passing(String),
     Lasting(String),
 }
@@ -141,7 +143,7 @@ impl PaceMeasurements<'_> {
         match self.statistics(queue).unacknowledged {
             Some(count) => Ok(count),
             None if depth.consumers == 0 => Ok(0),
-            None => Err(PaceHold::Passing(format!(
+            None => Err(PaceHold::Unmeasured(format!(
                 "the broker has not reported the messages that consumers of {queue:?} hold"
             ))),
         }
@@ -265,7 +267,7 @@ fn estimate_bytes(queue: &str, statistics: &QueueStatistics, messages: u64, rece
 }
 
 fn known(count: &Count) -> Result<u64, PaceHold> {
-    count.complete().ok_or_else(|| PaceHold::Passing(count.gap().unwrap_or_default().to_owned()))
+    count.complete().ok_or_else(|| PaceHold::Unmeasured(count.gap().unwrap_or_default().to_owned()))
 }
 
 fn fitting(bytes: u64, size: u64) -> u64 {

@@ -110,7 +110,11 @@ impl QueueExits<'_> {
             false => (
                 "TargetDropsHead",
                 format!("{name:?} has a limit and drops its oldest messages when it is full"),
-                "raise its limit, or set overflow to reject-publish",
+                if self.is_consumed() {
+                    "raise its limit, or set overflow to reject-publish"
+                } else {
+                    "raise its limit"
+                },
             ),
         };
         self.listed.examined.insert(name.clone());

@@ -18,12 +18,15 @@ impl ExitKind {
 impl TargetExit {
     /// The repair, and how to accept the loss instead.
     pub(super) fn remedies(&self) -> String {
-        let repair = &self.repair;
+        self.with_acceptance(&self.repair)
+    }
+
+    pub(super) fn with_acceptance(&self, advice: &str) -> String {
         match self.kind.names().filter(|_| self.check != ORIGINALS_CHECK) {
             Some((field, flag)) => {
-                format!("{repair}. To accept the loss, use --accept-loss {flag} (acceptLoss: [{field}])")
+                format!("{advice}. To accept the loss, use --accept-loss {flag} (acceptLoss: [{field}])")
             }
-            None => repair.clone(),
+            None => advice.to_owned(),
         }
     }
 

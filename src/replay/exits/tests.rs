@@ -235,7 +235,12 @@ fn origin_is_followed_for_each_key_and_copies_only_must_not_displace_messages() 
     assert_eq!(replay.exits(), ["TargetDropsHead NeedsPace"]);
     assert_eq!(
         replay.sending("unbound", 1).exits(),
-        ["TargetAlternateExchange Unverified", "TargetDropsHead NeedsPace"]
+        [
+            "TargetAlternateExchange Unverified",
+            "NoDeadLetterExchange Unverified",
+            "ConsumersUnknown Unverified",
+            "TargetDropsHead NeedsPace"
+        ]
     );
 }
 
@@ -409,4 +414,19 @@ fn client_that_polls_gets_a_first_message() {
     let mut monitor = Replay::to(json!({"x-message-ttl": 10_000})).reporting("work", polled).monitor();
     let unused = QueueDepths::from([("work".to_owned(), QueueDepth::default())]);
     assert_eq!(monitor.permit(&unused, RunDepth::default(), Duration::ZERO), TargetPermit::Allows(1));
+}
+
+#[rstest]
+#[case::missing_exchange(Replay::to(json!({"x-dead-letter-exchange": "dlx"})), "declare that exchange, and bind \"dead\" to it")]
+#[case::missing_queue(Replay::to(routed_to("gone", json!({}))), "declare that queue")]
+#[case::unbound_key(by_exchange("direct", json!({}), &[]), "bind \"dead\" to it with that key")]
+fn repair_fits_the_fault_of_the_route(#[case] replay: Replay, #[case] repair: &str) {
+    assert_eq!(replay.monitor().exits().dropping().unwrap().repair, repair);
+}
+
+#[test]
+fn unknown_size_is_told_from_a_full_queue() {
+    let mut monitor = Replay::ordinary(json!({"x-max-length-bytes": 1_000_000})).monitor();
+    let permit = monitor.permit(&depths(&[("work", 5)]), RunDepth::default(), Duration::ZERO);
+    assert!(matches!(permit, TargetPermit::Unmeasured(_)), "{permit:?}");
 }

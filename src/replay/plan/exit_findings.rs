@@ -21,7 +21,10 @@ pub(crate) fn exit_findings(exits: &TargetExits, permit: &TargetPermit) -> Vec<P
                 message: why.clone(),
             });
         }
-        TargetPermit::Allows(_) | TargetPermit::Unsafe(_) | TargetPermit::End(_) => {}
+        TargetPermit::Allows(_)
+        | TargetPermit::Unmeasured(_)
+        | TargetPermit::Unsafe(_)
+        | TargetPermit::End(_) => {}
     }
     findings
 }

@@ -20,8 +20,16 @@ const HEADERS: [(&str, &str, &str); 10] = [
     ("x-error-message", "string", "Set by a consumer: the message of the error."),
     ("x-error-stack", "string", "Set by a consumer: the stack trace."),
     (header::ID, "string", "Set by a replay: an id by which consumers recognise duplicates."),
-    (header::COUNT, "integer", "Set by a replay: how often the message was replayed."),
-    (header::AT, "integer", "Set by a replay: its time, in milliseconds since 1970."),
+    (
+        header::COUNT,
+        "integer",
+        "Set by a replay: how often the message was replayed. A string with stringHeaders.",
+    ),
+    (
+        header::AT,
+        "integer",
+        "Set by a replay: its time, in milliseconds since 1970. A string with stringHeaders.",
+    ),
     (header::REQUEST, "string", "Set by a replay: its namespace and name."),
     ("x-redrive-origin-exchange", "string", "Set by a replay: the exchange of the original message."),
     ("x-redrive-origin-keys", "array", "Set by a replay: the routing keys of the original message."),

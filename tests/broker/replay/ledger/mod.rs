@@ -9,6 +9,7 @@ mod scenario;
 mod terminal;
 
 use std::fs;
+use std::sync::Mutex;
 
 use futures::{StreamExt, stream};
 use rstest::rstest;
@@ -34,11 +35,19 @@ async fn changing_targets_lose_no_message_and_results_are_true(#[values(V43, V40
     println!("seed {seed}, {rounds} rounds");
     let mut choices = Choices::new(seed);
     let scenarios = Vec::from_iter((0..rounds).map(|_| Scenario::draw(&mut choices)));
-    let play = |scenario| in_vhost(version, "ledger", async move |v| play(&v, scenario).await);
+    let faults = &Mutex::new(Vec::new());
+    let play = |scenario| {
+        in_vhost(version, "ledger", async move |v| {
+            let fault = play(&v, scenario).await.err();
+            faults.lock().unwrap().extend(fault);
+        })
+    };
     stream::iter(scenarios).for_each_concurrent(PARALLEL_ROUNDS, play).await;
+    let faults = faults.lock().unwrap();
+    assert!(faults.is_empty(), "{}", faults.join("\n\n"));
 }
 
-async fn play(v: &Vhost, scenario: Scenario) {
+async fn play(v: &Vhost, scenario: Scenario) -> Result<(), String> {
     scenario.declare(v).await;
     let consumer = Consumer::start(v, scenario.behaviour).await;
     let change = async |moment| match scenario.change {
@@ -60,8 +69,8 @@ async fn play(v: &Vhost, scenario: Scenario) {
     let (code, output) = replay.finish().await;
     let account = Account::read(v, consumer, live).await;
     println!("{scenario:?}: exit {code}, {}", account.describe());
-    if let Err(fault) = account.check(&scenario, code, &output) {
-        panic!("{fault}\n{scenario:?}\n{account:?}\n{output}");
-    }
     fs::remove_dir_all(directory(v)).unwrap();
+    account
+        .check(&scenario, code, &output)
+        .map_err(|fault| format!("{fault}\n{scenario:?}\n{account:?}\n{output}"))
 }

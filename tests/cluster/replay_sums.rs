@@ -75,7 +75,9 @@ async fn messages_that_another_replay_has_moved_since_the_plan_are_no_longer_in_
     world.until_phase("ten", "Completed").await;
     world.edit_replay("r", json!({"suspend": false})).await;
     let summary = summary(&world, "CompletedWithFailures").await;
-    assert_eq!(summary.message, "40 of 50 planned messages were moved; 10 no longer in the queue");
+    let counts = "40 of 50 planned messages were moved; 10 no longer in the queue";
+    let unverified = "whether some came back is unknown: the target has no consumer";
+    assert_eq!(summary.message, format!("{counts}; {unverified}"));
     world.leave().await;
 }
 

@@ -249,7 +249,8 @@ impl Scanner {
                 .map(|()| ReadCounts { read: sink.taken, ..ReadCounts::default() })
                 .map_err(ScanError::Failed)
         } else {
-            let (connection, is_quorum) = (&*self.connection, kind == QueueKind::Quorum);
+            let connection = &*self.connection;
+            let is_quorum = kind == QueueKind::Quorum;
             let consumer_timeout =
                 (is_quorum && self.broker.has_timeout_per_consumer()).then_some(CONSUMER_TIMEOUT);
             let read = QueueRead {

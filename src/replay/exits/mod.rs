@@ -180,7 +180,7 @@ pub(crate) fn list_exits(vhost: &VhostState, query: &ExitQuery, messages: &Outgo
             exit.effect = ExitEffect::Accepted;
         }
     }
-    // Originals are the last copy, so they must stay whatever the user has accepted. A refused one is published again.
+    // Originals are the last copy, so `acceptLoss` does not apply to their queue. A refused original is retried.
     for exit in listed.exits.iter_mut().filter(|exit| query.originals_queue.as_ref() == Some(&exit.queue)) {
         if exit.check != REFUSING_LIMIT_CHECK {
             exit.effect = ExitEffect::Drops;

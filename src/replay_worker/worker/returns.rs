@@ -131,7 +131,8 @@ impl Worker<'_> {
         let at_least = if before.is_some() { at_least.max(DEPTH_INTERVAL) } else { at_least };
         self.report_waiting(format!("waiting {} for messages that come back", span(at_least)));
         let mut drain = TargetDrain::new(before.unwrap_or_default().unsigned_abs());
-        let (began, mut delay) = (Instant::now(), at_least);
+        let began = Instant::now();
+        let mut delay = at_least;
         loop {
             if self.is_over_within(delay).await {
                 return None;

@@ -50,7 +50,8 @@ impl Worker<'_> {
             match pace.decide(target, &self.pace_limit(), began.elapsed()) {
                 AdaptiveStep::Wait(time) => delay = time,
                 AdaptiveStep::Move(round) => {
-                    let (size, rate) = (round.messages.len(), round.per_second);
+                    let size = round.messages.len();
+                    let rate = round.per_second;
                     let before = self.progress.update(|progress| progress.replayed);
                     tracing::info!(
                         size,

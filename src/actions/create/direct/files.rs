@@ -140,7 +140,8 @@ impl DirectReplayPart {
         planned.into_iter().for_each(|fingerprint| *missing.entry(fingerprint).or_insert(0_u64) += 1);
         let missing = Arc::new(Mutex::new(missing));
         let write = {
-            let (mut file, missing) = (file.clone(), missing.clone());
+            let mut file = file.clone();
+            let missing = missing.clone();
             move |message: &ExportedMessage| {
                 let mut missing = missing.lock().unwrap_or_else(PoisonError::into_inner);
                 if let Some(count) =

@@ -1268,6 +1268,10 @@ spec:
                     maxItems: 11
                     type: array
                     x-kubernetes-list-type: atomic
+                  incomplete:
+                    description: Why the read has missed messages, or may have. The counts are then lower bounds.
+                    maxLength: 1024
+                    type: string
                   messages:
                     description: The dead letters, except those of other work queues that share the queue.
                     format: int64

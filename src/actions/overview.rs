@@ -117,10 +117,12 @@ pub(crate) fn shared_queue(pipeline: &RetryPipeline) -> Option<&QueueDepth> {
     dead_letter_queue(pipeline).filter(|_| is_shared)
 }
 
-/// In a shared queue only a current survey knows which dead letters are the pipeline's.
+/// In a shared queue only a current and complete survey knows which dead letters are the pipeline's.
 pub(crate) fn own_share(pipeline: &RetryPipeline) -> Option<i64> {
-    let (survey, queue) = (pipeline.status.as_ref()?.dead_letters.as_ref()?, shared_queue(pipeline)?);
-    survey.messages.filter(|own| survey.depth == queue.total() && *own <= queue.total())
+    let survey = pipeline.status.as_ref()?.dead_letters.as_ref()?;
+    let queue = shared_queue(pipeline)?;
+    let is_exact = survey.depth == queue.total() && survey.incomplete.is_none();
+    survey.messages.filter(|own| is_exact && *own <= queue.total())
 }
 
 pub(crate) fn dead_letters(pipeline: &RetryPipeline) -> Option<i64> {

@@ -123,6 +123,18 @@ impl ReadCoverage {
         }
     }
 
+    /// All reasons as one string; `None` without a gap.
+    pub(crate) fn describe_gaps(&self) -> Option<String> {
+        let reasons = self.gaps().iter().map(ToString::to_string);
+        reasons.reduce(|all, next| format!("{all}; {next}"))
+    }
+
+    /// Whether other clients may hold messages that the read has not seen.
+    pub(crate) fn may_miss_held_messages(&self) -> bool {
+        use CoverageGap::{Held, HeldNotReported, OtherConsumers};
+        self.gaps().iter().any(|gap| matches!(gap, Held(_) | OtherConsumers | HeldNotReported))
+    }
+
     /// The number of messages that the read has certainly missed.
     pub(crate) fn missed(&self) -> u64 {
         self.gaps().iter().filter_map(|gap| gap.messages()).sum()
@@ -228,6 +240,12 @@ mod tests {
     ) {
         let counts = ReadCounts { ready_at_start: 60, read: 60, ..ReadCounts::default() };
         assert_eq!(ReadCoverage::of_queue(counts, OtherClients { unacknowledged, consumers }), expected);
+    }
+
+    #[test]
+    fn unreported_count_may_hide_held_messages_but_expiry_hides_none() {
+        assert!(Unknown(vec![HeldNotReported]).may_miss_held_messages());
+        assert!(!Partial(vec![ExpiredOrTaken(2)]).may_miss_held_messages());
     }
 
     #[test]

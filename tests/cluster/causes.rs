@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use kube::api::{Patch, PatchParams};
 use lapin::BasicProperties;
+use lapin::options::BasicRejectOptions;
 use lapin::types::{AMQPValue, FieldTable};
 use redrive::api::DeadLetterSurvey;
 use redrive::ops::metrics::MetricsFormat;
@@ -142,21 +143,58 @@ async fn the_status_reports_why_a_queue_is_not_read() {
 }
 
 #[tokio::test]
+async fn survey_reports_the_messages_that_another_client_holds() {
+    let spec = json!({"deadLetter": {"queueType": "classic", "survey": false}});
+    let world = world("survey-held", spec).await;
+    let wire = Wire::open(&world).await;
+    wire.publish("", DLQ, numbered(0..3)).await;
+    let held = wire.poll(DLQ).await.unwrap().unwrap();
+    world.edit("orders", json!({"deadLetter": {"survey": true}})).await;
+    let survey = until_survey(&world, |survey| survey.messages.is_some()).await;
+    assert_eq!(survey.messages, Some(2));
+    assert!(
+        survey.incomplete.unwrap().starts_with("1 message was not read, because another client holds it")
+    );
+    held.acker.reject(BasicRejectOptions { requeue: true }).await.unwrap();
+    assert_eq!(until_survey(&world, |survey| survey.incomplete.is_none()).await.messages, Some(3));
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn survey_that_began_before_an_edit_is_not_recorded() {
+    let world = world("survey-stale", json!({"deadLetter": {"survey": false}})).await;
+    let wire = Wire::open(&world).await;
+    wire.publish("", DLQ, numbered(0..4_000)).await;
+    world.edit("orders", json!({"deadLetter": {"survey": true}})).await;
+    until_survey_reads(&world, &wire, 4_000).await;
+    world.edit("orders", json!({"deadLetter": {"survey": false}})).await;
+    wire.publish("", DLQ, numbered(4_000..4_001)).await;
+    world.until("orders", "has no survey", |one| one.status.as_ref().unwrap().dead_letters.is_none()).await;
+    world.edit("orders", json!({"deadLetter": {"survey": true}})).await;
+    assert_eq!(until_survey(&world, |survey| survey.messages.is_some()).await.messages, Some(4_001));
+    world.leave().await;
+}
+
+async fn until_survey_reads(world: &World, wire: &Wire, depth: usize) {
+    eventually("the survey reads", async || {
+        if wire.ready(DLQ).await != depth {
+            return Ok(());
+        }
+        // A whole survey can pass between two checks. Without its result the operator repeats it.
+        let removal = Patch::Merge(json!({"status": {"deadLetters": null}}));
+        world.pipelines().patch_status("orders", &PatchParams::default(), &removal).await.unwrap();
+        Err("no message is held".to_owned())
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_survey_yields_to_a_replay_and_keeps_the_order() {
     let world = world("survey-yields", json!({"deadLetter": {"survey": false}})).await;
     let wire = Wire::open(&world).await;
     wire.publish("", DLQ, numbered(0..8_000)).await;
     world.edit("orders", json!({"deadLetter": {"survey": true}})).await;
-    let is_read = async || match wire.ready(DLQ).await {
-        8_000 => {
-            // A whole survey can pass between two checks. Without its result the operator repeats it.
-            let removal = Patch::Merge(json!({"status": {"deadLetters": null}}));
-            world.pipelines().patch_status("orders", &PatchParams::default(), &removal).await.unwrap();
-            Err("no message is held".to_owned())
-        }
-        _ => Ok(()),
-    };
-    eventually("the survey reads", is_read).await;
+    until_survey_reads(&world, &wire, 8_000).await;
     world
         .replay("r", json!({"select": {"limit": 5, "scanLimit": 8_000}, "guard": {"waitForReturns": "0s"}}))
         .await;

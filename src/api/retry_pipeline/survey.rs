@@ -18,6 +18,10 @@ pub struct DeadLetterSurvey {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1_024))]
     pub not_surveyed: Option<String>,
+    /// Why the read has missed messages, or may have. The counts are then lower bounds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1_024))]
+    pub incomplete: Option<String>,
     /// The dead letters, except those of other work queues that share the queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub messages: Option<i64>,

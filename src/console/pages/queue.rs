@@ -97,6 +97,7 @@ fn results(
                 None => {
                     @if let Some(survey) = survey.filter(|_| search.filter.from.is_empty()) {
                         p.muted { "The operator found these causes " (ago(Some(seconds(&survey.surveyed)))) ". The search does not apply to them." }
+                        @if let Some(why) = &survey.incomplete { p.notice { "In that read, " (why) "." } }
                         (lists::surveyed_causes(search, &survey.causes, notes))
                     } @else if status.is_some() && search.may_replay.is_ok() {
                         p.muted { "The plan of a replay lists the causes too, before any message moves." }

@@ -8,6 +8,7 @@ use crate::api::conditions::shortened;
 use crate::api::{
     self, CauseCount, DeadLetterSurvey, InventoryState, ObjectKind, RetryPipeline, Time, buckets, timestamp,
 };
+use crate::replay::coverage::ReadCoverage;
 use crate::replay::sketch::TopValues;
 use crate::replay::statistics::MessageHistogram;
 
@@ -51,8 +52,8 @@ pub(super) fn decide(
         let last_attempt = pipeline.recovery_status().and_then(|status| status.last_attempt.as_ref());
         let was_replayed =
             last_replay.map(|replay| &replay.finished).max(last_attempt) > Some(&last.surveyed);
-        is_over(&last.surveyed, interval)
-            && (last.depth != depth || last.not_surveyed.is_some() || has_expired || was_replayed)
+        let has_gaps = last.not_surveyed.is_some() || last.incomplete.is_some();
+        is_over(&last.surveyed, interval) && (last.depth != depth || has_gaps || has_expired || was_replayed)
     });
     if is_due { SurveyStep::Read(depth) } else { SurveyStep::Nothing }
 }
@@ -83,30 +84,31 @@ pub(super) struct SurveyResult {
     pub(super) histogram: MessageHistogram,
     /// The queue's message TTL, in milliseconds.
     pub(super) retention: Option<i64>,
+    pub(super) coverage: ReadCoverage,
 }
 
-/// The status after a survey, or after the reason why the queue was not read. If that reason is the same as before,
-/// so is the status.
+/// The status after a survey, or after the reason why the queue was not read. A refusal or an incomplete read that
+/// repeats the last one does not change the status.
 pub(super) fn status(
     last: Option<&DeadLetterSurvey>,
     result: Result<SurveyResult, String>,
     depth: i64,
     now: Time,
 ) -> DeadLetterSurvey {
-    let (not_surveyed, messages, oldest, retention, top_cause, causes, error_types) = Default::default();
     let empty = DeadLetterSurvey {
         surveyed: now,
         depth,
-        not_surveyed,
-        messages,
+        not_surveyed: None,
+        incomplete: None,
+        messages: None,
         work_queue_unknown: None,
-        oldest,
-        retention,
-        top_cause,
-        causes,
-        error_types,
+        oldest: None,
+        retention: None,
+        top_cause: None,
+        causes: Vec::new(),
+        error_types: Vec::new(),
     };
-    let SurveyResult { messages, unknown, histogram, retention } = match result.map_err(shortened) {
+    let SurveyResult { messages, unknown, histogram, retention, coverage } = match result.map_err(shortened) {
         Ok(result) => result,
         Err(why) => {
             let same = last.filter(|last| last.not_surveyed.as_ref() == Some(&why));
@@ -122,9 +124,12 @@ pub(super) fn status(
     let causes: Vec<_> =
         histogram.causes.iter().take(MAX_LISTED).map(CauseCount::from).map(with_since).collect();
     let share = |cause: &CauseCount| {
-        format!("{} ({}%)", cause.summary, cause.count.unsigned_abs() * 100 / messages.max(1))
+        let percent = cause.count.unsigned_abs() * 100 / messages.max(1);
+        let base = if coverage.is_complete() { "" } else { " of those read" };
+        format!("{} ({percent}%{base})", cause.summary)
     };
-    DeadLetterSurvey {
+    let survey = DeadLetterSurvey {
+        incomplete: coverage.describe_gaps().map(shortened),
         messages: i64::try_from(messages).ok(),
         work_queue_unknown: i64::try_from(unknown).ok().filter(|count| *count > 0),
         oldest: histogram.oldest.and_then(timestamp).map(Time),
@@ -133,7 +138,12 @@ pub(super) fn status(
         causes,
         error_types: buckets(&most_frequent(histogram.error_types)),
         ..empty
-    }
+    };
+    let is_repeated = |last: &&DeadLetterSurvey| {
+        last.incomplete.is_some()
+            && **last == DeadLetterSurvey { surveyed: last.surveyed.clone(), ..survey.clone() }
+    };
+    last.filter(is_repeated).cloned().unwrap_or(survey)
 }
 
 fn most_frequent(mut types: TopValues) -> TopValues {
@@ -150,6 +160,7 @@ mod tests {
 
     use super::SurveyStep::{Clear, Nothing, Read};
     use super::*;
+    use crate::replay::coverage::CoverageGap;
 
     const NOW: &str = "2026-01-01T12:00:00Z";
 
@@ -185,6 +196,7 @@ mod tests {
     #[case::changed(last("11:55:00"), Some(8), Read(8))]
     #[case::too_early(last("11:55:01"), Some(8), Nothing)]
     #[case::refused_before(old(&json!({"notSurveyed": "-"})), Some(7), Read(7))]
+    #[case::incomplete_before(old(&json!({"incomplete": "-"})), Some(7), Read(7))]
     #[case::oldest_has_expired(old(&json!({"oldest": "2026-01-01T10:00:00Z", "retention": "2h"})), Some(7), Read(7))]
     #[case::oldest_is_kept(old(&json!({"oldest": "2026-01-01T10:00:00Z", "retention": "3h"})), Some(7), Nothing)]
     #[case::replayed_since(replayed("11:30:00"), Some(7), Read(7))]
@@ -211,6 +223,27 @@ mod tests {
         json_patch::merge(&mut pipeline, &change);
         let pipeline = serde_json::from_value(pipeline).unwrap();
         assert_eq!(decide(&pipeline, depth, Duration::from_secs(300), NOW.parse().unwrap()), step);
+    }
+
+    fn survey_at(second: i64, last: Option<&DeadLetterSurvey>, coverage: ReadCoverage) -> DeadLetterSurvey {
+        let histogram = MessageHistogram::default();
+        let result = SurveyResult { messages: 3, unknown: 0, histogram, retention: None, coverage };
+        status(last, Ok(result), 7, Time(Timestamp::from_second(second).unwrap()))
+    }
+
+    #[test]
+    fn survey_that_misses_messages_gives_the_reason_and_is_written_once() {
+        let held = || ReadCoverage::Partial(vec![CoverageGap::Held(4)]);
+        let first = survey_at(1, None, held());
+        assert!(
+            first
+                .incomplete
+                .as_ref()
+                .unwrap()
+                .starts_with("4 messages were not read, because another client")
+        );
+        assert_eq!(survey_at(2, Some(&first), held()), first);
+        assert_eq!(survey_at(3, Some(&first), ReadCoverage::Complete).incomplete, None);
     }
 
     #[test]

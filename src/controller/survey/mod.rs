@@ -23,7 +23,7 @@ use crate::api::conditions::now;
 use crate::api::{DeadLetterSurvey, RetryPipeline};
 use crate::broker::BrokerError;
 use crate::broker::replay::queue_read::ScanError;
-use crate::broker::replay::scanner::{MessageVisitor, Scanner};
+use crate::broker::replay::scanner::{CoveredScan, MessageVisitor, Scanner};
 use crate::replay::failure;
 use crate::replay::message::Message;
 use crate::replay::pipeline_queues::PipelineQueues;
@@ -148,15 +148,16 @@ async fn scan(
     }
     let queues = scanner.preflight().with_routes(&PipelineQueues::of(checked), &checked.dlq).await?;
     let statistics = MessageStatistics::new(queues.clone(), &[], now().0.as_millisecond().unsigned_abs());
-    let counter = scanner
-        .scan(2 * MAX_MESSAGES, stop, SurveyCounter { queues, statistics, messages: 0, unknown: 0 })
-        .await?;
+    let counter = SurveyCounter { queues, statistics, messages: 0, unknown: 0 };
+    let CoveredScan { visitor: counter, coverage, .. } =
+        scanner.scan_with_coverage(2 * MAX_MESSAGES, stop, counter).await?;
     let retention = queue.and_then(|queue| queue.message_ttl);
     Ok(SurveyResult {
         messages: counter.messages,
         unknown: counter.unknown,
         histogram: counter.statistics.histogram(),
         retention,
+        coverage,
     })
 }
 
@@ -178,11 +179,14 @@ impl MessageVisitor for SurveyCounter {
     }
 }
 
-/// After a failure the next check repeats a removal, and the next survey writes its own result.
+/// Writes only while the spec is the one that the survey began with: an edit can turn surveys off, or name another
+/// queue. After a failure the next check repeats a removal, and the next survey writes its own result.
 async fn write(pipeline: &RetryPipeline, survey: Option<DeadLetterSurvey>, context: &Context) {
     let removal = || json!({"op": "remove", "path": "/status/deadLetters"});
     let step = survey.map_or_else(removal, |survey| set("deadLetters", &json!(survey)));
-    if let Err(error) = patch_status(&context.client, pipeline, true, vec![step], true).await {
+    let same_spec =
+        json!({"op": "test", "path": "/metadata/generation", "value": pipeline.metadata.generation});
+    if let Err(error) = patch_status(&context.client, pipeline, true, vec![same_spec, step], true).await {
         tracing::info!(namespace = pipeline.namespace(), name = pipeline.name_any(), %error, "the survey can't be recorded");
     }
 }

@@ -91,8 +91,8 @@ impl Management {
         }
     }
 
-    /// The counts of a passive declaration, for a user without a permission on the queue; `None` if it does not exist.
-    /// They are some seconds old.
+    /// The counts of a passive declaration, for a user without a permission on the queue; `None` if it does not exist,
+    /// or the statistics lack it. They are some seconds old.
     pub(super) async fn listed_counts(
         &self,
         vhost: &str,
@@ -100,8 +100,9 @@ impl Management {
     ) -> Result<Option<PassiveDeclaration>, BrokerError> {
         let (totals, consumers) =
             futures::try_join!(self.queue_totals(vhost, queue), self.consumers_of(vhost, queue))?;
-        Ok(totals.zip(consumers).map(|(totals, consumers)| PassiveDeclaration {
-            ready: u32::try_from(totals.totals.ready.unwrap_or_default()).unwrap_or(u32::MAX),
+        let ready = totals.and_then(|totals| totals.totals.ready);
+        Ok(ready.zip(consumers).map(|(ready, consumers)| PassiveDeclaration {
+            ready: u32::try_from(ready).unwrap_or(u32::MAX),
             consumers: u32::try_from(consumers.len()).unwrap_or(u32::MAX),
         }))
     }

@@ -16,7 +16,7 @@ use super::replayed_queue::ReplayedQueue;
 use crate::broker::amqp::{self, PassiveDeclaration};
 use crate::broker::{BrokerError, Management, ReadingConnection};
 use crate::replay::engine::TargetQueueState;
-use crate::replay::exits::QueueDepth;
+use crate::replay::exits::{QueueDepth, QueueDepths};
 
 /// How long the broker may take to put back what a lost connection held.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -44,6 +44,13 @@ pub(crate) async fn may_have_consumers(from: &ReplayedQueue, queue: &str) -> Res
     Ok(amqp::declared(&connection, endpoint, vhost, queue)
         .await?
         .is_none_or(|declared| declared.consumers > 0))
+}
+
+enum CountedQueue {
+    Counted(QueueDepth),
+    Missing,
+    /// Its node is down, or the statistics lack it.
+    Unknown,
 }
 
 /// Counts by passive declarations, on a channel of its own: a missing queue closes it.
@@ -137,42 +144,45 @@ impl QueueCounter {
     pub(super) async fn count_queues(&self) -> Result<(u64, Option<TargetQueueState>), BrokerError> {
         let ready = self.ready().await?;
         let Some(target) = &self.target else { return Ok((ready, None)) };
-        let state = match self.count_other(target).await {
-            Ok(Some(QueueDepth { ready, consumers, .. })) => TargetQueueState { ready, consumers },
-            Ok(None) => TargetQueueState::MISSING,
-            Err(error) if is_node_down(&error) => {
-                tracing::warn!(%error, "the target counts as empty and without consumers");
+        let state = match self.count_any(target).await? {
+            CountedQueue::Counted(QueueDepth { ready, consumers, .. }) => {
+                TargetQueueState { ready, consumers }
+            }
+            CountedQueue::Missing => TargetQueueState::MISSING,
+            CountedQueue::Unknown => {
+                tracing::warn!(target, "the target can't be counted, and is treated as having no consumer");
                 TargetQueueState { ready: 0, consumers: 0 }
             }
-            Err(error) => return Err(error),
         };
         Ok((ready, Some(state)))
     }
 
-    /// The counts of any queue. `None` if it is missing, or its node is down.
-    pub(super) async fn depth(&self, queue: &str) -> Result<Option<QueueDepth>, BrokerError> {
-        match self.count_other(queue).await {
-            Err(error) if is_node_down(&error) => Ok(None),
-            counted => counted,
+    /// The counts of the queues that exist and can be counted.
+    pub(super) async fn depths(&self, queues: &BTreeSet<String>) -> Result<QueueDepths, BrokerError> {
+        let mut depths = QueueDepths::new();
+        for queue in queues {
+            if let CountedQueue::Counted(depth) = self.count_any(queue).await? {
+                depths.insert(queue.clone(), depth);
+            }
         }
+        Ok(depths)
     }
 
     /// Counts a queue on which the user may have no permission.
-    async fn count_other(&self, queue: &str) -> Result<Option<QueueDepth>, BrokerError> {
+    async fn count_any(&self, queue: &str) -> Result<CountedQueue, BrokerError> {
         let is_forbidden = self.forbidden.lock().await.contains(queue);
         if !is_forbidden {
             match self.count(queue).await {
+                Ok(Some((ready, consumers))) => {
+                    return Ok(CountedQueue::Counted(QueueDepth { ready, consumers, is_delayed: false }));
+                }
+                Ok(None) => return Ok(CountedQueue::Missing),
                 Err(error @ BrokerError::Forbidden { .. }) => {
                     tracing::info!(%error, queue, "counting the queue through the management API");
                     self.forbidden.lock().await.insert(queue.to_owned());
                 }
-                counted => {
-                    return Ok(counted?.map(|(ready, consumers)| QueueDepth {
-                        ready,
-                        consumers,
-                        is_delayed: false,
-                    }));
-                }
+                Err(error) if is_node_down(&error) => return Ok(CountedQueue::Unknown),
+                Err(error) => return Err(error),
             }
         }
         let management = match self.management.get() {
@@ -183,9 +193,13 @@ impl QueueCounter {
             }
         };
         let listed = management.listed_counts(&self.from.vhost, queue).await?;
-        let PassiveDeclaration { ready, consumers } =
-            listed.unwrap_or(PassiveDeclaration { ready: 0, consumers: 0 });
-        Ok(Some(QueueDepth { ready: ready.into(), consumers: consumers.into(), is_delayed: true }))
+        Ok(listed.map_or(CountedQueue::Unknown, |PassiveDeclaration { ready, consumers }| {
+            CountedQueue::Counted(QueueDepth {
+                ready: ready.into(),
+                consumers: consumers.into(),
+                is_delayed: true,
+            })
+        }))
     }
 
     async fn ready(&self) -> Result<u64, BrokerError> {

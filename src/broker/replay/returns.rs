@@ -63,12 +63,15 @@ impl ReturnTracker {
 
     /// Why a read of the scanner's queue may have missed returns.
     pub(crate) fn gap(&self, scanner: &Scanner, coverage: &ReadCoverage) -> Option<String> {
-        // Messages expire at the head of a queue, and returns are at its end.
-        let hides_returns =
-            |gap: &CoverageGap| matches!(gap, CoverageGap::Held(_) | CoverageGap::OtherConsumers);
         let queue = &scanner.queue.as_ref()?.name;
-        let other_client =
-            coverage.gaps().iter().any(hides_returns).then(|| format!("another client reads {queue}"));
+        // Messages expire at the head of a queue, and returns are at its end.
+        let other_client = coverage.may_miss_held_messages().then(|| {
+            if coverage.gaps().contains(&CoverageGap::HeldNotReported) {
+                format!("the broker does not report whether another client holds messages of {queue}")
+            } else {
+                format!("another client reads {queue}")
+            }
+        });
         self.unreachable_end(scanner).or(other_client)
     }
 

@@ -5,6 +5,7 @@
 //! the current depths into the number of messages that may move.
 
 mod dead_letters;
+mod delay_queues;
 mod monitor;
 mod outgoing;
 mod pace;
@@ -19,6 +20,7 @@ mod vhost;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+pub(crate) use self::delay_queues::DelayQueueCounts;
 pub(crate) use self::monitor::{RunDepth, TargetMonitor, TargetPermit, UnverifiedExits};
 pub(crate) use self::outgoing::{MessageSize, OutgoingMessages};
 pub(crate) use self::pace::{PaceRule, QueueDepth, QueueDepths};

@@ -31,8 +31,12 @@ impl Replay {
             has_own_retries: true,
             ..ExitQuery::for_storage("work")
         };
-        let (observed, messages, statistics) = Default::default();
-        let replay = Self { observed, query, messages, statistics };
+        let replay = Self {
+            observed: Default::default(),
+            query,
+            messages: Default::default(),
+            statistics: Default::default(),
+        };
         replay.queue("dead", json!({})).queue("work", work).sending("key", 1_000).consumed(0.0)
     }
 
@@ -132,8 +136,12 @@ impl Replay {
 }
 
 fn outgoing(key: &str, size: usize) -> Outgoing {
-    let (exchange, routing_key) = ("in".to_owned(), key.to_owned());
-    Outgoing { exchange, routing_key, properties: Properties::default(), body: vec![0; size] }
+    Outgoing {
+        exchange: "in".to_owned(),
+        routing_key: key.to_owned(),
+        properties: Properties::default(),
+        body: vec![0; size],
+    }
 }
 
 fn depths(ready: &[(&str, u64)]) -> QueueDepths {

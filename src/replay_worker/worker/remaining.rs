@@ -107,8 +107,9 @@ impl Worker<'_> {
             };
             let remaining =
                 RemainingMessages::new(&checklist.lock(), self.task.classifier(scanner.frame_max())?, fence);
-            let by_reason = scanner.scan(limit, stop, remaining).await?.by_reason;
-            Ok(FoundMessages { by_reason, is_complete: queue.ready <= Some(limit) })
+            let scan = scanner.scan_with_coverage(limit, stop, remaining).await?;
+            let is_complete = queue.ready <= Some(limit) && !scan.coverage.may_miss_held_messages();
+            Ok(FoundMessages { by_reason: scan.visitor.by_reason, is_complete })
         };
         let found = scan.await;
         scanner.close().await;

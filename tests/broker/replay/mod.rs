@@ -2,6 +2,7 @@
 //!
 //! Every test runs in a vhost of its own. `T` with a number is the case of tests/cases/README.md.
 
+mod archive;
 mod asked;
 mod command;
 mod guards;

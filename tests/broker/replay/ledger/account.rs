@@ -84,6 +84,10 @@ impl Account {
         ensure!(!pushed_out, "the replay has pushed live messages out of the target");
         let moved = &BTreeSet::from_iter(0..DEAD_LETTERS) - &self.stayed;
         ensure!(self.archived == moved, "the archive does not have exactly the moved messages");
+        ensure!(
+            !scenario.must_complete() || self.stayed.is_empty(),
+            "the replay was refused or stopped needlessly"
+        );
         self.check_result(code, output, &lost)
     }
 

@@ -34,7 +34,8 @@ async fn changing_targets_lose_no_message_and_results_are_true(#[values(V43, V40
         usize::try_from(variable("REDRIVE_SOAK_STEPS", 0) / 4).unwrap().max(2 * TargetSetting::ALL.len());
     println!("seed {seed}, {rounds} rounds");
     let mut choices = Choices::new(seed);
-    let scenarios = Vec::from_iter((0..rounds).map(|_| Scenario::draw(&mut choices)));
+    let mut scenarios = Vec::from_iter((0..rounds).map(|_| Scenario::draw(&mut choices)));
+    scenarios.extend(TargetSetting::ALL.iter().copied().map(Scenario::healthy));
     let faults = &Mutex::new(Vec::new());
     let play = |scenario| {
         in_vhost(version, "ledger", async move |v| {
@@ -65,6 +66,9 @@ async fn play(v: &Vhost, scenario: Scenario) -> Result<(), String> {
         let has_moved = || audit.metadata().is_ok_and(|file| file.len() > 0);
         eventually("the replay moves or stops", async || has_moved() || replay.has_stopped()).await;
         change(Moment::Run).await;
+    }
+    if scenario.must_complete() {
+        replay.wait_for_end().await;
     }
     let (code, output) = replay.finish().await;
     let account = Account::read(v, consumer, live).await;

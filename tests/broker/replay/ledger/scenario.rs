@@ -74,6 +74,29 @@ impl Scenario {
                 && (self.has_behaviour(Behaviour::Stalls) || self.has_behaviour(Behaviour::Slow))
     }
 
+    /// Whether the target and its consumer give no reason to refuse, pause or stop the replay.
+    pub(super) fn must_complete(&self) -> bool {
+        let is_healthy =
+            |behaviour| matches!(behaviour, Behaviour::Acknowledges | Behaviour::AutoAcknowledges);
+        let keeps_messages = |setting| setting != TargetSetting::Unbound;
+        let change_is_harmless = match self.change {
+            _ if self.moment == Moment::Never => true,
+            Change::Setting(setting) => keeps_messages(setting),
+            Change::Behaviour(behaviour) => is_healthy(behaviour),
+        };
+        is_healthy(self.behaviour) && keeps_messages(self.setting) && change_is_harmless
+    }
+
+    /// A consumer that handles every message, and a target that never changes.
+    pub(super) fn healthy(setting: TargetSetting) -> Self {
+        Self {
+            setting,
+            behaviour: Behaviour::Acknowledges,
+            moment: Moment::Never,
+            change: Change::Setting(setting),
+        }
+    }
+
     pub(super) async fn declare(&self, v: &Vhost) {
         v.queue(DLQ, Classic, []).await;
         v.queue(WORK, Classic, []).await;

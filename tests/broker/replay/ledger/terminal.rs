@@ -72,6 +72,11 @@ impl TerminalReplay {
         self.has_ended() || WAITS.iter().any(|state| self.text().contains(state))
     }
 
+    /// A pace that protects the target may pause the replay for a while.
+    pub(super) async fn wait_for_end(&mut self) {
+        eventually("the replay ends by itself", async || self.has_ended()).await;
+    }
+
     /// Interrupts a replay that waits. Returns the exit code, and the output on one line.
     pub(super) async fn finish(mut self) -> (i32, String) {
         eventually("the replay ends or waits", async || self.has_stopped()).await;

@@ -126,6 +126,14 @@ mod tests {
     }
 
     #[test]
+    fn released_notes_open_whole() {
+        let stored: serde_json::Value =
+            serde_yaml::from_str(include_str!("../../tests/released/8379fc7/cause-notes.yaml")).unwrap();
+        let set: CauseNoteSet = serde_json::from_value(stored.clone()).unwrap();
+        assert_eq!(serde_json::json!(set.spec), stored["spec"]);
+    }
+
+    #[test]
     fn full_set_refuses_only_a_new_note() {
         let mut notes: Vec<_> = (0..MAX_NOTES).map(|cause| note(&cause.to_string(), "old")).collect();
         let (new, seen) = (note("new", "text"), revision(&notes[0]));

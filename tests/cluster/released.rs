@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::mem::discriminant;
 use std::path::Path;
 
-use kube::ResourceExt;
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Patch, PatchParams};
+use kube::{Api, ResourceExt};
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
 use reqwest::Method;
@@ -15,7 +16,7 @@ use serde_json::{Value, json};
 
 use crate::inspect::run;
 use crate::support::amqp::Wire;
-use crate::support::replays::moved;
+use crate::support::replays::{DLQ, SOURCE, moved};
 use crate::support::world::{World, describe};
 use crate::support::{eventually, kubernetes};
 
@@ -196,7 +197,7 @@ fn assert_kept(released: &Value, output: &Value, path: &str, varying: &[&str]) {
 }
 
 #[tokio::test]
-async fn dead_letters_of_the_last_release_keep_their_outputs_and_their_planned_replay_starts() {
+async fn dead_letters_of_f263f3a_keep_their_outputs_and_their_planned_replay_starts() {
     let mut world = World::for_replays("released-replay").await;
     let namespace = world.namespace.clone();
     let parse = |text: &str| serde_yaml::from_str::<Value>(&text.replace("released-43", &namespace)).unwrap();
@@ -253,5 +254,40 @@ async fn dead_letters_of_the_last_release_keep_their_outputs_and_their_planned_r
     assert_eq!(moved(&replay), 3);
     assert_kept(&planned["status"]["plan"], &json!(replay.status.unwrap().plan), "", &[]);
     world.until_messages(&[("none.queue", 3), ("none.queue.dlq", 0)]).await;
+    world.leave().await;
+}
+
+#[tokio::test]
+async fn exact_plan_of_8379fc7_starts_with_its_edit_and_leaves_later_messages() {
+    let mut world = World::for_replays("released-exact").await;
+    world.start();
+    let spec = json!({
+        "retry": {"mode": "None", "delays": null},
+        "deadLetter": {"parkingLot": true},
+        "replayPolicy": {"allowEdit": true, "allowBody": true},
+    });
+    world.create_ready("orders", spec).await;
+    world.stop().await;
+    let wire = Wire::open(&world).await;
+    let message = |id: &str| BasicProperties::default().with_delivery_mode(2).with_message_id(id.into());
+    let messages = ["m0", "later", "m1", "m2"].map(message).to_vec();
+    wire.publish_with_body("", DLQ, messages, br#"{"tenant":"old"}"#).await;
+
+    let parse = |text| serde_yaml::from_str::<Value>(text).unwrap();
+    let planned = parse(include_str!("../released/8379fc7/planned-edit.yaml"));
+    world.replay("edited", planned["spec"].clone()).await;
+    let status = Patch::Merge(json!({"status": planned["status"]}));
+    let replay = world.replays().patch_status("edited", &PatchParams::default(), &status).await.unwrap();
+    let mut stored = parse(include_str!("../released/8379fc7/planned-edit-fingerprints.yaml"));
+    stored["metadata"] = json!({"name": format!("redrive-plan-{}", replay.uid().unwrap())});
+    let config_maps = Api::<ConfigMap>::namespaced(world.client.clone(), &world.namespace);
+    config_maps.create(&Default::default(), &serde_json::from_value(stored).unwrap()).await.unwrap();
+
+    world.start();
+    world.edit_replay("edited", json!({"suspend": false})).await;
+    let replay = world.until_phase("edited", "Completed").await;
+    assert_kept(&planned["status"]["plan"], &json!(replay.status.unwrap().plan), "", &[]);
+    world.until_messages(&[(SOURCE, 3), (DLQ, 1), ("orders.queue.dlq.parking", 3)]).await;
+    assert!(wire.drain(SOURCE).await.iter().all(|message| message.data == br#"{"tenant":"new"}"#));
     world.leave().await;
 }

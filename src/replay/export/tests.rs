@@ -93,6 +93,7 @@ fn incomplete_line_is_refused(#[case] from: &str, #[case] to: &str, #[case] reas
 #[rstest]
 #[case::export(include_str!("../../../tests/released/8379fc7/export.jsonl"), LineIntegrity::Unchanged)]
 #[case::archive(include_str!("../../../tests/released/8379fc7/discard.archive.jsonl"), LineIntegrity::Unchanged)]
+#[case::edit(include_str!("../../../tests/released/8379fc7/edit.archive.jsonl"), LineIntegrity::Unchanged)]
 #[case::first_format(include_str!("../../../tests/released/f263f3a/export.jsonl"), LineIntegrity::WithoutFingerprint)]
 fn released_file_passes_the_check(#[case] file: &str, #[case] integrity: LineIntegrity) {
     let mut reader = ExportReader::new(1, false);

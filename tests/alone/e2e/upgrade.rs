@@ -63,8 +63,6 @@ async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade(
     // Builds the new image now: the replay below would end during the build.
     node::image();
     let world = World::new("upgrade").await;
-    // That release lacks this CRD, so the upgrade must create it.
-    kubectl::say(&["delete", "crd", "causenotesets.redrive.dev", "--ignore-not-found"]);
     let old_image = node::image_of(&format!("{released}/redrive"));
     let release = Release::install_chart(&world, &format!("{released}/charts/redrive"), &old_image, &[]);
     let pipelines = [
@@ -82,6 +80,8 @@ async fn pipelines_replays_and_recovery_of_the_last_release_survive_the_upgrade(
     let consumer = begin_recovery(&world).await;
     let before = begin_replay(&world, "running").await;
 
+    // Earlier releases lack this CRD, so an upgrade must be able to create it.
+    kubectl::say(&["delete", "crd", "causenotesets.redrive.dev", "--ignore-not-found"]);
     release.upgrade(&node::image().values());
     next_pod(&world, "controller", Some(&old_operator)).await;
     release.is_available().await;

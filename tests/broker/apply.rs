@@ -83,7 +83,7 @@ async fn a_manifest_that_was_shortened_to_fit_a_queue_limit_is_applied() {
 }
 
 #[tokio::test]
-async fn queues_of_others_and_their_bindings_are_kept() {
+async fn apply_and_delete_keep_foreign_queues_and_their_bindings() {
     in_vhost(V43, "apply-others", async |v| {
         v.exchange("events", "topic", []).await;
         v.queue("orders", QueueType::Quorum, []).await;

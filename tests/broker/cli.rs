@@ -22,7 +22,7 @@ use reqwest::Url;
 use rstest::rstest;
 use serde_json::Value;
 
-/// A vhost of a real broker that goes when the test ends.
+/// A vhost on a real broker, deleted when the test ends.
 struct Vhost {
     uri: Url,
     name: String,
@@ -31,7 +31,7 @@ struct Vhost {
 
 impl Vhost {
     async fn new(version: &str, test: &str) -> Self {
-        // Two providers are linked in; the first test of this process chooses.
+        // Two crypto providers are linked in. The first test of this process installs the default.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let uri = broker(version);
         let name = format!("cli-{test}-{version}-{}", std::process::id());
@@ -72,7 +72,7 @@ impl Vhost {
         )
     }
 
-    /// Does what the operator of a cluster would do for a manifest.
+    /// Declares a manifest's topology as the operator with this cluster id would.
     async fn apply(&self, manifest: &str, cluster: &str) {
         let document: Value = serde_yaml::from_str(manifest).unwrap();
         let spec: RetryPipelineSpec = serde_json::from_value(document["spec"].clone()).unwrap();
@@ -135,7 +135,7 @@ impl Vhost {
 
 impl Drop for Vhost {
     fn drop(&mut self) {
-        // A destructor can't await; a thread of its own can.
+        // `drop` can't await, so a separate thread runs the request.
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -161,7 +161,7 @@ const ANYWHERE: &str = "apiVersion: redrive.dev/v1alpha1\nkind: RetryPipeline\nm
                         broker: {secretRef: {name: s}}\n  vhost: no-such-vhost\n  source: {queue: {name: orders}}\n";
 
 #[test]
-fn a_broker_that_is_not_there_is_an_error() {
+fn plan_fails_for_an_unreachable_broker() {
     let ended = plan("http://user:secret@127.0.0.1:1", ANYWHERE, &[], &[]);
     assert_eq!(
         (ended.code, ended.err.as_str()),
@@ -170,7 +170,7 @@ fn a_broker_that_is_not_there_is_an_error() {
 }
 
 #[rstest]
-fn a_wrong_password_is_an_error_and_is_not_repeated(#[values("43", "40")] version: &str) {
+fn plan_reports_a_wrong_password_without_printing_it(#[values("43", "40")] version: &str) {
     let uri = broker(version);
     let ended = plan(uri.as_str(), ANYWHERE, &[], &[("REDRIVE_BROKER_PASSWORD", "not-the-password")]);
     assert_eq!(ended.code, 1);
@@ -180,7 +180,7 @@ fn a_wrong_password_is_an_error_and_is_not_repeated(#[values("43", "40")] versio
 }
 
 #[rstest]
-fn a_missing_vhost_is_an_error_of_its_pipeline(#[values("43", "40")] version: &str) {
+fn plan_reports_a_missing_vhost_with_its_document(#[values("43", "40")] version: &str) {
     let ended = plan(broker(version).as_str(), ANYWHERE, &[], &[]);
     assert_eq!(
         (ended.code, ended.err.as_str()),
@@ -190,7 +190,7 @@ fn a_missing_vhost_is_an_error_of_its_pipeline(#[values("43", "40")] version: &s
 
 #[rstest]
 #[tokio::test]
-async fn an_empty_vhost_needs_everything(#[values("43", "40")] version: &str) {
+async fn plan_for_an_empty_vhost_creates_the_whole_topology(#[values("43", "40")] version: &str) {
     let vhost = Vhost::new(version, "empty").await;
     let ended = vhost.plan(&vhost.orders(), &["--cluster-id", "test"]);
     assert_eq!((ended.code, ended.err.as_str()), (2, ""));
@@ -204,10 +204,10 @@ async fn an_empty_vhost_needs_everything(#[values("43", "40")] version: &str) {
 
 #[rstest]
 #[tokio::test]
-async fn a_settled_pipeline_needs_nothing(#[values("43", "40")] version: &str) {
+async fn plan_for_an_applied_pipeline_has_no_steps(#[values("43", "40")] version: &str) {
     let vhost = Vhost::new(version, "settled").await;
     vhost.apply(&vhost.orders(), "test").await;
-    // Cluster and UID come from the markers; an id that is given must be the same.
+    // The cluster id and the UID come from the ownership markers. `--cluster-id`, if given, must match them.
     for arguments in [&[][..], &["--cluster-id", "test"]] {
         let ended = vhost.plan(&vhost.orders(), arguments);
         assert_eq!((ended.code, ended.err.as_str()), (0, ""), "{}", ended.out);
@@ -223,7 +223,7 @@ async fn a_settled_pipeline_needs_nothing(#[values("43", "40")] version: &str) {
 
 #[rstest]
 #[tokio::test]
-async fn damage_is_named(#[values("43", "40")] version: &str) {
+async fn plan_lists_only_the_deleted_objects(#[values("43", "40")] version: &str) {
     let vhost = Vhost::new(version, "damaged").await;
     vhost.apply(&vhost.orders(), "test").await;
     let way_back = Binding {
@@ -250,7 +250,7 @@ async fn damage_is_named(#[values("43", "40")] version: &str) {
 
 #[rstest]
 #[tokio::test]
-async fn an_edit_shows_as_changes(#[values("43", "40")] version: &str) {
+async fn plan_shows_the_changes_of_an_edited_spec(#[values("43", "40")] version: &str) {
     let vhost = Vhost::new(version, "edited").await;
     vhost.apply(&vhost.orders(), "test").await;
     let ended = vhost.plan(&vhost.orders().replace("[1s, 2s]", "[1s, 3s]"), &[]);
@@ -267,7 +267,7 @@ async fn an_edit_shows_as_changes(#[values("43", "40")] version: &str) {
 
 #[rstest]
 #[tokio::test]
-async fn an_edit_that_waits_for_a_person_names_the_hash_that_allows_it(#[values("43", "40")] version: &str) {
+async fn plan_that_recreates_a_queue_prints_the_hash_that_allows_it(#[values("43", "40")] version: &str) {
     let vhost = Vhost::new(version, "consent").await;
     vhost.apply(&vhost.orders(), "test").await;
     let edited = vhost.orders().replace("retry: {", "retry: {mode: Application, ");
@@ -288,7 +288,7 @@ async fn an_edit_that_waits_for_a_person_names_the_hash_that_allows_it(#[values(
 
 #[rstest]
 #[tokio::test]
-async fn what_belongs_to_somebody_else_blocks(#[values("43", "40")] version: &str) {
+async fn foreign_queue_blocks_the_plan_unless_it_is_adopted(#[values("43", "40")] version: &str) {
     let vhost = Vhost::new(version, "foreign").await;
     let arguments = [("x-overflow", "reject-publish".into()), ("x-delivery-limit", (-1).into())];
     let arguments = arguments.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
@@ -309,7 +309,7 @@ async fn what_belongs_to_somebody_else_blocks(#[values("43", "40")] version: &st
 
 #[rstest]
 #[tokio::test]
-async fn what_can_not_be_changed_blocks(#[values("43", "40")] version: &str) {
+async fn queue_with_different_immutable_arguments_blocks_the_plan(#[values("43", "40")] version: &str) {
     let vhost = Vhost::new(version, "mismatch").await;
     let queue = Queue { name: "orders".to_owned(), kind: QueueType::Quorum, arguments: [].into() };
     vhost.management.put_queue(&vhost.name, &queue).await.unwrap();
@@ -335,7 +335,7 @@ async fn an_external_source_must_exist(#[values("43", "40")] version: &str) {
 
 #[rstest]
 #[tokio::test]
-async fn markers_of_several_clusters_need_a_choice(#[values("43", "40")] version: &str) {
+async fn markers_of_several_clusters_require_a_cluster_id(#[values("43", "40")] version: &str) {
     let vhost = Vhost::new(version, "clusters").await;
     vhost.apply(&vhost.orders(), "east").await;
     let shared = Exchange {

@@ -1,4 +1,4 @@
-//! The file of `redrive plan -o definitions`, loaded by a broker that no operator looks after.
+//! The output of `redrive plan -o definitions`, loaded by a broker that no operator manages.
 
 use lapin::options::BasicRejectOptions;
 use rstest::rstest;

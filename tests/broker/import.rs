@@ -36,8 +36,8 @@ fn import(vhost: &Vhost, arguments: &[&str]) -> Ended {
     redrive(&all, "")
 }
 
-/// What `redrive plan` would write for these manifests besides what every pipeline adds: markers, and the exchange
-/// for replays.
+/// The steps of `redrive plan` for these manifests, except those that every pipeline adds: ownership markers and the
+/// exchange for replays.
 fn planned(vhost: &Vhost, manifests: &str) -> Vec<String> {
     let uri = uri(vhost.version);
     let ended = redrive(&["plan", "-f", "-", "--broker", &uri, "-o", "json"], manifests);
@@ -66,7 +66,7 @@ async fn snapshot(vhost: &Vhost) -> Observed {
     vhost.management.snapshot(&vhost.name).await.unwrap()
 }
 
-/// Everything but counts, as text.
+/// The topology as a string, without message counts.
 fn shape(observed: &Observed) -> String {
     let queues: Vec<_> =
         observed.queues.iter().map(|(name, queue)| (name, queue.kind, &queue.arguments)).collect();
@@ -85,7 +85,7 @@ fn text(value: &str) -> AMQPValue {
     AMQPValue::LongString(value.into())
 }
 
-/// Declares as applications do, by AMQP.
+/// Declares a queue over AMQP, as applications do.
 async fn queue(channel: &Channel, name: &str, arguments: &[(&str, AMQPValue)]) {
     let options = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };
     channel.queue_declare(name.into(), options, table(arguments)).await.unwrap();
@@ -104,7 +104,7 @@ async fn bind(channel: &Channel, exchange: &str, queue: &str, key: &str) {
         .unwrap();
 }
 
-/// Has the Python package declare its own queues, and stop.
+/// Runs a rabbitkit application that declares its queues and exits.
 fn rabbitkit(vhost: &Vhost, queue: &str, delays: &str) {
     let dev = std::env::var("REDRIVE_DEV").expect("REDRIVE_DEV: eval \"$(hack/dev env)\"");
     let python = Command::new(dev).arg("python").output().unwrap();
@@ -121,7 +121,7 @@ fn rabbitkit(vhost: &Vhost, queue: &str, delays: &str) {
 
 #[rstest]
 #[tokio::test]
-async fn what_rabbitkit_declares_is_described_as_it_is(
+async fn rabbitkit_topology_is_imported_without_changes(
     #[values(Version::V43, Version::V40)] version: Version,
 ) {
     in_vhost(version, "import-rabbitkit", |vhost| async move {
@@ -142,7 +142,7 @@ async fn what_rabbitkit_declares_is_described_as_it_is(
 
 #[rstest]
 #[tokio::test]
-async fn what_was_written_by_hand_is_described_or_named(
+async fn custom_topologies_are_imported_without_changes(
     #[values(Version::V43, Version::V40)] version: Version,
 ) {
     in_vhost(version, "import-plain", |vhost| async move {
@@ -201,7 +201,9 @@ async fn what_was_written_by_hand_is_described_or_named(
 
 #[rstest]
 #[tokio::test]
-async fn what_a_policy_says_takes_a_policy_of_ours(#[values(Version::V43, Version::V40)] version: Version) {
+async fn dead_lettering_by_policy_is_imported_with_a_merged_policy(
+    #[values(Version::V43, Version::V40)] version: Version,
+) {
     in_vhost(version, "import-policy", |vhost| async move {
         let channel = &vhost.channel;
         queue(channel, "orders.dlq", &[]).await;
@@ -232,7 +234,7 @@ async fn what_a_policy_says_takes_a_policy_of_ours(#[values(Version::V43, Versio
     .await;
 }
 
-/// Clients that poll, such as Symfony Messenger, and those that are scaled to zero are no consumers of the broker.
+/// Clients that poll, such as Symfony Messenger, and clients that are scaled to zero don't appear as consumers.
 #[rstest]
 #[tokio::test]
 async fn traffic_shows_the_work_queue_without_consumers(
@@ -280,7 +282,7 @@ async fn traffic_shows_the_work_queue_without_consumers(
 
 #[rstest]
 #[tokio::test]
-async fn a_thousand_queues_of_others_make_a_short_report(
+async fn report_stays_short_for_a_thousand_unrelated_queues(
     #[values(Version::V43, Version::V40)] version: Version,
 ) {
     in_vhost(version, "import-many", |vhost| async move {
@@ -297,7 +299,7 @@ async fn a_thousand_queues_of_others_make_a_short_report(
             let arguments = table(if number % 2 == 0 { &way } else { &[] });
             channel.queue_declare(format!("feed.{number}").into(), options, arguments).await.unwrap();
         }
-        // Answered when all before it is done.
+        // The broker answers this declaration only after all earlier `nowait` declarations.
         queue(channel, "feed.1199", &[]).await;
         rabbitkit(&vhost, "payments", "5,30");
         let ended = import(&vhost, &[]);
@@ -321,7 +323,7 @@ async fn a_thousand_queues_of_others_make_a_short_report(
 
 #[rstest]
 #[tokio::test]
-async fn files_are_written_once_and_never_over_others(#[values(Version::V43)] version: Version) {
+async fn import_never_overwrites_an_existing_file(#[values(Version::V43)] version: Version) {
     in_vhost(version, "import-files", |vhost| async move {
         rabbitkit(&vhost, "payments", "5,30");
         let folder = std::env::temp_dir().join(format!("redrive-import-{}", std::process::id()));
@@ -346,13 +348,13 @@ async fn files_are_written_once_and_never_over_others(#[values(Version::V43)] ve
 #[case::no_user("http://127.0.0.1:1", "--broker names no user: write one such as http://USER@HOST:15672")]
 #[case::no_host("http://", "--broker is not a URL: write one such as http://USER@HOST:15672")]
 #[case::nobody("http://u:p@127.0.0.1:1", "127.0.0.1:1 can't be reached: connection refused")]
-fn a_broker_that_can_not_be_read_is_an_error(#[case] broker: &str, #[case] why: &str) {
+fn import_fails_for_an_invalid_url_or_an_unreachable_broker(#[case] broker: &str, #[case] why: &str) {
     let ended = redrive(&["import", "--vhost", "v", "--broker", broker], "");
     assert_eq!((ended.code, ended.out.as_str(), ended.err), (1, "", format!("error: {why}\n")));
 }
 
 #[rstest]
-fn a_vhost_that_is_not_there_is_an_error(#[values(Version::V43, Version::V40)] version: Version) {
+fn import_fails_for_a_missing_vhost(#[values(Version::V43, Version::V40)] version: Version) {
     let ended = redrive(&["import", "--vhost", "no-such", "--broker", &uri(version)], "");
     assert_eq!((ended.code, ended.err.as_str()), (1, "error: the vhost \"no-such\" does not exist\n"));
 }

@@ -1,8 +1,7 @@
-//! What the AMQP client logs of messages, on a real broker: start one with `hack/dev up brokers`
-//! and name it with `eval "$(hack/dev env)"`.
+//! Message content in the AMQP client's logs, on a real broker: start one with `hack/dev up brokers` and name it with
+//! `eval "$(hack/dev env)"`.
 //!
-//! Alone in its process, since the client logs from a thread of its own, which only a subscriber
-//! of the whole process hears.
+//! The test needs its own process: the client logs from its own thread, which only a global subscriber observes.
 
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex};
@@ -20,7 +19,7 @@ use tracing_subscriber::{EnvFilter, Layer as _, Registry, fmt};
 
 const BODY: &str = "card 4929-1234-5678-9012";
 
-/// Asks for all there is, in every way that a filter knows: by level, module and span.
+/// Enables every log line with each kind of filter directive: level, module and span.
 const ALL: &str = "trace,lapin=trace,lapin::returned_messages=trace,lapin::channels=trace,[io_loop]=trace";
 
 #[derive(Clone, Default)]
@@ -31,7 +30,7 @@ impl Lines {
         String::from_utf8_lossy(&self.0.lock().unwrap()).into_owned()
     }
 
-    /// Whether the body is there, as text or as the numbers of its bytes.
+    /// Whether the lines contain the body, as a string or as a list of byte values.
     fn show_the_body(&self) -> bool {
         let bytes: Vec<String> = BODY.bytes().map(|byte| byte.to_string()).collect();
         let text = self.text();
@@ -49,14 +48,14 @@ impl Write for Lines {
     }
 }
 
-/// A layer without colours, so that texts can be found.
+/// A layer without ANSI colours, so that the test can search its output.
 fn into(lines: &Lines) -> fmt::Layer<Registry, DefaultFields, Format, BoxMakeWriter> {
     let lines = lines.clone();
     fmt::layer().with_ansi(false).with_writer(BoxMakeWriter::new(move || lines.clone()))
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_body_of_a_returned_message_is_in_no_line_that_may_be_seen() {
+async fn log_filter_hides_the_body_of_a_returned_message() {
     let (asked, shown, warned) = (Lines::default(), Lines::default(), Lines::default());
     let layers = vec![
         into(&asked).with_filter(EnvFilter::new(ALL)).boxed(),
@@ -74,12 +73,12 @@ async fn a_body_of_a_returned_message_is_in_no_line_that_may_be_seen() {
             BasicProperties::default(),
         );
         assert!(sent.await.unwrap().await.unwrap().is_ack());
-        // Else there would be nothing to keep away. Whoever warns is told last.
+        // The test proves nothing unless the client logs the body. The `warned` layer receives each event last.
         eventually("the client logs the body", async || asked.show_the_body() && warned.show_the_body())
             .await;
     })
     .await;
-    // As the client does when a connection closes while a channel of it does, now and then.
+    // The client sometimes logs these lines when a connection and one of its channels close at the same time.
     tracing::error!(target: "lapin::channels", "Connection error");
     tracing::error!(target: "lapin::io_loop", "Connection error");
     assert!(asked.text().contains("Connection error") && !shown.text().contains("Connection error"));

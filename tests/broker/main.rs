@@ -1,4 +1,4 @@
-//! What needs RabbitMQ: `hack/dev up brokers`, then `eval "$(hack/dev env)"`.
+//! Tests that need RabbitMQ: `hack/dev up brokers`, then `eval "$(hack/dev env)"`.
 
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 

@@ -86,7 +86,7 @@ async fn headers_count_towards_the_byte_limit_of_a_quorum_queue() {
 #[case(&["restore", "-"], RELEASED, "may not fit")]
 #[case(&["export"], "", "near its limit")]
 #[tokio::test(flavor = "multi_thread")]
-async fn messages_that_the_statistics_lack_count_towards_the_byte_limit(
+async fn messages_missing_from_the_statistics_count_towards_the_byte_limit(
     #[case] next: &[&str],
     #[case] input: &str,
     #[case] reason: &str,

@@ -1,4 +1,4 @@
-//! From the address of a broker to one dead letter: `redrive status` and `redrive inspect`.
+//! `redrive status` and `redrive inspect`, given only a broker's URL.
 
 use std::process::Command;
 
@@ -72,7 +72,7 @@ async fn status_lists_only_dead_letter_queues_the_largest_first(#[values(V43, V4
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn inspect_needs_only_the_page_of_a_queue_and_fits_one_screen() {
+async fn inspect_accepts_the_management_ui_url_of_a_queue_and_fits_one_screen() {
     in_vhost(V43, "inspect-page", async |v| {
         v.queue("dlq", Classic, []).await;
         for id in 'a'..='l' {

@@ -1,4 +1,4 @@
-//! Facts behind further lines of tests/cases/README.md.
+//! Broker behaviour that further cases of tests/cases/README.md rely on.
 
 use lapin::options::{BasicGetOptions, BasicPublishOptions};
 use lapin::types::{AMQPValue, FieldTable};
@@ -21,10 +21,11 @@ async fn waiting(v: &Vhost, queue: &str) -> Option<i64> {
     v.management.queue_totals(&v.name, queue).await.unwrap().unwrap().waiting_dead_letters()
 }
 
-/// POL-14, DLX-16: an overflow from elsewhere switches at-least-once off, and what waited is lost.
+/// POL-14, DLX-16: `overflow: drop-head` in an operator policy disables at-least-once dead-lettering, and the pending
+/// dead letters are lost.
 #[rstest]
 #[tokio::test]
-async fn an_overflow_by_policy_destroys_the_dead_letters_that_wait(#[values(V43, V40)] version: Version) {
+async fn drop_head_in_an_operator_policy_destroys_pending_dead_letters(#[values(V43, V40)] version: Version) {
     in_vhost(version, "drop-head", async |v| {
         v.safe_queue("q", "dlx", [("x-message-ttl", 50.into())]).await;
         for _ in 0..3 {
@@ -41,10 +42,10 @@ async fn an_overflow_by_policy_destroys_the_dead_letters_that_wait(#[values(V43,
     .await;
 }
 
-/// POL-13: an operator policy can't lead dead letters elsewhere, but it can do harm.
+/// POL-13: an operator policy can't redirect dead letters, but it can set limits that delete messages.
 #[rstest]
 #[tokio::test]
-async fn an_operator_policy_takes_limits_and_no_dead_letter_keys(#[values(V43, V40)] version: Version) {
+async fn operator_policy_accepts_limits_and_refuses_dead_letter_keys(#[values(V43, V40)] version: Version) {
     in_vhost(version, "operator-keys", async |v| {
         for definition in [
             json!({"dead-letter-exchange": "x"}),
@@ -66,11 +67,13 @@ async fn an_operator_policy_takes_limits_and_no_dead_letter_keys(#[values(V43, V
     .await;
 }
 
-/// POL-15, TTL-06: a well-meant limit for all queues empties a DLQ; what came before it stays, and
-/// so does what waits behind that.
+/// POL-15, TTL-06: a `message-ttl` in an operator policy empties a DLQ. Messages that arrived before the policy don't
+/// expire, and neither do the messages queued behind them.
 #[rstest]
 #[tokio::test]
-async fn an_operator_policy_with_a_ttl_empties_a_queue_that_set_none(#[values(V43, V40)] version: Version) {
+async fn operator_policy_with_a_ttl_empties_a_queue_without_its_own_ttl(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "operator-ttl", async |v| {
         for name in ["empty.dlq", "filled.dlq"] {
             let limit = ("x-delivery-limit", (-1).into());
@@ -88,11 +91,10 @@ async fn an_operator_policy_with_a_ttl_empties_a_queue_that_set_none(#[values(V4
     .await;
 }
 
-/// POL-16: the shortest of argument, policy and operator policy counts. The others end after the
-/// test.
+/// POL-16: the shortest TTL of argument, policy and operator policy applies. The longer TTLs outlast the test.
 #[rstest]
 #[tokio::test]
-async fn the_shortest_ttl_counts_wherever_it_stands(#[values(V43, V40)] version: Version) {
+async fn shortest_ttl_of_argument_and_policies_applies(#[values(V43, V40)] version: Version) {
     in_vhost(version, "ttl", async |v| {
         let is_gone_soon = async |queue: &str| {
             v.publish("", queue).await;
@@ -112,10 +114,11 @@ async fn the_shortest_ttl_counts_wherever_it_stands(#[values(V43, V40)] version:
     .await;
 }
 
-/// POL-19: with reject-publish a limit below the depth drops nothing; without it the backlog goes.
+/// POL-19: with `reject-publish`, a length limit below the queue's depth drops nothing. Without it, the queue drops the
+/// excess messages.
 #[rstest]
 #[tokio::test]
-async fn a_limit_below_the_depth_keeps_the_backlog_of_a_queue_that_refuses(
+async fn length_limit_below_the_depth_keeps_the_backlog_with_reject_publish(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "backlog", async |v| {
@@ -134,7 +137,7 @@ async fn a_limit_below_the_depth_keeps_the_backlog_of_a_queue_that_refuses(
     .await;
 }
 
-/// DLX-14: dead letters that have no way fill their source, though nothing in it is ready.
+/// DLX-14: unroutable dead letters count towards their queue's length limit, although none of them is ready.
 #[rstest]
 #[tokio::test]
 async fn stuck_dead_letters_make_their_queue_refuse_publishers(#[values(V43, V40)] version: Version) {
@@ -154,10 +157,12 @@ async fn stuck_dead_letters_make_their_queue_refuse_publishers(#[values(V43, V40
     .await;
 }
 
-/// IMM-14: of several declarations at once one wins, and the others learn what is there.
+/// IMM-14: one of several concurrent declarations wins, and those that differ from it fail as inequivalent.
 #[rstest]
 #[tokio::test]
-async fn of_declarations_that_race_one_wins_and_the_others_are_told(#[values(V43, V40)] version: Version) {
+async fn concurrent_declarations_that_differ_from_the_winner_are_inequivalent(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "race", async |v| {
         let queue = |ttl: i64| Queue {
             name: "q".to_owned(),
@@ -181,7 +186,7 @@ async fn of_declarations_that_race_one_wins_and_the_others_are_told(#[values(V43
     .await;
 }
 
-/// TTL-01: ten years is the longest time that the broker takes, and the longest that we write.
+/// TTL-01: ten years is the longest TTL that the broker accepts, and the longest that Redrive writes.
 #[rstest]
 #[tokio::test]
 async fn the_longest_ttl_is_ten_years(#[values(V43, V40)] version: Version) {
@@ -200,12 +205,10 @@ async fn the_longest_ttl_is_ten_years(#[values(V43, V40)] version: Version) {
     .await;
 }
 
-/// TTL-07: a message that its publisher lets expire leaves as a dead letter, without the expiration.
+/// TTL-07: a message whose per-message TTL expires is dead-lettered without its `expiration` property.
 #[rstest]
 #[tokio::test]
-async fn an_expiration_of_the_publisher_ends_in_the_dlq_and_is_taken_off(
-    #[values(V43, V40)] version: Version,
-) {
+async fn expired_message_is_dead_lettered_without_its_expiration(#[values(V43, V40)] version: Version) {
     in_vhost(version, "expiration", async |v| {
         v.exchange("dlx", "fanout", []).await;
         v.queue("dlq", QueueType::Quorum, []).await;
@@ -223,7 +226,7 @@ async fn an_expiration_of_the_publisher_ends_in_the_dlq_and_is_taken_off(
     .await;
 }
 
-/// QQ-05: `basic.get` fails on such a queue, the count that Redrive asks for does not.
+/// QQ-05: `basic.get` fails on a quorum queue with a single active consumer. Redrive's passive declaration works.
 #[rstest]
 #[tokio::test]
 async fn a_queue_with_a_single_active_consumer_is_counted_without_a_get(
@@ -243,10 +246,10 @@ async fn a_queue_with_a_single_active_consumer_is_counted_without_a_get(
     .await;
 }
 
-/// QQ-06: more members than nodes are accepted and kept as wanted, so that nothing differs later.
+/// QQ-06: a group size above the number of nodes is accepted and stored unchanged, so it causes no drift.
 #[rstest]
 #[tokio::test]
-async fn a_group_larger_than_the_cluster_is_accepted_and_stays_as_wanted(
+async fn group_size_above_the_cluster_size_is_accepted_and_stored_unchanged(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "group", async |v| {
@@ -261,10 +264,12 @@ async fn a_group_larger_than_the_cluster_is_accepted_and_stays_as_wanted(
     .await;
 }
 
-/// QQ-13: a count that a publisher writes reaches the consumer and shortens no life.
+/// QQ-13: an `x-delivery-count` header from the publisher doesn't count towards the delivery limit.
 #[rstest]
 #[tokio::test]
-async fn a_delivery_count_of_the_publisher_does_not_count(#[values(V43, V40)] version: Version) {
+async fn delivery_count_header_of_the_publisher_is_ignored_by_the_delivery_limit(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "count", async |v| {
         v.queue("q", QueueType::Quorum, [("x-delivery-limit", 3.into())]).await;
         let mut headers = FieldTable::default();
@@ -278,10 +283,10 @@ async fn a_delivery_count_of_the_publisher_does_not_count(#[values(V43, V40)] ve
     .await;
 }
 
-/// NAM-12, NAM-15: names that look like ids or like parts of a path, in a vhost that does.
+/// NAM-12, NAM-15: queue and vhost names that look like ids or like path segments of the management API.
 #[rstest]
 #[tokio::test]
-async fn names_like_ids_and_sub_resources_are_names(#[values(V43, V40)] version: Version) {
+async fn names_like_ids_and_sub_resources_work_as_queue_names(#[values(V43, V40)] version: Version) {
     in_vhost(version, "v@1", async |v| {
         let names = ["gate@site#1", "get", "contents", "bindings", "status", "actions", "Orders", "orders"];
         for name in names {
@@ -319,11 +324,13 @@ async fn a_line_break_in_a_name_is_dropped(#[values(V43, V40)] version: Version)
     .await;
 }
 
-/// VHO-01, VHO-03: a queue that names its type does not follow the vhost's default, also when that
-/// flips; and what the broker fills in by itself is no argument.
+/// VHO-01, VHO-03: a queue with an explicit type ignores the vhost's default type, even if the default changes. The
+/// snapshot doesn't list a type that the broker fills in as an argument.
 #[rstest]
 #[tokio::test]
-async fn the_default_type_of_a_vhost_changes_nothing_of_ours(#[values(V43, V40)] version: Version) {
+async fn the_default_type_of_a_vhost_does_not_affect_queues_with_an_explicit_type(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "default-type", async |v| {
         let default_type = async |kind: &str| {
             let path = format!("/vhosts/{}", encode(&v.name));

@@ -53,7 +53,7 @@ async fn connection_without_usable_channel_ids_does_not_report_a_queue_as_missin
     .await;
 }
 
-/// The broker answers 404 for it, as it does while its node is down.
+/// The broker answers 404 for a stopped queue, as it does while the queue's node is down.
 #[tokio::test]
 async fn stopped_queue_is_not_reported_as_missing() {
     in_vhost(V43, "stopped", async |v| {

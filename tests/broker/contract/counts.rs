@@ -9,10 +9,10 @@ use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 use crate::tls_listener::evaluate;
 
-/// The broker itself answers 0 then, after 250 ms: a queue with messages would pass for an empty one.
+/// The broker answers 0 after 250 ms if the leader doesn't respond, so a queue with messages would look empty.
 #[rstest]
 #[tokio::test]
-async fn a_queue_whose_leader_is_silent_is_not_taken_for_empty(#[values(V43, V40)] version: Version) {
+async fn queue_with_an_unresponsive_leader_is_not_reported_as_empty(#[values(V43, V40)] version: Version) {
     in_vhost(version, "silent", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         for _ in 0..3 {
@@ -31,7 +31,7 @@ async fn a_queue_whose_leader_is_silent_is_not_taken_for_empty(#[values(V43, V40
     .await;
 }
 
-/// The exits of a target rely on this: only a classic queue needs room for the messages that fail again.
+/// The checks of a target's exits rely on this: only a classic DLQ needs room for the messages that fail again.
 #[rstest]
 #[tokio::test]
 async fn full_queue_drops_dead_letters_only_if_it_is_classic(#[values(V43, V40)] version: Version) {

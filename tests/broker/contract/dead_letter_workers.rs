@@ -12,14 +12,14 @@ use crate::tls_listener::evaluate;
 
 const RUNBOOK: &str = include_str!("../../../docs/runbooks/stuck-messages.md");
 
-/// What the runbook hands to `rabbitmqctl eval`.
+/// The expression that the runbook passes to `rabbitmqctl eval`.
 fn cure() -> &'static str {
     let start = RUNBOOK.find("supervisor:restart_child").unwrap();
     let length = RUNBOOK[start..].find('\'').unwrap();
     &RUNBOOK[start..start + length]
 }
 
-/// `hack/dev` has the node repair this by itself, but for as long as this value exists.
+/// Disables the automatic repair that `hack/dev` installs on the node, until this value is dropped.
 struct Unguarded(Version);
 
 impl Unguarded {
@@ -38,19 +38,21 @@ impl Drop for Unguarded {
     }
 }
 
-/// Needs the broker for itself.
+/// Tests that need exclusive use of the broker.
 mod alone {
     use super::*;
 
     #[rstest]
     #[tokio::test]
-    async fn a_node_that_has_lost_them_is_named_and_can_be_cured(#[values(V43, V40)] version: Version) {
+    async fn lost_dead_letter_workers_are_reported_and_the_runbook_restarts_them(
+        #[values(V43, V40)] version: Version,
+    ) {
         in_vhost(version, "workers", async |v| {
             v.queue("dlq", QueueType::Quorum, []).await;
             let key = ("x-dead-letter-routing-key", "dlq".into());
             v.safe_queue("work", "", [key, ("x-message-ttl", 1.into())]).await;
             let unguarded = Unguarded::new(version);
-            // What a worker finds whose queue has been deleted while it started.
+            // Simulates a dead-letter worker whose queue is deleted while the worker starts.
             let gone = format!("rabbit_misc:r(<<\"{}\">>, queue, <<\"gone\">>)", v.name);
             evaluate(version.series(), &format!("supervisor:start_child(rabbit_fifo_dlx_sup, [{gone}])."));
             let workers = || evaluate(version.series(), "whereis(rabbit_fifo_dlx_sup).");

@@ -1,4 +1,4 @@
-//! What declaring, binding and deleting answer.
+//! The broker's responses to declarations, bindings and deletions.
 
 use redrive::broker::{
     AddressGuard, BrokerError, BrokerMeter, Declared, Management, Removed, WriteSupervision,
@@ -19,7 +19,7 @@ fn exchange<const N: usize>(name: &str, kind: &str, arguments: [(&str, Arg); N])
     Exchange { name: name.to_owned(), kind: kind.to_owned(), internal: false, arguments: args(arguments) }
 }
 
-/// The differing key and both values, or the error itself.
+/// The differing key, the wanted value and the actual value. Panics on any other result.
 fn difference(result: Result<Declared, BrokerError>) -> (String, String, String) {
     match result {
         Err(BrokerError::Inequivalent { key, wanted, found, .. }) => (key, wanted, found),
@@ -35,7 +35,7 @@ fn three(key: &str, wanted: &str, found: &str) -> (String, String, String) {
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn declaring_tells_created_existing_and_different_apart(#[case] version: Version) {
+async fn declaration_distinguishes_created_existing_and_inequivalent_queues(#[case] version: Version) {
     in_vhost(version, "declare", async |v| {
         let put = async |queue: &Queue| v.management.put_queue(&v.name, queue).await;
         let base = queue("q", QueueType::Quorum, [("x-message-ttl", 30_000.into())]);
@@ -59,7 +59,7 @@ async fn declaring_tells_created_existing_and_different_apart(#[case] version: V
 
 #[rstest]
 #[tokio::test]
-async fn a_new_queue_has_a_leader_and_a_missing_one_is_left_out(#[values(V43, V40)] version: Version) {
+async fn new_and_missing_queues_are_not_reported_as_leaderless(#[values(V43, V40)] version: Version) {
     in_vhost(version, "leader", async |v| {
         v.management.put_queue(&v.name, &queue("q", QueueType::Quorum, [])).await.unwrap();
         let names = ["q", "missing"].map(str::to_owned).into();
@@ -70,7 +70,7 @@ async fn a_new_queue_has_a_leader_and_a_missing_one_is_left_out(#[values(V43, V4
 
 #[rstest]
 #[tokio::test]
-async fn an_exchange_of_another_kind_is_different_and_an_unknown_kind_is_refused(
+async fn exchange_of_another_type_is_inequivalent_and_an_unknown_type_is_refused(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "exchange", async |v| {
@@ -89,11 +89,10 @@ async fn an_exchange_of_another_kind_is_different_and_an_unknown_kind_is_refused
     .await;
 }
 
-/// IMM-08, IMM-09: what a body leaves out makes a transient classic queue, so
-/// ours leave nothing out.
+/// IMM-08, IMM-09: a request body with omitted fields creates a transient classic queue, so Redrive sends every field.
 #[rstest]
 #[tokio::test]
-async fn a_partial_body_makes_a_transient_classic_queue_and_ours_does_not(
+async fn partial_body_creates_a_transient_classic_queue_but_put_queue_does_not(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "bodies", async |v| {
@@ -122,7 +121,9 @@ async fn a_partial_body_makes_a_transient_classic_queue_and_ours_does_not(
 
 #[rstest]
 #[tokio::test]
-async fn what_lossless_queues_need_is_accepted_and_read_back_typed(#[values(V43, V40)] version: Version) {
+async fn at_least_once_arguments_are_accepted_and_read_back_with_their_types(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "safe", async |v| {
         v.safe_queue("q", "dlx", [("x-delivery-limit", (-1).into()), ("x-message-ttl", 300.into())]).await;
         let observed = v.management.snapshot(&v.name).await.unwrap();
@@ -138,10 +139,10 @@ async fn what_lossless_queues_need_is_accepted_and_read_back_typed(#[values(V43,
     .await;
 }
 
-/// DEL-01, DEL-07: a vhost that is gone took everything along.
+/// DEL-01, DEL-07: the objects of a deleted vhost count as absent.
 #[rstest]
 #[tokio::test]
-async fn deleting_what_is_not_there_is_success_even_without_the_vhost(#[values(V43, V40)] version: Version) {
+async fn deleting_a_missing_object_succeeds_even_without_the_vhost(#[values(V43, V40)] version: Version) {
     in_vhost(version, "delete", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         assert_eq!(v.management.delete_queue(&v.name, "q").await.unwrap(), Removed::Gone);
@@ -163,7 +164,9 @@ async fn deleting_what_is_not_there_is_success_even_without_the_vhost(#[values(V
 
 #[rstest]
 #[tokio::test]
-async fn an_exchange_in_use_stays_and_a_quorum_queue_knows_no_if_empty(#[values(V43, V40)] version: Version) {
+async fn if_unused_keeps_a_bound_exchange_and_quorum_queues_refuse_if_empty(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "in-use", async |v| {
         v.exchange("x", "fanout", []).await;
         v.queue("q", QueueType::Quorum, []).await;
@@ -180,7 +183,7 @@ async fn an_exchange_in_use_stays_and_a_quorum_queue_knows_no_if_empty(#[values(
 
 #[rstest]
 #[tokio::test]
-async fn binding_without_an_end_names_what_is_missing(#[values(V43, V40)] version: Version) {
+async fn binding_error_names_the_missing_queue_or_exchange(#[values(V43, V40)] version: Version) {
     in_vhost(version, "ends", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         let bind = async |source: &str, queue: &str| {
@@ -208,7 +211,7 @@ async fn binding_without_an_end_names_what_is_missing(#[values(V43, V40)] versio
 /// VHO-04.
 #[rstest]
 #[tokio::test]
-async fn a_reached_queue_limit_is_a_quota_and_redeclaring_still_works(#[values(V43, V40)] version: Version) {
+async fn queue_limit_is_a_quota_error_and_redeclaring_still_works(#[values(V43, V40)] version: Version) {
     in_vhost(version, "limit", async |v| {
         let path = format!("/vhost-limits/{}/max-queues", encode(&v.name));
         let (status, text) = v.raw("PUT", &path, Some(json!({"value": 1}))).await;
@@ -223,7 +226,7 @@ async fn a_reached_queue_limit_is_a_quota_and_redeclaring_still_works(#[values(V
 }
 
 #[tokio::test]
-async fn nothing_is_written_once_the_term_is_over() {
+async fn writes_are_refused_after_the_leader_term_ends() {
     in_vhost(V43, "term", async |v| {
         let term = Term::unlimited();
         let supervision = WriteSupervision { term: term.clone(), meter: BrokerMeter::default() };
@@ -235,7 +238,7 @@ async fn nothing_is_written_once_the_term_is_over() {
         assert!(matches!(refused, Err(BrokerError::TermOver)), "{refused:?}");
         let refused = leader.delete_queue(&v.name, "before").await;
         assert!(matches!(refused, Err(BrokerError::TermOver)), "{refused:?}");
-        // Reading harms nobody.
+        // Reads are still allowed.
         let observed = leader.snapshot(&v.name).await.unwrap();
         assert_eq!(observed.queues.keys().collect::<Vec<_>>(), ["before"]);
     })

@@ -6,10 +6,12 @@ use rstest::rstest;
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 
-/// POL-25: 20 returns, and the next one takes the message away.
+/// POL-25: the default delivery limit allows 20 requeues, and the next one drops the message.
 #[rstest]
 #[tokio::test]
-async fn without_a_limit_the_twenty_first_return_is_the_last(#[values(V43, V40)] version: Version) {
+async fn default_delivery_limit_drops_a_message_at_the_twenty_first_requeue(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "default-limit", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         v.publish("", "q").await;
@@ -23,7 +25,7 @@ async fn without_a_limit_the_twenty_first_return_is_the_last(#[values(V43, V40)]
 
 #[rstest]
 #[tokio::test]
-async fn a_limit_of_minus_one_is_none(#[values(V43, V40)] version: Version) {
+async fn delivery_limit_of_minus_one_is_unlimited(#[values(V43, V40)] version: Version) {
     in_vhost(version, "no-limit", async |v| {
         v.queue("q", QueueType::Quorum, [("x-delivery-limit", (-1).into())]).await;
         v.publish("", "q").await;
@@ -35,7 +37,7 @@ async fn a_limit_of_minus_one_is_none(#[values(V43, V40)] version: Version) {
     .await;
 }
 
-/// A positive limit of a policy beats -1 of an argument.
+/// A positive `delivery-limit` in a policy overrides -1 in an argument.
 #[rstest]
 #[tokio::test]
 async fn a_policy_limit_beats_an_argument_of_minus_one(#[values(V43, V40)] version: Version) {
@@ -51,8 +53,7 @@ async fn a_policy_limit_beats_an_argument_of_minus_one(#[values(V43, V40)] versi
     .await;
 }
 
-/// QQ-04: on 4.3 a nack with requeue is free and loops for ever; on 4.0 it
-/// counts like a reject.
+/// QQ-04: on 4.3 a nack with requeue isn't counted and can loop forever. On 4.0 it counts like a reject.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
@@ -78,13 +79,12 @@ async fn a_nack_with_requeue_is_counted_on_4_0_and_not_on_4_3(#[case] version: V
     .await;
 }
 
-/// The count of the walk: on 4.3 it comes along through dead-lettering, on 4.0
-/// it starts again in every queue.
+/// The delivery count survives dead-lettering on 4.3. On 4.0 it restarts in every queue.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn deliveries_are_counted_over_the_whole_walk_on_4_3_and_per_stay_on_4_0(#[case] version: Version) {
+async fn deliveries_are_counted_across_queues_on_4_3_and_per_queue_on_4_0(#[case] version: Version) {
     in_vhost(version, "walk", async |v| {
         v.exchange("dlx", "fanout", []).await;
         v.queue("dead", QueueType::Quorum, []).await;
@@ -110,20 +110,20 @@ async fn deliveries_are_counted_over_the_whole_walk_on_4_3_and_per_stay_on_4_0(#
                 .await;
         }
         match version {
-            // Two returns and the rejection came along.
+            // The count includes the two requeues and the rejection in the first queue.
             V43 => assert_eq!(counts, [Some(3)]),
-            // What the header says of the first is left over and means nothing.
+            // The header of the first delivery is a stale value from the previous queue.
             _ => assert_eq!(counts[1..], [Some(1), Some(2), Some(3)]),
         }
     })
     .await;
 }
 
-/// The count is checked on a return only: a message over the limit of its next
-/// queue still gets in and is delivered once.
+/// The delivery count is checked only on a requeue: a message over the limit of its next queue still enters that queue
+/// and is delivered once.
 #[rstest]
 #[tokio::test]
-async fn a_count_over_the_limit_does_not_keep_a_message_from_its_next_queue(
+async fn message_over_the_delivery_limit_of_its_next_queue_is_still_delivered(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "over", async |v| {
@@ -141,11 +141,11 @@ async fn a_count_over_the_limit_does_not_keep_a_message_from_its_next_queue(
     .await;
 }
 
-/// DLX-08 to DLX-10: at least once, a dead letter waits for its way, and the
-/// broker looks for it every three minutes.
+/// DLX-08 to DLX-10: with at-least-once dead-lettering, an unroutable dead letter is kept, and the broker retries it
+/// every three minutes.
 #[rstest]
 #[tokio::test]
-async fn a_dead_letter_without_a_way_waits_and_takes_a_new_one_within_three_minutes(
+async fn unroutable_dead_letter_is_kept_and_takes_a_new_route_within_three_minutes(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "wait", async |v| {
@@ -165,10 +165,9 @@ async fn a_dead_letter_without_a_way_waits_and_takes_a_new_one_within_three_minu
     .await;
 }
 
-/// A queue that dead-letters at most once loses it.
 #[rstest]
 #[tokio::test]
-async fn at_most_once_loses_a_dead_letter_without_a_way(#[values(V43, V40)] version: Version) {
+async fn at_most_once_loses_an_unroutable_dead_letter(#[values(V43, V40)] version: Version) {
     in_vhost(version, "lose", async |v| {
         v.queue("q", QueueType::Quorum, [("x-dead-letter-exchange", "dlx".into())]).await;
         v.publish("", "q").await;
@@ -185,10 +184,11 @@ async fn at_most_once_loses_a_dead_letter_without_a_way(#[values(V43, V40)] vers
     .await;
 }
 
-/// `x-last-death-reason` tells a rejection from the delivery limit.
 #[rstest]
 #[tokio::test]
-async fn the_reason_of_a_death_is_told(#[values(V43, V40)] version: Version) {
+async fn last_death_reason_distinguishes_a_rejection_from_the_delivery_limit(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "reason", async |v| {
         v.exchange("dlx", "fanout", []).await;
         v.queue("dlq", QueueType::Quorum, [("x-delivery-limit", (-1).into())]).await;

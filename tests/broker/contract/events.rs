@@ -1,4 +1,4 @@
-//! What the plugin `rabbitmq_event_exchange` tells, as the client reads it.
+//! The events of the plugin `rabbitmq_event_exchange`, as the client decodes them.
 
 use std::collections::BTreeSet;
 
@@ -12,14 +12,14 @@ use serde_json::json;
 use crate::support::Version::{V40, V43};
 use crate::support::{PATIENCE, Version, Vhost, encode, eventually, guard, in_vhost};
 
-/// Where the brokers under test have the exchange.
+/// The vhost of the event exchange on the brokers under test.
 const DEFAULT: &str = "/";
 
 async fn listen(version: Version) -> EventConsumer {
     EventConsumer::open(&version.endpoint(), &guard(), DEFAULT).await.unwrap()
 }
 
-/// All that is told of a vhost, up to the change that the test makes last.
+/// The events of a vhost, up to the test's last change.
 async fn until(events: &mut EventConsumer, vhost: &str, last: &BrokerChange) -> Vec<BrokerEvent> {
     let mut told = Vec::new();
     let all = async {
@@ -44,12 +44,12 @@ fn binding(source: &str, destination: Destination, key: &str) -> Binding {
     Binding { source: source.to_owned(), destination, routing_key: key.to_owned(), arguments: Args::new() }
 }
 
-/// Objects and names that need no care are told in this order, each with who did it.
+/// Changes to ordinary objects are reported in order, each with the user who made it.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn each_change_is_told_with_its_vhost_and_user(#[case] version: Version) {
+async fn each_change_causes_an_event_with_its_vhost_and_user(#[case] version: Version) {
     in_vhost(version, "told", async |v| {
         let mut events = listen(version).await;
         v.queue("q", QueueType::Quorum, []).await;
@@ -82,7 +82,7 @@ async fn each_change_is_told_with_its_vhost_and_user(#[case] version: Version) {
             BrokerChange::PolicyCleared("p".to_owned()),
             BrokerChange::Unbound(binding("e", queue("q"), "k")),
             BrokerChange::Deleted(exchange("e")),
-            // It goes with its source, and is told a moment later.
+            // The binding is deleted with its source exchange, and its event follows the exchange's.
             BrokerChange::Unbound(binding("e", exchange("amq.fanout"), "")),
             BrokerChange::Deleted(queue("q")),
         ];
@@ -91,10 +91,10 @@ async fn each_change_is_told_with_its_vhost_and_user(#[case] version: Version) {
     .await;
 }
 
-/// What is declared again tells nothing, while what is bound again tells it each time.
+/// A repeated declaration causes no event, but a repeated binding causes an event each time.
 #[rstest]
 #[tokio::test]
-async fn a_binding_that_is_made_again_is_told_again(#[values(V43, V40)] version: Version) {
+async fn repeated_binding_causes_another_event(#[values(V43, V40)] version: Version) {
     in_vhost(version, "again", async |v| {
         let mut events = listen(version).await;
         for _ in 0..2 {
@@ -110,12 +110,12 @@ async fn a_binding_that_is_made_again_is_told_again(#[values(V43, V40)] version:
     .await;
 }
 
-/// The bindings of a queue that goes are told one by one; on 4.0 it is the broker that did that.
+/// Each binding of a deleted queue has its own event. On 4.0 these events name no user.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_queue_that_goes_takes_its_bindings_along_one_by_one(#[case] version: Version) {
+async fn queue_deletion_causes_an_event_for_each_binding(#[case] version: Version) {
     in_vhost(version, "along", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         for key in ["a", "b"] {
@@ -137,10 +137,10 @@ async fn a_queue_that_goes_takes_its_bindings_along_one_by_one(#[case] version: 
     .await;
 }
 
-/// An operator policy is set like any other, and cleared by an event of its own name.
+/// An operator policy has the same event as any policy when it is set, and a separate event type when it is cleared.
 #[rstest]
 #[tokio::test]
-async fn an_operator_policy_is_told_as_a_policy(#[values(V43, V40)] version: Version) {
+async fn operator_policy_causes_policy_events(#[values(V43, V40)] version: Version) {
     in_vhost(version, "operator", async |v| {
         let mut events = listen(version).await;
         let path = format!("/operator-policies/{}/limits", encode(&v.name));
@@ -160,7 +160,7 @@ async fn an_operator_policy_is_told_as_a_policy(#[values(V43, V40)] version: Ver
 
 #[rstest]
 #[tokio::test]
-async fn a_vhost_is_told_when_it_comes_and_goes(#[values(V43, V40)] version: Version) {
+async fn vhost_creation_and_deletion_cause_events(#[values(V43, V40)] version: Version) {
     in_vhost(version, "vhosts", async |v| {
         let mut events = listen(version).await;
         let other = format!("{}-other", v.name);
@@ -172,10 +172,10 @@ async fn a_vhost_is_told_when_it_comes_and_goes(#[values(V43, V40)] version: Ver
     .await;
 }
 
-/// In a vhost without the exchange, and with a user who may not read it.
+/// Covers a vhost without the event exchange, and a user without read permission on that exchange.
 #[rstest]
 #[tokio::test]
-async fn where_nothing_can_be_heard_it_is_said_what_is_missing(#[values(V43, V40)] version: Version) {
+async fn event_consumer_reports_a_missing_exchange_or_permission(#[values(V43, V40)] version: Version) {
     in_vhost(version, "deaf", async |v| {
         let deaf = EventConsumer::open(&version.endpoint(), &guard(), &v.name).await.err().unwrap();
         assert!(matches!(&deaf, EventsError::NoExchange { vhost } if *vhost == v.name), "{deaf}");
@@ -190,7 +190,7 @@ async fn where_nothing_can_be_heard_it_is_said_what_is_missing(#[values(V43, V40
         assert!(matches!(unknown, EventsError::Broker(BrokerError::Unauthorized { .. })), "{unknown}");
         let outside = listen_as("pass").await.err().unwrap();
         assert!(matches!(&outside, EventsError::Forbidden { user, .. } if *user == v.name), "{outside}");
-        // Everything but reading the exchange of events.
+        // All permissions except read on the event exchange.
         let permissions = format!("/permissions/%2F/{user}");
         let grant = async |configure: &str, read: &str| {
             let rights = json!({"configure": configure, "write": "^amq\\.gen-", "read": read});
@@ -200,7 +200,7 @@ async fn where_nothing_can_be_heard_it_is_said_what_is_missing(#[values(V43, V40
         let unread = listen_as("pass").await.err().unwrap();
         assert!(matches!(unread, EventsError::Forbidden { .. }), "{unread}");
         assert!(!unread.to_string().contains("amq.gen-"), "no name that changes each time: {unread}");
-        // And what is needed is enough.
+        // The minimal permissions are sufficient.
         grant("^amq\\.gen-", "^amq\\.(gen-|rabbitmq\\.event$)").await;
         listen_as("pass").await.unwrap();
         v.raw("DELETE", &format!("/users/{user}"), None).await;
@@ -220,15 +220,15 @@ async fn queue_of(v: &Vhost, user: &str) -> Option<serde_json::Value> {
     Some(list(&format!("/queues/%2F/{}", encode(ours["queue"]["name"].as_str().unwrap()))).await)
 }
 
-/// Needs the cluster for itself.
+/// Tests that need exclusive use of the broker.
 mod alone {
     use super::*;
     use crate::tls_listener::evaluate;
 
     const DOCS: &str = include_str!("../../../docs/operate/broker-settings.md");
 
-    /// More changes than the broker keeps while nobody takes them: the oldest are dropped, the broker
-    /// keeps no more than that, and whoever listens learns that something is missing.
+    /// If more than `KEPT` events are unread, the broker drops the oldest, and the consumer reports that events are
+    /// missing.
     #[rstest]
     #[tokio::test]
     async fn unread_events_take_bounded_memory_and_are_reported_as_incomplete(
@@ -266,7 +266,7 @@ mod alone {
                 complete = heard.complete;
             }
             assert!(told < more as usize, "{told}");
-            // And from here on all is heard again.
+            // Later events arrive again.
             v.queue("last", QueueType::Classic, []).await;
             until(&mut events, &v.name, &BrokerChange::Declared(queue("last"))).await;
             drop(events);
@@ -277,17 +277,17 @@ mod alone {
         .await;
     }
 
-    /// What the known bug's row hands to `rabbitmqctl eval`.
+    /// The expression that the docs pass to `rabbitmqctl eval` for this known bug.
     fn cure() -> &'static str {
         let start = DOCS.find("rpc:abcast(rabbit_event").unwrap();
         let length = DOCS[start..].find('\'').unwrap();
         &DOCS[start..start + length]
     }
 
-    /// Two programs that bind at the same moment can leave it so.
+    /// Two clients that bind at the same time can leave the exchange in this state.
     #[rstest]
     #[tokio::test]
-    async fn an_exchange_that_publishes_nothing_is_named_and_can_be_cured(
+    async fn silent_event_exchange_is_reported_and_the_documented_command_repairs_it(
         #[values(V43, V40)] version: Version,
     ) {
         evaluate(version.series(), "rpc:abcast(rabbit_event, {event_exchange, removed_last_binding}).");

@@ -1,4 +1,4 @@
-//! The series of RabbitMQ's own exporter that alerts and dashboards take, as `docs/reference/metrics.md` lists them.
+//! The series of RabbitMQ's exporter that alerts and dashboards use, as listed in `docs/reference/metrics.md`.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 
-/// Rows of `docs/reference/metrics.md` that name an endpoint of the exporter: its path, and the series there.
+/// The path and the series of each exporter endpoint in `docs/reference/metrics.md`.
 fn documented() -> Vec<(String, BTreeSet<String>)> {
     let page = include_str!("../../../docs/reference/metrics.md");
     let rows = page.lines().filter(|line| line.starts_with("| `/metrics"));
@@ -26,7 +26,7 @@ fn documented() -> Vec<(String, BTreeSet<String>)> {
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn every_documented_series_is_there(#[case] version: Version) {
+async fn exporter_serves_every_documented_series(#[case] version: Version) {
     let uri = std::env::var(format!("REDRIVE_BROKER_{}_URI", version.series())).unwrap();
     if !std::env::var("REDRIVE_DEV_OURS").unwrap_or_default().contains(&uri) {
         eprintln!("left out: of a broker that is not ours the exporter's port may be out of reach");
@@ -43,7 +43,7 @@ async fn every_documented_series_is_there(#[case] version: Version) {
         for (path, series) in documented {
             let url = format!("http://{}:{}{path}", uri.host_str().unwrap(), exporter["port"]);
             let text = reqwest::get(url).await.unwrap().text().await.unwrap();
-            // An alarm that later versions do not have any more.
+            // RabbitMQ 4.3 no longer exports this alarm.
             let gone = |name: &str| version == V43 && name == "rabbitmq_alarms_file_descriptor_limit";
             let missing: Vec<_> = series
                 .into_iter()

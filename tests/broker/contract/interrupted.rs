@@ -1,4 +1,4 @@
-//! What remains of a write whose connection ends before the answer.
+//! The state that a write leaves if its connection closes before the response.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::interrupt::{self, Timing, moment, until_hit};
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 
-/// Cuts a request to `/api/KIND/VHOST/REST` after some time.
+/// Sends a request to `/api/KIND/VHOST/REST`, and closes the connection when `after` has passed.
 async fn cut(v: &Vhost, method: &str, [kind, rest]: [&str; 2], body: Value, after: Duration) {
     let broker = std::env::var(format!("REDRIVE_BROKER_{}_URI", v.version.series())).unwrap();
     let url = format!("{}/api/{kind}/{}/{rest}", broker.trim_end_matches('/'), encode(&v.name));
@@ -29,7 +29,7 @@ async fn accepts(v: &Vhost, exchange: &str, key: &str) -> bool {
 
 #[rstest]
 #[tokio::test]
-async fn a_quorum_queue_stays_without_a_leader_and_is_listed_as_running(
+async fn interrupted_declaration_leaves_a_leaderless_quorum_queue_listed_as_running(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "cut-queue", async |v| {
@@ -68,7 +68,7 @@ fn refusing(queue: &str) -> (Policy, Value) {
 
 #[rstest]
 #[tokio::test]
-async fn a_policy_is_listed_without_applying_until_it_is_written_differently(
+async fn interrupted_policy_write_is_listed_but_applies_only_after_a_different_write(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "cut-policy", async |v| {
@@ -97,7 +97,7 @@ async fn a_policy_is_listed_without_applying_until_it_is_written_differently(
 
 #[rstest]
 #[tokio::test]
-async fn a_deleted_policy_still_applies(#[values(V43, V40)] version: Version) {
+async fn interrupted_policy_deletion_leaves_the_policy_in_effect(#[values(V43, V40)] version: Version) {
     in_vhost(version, "cut-clear", async |v| {
         until_hit(async |number, after| {
             let name = format!("q{number}");
@@ -115,7 +115,7 @@ async fn a_deleted_policy_still_applies(#[values(V43, V40)] version: Version) {
     .await;
 }
 
-/// Cuts the creation or the removal of a binding. It is a hit if the list and the routing then disagree.
+/// Interrupts the creation or deletion of a binding. `Hit` means that the binding list and the routing then disagree.
 async fn cut_binding(v: &Vhost, kind: &str, method: &str, number: usize, after: Duration) -> Timing {
     let exchange = format!("{kind}-{method}-{number}");
     v.exchange(&exchange, kind, []).await;
@@ -138,7 +138,7 @@ async fn cut_binding(v: &Vhost, kind: &str, method: &str, number: usize, after: 
 }
 
 #[tokio::test]
-async fn a_topic_binding_is_listed_without_routing_which_differs_on_4_0() {
+async fn interrupted_topic_binding_is_listed_and_routed_inconsistently_which_differs_on_4_0() {
     in_vhost(V40, "cut-topic", async |v| {
         v.queue("q", QueueType::Classic, []).await;
         for method in ["POST", "DELETE"] {
@@ -152,7 +152,7 @@ async fn a_topic_binding_is_listed_without_routing_which_differs_on_4_0() {
 #[case::on_4_3(V43, &["direct", "headers", "topic"])]
 #[case::on_4_0(V40, &["direct", "headers"])]
 #[tokio::test]
-async fn other_writes_are_carried_out_whole_or_not_at_all(#[case] version: Version, #[case] kinds: &[&str]) {
+async fn other_interrupted_writes_are_atomic(#[case] version: Version, #[case] kinds: &[&str]) {
     in_vhost(version, "cut-others", async |v| {
         v.queue("q", QueueType::Classic, []).await;
         for number in 0..crate::full::size("moments at which a write is cut", 8, 42) {
@@ -160,7 +160,7 @@ async fn other_writes_are_carried_out_whole_or_not_at_all(#[case] version: Versi
                 let timing = cut_binding(&v, kind, method, number, moment(number)).await;
                 assert_ne!(timing, Timing::Hit, "{kind} {method} {number}");
             }
-            // The next attempt, as Redrive would make it, leads to objects that work.
+            // Repeating the declarations, as Redrive would, creates working objects.
             let name = format!("new{number}");
             cut(&v, "PUT", ["queues", &name], json!({"durable": true}), moment(number)).await;
             cut(&v, "PUT", ["exchanges", &name], json!({"durable": true, "type": "direct"}), moment(number))

@@ -15,9 +15,9 @@ async fn an_idle_connection_is_closed_after_five_seconds(#[values(V40, V43)] ver
     let url = reqwest::Url::parse(&endpoint.base_url().to_string()).unwrap();
     let address = (url.host_str().unwrap(), url.port_or_known_default().unwrap());
     let mut connection = TcpStream::connect(address).await.unwrap();
-    // An answer without rights is an answer, and the connection stays.
+    // An unauthenticated request also gets a response and keeps the connection open.
     let request = format!("GET /api/vhosts HTTP/1.1\r\nHost: {}\r\n\r\n", address.0);
-    // The broker's time begins later, with its answer.
+    // The broker's idle timer starts later, with its response.
     let (mut answer, asked) = ([0; 4_096], Instant::now());
     connection.write_all(request.as_bytes()).await.unwrap();
     while connection.read(&mut answer).await.unwrap() > 0 {}

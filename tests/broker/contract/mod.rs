@@ -1,7 +1,6 @@
-//! What Redrive relies on in RabbitMQ, and that the client reads it rightly.
+//! The RabbitMQ behaviour that Redrive relies on, and how the client interprets it.
 //!
-//! Every test runs on both broker series, in a vhost of its own. Where they
-//! differ, the test says how.
+//! Most tests run on both broker series, in a vhost of their own. Where the series differ, the test says how.
 
 mod cases;
 mod channels;

@@ -1,4 +1,4 @@
-//! Messages that go from a queue to another, one by one.
+//! `move_all`: moving messages from one queue to another.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 
-/// Ten windows.
+/// Ten times `WINDOW`.
 const MANY: u32 = 1_000;
 
 fn moved() -> Move {
@@ -48,7 +48,7 @@ fn number_in(body: &[u8]) -> u32 {
     u32::from_be_bytes(body.try_into().unwrap())
 }
 
-/// How often each number is in a queue, and the numbers in their order; takes them all.
+/// Consumes all messages of a queue and returns their numbers in order.
 async fn numbers(v: &Vhost, queue: &str) -> Vec<u32> {
     let count = v.ready(queue).await as usize;
     let channel = v.connection.create_channel().await.unwrap();
@@ -65,13 +65,13 @@ async fn numbers(v: &Vhost, queue: &str) -> Vec<u32> {
     found
 }
 
-/// Waits until what a move held is back in its queue.
+/// Waits until the broker has requeued the messages that a move held.
 async fn until_all_are_back(v: &Vhost, count: u32) {
     let are_back = async || v.ready("from").await + v.ready("to").await >= count;
     eventually("what was held is back", are_back).await;
 }
 
-/// Nothing is lost, and no more doubled than may be.
+/// Asserts that no message is lost and that there are at most `most_doubled` duplicates.
 async fn assert_whole(v: &Vhost, count: u32, most_doubled: usize) {
     until_all_are_back(v, count).await;
     let mut found: BTreeMap<u32, usize> = BTreeMap::new();
@@ -87,7 +87,7 @@ async fn assert_whole(v: &Vhost, count: u32, most_doubled: usize) {
 
 #[rstest]
 #[tokio::test]
-async fn everything_moves_in_its_order(
+async fn move_transfers_all_messages_in_order(
     #[values(V43, V40)] version: Version,
     #[values(QueueType::Quorum, QueueType::Classic)] kind: QueueType,
 ) {
@@ -103,11 +103,10 @@ async fn everything_moves_in_its_order(
     .await;
 }
 
-/// Its room comes and goes while messages are on their way, so that some behind a refused one are
-/// taken.
+/// The target gains room while publishes are in flight, so it accepts some messages that follow a refused one.
 #[rstest]
 #[tokio::test]
-async fn a_target_that_is_full_now_and_then_doubles_nothing(#[values(V43, V40)] version: Version) {
+async fn move_to_an_intermittently_full_target_duplicates_nothing(#[values(V43, V40)] version: Version) {
     in_vhost(version, "full", async |v| {
         v.queue("from", QueueType::Quorum, [("x-delivery-limit", (-1).into())]).await;
         let limits = [("x-max-length", 200i64.into()), ("x-overflow", "reject-publish".into())];
@@ -124,8 +123,8 @@ async fn a_target_that_is_full_now_and_then_doubles_nothing(#[values(V43, V40)] 
         };
         let drain = async {
             while !is_done.is_cancelled() {
-                // Nothing is taken until a move has met a full queue, and then one by one, while others
-                // meet it.
+                // Consumption starts when a move has hit the full queue, and continues message by message during the
+                // next move.
                 refused.notified().await;
                 for _ in 0..WINDOW {
                     let Some(delivery) = v.take("to").await else { break };
@@ -144,7 +143,9 @@ async fn a_target_that_is_full_now_and_then_doubles_nothing(#[values(V43, V40)] 
 
 #[rstest]
 #[tokio::test]
-async fn a_dead_letter_keeps_what_it_has_and_leads_nowhere_else(#[values(V43, V40)] version: Version) {
+async fn moved_dead_letter_keeps_its_properties_and_is_not_copied_by_cc(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "same", async |v| {
         v.queue("from", QueueType::Quorum, []).await;
         v.queue("to", QueueType::Quorum, []).await;
@@ -178,7 +179,7 @@ async fn a_dead_letter_keeps_what_it_has_and_leads_nowhere_else(#[values(V43, V4
         assert_eq!(go(&v, &CancellationToken::new()).await.unwrap(), 1);
         let moved = v.wait("to").await;
         let found = moved.properties.headers().clone().unwrap();
-        // What the broker counts itself may differ.
+        // The broker's delivery counters may differ.
         let kept = |headers: FieldTable| {
             let counted = ["x-delivery-count", "x-acquired-count"];
             let headers = headers.inner().clone().into_iter();
@@ -203,7 +204,7 @@ async fn a_dead_letter_keeps_what_it_has_and_leads_nowhere_else(#[values(V43, V4
 
 #[rstest]
 #[tokio::test]
-async fn a_full_queue_takes_no_more_and_nothing_is_lost(#[values(V43, V40)] version: Version) {
+async fn move_to_a_full_queue_fails_and_loses_nothing(#[values(V43, V40)] version: Version) {
     in_vhost(version, "full", async |v| {
         v.queue("from", QueueType::Quorum, [("x-delivery-limit", (-1).into())]).await;
         let limit = [("x-max-length", 500.into()), ("x-overflow", "reject-publish".into())];
@@ -216,8 +217,8 @@ async fn a_full_queue_takes_no_more_and_nothing_is_lost(#[values(V43, V40)] vers
     .await;
 }
 
-/// Adds messages for a move that is to be interrupted, and returns how many there are then. A move
-/// that ends before its interruption is followed by another.
+/// Adds messages for a move that the test interrupts, and returns the new total. The test repeats a move that ends
+/// before its interruption.
 async fn fill_more(v: &Vhost, count: u32) -> u32 {
     assert!(count < 40 * MANY, "each move ended before it was interrupted");
     let more = count + 2 * MANY;
@@ -225,7 +226,7 @@ async fn fill_more(v: &Vhost, count: u32) -> u32 {
     more
 }
 
-/// Waits until a move has put messages into the target, which held so many before it.
+/// Waits until the target's message count differs from `before`.
 async fn until_some_are_moved(v: &Vhost, before: u32) {
     let moved = async {
         while v.ready("to").await == before {
@@ -237,7 +238,7 @@ async fn until_some_are_moved(v: &Vhost, before: u32) {
 
 #[rstest]
 #[tokio::test]
-async fn a_stop_doubles_nothing(#[values(V43, V40)] version: Version) {
+async fn stopped_move_duplicates_nothing(#[values(V43, V40)] version: Version) {
     in_vhost(version, "stop", async |v| {
         v.queue("from", QueueType::Quorum, [("x-delivery-limit", (-1).into())]).await;
         v.queue("to", QueueType::Quorum, []).await;
@@ -261,11 +262,11 @@ async fn a_stop_doubles_nothing(#[values(V43, V40)] version: Version) {
 
 #[rstest]
 #[tokio::test]
-async fn a_cut_connection_doubles_a_window_at_the_most(#[values(V43, V40)] version: Version) {
+async fn closed_connection_duplicates_at_most_one_window(#[values(V43, V40)] version: Version) {
     in_vhost(version, "cut", async |v| {
         v.queue("from", QueueType::Quorum, [("x-delivery-limit", (-1).into())]).await;
         v.queue("to", QueueType::Quorum, []).await;
-        // A user of its own, whose connections can be closed all at once.
+        // A separate user, so that one request closes all connections of the move.
         let user = format!("mover-{}", v.name);
         let path = format!("/users/{}", encode(&user));
         v.raw("PUT", &path, Some(json!({"password": "secret", "tags": ""}))).await;
@@ -283,7 +284,7 @@ async fn a_cut_connection_doubles_a_window_at_the_most(#[values(V43, V40)] versi
             };
             let (moved, ()) = tokio::join!(move_all(&endpoint, &guard, &v.name, &way, &stop), cut);
             until_all_are_back(&v, count).await;
-            // Otherwise the cut came too late.
+            // An empty source queue means that the connection was closed too late.
             if v.ready("from").await > 0 {
                 moved.unwrap_err();
                 break;

@@ -14,7 +14,7 @@ const NAMES: [&str; 14] =
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn every_name_is_written_and_read_back_as_it_is(#[case] version: Version) {
+async fn names_with_special_characters_are_read_back_unchanged(#[case] version: Version) {
     in_vhost(version, "names/ %é", async |v| {
         for name in NAMES {
             let queue = Queue { name: name.to_owned(), kind: QueueType::Classic, arguments: Args::new() };
@@ -39,8 +39,7 @@ async fn every_name_is_written_and_read_back_as_it_is(#[case] version: Version) 
     .await;
 }
 
-/// NAM-05: a client drops such segments, so the request would hit another
-/// resource.
+/// NAM-05: an HTTP client removes dot segments from a path, so the request would address another resource.
 #[rstest]
 #[tokio::test]
 async fn names_of_dots_are_refused_before_anything_is_sent(#[values(V43, V40)] version: Version) {
@@ -57,10 +56,10 @@ async fn names_of_dots_are_refused_before_anything_is_sent(#[values(V43, V40)] v
     .await;
 }
 
-/// NAM-14: each binding is found by key and arguments, and goes alone.
+/// NAM-14: a binding is identified by its key and arguments, and its deletion affects no other binding.
 #[rstest]
 #[tokio::test]
-async fn every_binding_can_be_removed_alone(#[values(V43, V40)] version: Version) {
+async fn unbind_removes_only_the_matching_binding(#[values(V43, V40)] version: Version) {
     in_vhost(version, "unbind", async |v| {
         v.exchange("x", "topic", []).await;
         v.queue("q", QueueType::Quorum, []).await;
@@ -101,7 +100,7 @@ async fn every_binding_can_be_removed_alone(#[values(V43, V40)] version: Version
     .await;
 }
 
-/// The broker would create it, answer 500, and never list it again.
+/// The broker would create the binding, answer 500, and then fail to list the vhost's bindings.
 #[rstest]
 #[tokio::test]
 async fn a_binding_that_breaks_the_list_is_refused_before_it_is_sent(#[values(V43, V40)] version: Version) {

@@ -1,4 +1,4 @@
-//! In which order messages come back whose channel closed.
+//! The order in which messages are requeued when their channel closes.
 
 use futures::StreamExt;
 use lapin::BasicProperties;
@@ -14,7 +14,7 @@ use crate::support::*;
 
 const COUNT: u16 = 200;
 
-/// A queue with numbered messages.
+/// Declares the queue `q` and fills it with numbered messages.
 async fn fill(v: &Vhost, kind: QueueType) {
     match kind {
         QueueType::Quorum => v.queue("q", kind, [("x-delivery-limit", (-1).into())]).await,
@@ -65,7 +65,7 @@ async fn look_by_getting(v: &Vhost) -> Vec<u16> {
 
 #[rstest]
 #[tokio::test]
-async fn what_one_consumer_held_comes_back_in_its_order(
+async fn messages_of_one_consumer_are_requeued_in_order(
     #[values(V43, V40)] version: Version,
     #[values(QueueType::Quorum, QueueType::Classic)] kind: QueueType,
 ) {
@@ -78,12 +78,10 @@ async fn what_one_consumer_held_comes_back_in_its_order(
     .await;
 }
 
-/// Which is why nothing that looks at a queue uses `basic.get`.
+/// This is why Redrive never reads a queue with `basic.get`.
 #[rstest]
 #[tokio::test]
-async fn what_single_gets_held_comes_back_to_a_quorum_queue_in_any_order(
-    #[values(V43, V40)] version: Version,
-) {
+async fn quorum_queue_requeues_messages_of_basic_get_out_of_order(#[values(V43, V40)] version: Version) {
     in_vhost(version, "got", async |v| {
         fill(&v, QueueType::Quorum).await;
         assert!(look_by_getting(&v).await.is_sorted());
@@ -97,9 +95,7 @@ async fn what_single_gets_held_comes_back_to_a_quorum_queue_in_any_order(
 
 #[rstest]
 #[tokio::test]
-async fn what_single_gets_held_comes_back_to_a_classic_queue_in_its_order(
-    #[values(V43, V40)] version: Version,
-) {
+async fn classic_queue_requeues_messages_of_basic_get_in_order(#[values(V43, V40)] version: Version) {
     in_vhost(version, "got-classic", async |v| {
         fill(&v, QueueType::Classic).await;
         for _ in 0..3 {

@@ -1,4 +1,4 @@
-//! What policies do, and which ones the broker takes.
+//! The effects of policies, and which policies the broker accepts.
 
 use redrive::broker::{BrokerError, Declared};
 use redrive::topology::model::{ApplyTo, Arg, Policy, Queue, QueueType};
@@ -19,8 +19,7 @@ fn policy<const N: usize>(pattern: &str, definition: [(&str, Arg); N]) -> Policy
     }
 }
 
-/// The policy that the broker itself sees in effect; 4.0 tells it at once with
-/// totals only.
+/// The policy that the broker reports as in effect. 4.0 reports it immediately only with `enable_queue_totals`.
 async fn in_effect(v: &Vhost, queue: &str) -> Option<String> {
     v.raw_queue(queue, "?disable_stats=true&enable_queue_totals=true").await["policy"]
         .as_str()
@@ -87,12 +86,12 @@ async fn an_exact_pattern_applies_to_exactly_that_queue(#[values(V43, V40)] vers
     .await;
 }
 
-/// POL-08: stored and listed, and in effect nowhere.
+/// POL-08: the policy is stored and listed, but doesn't apply.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn one_key_that_a_queue_type_does_not_know_disables_the_policy(#[case] version: Version) {
+async fn one_key_that_the_queue_type_does_not_support_disables_the_policy(#[case] version: Version) {
     in_vhost(version, "unknown-key", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         let mixed = policy("^q\\z", [("max-age", "1D".into()), ("max-length", 5.into())]);
@@ -108,7 +107,7 @@ async fn one_key_that_a_queue_type_does_not_know_disables_the_policy(#[case] ver
 /// POL-10, IMM-02, IMM-03.
 #[rstest]
 #[tokio::test]
-async fn unknown_keys_and_untyped_numbers_are_refused(#[values(V43, V40)] version: Version) {
+async fn policy_with_an_unknown_key_or_a_mistyped_number_is_refused(#[values(V43, V40)] version: Version) {
     in_vhost(version, "refused", async |v| {
         for (key, value) in [
             ("ha-mode", Arg::from("all")),
@@ -148,10 +147,12 @@ async fn delayed_retry_keys_are_refused_by_4_0_and_taken_by_4_3(#[case] version:
     .await;
 }
 
-/// POL-17: the argument wins for the exchange, the policy's key stays.
+/// POL-17: the argument's dead-letter exchange wins, and the policy's routing key still applies.
 #[rstest]
 #[tokio::test]
-async fn a_policy_routing_key_mixes_with_an_argument_exchange(#[values(V43, V40)] version: Version) {
+async fn routing_key_of_a_policy_combines_with_the_exchange_of_an_argument(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "mix", async |v| {
         for name in ["xd", "xp"] {
             v.exchange(name, "fanout", []).await;
@@ -190,10 +191,10 @@ async fn overflow_is_decided_differently_by_queue_type(#[values(V43, V40)] versi
     .await;
 }
 
-/// POL-29: at once, or within a tick.
+/// POL-29: the queue is deleted immediately, or within one tick.
 #[rstest]
 #[tokio::test]
-async fn a_policy_with_expires_takes_the_queue_away(#[values(V43, V40)] version: Version) {
+async fn policy_with_expires_deletes_the_queue(#[values(V43, V40)] version: Version) {
     in_vhost(version, "expires", async |v| {
         v.policy("p", "^q", ApplyTo::Queues, [("expires", 2.into())]).await;
         for (name, kind) in [("q-classic", QueueType::Classic), ("q-quorum", QueueType::Quorum)] {
@@ -207,7 +208,7 @@ async fn a_policy_with_expires_takes_the_queue_away(#[values(V43, V40)] version:
     .await;
 }
 
-/// Operator policies are read; 4.3 and 4.0 take the same keys there.
+/// 4.3 and 4.0 accept the same keys in operator policies.
 #[rstest]
 #[tokio::test]
 async fn operator_policies_are_part_of_the_snapshot(#[values(V43, V40)] version: Version) {
@@ -223,10 +224,10 @@ async fn operator_policies_are_part_of_the_snapshot(#[values(V43, V40)] version:
     .await;
 }
 
-/// POL-22: odd priorities are stored, and must not stop the decoder.
+/// POL-22: the broker stores fractional, negative and huge priorities, and the decoder must accept them.
 #[rstest]
 #[tokio::test]
-async fn odd_priorities_of_others_are_read(#[values(V43, V40)] version: Version) {
+async fn odd_priorities_of_foreign_policies_are_decoded(#[values(V43, V40)] version: Version) {
     in_vhost(version, "priorities", async |v| {
         for (name, priority, read) in [
             ("half", json!(5.5), 5),
@@ -244,10 +245,10 @@ async fn odd_priorities_of_others_are_read(#[values(V43, V40)] version: Version)
     .await;
 }
 
-/// So the plan of a pipeline says that a new retention doesn't concern them.
+/// This is why a pipeline's plan says that a new retention doesn't apply to queued messages.
 #[rstest]
 #[tokio::test]
-async fn a_policy_gives_no_time_to_live_to_messages_that_are_there(#[values(V43, V40)] version: Version) {
+async fn policy_ttl_does_not_apply_to_messages_that_are_already_queued(#[values(V43, V40)] version: Version) {
     in_vhost(version, "ttl", async |v| {
         for kind in [QueueType::Quorum, QueueType::Classic] {
             let (queue, probe) = (kind.as_str(), format!("{}-probe", kind.as_str()));

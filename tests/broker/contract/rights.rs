@@ -1,5 +1,4 @@
-//! Who may see and do what, and how a refusal looks: 401 has two meanings, 404
-//! has four.
+//! Permissions, and the broker's responses to refused requests: 401 has two meanings, 404 has four.
 
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
@@ -13,8 +12,8 @@ use serde_json::json;
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 
-/// Runs with a user of its own who has a tag and, if asked for, permissions on
-/// everything that begins with `ours`.
+/// Runs `test` as a temporary user with this tag. If `permitted`, the user has all permissions on names that begin with
+/// `ours`.
 async fn with_user<F: Future<Output = ()>>(
     v: &Vhost,
     tag: &str,
@@ -70,8 +69,8 @@ async fn a_user_without_a_tag_is_forbidden_and_not_unauthorized(#[case] version:
     .await;
 }
 
-/// The tag `management` shows everything in a permitted vhost; policies take
-/// `policymaker`, and so does the cluster's identity.
+/// The tag `management` can read everything in a permitted vhost. Writing policies and reading the cluster id require
+/// `policymaker`.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
@@ -83,7 +82,7 @@ async fn the_tag_management_reads_all_and_writes_all_but_policies(#[case] versio
             assert!(overview.facts.exchange_types.contains("headers"));
             assert!(management.vhost_exists(&v.name).await.unwrap());
             assert!(!management.vhost_exists("no-such-vhost").await.unwrap());
-            // Another test may cause one.
+            // Another test may cause an alarm.
             eventually("no alarm is left", async || management.alarms().await.unwrap().is_empty()).await;
             let observed = management.snapshot(&v.name).await.unwrap();
             assert_eq!(observed.operator_policies, Some(vec![]));
@@ -118,7 +117,7 @@ async fn the_tag_management_reads_all_and_writes_all_but_policies(#[case] versio
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_name_outside_the_permission_is_forbidden_and_named(#[case] version: Version) {
+async fn name_outside_the_permissions_is_forbidden_and_the_error_names_it(#[case] version: Version) {
     in_vhost(version, "outside", async |v| {
         v.queue("theirs", QueueType::Quorum, []).await;
         with_user(&v, "management", true, async |management, user| {
@@ -128,7 +127,7 @@ async fn a_name_outside_the_permission_is_forbidden_and_named(#[case] version: V
             assert!(text.contains("declare queue \"theirs\"") && text.contains(&user), "{text}");
             let error = management.delete_queue(&v.name, "theirs").await.unwrap_err();
             assert!(matches!(error, BrokerError::Forbidden { .. }), "{error:?}");
-            // VHO-06: a dead-letter exchange takes permission as well.
+            // VHO-06: a dead-letter exchange also requires a permission.
             let mut queue = quorum("ours");
             queue.arguments = args([("x-dead-letter-exchange", "theirs".into())]);
             let error = management.put_queue(&v.name, &queue).await.unwrap_err();
@@ -139,7 +138,7 @@ async fn a_name_outside_the_permission_is_forbidden_and_named(#[case] version: V
     .await;
 }
 
-/// NAM-08: a reserved name answers like a missing permission.
+/// NAM-08: a reserved name gets the same response as a missing permission.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
@@ -160,9 +159,8 @@ async fn a_reserved_name_is_forbidden_and_not_unauthorized(#[case] version: Vers
     .await;
 }
 
-/// 4.0 answers 401, 4.3 hides the vhost behind a 404 that differs from "no
-/// such vhost" in its spelling only. Taken for absence, it would make every
-/// deletion a success.
+/// 4.0 answers 401. 4.3 hides the vhost behind a 404 that differs from "no such vhost" only in its spelling. If the
+/// client read that as absence, every deletion would appear to succeed.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
@@ -193,7 +191,7 @@ async fn a_vhost_without_permission_is_forbidden_and_never_absent(#[case] versio
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_missing_vhost_is_called_so_by_every_call(#[case] version: Version) {
+async fn every_call_reports_a_missing_vhost_as_not_found(#[case] version: Version) {
     let management = version.management();
     let vhost = "no-such-vhost";
     assert!(!management.vhost_exists(vhost).await.unwrap());
@@ -209,12 +207,12 @@ async fn a_missing_vhost_is_called_so_by_every_call(#[case] version: Version) {
     assert!(matches!(error, BrokerError::VhostNotFound { .. }), "{error:?}");
 }
 
-/// VHO-05: AMQP fails while HTTP works on.
+/// VHO-05: AMQP connections fail while the management API still works.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_connection_limit_is_a_quota(#[case] version: Version) {
+async fn connection_limit_is_a_quota_error(#[case] version: Version) {
     in_vhost(version, "connections", async |v| {
         let path = format!("/vhost-limits/{}/max-connections", encode(&v.name));
         assert_eq!(v.raw("PUT", &path, Some(json!({"value": 0}))).await.0, 204);

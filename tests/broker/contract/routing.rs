@@ -1,5 +1,4 @@
-//! How dead letters find their way: headers exchanges, alternate exchanges,
-//! internal exchanges, and what holds a message that has no way.
+//! Dead-letter routing: headers exchanges, alternate exchanges, internal exchanges, and unroutable dead letters.
 
 use redrive::topology::model::{Destination, QueueType};
 use rstest::rstest;
@@ -9,8 +8,8 @@ use crate::support::*;
 
 const ALL: &str = "all-with-x";
 
-/// The guarded chain of one tier, as topology.md draws it: dlx -> ladder ->
-/// guard -> first -> rest. `q.return.0` is where the tier returns to.
+/// The guarded dead-letter routing of one tier, as in topology.md: dlx -> ladder -> guard -> first -> rest. The retry
+/// queue dead-letters to `q.return.0`.
 async fn guarded_chain(v: &Vhost) {
     v.internal_exchange("q.dlx.rest", "fanout", []).await;
     v.internal_exchange("q.dlx.first", "headers", [("alternate-exchange", "q.dlx.rest".into())]).await;
@@ -47,7 +46,9 @@ async fn guarded_chain(v: &Vhost) {
 
 #[rstest]
 #[tokio::test]
-async fn a_rejected_message_walks_the_guarded_chain_with_its_key(#[values(V43, V40)] version: Version) {
+async fn rejected_message_keeps_its_routing_key_through_the_dead_letter_routing(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "chain", async |v| {
         guarded_chain(&v).await;
         v.bind("q.dlx.rest", "q.dlq", "", []).await;
@@ -75,7 +76,7 @@ async fn requeue_false(delivery: lapin::message::Delivery) {
 
 #[rstest]
 #[tokio::test]
-async fn without_its_ladder_binding_a_returned_message_goes_by_the_guard_to_rest(
+async fn guard_routes_a_retried_message_to_the_dlq_if_its_ladder_binding_is_missing(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "guard", async |v| {
@@ -98,9 +99,8 @@ async fn remove_ladder_binding(v: &Vhost) {
     }
 }
 
-/// The guard's binding leads to a fanout without a queue: that is a route, so
-/// the guard's alternate is not taken, and with no queue at the end of any
-/// route the message is unroutable and stays where it died.
+/// The guard's binding leads to a fanout exchange without a queue. That counts as a route, so the guard's alternate
+/// exchange isn't used. No route reaches a queue, so the dead letter is unroutable and remains in the work queue.
 #[rstest]
 #[tokio::test]
 async fn a_guard_whose_target_has_no_queue_holds_the_message_and_does_not_fall_through(
@@ -112,7 +112,7 @@ async fn a_guard_whose_target_has_no_queue_holds_the_message_and_does_not_fall_t
         v.publish("", "q").await;
         v.reject("q").await;
         v.reject("q").await;
-        // Falling through to first would bring it back every 200 ms.
+        // A fall-through to `q.dlx.first` would redeliver the message every 200 ms.
         throughout(3.0, "held in the source", async || {
             v.ready("q").await == 0 && v.ready("q.retry.0").await == 0 && v.ready("q.dlq").await == 0
         })
@@ -128,9 +128,7 @@ async fn a_guard_whose_target_has_no_queue_holds_the_message_and_does_not_fall_t
 
 #[rstest]
 #[tokio::test]
-async fn a_fanout_without_bindings_falls_to_its_alternate_and_with_one_it_does_not(
-    #[values(V43, V40)] version: Version,
-) {
+async fn fanout_uses_its_alternate_exchange_only_without_bindings(#[values(V43, V40)] version: Version) {
     in_vhost(version, "fanout", async |v| {
         v.queue("main", QueueType::Quorum, []).await;
         v.queue("spare", QueueType::Quorum, []).await;
@@ -159,7 +157,7 @@ async fn an_exchange_binding_that_leads_nowhere_counts_as_a_route(#[values(V43, 
         v.bind_exchange("f", "nowhere", "", []).await;
         assert_eq!(v.publish("f", "k").await, Published::Unroutable);
         assert_eq!(v.ready("spare").await, 0);
-        // Deleting the target takes the binding along, and opens the way.
+        // Deleting the target exchange also deletes the binding, so the alternate exchange applies.
         v.management.delete_exchange(&v.name, "nowhere", false).await.unwrap();
         assert_eq!(v.publish("f", "k").await, Published::Routed);
         v.wait_ready("spare", 1).await;
@@ -185,7 +183,7 @@ async fn a_target_exchange_uses_its_own_alternate(#[values(V43, V40)] version: V
 
 #[rstest]
 #[tokio::test]
-async fn a_random_exchange_behind_another_spreads_and_falls_to_its_own_alternate(
+async fn random_exchange_behind_another_spreads_messages_and_uses_its_own_alternate(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "random", async |v| {
@@ -235,7 +233,7 @@ async fn clients_cannot_publish_to_an_internal_exchange_but_dead_letters_can(
     .await;
 }
 
-/// What a producer writes into these headers does not survive a death.
+/// Dead-lettering overwrites a publisher's values in the `x-last-death-*` headers.
 #[rstest]
 #[tokio::test]
 async fn the_broker_overwrites_forged_death_headers_before_it_routes(#[values(V43, V40)] version: Version) {

@@ -1,4 +1,4 @@
-//! What the bulk read shows, how fresh it is, and which keys carry counts.
+//! The snapshot of a vhost: its content, how current it is, and which fields have message counts.
 
 use redrive::broker::BrokerError;
 use redrive::topology::model::{ApplyTo, Arg, Destination, QueueType};
@@ -11,7 +11,7 @@ use crate::support::*;
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn the_overview_proves_a_rabbit_and_names_its_version(#[case] version: Version) {
+async fn overview_identifies_rabbitmq_and_the_features_of_its_version(#[case] version: Version) {
     let management = version.management();
     let overview = management.overview().await.unwrap();
     assert_eq!(overview.facts.counts_deliveries_across_queues(), version == V43);
@@ -23,7 +23,7 @@ async fn the_overview_proves_a_rabbit_and_names_its_version(#[case] version: Ver
     let id = management.internal_cluster_id().await.unwrap();
     assert_eq!(id, management.internal_cluster_id().await.unwrap());
     assert!(id.is_some());
-    // Another test may cause one.
+    // Another test may cause an alarm.
     eventually("no alarm is left", async || management.alarms().await.unwrap().is_empty()).await;
 }
 
@@ -31,7 +31,7 @@ async fn the_overview_proves_a_rabbit_and_names_its_version(#[case] version: Ver
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_snapshot_shows_configuration_at_once_and_typed(#[case] version: Version) {
+async fn snapshot_shows_new_objects_immediately_with_typed_arguments(#[case] version: Version) {
     in_vhost(version, "fresh", async |v| {
         v.exchange("x", "topic", [("alternate-exchange", "y".into())]).await;
         v.queue("q", QueueType::Quorum, [("x-message-ttl", 1_000.into())]).await;
@@ -55,13 +55,13 @@ async fn a_snapshot_shows_configuration_at_once_and_typed(#[case] version: Versi
     .await;
 }
 
-/// API-01, API-04: 4.3 shows the policy in effect and what it says; 4.0 shows
-/// its name, with totals only. The plain form shows it seconds later.
+/// API-01, API-04: with `disable_stats`, 4.3 shows the effective policy and its definition. 4.0 shows the policy's
+/// name, and only with `enable_queue_totals`. A request with statistics shows the policy seconds later.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn without_statistics_the_policy_in_effect_shows_at_once(#[case] version: Version) {
+async fn without_statistics_the_effective_policy_is_reported_immediately(#[case] version: Version) {
     in_vhost(version, "policy-field", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         v.policy("p", "^q\\z", ApplyTo::Queues, [("max-length", 5.into())]).await;
@@ -79,8 +79,8 @@ async fn without_statistics_the_policy_in_effect_shows_at_once(#[case] version: 
     .await;
 }
 
-/// One binding with arguments and a tilde in its key is created with a 500,
-/// and no list that holds it can be read until it is gone.
+/// A binding with arguments and a tilde in its key is created despite a 500 response. Every list that includes the
+/// binding fails until it is deleted.
 #[rstest]
 #[tokio::test]
 async fn a_tilde_in_the_key_of_a_binding_with_arguments_breaks_the_list(
@@ -99,7 +99,7 @@ async fn a_tilde_in_the_key_of_a_binding_with_arguments_breaks_the_list(
     .await;
 }
 
-/// A key that repeats must not stop the decoder (API-22).
+/// A duplicate JSON key must not stop the decoder (API-22).
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
@@ -142,13 +142,13 @@ async fn a_passive_count_is_exact_and_quorum_totals_lag_by_a_tick(#[values(V43, 
     .await;
 }
 
-/// API-05: stuck dead letters are in no ready count, in `messages` of the
-/// totals, and in `messages_dlx` of the statistics.
+/// API-05: stuck dead letters don't count as ready. They count in `messages` of the totals and in `messages_dlx` of the
+/// statistics.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_stuck_dead_letter_is_seen(#[case] version: Version) {
+async fn totals_and_statistics_count_stuck_dead_letters(#[case] version: Version) {
     in_vhost(version, "stuck", async |v| {
         v.safe_queue("q", "no-such-exchange", [("x-message-ttl", 50.into())]).await;
         for _ in 0..3 {
@@ -169,7 +169,7 @@ async fn a_stuck_dead_letter_is_seen(#[case] version: Version) {
 
 /// Messages in delayed retry are not ready, and count in `messages`.
 #[tokio::test]
-async fn a_delayed_message_is_seen() {
+async fn totals_and_statistics_count_a_delayed_message() {
     in_vhost(V43, "delayed", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         let definition = [

@@ -1,4 +1,4 @@
-//! Whom the client trusts, and what it says of whom it does not, with the brokers' own TLS.
+//! Certificate verification and its error messages, against the brokers' own TLS listeners.
 
 use redrive::broker::connection::EndpointParts;
 use redrive::broker::{BrokerError, Endpoint, Management, amqp};
@@ -11,7 +11,7 @@ use crate::tls_listener::{Listener, Protocol, Shows};
 
 type Identity = (String, String);
 
-/// Both listeners of a broker, with one certificate.
+/// The management and AMQP listeners of a broker, with one certificate.
 struct Secured {
     plain: Endpoint,
     management: Listener,
@@ -52,7 +52,7 @@ async fn by_amqp(endpoint: &Endpoint) -> Result<(), BrokerError> {
     Ok(())
 }
 
-/// A busy broker may take longer for the handshake than the client waits: then it is tried twice more.
+/// Retries twice after a timeout, because a busy broker's handshake can take longer than the client waits.
 async fn answer<R: Future<Output = Result<(), BrokerError>>>(
     connect: impl Fn() -> R,
 ) -> Result<(), BrokerError> {
@@ -84,7 +84,7 @@ async fn is_refused(endpoint: &Endpoint, why: &str) {
 
 #[rstest]
 #[tokio::test]
-async fn a_private_authority_is_trusted_where_the_secret_names_it(#[values(V40, V43)] version: Version) {
+async fn private_ca_is_trusted_only_if_it_is_configured(#[values(V40, V43)] version: Version) {
     let authority = Authority::new();
     let identity = authority.sign("localhost");
     let secured = Secured::start(version, &Shows { identity: &identity, clients: None });
@@ -107,7 +107,7 @@ async fn a_certificate_that_has_expired_is_refused(#[values(V40, V43)] version: 
 
 #[rstest]
 #[tokio::test]
-async fn a_broker_that_wants_a_certificate_gets_it(#[values(V40, V43)] version: Version) {
+async fn client_certificate_is_sent_to_a_broker_that_requires_one(#[values(V40, V43)] version: Version) {
     let authority = Authority::new();
     let identity = authority.sign("localhost");
     let secured = Secured::start(version, &Shows { identity: &identity, clients: Some(&authority) });

@@ -1,4 +1,4 @@
-//! What queues do beside being as declared, as the client reads it.
+//! The runtime state of queues, as the client reads it: consumers, pending dead letters and delayed retries.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,10 +12,10 @@ use serde_json::json;
 use crate::support::Version::{V40, V43};
 use crate::support::{Version, Vhost, encode, eventually, guard, in_vhost, requeue_by_reject};
 
-/// Consumers are told by queue and user, and are gone from the list once they are cancelled.
+/// Cancelled consumers disappear from the list.
 #[rstest]
 #[tokio::test]
-async fn consumers_are_told_by_queue_and_user(#[values(V43, V40)] version: Version) {
+async fn consumers_are_listed_by_queue_and_user(#[values(V43, V40)] version: Version) {
     in_vhost(version, "consumers", async |v| {
         for (name, kind) in [("quorum", QueueType::Quorum), ("classic", QueueType::Classic)] {
             v.queue(name, kind, []).await;
@@ -36,7 +36,7 @@ async fn consumers_are_told_by_queue_and_user(#[values(V43, V40)] version: Versi
         eventually("both queues have the user", async || consumers().await == expected).await;
         let counts: BTreeMap<String, u64> = [("quorum".to_owned(), 2), ("classic".to_owned(), 1)].into();
         eventually("each is counted", async || found().await.counts.as_ref() == Some(&counts)).await;
-        // Who may not see the connections of others is told that there are some.
+        // A user who can't see other users' connections gets the consumer counts without the user names.
         let limited = as_policymaker(&v).await;
         let somebody: BTreeMap<String, BTreeSet<String>> =
             expected.into_keys().map(|queue| (queue, BTreeSet::new())).collect();
@@ -45,7 +45,7 @@ async fn consumers_are_told_by_queue_and_user(#[values(V43, V40)] version: Versi
             found.users == somebody && found.counts.as_ref() == Some(&counts)
         })
         .await;
-        // A consumer that nobody holds is cancelled.
+        // Dropping a consumer cancels it.
         drop(held);
         eventually("no consumer is left", async || consumers().await.is_empty()).await;
         v.raw("DELETE", &format!("/users/{}", encode(&v.name)), None).await;
@@ -62,10 +62,10 @@ async fn as_policymaker(v: &Vhost) -> Management {
     Management::new(&v.version.endpoint_as(&v.name, "pass"), guard()).unwrap()
 }
 
-/// Of all queues at once: dead letters that wait are counted, what is ready or delivered is not.
+/// Ready and unacknowledged messages aren't counted.
 #[rstest]
 #[tokio::test]
-async fn dead_letters_that_wait_are_counted_for_all_queues_at_once(#[values(V43, V40)] version: Version) {
+async fn pending_dead_letters_of_all_queues_are_counted_in_one_call(#[values(V43, V40)] version: Version) {
     in_vhost(version, "waiting", async |v| {
         v.safe_queue("held", "no-such-exchange", [("x-message-ttl", 50.into())]).await;
         v.queue("busy", QueueType::Quorum, []).await;
@@ -81,9 +81,9 @@ async fn dead_letters_that_wait_are_counted_for_all_queues_at_once(#[values(V43,
     .await;
 }
 
-/// Delayed retries count as waiting, so that they must be told apart; 4.0 has none.
+/// `waiting` includes delayed retries, so `delayed` is needed to distinguish them. 4.0 has no delayed retries.
 #[tokio::test]
-async fn delayed_retries_are_told_apart_from_dead_letters() {
+async fn delayed_retries_are_distinguished_from_dead_letters() {
     in_vhost(V43, "delaying", async |v| {
         v.queue("q", QueueType::Quorum, []).await;
         let definition = [

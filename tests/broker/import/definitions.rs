@@ -6,7 +6,7 @@ use super::*;
 
 #[rstest]
 #[tokio::test]
-async fn exports_of_the_broker_and_of_one_vhost_give_the_manifests_of_the_broker(
+async fn broker_and_vhost_exports_give_the_same_manifests_as_a_live_import(
     #[values(Version::V43, Version::V40)] version: Version,
 ) {
     in_vhost(version, "import-file", async |v| {

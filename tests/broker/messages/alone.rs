@@ -21,11 +21,10 @@ retry: {delays: [300ms, 300ms, 300ms], groupSize: 3}
 deadLetter: {groupSize: 3}
 ";
 
-/// Includes the three minutes after which the broker tries again what was on its
-/// way to a node that died.
+/// Includes the three minutes after which the broker retries dead letters that were in flight to a killed node.
 const PATIENCE: Duration = Duration::from_secs(420);
 
-/// Publishes all, through the next node after each failure, until all are confirmed.
+/// Publishes until every message is confirmed, and switches to the next node after each failure.
 async fn publish(nodes: &[Broker], vhost: &str, ids: &[String], confirmed: &AtomicUsize) {
     let mut left: Vec<&String> = ids.iter().collect();
     for node in nodes.iter().cycle() {
@@ -58,12 +57,11 @@ async fn publish(nodes: &[Broker], vhost: &str, ids: &[String], confirmed: &Atom
     }
 }
 
-/// Kills these nodes one after the other while the messages fail; each comes back
-/// before the next goes.
+/// Kills the `victims` in turn while the messages fail. Each node restarts before the next is killed.
 async fn kill_under_load(version: &str, count: usize, victims: &[usize]) {
     let trio = Trio::start("trio", version).await;
     let nodes: Vec<Broker> = trio.uris.iter().map(|(http, amqp)| Broker::at(http, amqp)).collect();
-    // Declared through the first node, which so becomes leader of all queues.
+    // The queues are declared through the first node, which makes it their leader.
     let lab = Lab::new(nodes[0].clone(), "trio", LADDER).await;
     let start = Instant::now();
     let all = ids(count);

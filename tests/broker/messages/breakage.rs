@@ -1,5 +1,4 @@
-//! Parts of the topology go missing while messages travel: consumers die, and
-//! each exchange, queue and binding is deleted in turn.
+//! Failures under load: consumers are killed, and each exchange, queue and binding is deleted in turn.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -31,16 +30,16 @@ deadLetter:
   quarantine: [{category: schema, headers: {x-opt-category: schema}}]
 ";
 
-/// Where messages end.
+/// The queues in which messages end.
 const ENDS: [&str; 2] = ["orders.dlq", "orders.dlq.quarantine.schema"];
 
-/// The broker counts what a quorum queue holds every five seconds.
+/// The broker updates the totals of a quorum queue every five seconds.
 const COUNTS_ARE_CURRENT: Duration = Duration::from_secs(11);
 
-/// The tiers of `LADDER`.
+/// The number of tiers in `LADDER`.
 const TIERS: usize = 2;
 
-/// What is deleted.
+/// An object that a test deletes.
 #[derive(Clone, Debug)]
 enum Part {
     Exchange(String),
@@ -70,7 +69,7 @@ impl std::fmt::Display for Part {
     }
 }
 
-/// Everything between the source's rejection and its return.
+/// Every object that a rejected message can depend on, except the work queue.
 async fn parts(lab: &Lab) -> Vec<Part> {
     let operator = lab.operator.lock().await;
     let wanted = desired::build(&operator.pipeline, &operator.facts, &Generations::default());
@@ -87,7 +86,7 @@ async fn parts(lab: &Lab) -> Vec<Part> {
         .collect()
 }
 
-/// Every sixth message is one that its consumer can't read.
+/// Every sixth message has the header of the quarantine category `schema`.
 fn properties(id: &str, number: usize) -> BasicProperties {
     let mut headers = FieldTable::default();
     if number % 6 == 5 {
@@ -96,19 +95,18 @@ fn properties(id: &str, number: usize) -> BasicProperties {
     Publisher::properties(id).with_headers(headers)
 }
 
-/// What became of the messages after one deletion.
+/// The deliveries and final queues of the messages after one deletion.
 struct Outcome {
     audit: Audit,
     deliveries: std::collections::BTreeMap<String, Vec<Seen>>,
-    /// Before the deletion was asked for, and after it was confirmed.
+    /// The times just before the deletion was requested and just after it was confirmed.
     deletion: (Instant, Instant),
-    /// How many wait to be dead-lettered.
+    /// The number of pending dead letters.
     held: usize,
     control: Lateness,
 }
 
-/// Publishes steadily, deletes one part in the middle, and waits until all that
-/// still exists has come to its end.
+/// Publishes steadily, deletes one part halfway, and waits until all remaining messages have ended.
 async fn travel(lab: &Lab, part: &Part, count: usize) -> Outcome {
     let control = Control::start(lab).await;
     let repair = lab.repair(Duration::from_millis(200), usize::MAX);
@@ -144,8 +142,8 @@ async fn travel(lab: &Lab, part: &Part, count: usize) -> Outcome {
     Outcome { audit, deliveries: consumer.by_id(), deletion, held, control: control.read() }
 }
 
-/// Waits until all messages have ended, or until nothing moves any more: those
-/// that still exist then wait to be dead-lettered, for up to three minutes.
+/// Waits until all messages have ended or the counts stop changing. Returns the numbers of ended messages and of
+/// pending dead letters, which the broker retries every three minutes.
 async fn come_to_rest(lab: &Lab, count: usize, patience: Duration) -> (usize, usize) {
     let mut since = Instant::now();
     let mut last = (0, 0);
@@ -209,7 +207,7 @@ async fn lose(version: &str, part: Part) -> String {
         matches!(&part, Part::Queue(queue) if was_inside(queue, walk, &outcome))
     };
     let (inside, elsewhere): (Vec<&str>, Vec<&str>) = lost.into_iter().partition(is_inside);
-    // A dead letter held back from a queue that was deleted looks as if it had been inside.
+    // A pending dead letter for the deleted queue is indistinguishable from a message that was in that queue.
     let explained = if inside.is_empty() {
         elsewhere.len() == outcome.held
     } else {
@@ -227,7 +225,7 @@ async fn lose(version: &str, part: Part) -> String {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn any_part_may_be_lost_and_no_message_is_lost_doubled_or_loops_when_it_is_repaired(
+async fn deleting_and_repairing_any_part_loses_duplicates_and_loops_no_message(
     #[values("43", "40")] version: &str,
 ) {
     let lab = Lab::new(Broker::of_version(version), "parts", LADDER).await;
@@ -241,7 +239,7 @@ async fn any_part_may_be_lost_and_no_message_is_lost_doubled_or_loops_when_it_is
     assert_eq!(findings, Vec::<String>::new());
 }
 
-/// How many deliveries each of twenty messages gets when nobody repairs.
+/// The distinct delivery counts of twenty messages if the part isn't repaired.
 async fn walks_without_repair(lab: &Lab, part: &Part) -> BTreeSet<usize> {
     part.delete(lab).await;
     let consumer = Consumer::start(lab, "orders", 50, |_| Act::Reject);
@@ -291,7 +289,9 @@ async fn messages_of_a_lost_retry_queue_are_dead_lettered_until_it_is_repaired(
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lost_dlq_keeps_dead_letters_in_the_source_until_it_is_back(#[values("43", "40")] version: &str) {
+async fn dead_letters_wait_in_the_work_queue_until_a_deleted_dlq_is_recreated(
+    #[values("43", "40")] version: &str,
+) {
     let lab = Lab::new(Broker::of_version(version), "dlq", LADDER).await;
     Part::Queue("orders.dlq".into()).delete(&lab).await;
     let consumer = Consumer::start(&lab, "orders", 50, |_| Act::Reject);
@@ -317,16 +317,14 @@ async fn a_lost_dlq_keeps_dead_letters_in_the_source_until_it_is_back(#[values("
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_consumer_that_is_killed_between_tiers_changes_no_message_s_way(
-    #[values("43", "40")] version: &str,
-) {
+async fn killing_the_consumer_between_tiers_changes_no_route(#[values("43", "40")] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "killed", LADDER).await;
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
     let all = ids(40);
     publisher.send_all("shop", "orders.created", &all).await;
     for stay in 0..=TIERS {
         let expected = if stay == 0 { "shop".to_owned() } else { format!("orders.return.{}", stay - 1) };
-        // It fails what it gets in this stay, and dies with what comes back in its hands.
+        // The consumer rejects each message of this attempt, and is dropped while it holds retried messages.
         let script = move |seen: &Seen| if seen.exchange == expected { Act::Reject } else { Act::Hold };
         let consumer = Consumer::start(&lab, "orders", 10, script);
         let failed = || consumer.seen().iter().filter(|seen| seen.act == Act::Reject).count();

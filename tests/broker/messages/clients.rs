@@ -26,7 +26,7 @@ fn text<'a>(line: &'a Value, key: &str) -> &'a str {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_pika_consumer_that_only_rejects_gets_the_whole_ladder(#[values("43", "40")] version: &str) {
+async fn pika_consumer_that_only_rejects_gets_every_retry(#[values("43", "40")] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "pika", LADDER).await;
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
     let all = ids(30);
@@ -45,8 +45,7 @@ async fn a_pika_consumer_that_only_rejects_gets_the_whole_ladder(#[values("43", 
     audit.assert_exactly_once();
 }
 
-/// Each outcome of a first delivery, how often the message is delivered in all,
-/// and where it ends.
+/// Each outcome of a first delivery, the message's total number of deliveries, and its final queue.
 const OUTCOMES: [(&str, usize, &str); 6] = [
     ("accepted", 1, ""),
     ("rejected", 3, "orders.dlq"),
@@ -58,7 +57,7 @@ const OUTCOMES: [(&str, usize, &str); 6] = [
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_outcome_of_amqp_1_0_leads_where_it_says(#[values("43", "40")] version: &str) {
+async fn each_amqp_1_0_outcome_routes_the_message_to_its_expected_queue(#[values("43", "40")] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "amqp10", LADDER).await;
     let control = Control::start(&lab).await;
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
@@ -84,7 +83,7 @@ async fn each_outcome_of_amqp_1_0_leads_where_it_says(#[values("43", "40")] vers
         times.entry(text(line, "id")).or_default().push(line["at"].as_f64().expect("a time"));
     }
     let control = control.read();
-    // What was released comes back at once before it is rejected for the first time.
+    // A released message is redelivered immediately, before its first rejection.
     let rejections = times.values().filter(|times| times.len() > 1).map(|times| &times[times.len() - 3..]);
     for (retry, delay) in [300, 500].into_iter().enumerate() {
         let waits = rejections.clone().map(|at| (control.moment(at[retry]), control.moment(at[retry + 1])));

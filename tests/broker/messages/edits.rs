@@ -1,4 +1,4 @@
-//! The pipeline is edited while messages travel, and the operator dies after every step.
+//! Edits of the pipeline under load, including with an operator that restarts after every step.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use rstest::rstest;
 use crate::messages::lab::{Broker, Control, Lab, eventually_within};
 use crate::messages::load::{Load, random};
 
-/// How long an old generation may take to drain, to be proven empty and to go.
+/// The time allowed for an old generation to drain, be proven empty and be deleted.
 pub(crate) const CALM: Duration = Duration::from_secs(300);
 
 pub(crate) fn spec(retry: &str) -> String {
@@ -26,13 +26,13 @@ fn with_poison(retry: &str) -> String {
     spec(retry) + "deadLetter: {quarantine: [{category: poison, reasons: [delivery_limit]}]}\n"
 }
 
-/// The same with classic queues, but for the DLQ.
+/// `spec` with classic queues, except for the DLQ.
 fn classic(spec: &str) -> String {
     spec.replace("name: orders}", "name: orders, type: classic}")
         .replace("retry: {", "retry: {queueType: classic, ")
 }
 
-/// Wants something else, and waits until it is so but for what must go or drain.
+/// Changes the spec and waits until it is applied. Old queues may still be draining.
 pub(crate) async fn edit(lab: &Lab, spec: &str) {
     lab.want(spec).await;
     eventually_within(CALM, "the edit is applied", async || {
@@ -42,7 +42,7 @@ pub(crate) async fn edit(lab: &Lab, spec: &str) {
     .await;
 }
 
-/// How many queues and exchanges there are that the broker did not make itself.
+/// The numbers of queues and exchanges, without the broker's built-in exchanges.
 pub(crate) async fn objects(lab: &Lab) -> (usize, usize) {
     let observed = lab.management.snapshot(&lab.vhost).await.expect("a snapshot");
     let own = |name: &&String| !name.is_empty() && !name.starts_with("amq.");
@@ -55,7 +55,7 @@ pub(crate) async fn objects(lab: &Lab) -> (usize, usize) {
 #[case::by_a_steady_operator(usize::MAX, 200)]
 #[case::by_an_operator_that_dies_after_every_step(1, 20)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn edits_under_load_lose_and_double_nothing(
+async fn edits_under_load_lose_and_duplicate_nothing(
     #[values("43", "40")] version: &str,
     #[values("quorum", "classic")] kind: &str,
     #[case] steps: usize,
@@ -69,7 +69,7 @@ async fn edits_under_load_lose_and_double_nothing(
     let load = Load::start(&lab).await;
     load.passes(&lab, "orders.retry.1").await;
     let repair = lab.repair(Duration::from_millis(pause), steps);
-    // Each edit, and a retry queue that it brings.
+    // Each edit, and a retry queue that it creates.
     for (wanted, queue) in [
         (spec("delays: [300ms, 700ms, 500ms]"), Some("orders.retry.1.g2")),
         (spec("delays: [300ms, 700ms, 500ms, 200ms]"), Some("orders.retry.3")),
@@ -99,7 +99,9 @@ async fn edits_under_load_lose_and_double_nothing(
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn changes_of_mode_and_jitter_under_load_lose_and_double_nothing(#[values("43", "40")] version: &str) {
+async fn changes_of_mode_and_jitter_under_load_lose_and_duplicate_nothing(
+    #[values("43", "40")] version: &str,
+) {
     let first = spec("delays: [300ms, 400ms]");
     let lab = Lab::new(Broker::of_version(version), "modes", &first).await;
     let before = objects(&lab).await;
@@ -123,7 +125,7 @@ async fn changes_of_mode_and_jitter_under_load_lose_and_double_nothing(#[values(
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_storm_of_edits_that_are_never_finished_loses_and_doubles_nothing(
+async fn a_storm_of_edits_that_interrupt_each_other_loses_and_duplicates_nothing(
     #[values("43", "40")] version: &str,
     #[values(2, 5)] seed: usize,
 ) {
@@ -147,14 +149,14 @@ async fn a_storm_of_edits_that_are_never_finished_loses_and_doubles_nothing(
         tokio::time::sleep(Duration::from_millis(u64::try_from(millis).expect("small"))).await;
     }
     edit(&lab, &wishes[0]).await;
-    // Where tiers get other numbers, a message may take one of them twice.
+    // If tiers are renumbered, a message may pass through one tier twice.
     load.finish(&lab, repair, 9, &format!("{version}, storm {seed}")).await;
     assert_eq!(objects(&lab).await, before, "the old generations are gone");
 }
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_change_of_mode_that_the_source_can_not_follow_changes_no_way(
+async fn blocked_change_of_mode_leaves_the_routing_unchanged(
     #[values("43", "40")] version: &str,
     #[values("quorum", "classic")] kind: &str,
 ) {
@@ -178,7 +180,7 @@ async fn a_change_of_mode_that_the_source_can_not_follow_changes_no_way(
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn another_dlq_under_load_gets_each_message_once(
+async fn switching_to_another_dlq_under_load_loses_and_duplicates_nothing(
     #[values("43", "40")] version: &str,
     #[values("Broker", "None")] mode: &str,
     #[values(usize::MAX, 1)] steps: usize,

@@ -1,5 +1,5 @@
-//! What the design takes for granted of exchanges: the slots decide by the first
-//! that is bound, and a rule that leads nowhere holds messages back.
+//! Exchange behaviour that the design assumes: the first bound slot decides the route, and a binding that reaches no
+//! queue keeps dead letters pending.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -31,11 +31,11 @@ fn to_queue(exchange: &str, queue: &str) -> Binding {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_guard_that_leads_to_an_exchange_without_a_queue_holds_and_starts_nothing_over(
+async fn guard_whose_target_has_no_queue_holds_messages_and_restarts_no_retries(
     #[values("43", "40")] version: &str,
 ) {
     let lab = Lab::new(Broker::of_version(version), "guard", LADDER).await;
-    // The rule from the first tier to the second is gone, and so is what the guard leads to.
+    // Deletes the binding from the first tier to the second, and the binding from the guard's target to the DLQ.
     lab.management.delete_queue(&lab.vhost, "orders.retry.1").await.expect("deleted");
     lab.unbind(&to_queue("orders.dlx.rest", "orders.dlq")).await;
     let consumer = Consumer::start(&lab, "orders", 50, |_| Act::Reject);
@@ -48,7 +48,7 @@ async fn a_guard_that_leads_to_an_exchange_without_a_queue_holds_and_starts_noth
     assert_eq!(consumer.count(), 40, "no message starts over");
     lab.converge().await;
     if full("waiting up to 400 s for what the guard held") {
-        // They had failed in the first tier; the second is back, so there they go.
+        // The messages failed after the first tier, so they go to the recreated second tier.
         consumer.sees_within(60, DEAD_LETTER_PATIENCE).await;
         lab.holds("orders.dlq", 20, PATIENCE).await;
         let mut audit = Audit::of(&all);
@@ -57,8 +57,8 @@ async fn a_guard_that_leads_to_an_exchange_without_a_queue_holds_and_starts_noth
     }
 }
 
-/// Publishes at least two hundred messages, and more until some have ended in each queue. Returns all
-/// of them, once they have ended.
+/// Publishes at least 200 messages, and more until both `orders.dlq` and `probe` have some. Returns all ids once every
+/// message has ended.
 async fn fail_until_both_were_taken(lab: &Lab, publisher: &Publisher) -> Vec<String> {
     let mut all = Vec::new();
     eventually("all end, some of them in each queue", async || {
@@ -77,9 +77,7 @@ async fn fail_until_both_were_taken(lab: &Lab, publisher: &Publisher) -> Vec<Str
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_two_slots_the_first_that_is_bound_decides_also_while_it_flips(
-    #[values("43", "40")] version: &str,
-) {
+async fn first_bound_slot_decides_the_route_even_while_it_is_rebound(#[values("43", "40")] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "slots", LADDER).await;
     lab.other_queue("probe", "shop", "never").await;
     let head = Slots::binding("orders.dlx", "orders.dlx.dead");
@@ -87,17 +85,17 @@ async fn of_two_slots_the_first_that_is_bound_decides_also_while_it_flips(
     let consumer = Consumer::start(&lab, "orders", 100, |_| Act::Reject);
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
 
-    // The head alone, then both.
+    // Both slots are bound: the head slot decides.
     lab.management.bind(&lab.vhost, &alternate).await.expect("bound");
     publisher.send_all("shop", "orders.created", &ids(20)).await;
     lab.holds("orders.dlq", 20, PATIENCE).await;
     assert_eq!(lab.ready("probe").await, 0, "the head wins");
-    // The alternate alone.
+    // Only the alternate slot is bound.
     lab.unbind(&head).await;
     publisher.send_all("shop", "orders.created", &ids(20)).await;
     lab.holds("probe", 20, PATIENCE).await;
     assert_eq!(lab.ready("orders.dlq").await, 20);
-    // Neither: the end of the chain.
+    // Neither slot is bound: the end of the alternate-exchange chain decides.
     lab.unbind(&alternate).await;
     publisher.send_all("shop", "orders.created", &ids(20)).await;
     lab.holds("orders.dlq", 40, PATIENCE).await;
@@ -105,7 +103,7 @@ async fn of_two_slots_the_first_that_is_bound_decides_also_while_it_flips(
     lab.drain("orders.dlq").await;
     lab.drain("probe").await;
 
-    // Flips under load: each message takes one way at each of its deaths.
+    // The head slot is bound and unbound under load. Each dead letter takes exactly one route.
     lab.management.bind(&lab.vhost, &alternate).await.expect("bound");
     let flip = async {
         loop {

@@ -32,7 +32,7 @@ async fn a_burst_spreads_over_the_shards_and_waits_within_the_percentage(
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
     let all = ids(200);
     for (number, some) in all.chunks(10).enumerate() {
-        // A broker that falls behind would add its own queues to the delays.
+        // A backlog on the broker would add to the measured delays.
         consumer.sees(3 * 10 * number.saturating_sub(CHUNKS_ON_THE_WAY)).await;
         publisher.send_all("shop", "orders.created", some).await;
     }
@@ -63,7 +63,7 @@ async fn a_burst_spreads_over_the_shards_and_waits_within_the_percentage(
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_tier_that_lost_all_its_shards_ends_in_the_dlq(#[values("43", "40")] version: &str) {
+async fn messages_go_to_the_dlq_if_their_tier_has_lost_all_shards(#[values("43", "40")] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "shards", LADDER).await;
     for shard in 0..4 {
         let queue = format!("orders.retry.1.s{shard}");
@@ -74,7 +74,7 @@ async fn a_tier_that_lost_all_its_shards_ends_in_the_dlq(#[values("43", "40")] v
     publisher.send_all("shop", "orders.created", &ids(20)).await;
     lab.holds("orders.dlq", 20, PATIENCE).await;
     assert_eq!(consumer.count(), 40);
-    // A lost shard alone costs nothing but evenness.
+    // Losing a single shard only makes the distribution less even.
     lab.converge().await;
     lab.management.delete_queue(&lab.vhost, "orders.retry.0.s2").await.expect("deleted");
     publisher.send_all("shop", "orders.created", &ids(20)).await;

@@ -1,5 +1,4 @@
-//! The longest ladder, full queues, numbers that change under way, and a source
-//! that its application declares.
+//! The maximum number of tiers, full queues, limits that change under load, and an external work queue.
 
 use std::time::Duration;
 
@@ -26,7 +25,7 @@ source:
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_longest_ladder_of_thirty_two_tiers_is_walked_to_its_end(#[values("43", "40")] version: &str) {
+async fn message_passes_all_thirty_two_tiers_of_the_longest_pipeline(#[values("43", "40")] version: &str) {
     let longest = spec("", "retry: {backoff: {initial: 100ms, factor: 1, steps: 32}}");
     let lab = Lab::new(Broker::of_version(version), "longest", &longest).await;
     let control = Control::start(&lab).await;
@@ -69,9 +68,7 @@ async fn a_message_sent_to_the_queue_directly_is_retried_as_well(#[values("43", 
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn numbers_in_policies_change_under_load_and_nothing_is_lost_or_doubled(
-    #[values("43", "40")] version: &str,
-) {
+async fn changing_policy_limits_under_load_loses_and_duplicates_nothing(#[values("43", "40")] version: &str) {
     let numbers = |limit: usize, length: usize| {
         spec(&format!(", maxLength: {length}, messageTTL: {limit}m"), "retry: {delays: [100ms, 200ms]}")
             .replace("  exchange:", &format!("  deliveryLimit: {limit}\n  exchange:"))
@@ -116,7 +113,7 @@ async fn a_full_dlq_holds_dead_letters_back_until_it_has_room(#[values("43", "40
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
     let all = ids(60);
     publisher.send_all("shop", "orders.created", &all).await;
-    // A quorum queue refuses some messages later than it should.
+    // A quorum queue accepts some messages beyond its length limit.
     let kept = eventually("some wait in the source", async || {
         let counts = lab.counts().await;
         let (dead, kept) = (counts["orders.dlq"], counts["orders"]);
@@ -128,7 +125,8 @@ async fn a_full_dlq_holds_dead_letters_back_until_it_has_room(#[values("43", "40
     println!("{version}: {} in the DLQ of 10, {kept} held back", dead.len());
     assert!(dead.len() < 60);
     if full("waiting up to 400 s for what a full DLQ refused") {
-        // Emptying it lets in a few at a time only, as many try again at once: so more room for it.
+        // Raises the limit. The broker retries many dead letters together, so an emptied DLQ would accept only a few
+        // each time.
         lab.want(&small.replace("maxLength: 10", "maxLength: 1000")).await;
         lab.converge().await;
         let lifted = std::time::Instant::now();
@@ -142,7 +140,7 @@ async fn a_full_dlq_holds_dead_letters_back_until_it_has_room(#[values("43", "40
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_source_refuses_publishers_and_holds_what_returns_in_its_tier(
+async fn full_work_queue_refuses_publishers_and_retries_wait_in_their_tier(
     #[values("43", "40")] version: &str,
 ) {
     let small = spec(", maxLength: 10", "retry: {delays: [10s]}");
@@ -153,7 +151,7 @@ async fn a_full_source_refuses_publishers_and_holds_what_returns_in_its_tier(
     let consumer = Consumer::start(&lab, "orders", 8, script);
     lab.holds("orders.retry.0", 8, PATIENCE).await;
     drop(consumer);
-    // While they wait in the tier, others fill the source.
+    // New messages fill the work queue while the rejected ones wait in the retry queue.
     let mut taken = Vec::new();
     for number in 100..130 {
         let id = id(number);
@@ -182,7 +180,7 @@ async fn a_full_source_refuses_publishers_and_holds_what_returns_in_its_tier(
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_source_that_its_application_declares_has_the_same_ladder(
+async fn external_work_queue_gets_the_same_retries(
     #[values("43", "40")] version: &str,
     #[values("quorum", "classic")] kind: &str,
 ) {
@@ -198,7 +196,7 @@ async fn a_source_that_its_application_declares_has_the_same_ladder(
         let mut operator = lab.operator.lock().await;
         operator.pipeline = crate::messages::lab::pipeline(&external);
         operator.inventory.clear();
-        // The first pipeline's exchange stays; this one is another owner of it.
+        // The first pipeline's exchange is kept, and this pipeline becomes its second owner.
         operator.pipeline.identity.name = "external".into();
     }
     lab.converge().await;
@@ -218,10 +216,10 @@ async fn a_source_that_its_application_declares_has_the_same_ladder(
     audit.assert_exactly_once();
 }
 
-/// The operator dies between a declaration and its marker, at every declaration.
+/// Simulates a crash between each declaration and its ownership marker.
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_operator_that_dies_between_a_declaration_and_its_marker_goes_on(
+async fn operator_recovers_from_a_crash_between_a_declaration_and_its_marker(
     #[values("43", "40")] version: &str,
 ) {
     let first = spec("", "retry: {delays: [200ms]}");

@@ -1,4 +1,4 @@
-//! Messages that fail and come back while the topology changes under them.
+//! A load of messages that fail and are retried while the topology changes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use crate::messages::lab::{
     Act, Audit, Background, Consumer, Lab, PATIENCE, Publisher, Seen, eventually, full, id, ids,
 };
 
-/// Batches that go on after an edit, through the topology that it made.
+/// The number of batches that are published after an edit, through the new topology.
 const AFTER_AN_EDIT: usize = 25;
 
-/// So many waits of one delay that the shortest of them says something on a busy machine.
+/// The number of waits of one delay that makes the shortest wait meaningful on a busy machine.
 const ENOUGH_WAITS: usize = 5;
 
 /// The n-th number of a fixed random sequence (SplitMix64).
@@ -35,8 +35,8 @@ pub(crate) fn fails(seen: &Seen) -> bool {
 
 /// A producer that publishes a batch after each write of the operator, and a consumer.
 ///
-/// The number of messages follows the writes and not the clock: each state of the topology meets as
-/// many on a slow machine as on a fast one, and no backlog grows.
+/// The number of messages depends on the writes, not on time. Each state of the topology gets the same number of
+/// messages on slow and fast machines, and no backlog builds up.
 pub(crate) struct Load {
     pub(crate) consumer: Consumer,
     batch: usize,
@@ -47,7 +47,7 @@ pub(crate) struct Load {
 }
 
 impl Load {
-    /// With a consumer that rejects half of its deliveries.
+    /// Starts a load whose consumer rejects about half of its deliveries.
     pub(crate) async fn start(lab: &Lab) -> Self {
         Self::of(lab, |seen| if fails(seen) { Act::Reject } else { Act::Ack }).await
     }
@@ -62,7 +62,7 @@ impl Load {
         Self { consumer, batch, due, published, producer }
     }
 
-    /// Publishes some more, and waits until the consumer has had all.
+    /// Publishes `AFTER_AN_EDIT` more batches, and waits until the consumer has received every message.
     pub(crate) async fn goes_on(&self) {
         let wanted = self.published.load(Ordering::Relaxed) + AFTER_AN_EDIT * self.batch;
         self.due.add_permits(AFTER_AN_EDIT);
@@ -77,8 +77,8 @@ impl Load {
         .await;
     }
 
-    /// Publishes until some more messages have waited in this queue and come back. It lets the earlier ones end and
-    /// then sends one batch at a time, because a backlog in the work queue would add to the waits.
+    /// Publishes until `ENOUGH_WAITS` more messages have returned from this retry queue. Waits for the earlier messages
+    /// to end and then sends one batch at a time, because a backlog in the work queue would add to the waits.
     pub(crate) async fn passes(&self, lab: &Lab, queue: &str) {
         self.until_ended(lab, &["orders.dlq"]).await;
         let before = self.consumer.waited_in(queue);
@@ -97,8 +97,8 @@ impl Load {
         .await;
     }
 
-    /// Stops producing, waits until every message has ended and nothing drains any
-    /// more, and accounts for every message. Returns in which queues messages waited, and when.
+    /// Stops publishing, waits until every message has ended and no queue is draining, and accounts for every message.
+    /// Returns the start and end of each wait, by retry queue.
     pub(crate) async fn finish(
         mut self,
         lab: &Lab,
@@ -107,7 +107,7 @@ impl Load {
         what: &str,
     ) -> BTreeMap<String, Vec<(Instant, Instant)>> {
         let all = self.ended(lab, &["orders.dlq"]).await;
-        // The return exchange of a removed tier stays until the broker's statistics show that too.
+        // The return exchange of a removed tier is kept until the broker's statistics also show an empty work queue.
         eventually("the work queue is empty", async || match lab.counts().await["orders"] {
             0 => Ok(()),
             count => Err(format!("{count} messages")),

@@ -1,5 +1,4 @@
-//! Queues are recreated under their names while messages travel, and the operator dies after every
-//! step.
+//! Recreation of queues under load, including with an operator that restarts after every step.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -12,12 +11,16 @@ use crate::messages::edits::{CALM, edit, objects, spec};
 use crate::messages::lab::{Act, Audit, Background, Broker, Lab, Publisher, Seen, eventually, pipeline};
 use crate::messages::load::{Load, fails};
 
-/// Type, size and numbers of all that ends the line, back and forth, while messages die.
+/// Changes the type and group size of the DLQ, the quarantine queue and the parking lot, and reverts them, while
+/// messages are dead-lettered.
 #[rstest]
 #[case::by_a_steady_operator("43", usize::MAX)]
 #[case::by_an_operator_that_dies_after_every_step("40", 1)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn queues_that_end_the_line_are_recreated_under_load(#[case] version: &str, #[case] steps: usize) {
+async fn dlq_quarantine_and_parking_lot_are_recreated_under_load(
+    #[case] version: &str,
+    #[case] steps: usize,
+) {
     let poison = "quarantine: [{category: late, reasons: [expired]}], parkingLot: true";
     let of = |dead: &str| spec("delays: [100ms]") + &format!("deadLetter: {{{poison}{dead}}}\n");
     let first = of("");
@@ -33,7 +36,7 @@ async fn queues_that_end_the_line_are_recreated_under_load(#[case] version: &str
         let queues = lab.counts().await;
         assert!(queues.keys().any(|queue| queue.contains(".moving")), "one stands in: {queues:?}");
         load.goes_on().await;
-        // It is under way, and not done yet, when the next one comes.
+        // The recreation is still in progress when the next edit arrives.
         eventually("dead letters wait in the temporary queue", async || {
             let queues = lab.counts().await;
             if queues.get("orders.dlq.moving") == Some(&0) { Err(format!("{queues:?}")) } else { Ok(()) }
@@ -47,14 +50,14 @@ async fn queues_that_end_the_line_are_recreated_under_load(#[case] version: &str
     audit.assert_exactly_once();
 }
 
-/// Waits until a specification is carried out whole, with what it takes allowed.
+/// Changes the spec, approves the recreation that it needs, and waits until it is fully applied.
 async fn edit_with_consent(lab: &Lab, spec: &str) {
     let wanted = pipeline(spec);
     lab.operator.lock().await.allow(wanted).await.expect("a look");
     lab.settled(CALM).await;
 }
 
-/// Waits until every message has ended, and accounts for each; nothing is left of the changes.
+/// Waits until every message has ended, accounts for each, and checks that no temporary object remains.
 async fn account(lab: &Lab, mut load: Load, repair: Background, before: (usize, usize), what: &str) {
     let all = load.ended(lab, &["orders.dlq"]).await;
     lab.settled(CALM).await;
@@ -64,7 +67,6 @@ async fn account(lab: &Lab, mut load: Load, repair: Background, before: (usize, 
     assert_eq!(objects(lab).await, before, "nothing stands in any more");
 }
 
-/// What the source was declared with.
 async fn source_arguments(lab: &Lab) -> Args {
     let observed = lab.management.snapshot(&lab.vhost).await.expect("a snapshot");
     observed.queues["orders"].arguments.clone()
@@ -74,18 +76,18 @@ async fn source_arguments(lab: &Lab) -> Args {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Client {
     Rejects,
-    /// So that mode Native delays it.
+    /// Rejects with requeue, so that mode Native delays the message.
     Requeues,
-    /// As a client library does in mode Application.
+    /// Publishes to the next retry queue, as a client library does in mode Application.
     Retries,
 }
 
-/// Mode Native comes and goes. Its source differs in its arguments, and holds what it delays.
+/// In mode Native the work queue has different arguments, and keeps the delayed messages itself.
 #[rstest]
 #[case::by_a_steady_operator(usize::MAX)]
 #[case::by_an_operator_that_dies_after_every_step(1)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn mode_native_comes_and_goes_under_load(#[case] steps: usize) {
+async fn switching_to_and_from_mode_native_under_load_loses_and_duplicates_nothing(#[case] steps: usize) {
     let first = spec("delays: [300ms, 400ms]");
     let lab = Lab::new(Broker::of_version("43"), "to-native", &first).await;
     let before = objects(&lab).await;
@@ -107,7 +109,7 @@ async fn mode_native_comes_and_goes_under_load(#[case] steps: usize) {
         (native, Client::Requeues),
         (first, Client::Rejects),
     ] {
-        // A client library stops to publish to retry queues before they go.
+        // A client library stops publishing to the retry queues before they are deleted.
         {
             let mut now = client.lock().unwrap();
             if *now == Client::Retries {
@@ -121,7 +123,7 @@ async fn mode_native_comes_and_goes_under_load(#[case] steps: usize) {
     account(&lab, load, repair, before, &format!("43, {steps} steps a look")).await;
 }
 
-/// A client library's consumer in mode Application, one that only rejects in the others.
+/// A consumer that retries like a client library while `application` is set, and otherwise rejects failed messages.
 fn retries(application: &Arc<AtomicBool>) -> impl Fn(&Seen) -> Act + Send + Sync + 'static {
     let application = Arc::clone(application);
     move |seen: &Seen| match seen.before {
@@ -136,7 +138,7 @@ fn retries(application: &Arc<AtomicBool>) -> impl Fn(&Seen) -> Act + Send + Sync
 #[case::by_a_steady_operator("43", usize::MAX)]
 #[case::by_an_operator_that_dies_after_every_step("40", 1)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn queues_that_others_know_are_recreated_under_load(#[case] version: &str, #[case] steps: usize) {
+async fn queues_that_clients_use_are_recreated_under_load(#[case] version: &str, #[case] steps: usize) {
     let first = spec("delays: [300ms, 400ms]");
     let lab = Lab::new(Broker::of_version(version), "known", &first).await;
     let before = objects(&lab).await;
@@ -144,7 +146,7 @@ async fn queues_that_others_know_are_recreated_under_load(#[case] version: &str,
     let load = Load::of(&lab, retries(&application)).await;
     let repair = lab.repair(Duration::from_millis(20), steps);
     let in_application = spec("mode: Application, delays: [300ms, 400ms]");
-    // On 4.0 the limit is the broker's own, so that no number moves into a policy.
+    // On 4.0 the delivery limit equals the broker's default, so no argument moves into a policy.
     let has_number = version == "43";
     for (wanted, retries, changes_source) in [
         (in_application, true, true),
@@ -152,7 +154,7 @@ async fn queues_that_others_know_are_recreated_under_load(#[case] version: &str,
         (first.clone() + "settings: {arguments: {}}\n", false, true),
         (first, false, has_number),
     ] {
-        // The client is there before its mode, and goes after it.
+        // The client starts to retry before the switch to mode Application, and stops after the switch back.
         application.fetch_or(retries, Ordering::Relaxed);
         let arguments = source_arguments(&lab).await;
         edit_with_consent(&lab, &wanted).await;

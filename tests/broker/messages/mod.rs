@@ -1,10 +1,8 @@
-//! Follows messages through the topology that the planner asks for, on real brokers.
+//! Follows messages through the planned topology, on real brokers.
 //!
-//! A small operator applies plans as the controller does, with no Kubernetes behind
-//! it; publishers, consumers and the operator itself are made to fail, and at the end
-//! every message is accounted for. The brokers come from `eval "$(hack/dev env)"`;
-//! each test has a vhost of its own. `REDRIVE_TEST_FULL=1` adds the series that take
-//! longer than a few minutes.
+//! A small operator applies plans as the controller does, without Kubernetes. The tests make publishers, consumers and
+//! the operator fail, and then account for every message. The brokers come from `eval "$(hack/dev env)"`, and each test
+//! has its own vhost. `REDRIVE_TEST_FULL=1` adds the series that take longer than a few minutes.
 
 mod alone;
 mod breakage;

@@ -1,4 +1,4 @@
-//! Mode Native: the work queue itself delays what is rejected with requeue.
+//! Mode Native: the work queue itself delays messages that are rejected with requeue.
 
 use std::time::Duration;
 
@@ -52,21 +52,21 @@ async fn requeued_rejections_wait_longer_each_time_up_to_the_maximum_and_end_in_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn requeued_nacks_come_back_at_once_and_are_not_counted() {
+async fn requeued_nacks_are_redelivered_immediately_and_not_counted() {
     let (lab, publisher) = lab("nacks", "{policy: {}}").await;
     let script = |seen: &Seen| if seen.before < 40 { Act::NackRequeue } else { Act::Ack };
     let consumer = Consumer::start(&lab, "orders", 1, script);
     publisher.send_all("shop", "orders.created", &ids(1)).await;
     consumer.sees(41).await;
     let seen = consumer.seen();
-    // Delayed, they would take forty times the shortest delay and more.
+    // Delayed redeliveries would take at least forty times the shortest delay.
     let took = seen[40].at - seen[0].at;
     assert!(took < Duration::from_millis(500) * 40, "{took:?}");
     assert_eq!(lab.ready("orders.dlq").await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_rejection_without_requeue_is_dead_at_once() {
+async fn rejection_without_requeue_is_dead_lettered_immediately() {
     let (lab, publisher) = lab("dead", "{policy: {}}").await;
     let consumer = Consumer::start(&lab, "orders", 1, |_| Act::Reject);
     publisher.send_all("shop", "orders.created", &ids(3)).await;
@@ -75,7 +75,7 @@ async fn a_rejection_without_requeue_is_dead_at_once() {
 }
 
 #[tokio::test]
-async fn a_broker_that_can_not_delay_is_refused() {
+async fn mode_native_is_refused_on_a_broker_without_delayed_retry() {
     let facts = Broker::of_version("40").management().overview().await.expect("a broker").facts;
     let refusals = check_broker(&pipeline(NATIVE), &facts);
     assert!(matches!(&refusals[..], [Unsupported::Version(why)] if why.contains("4.3.1")), "{refusals:?}");

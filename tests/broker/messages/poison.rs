@@ -1,4 +1,4 @@
-//! Messages that crash their consumer, expire, ask for the DLQ, or lie about their past.
+//! Messages that crash their consumer, expire, request the DLQ, or have forged death headers.
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
@@ -19,18 +19,18 @@ deadLetter:
     - {category: schema, headers: {x-opt-category: schema}}
 ";
 
-/// The user's limit, and the tiers.
+/// The `deliveryLimit` and the number of tiers in `LADDER`.
 const LIMIT: usize = 3;
 const TIERS: usize = 3;
 
-/// The same, with numbers as arguments instead of policies, or in another mode.
+/// `LADDER` with the given retry mode and `settings`.
 fn ladder(mode: &str, settings: &str) -> String {
     let mode = LADDER.replace("retry: {", &format!("retry: {{mode: {mode}, "));
     format!("{mode}settings: {settings}\n")
 }
 
-/// How often a message may fail by a crash before the crash that ends it: in one
-/// stay, or on 4.3 over the whole walk, where rejections count as well.
+/// The number of crashes that a message survives. The count is per attempt, or on 4.3 across all attempts, where it
+/// includes rejections.
 fn crashes_allowed(lab: &Lab) -> usize {
     if lab.counts_over_the_whole_walk() { LIMIT * (TIERS + 1) + TIERS } else { LIMIT }
 }
@@ -61,7 +61,7 @@ async fn a_message_that_always_crashes_its_consumer_ends_in_quarantine(
     #[values("{policy: {}}", "{arguments: {}}")] settings: &str,
 ) {
     let lab = Lab::new(Broker::of_version(version), "crash", &ladder(mode, settings)).await;
-    // In mode Application a message that is retried is a new one, so the limit is for each stay.
+    // In mode Application a retry is a new message, so the limit applies to each attempt.
     let allowed = if mode == "Application" { LIMIT } else { crashes_allowed(&lab) };
     let consumer = Consumer::start(&lab, "orders", 1, |_| Act::Crash);
     publish(&lab, 2, Publisher::properties).await;
@@ -82,12 +82,12 @@ async fn a_message_that_always_crashes_its_consumer_ends_in_quarantine(
 #[case::on_4_3("43")]
 #[case::differs_on_4_0("40")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_message_that_crashes_within_the_limit_in_every_stay_still_walks_the_whole_ladder(
+async fn message_that_crashes_within_the_limit_at_every_attempt_gets_every_retry(
     #[case] version: &str,
     #[values(Act::Reject, Act::Nack)] verb: Act,
 ) {
     let lab = Lab::new(Broker::of_version(version), "budget", LADDER).await;
-    // In each stay it crashes as often as it may, then fails in the normal way.
+    // In each attempt the consumer crashes `LIMIT` times, and then rejects the message.
     let script = move |seen: &Seen| if seen.before % (LIMIT + 1) < LIMIT { Act::Crash } else { verb };
     let consumer = Consumer::start(&lab, "orders", 1, script);
     publish(&lab, 1, Publisher::properties).await;
@@ -109,7 +109,7 @@ async fn a_message_that_begins_to_crash_after_a_retry_ends_in_quarantine(#[case]
     let consumer = Consumer::start(&lab, "orders", 1, script);
     publish(&lab, 1, Publisher::properties).await;
     lab.holds("orders.dlq.quarantine.poison", 1, PATIENCE).await;
-    // On 4.3 the rejection took one of the budget.
+    // On 4.3 the rejection counts towards the delivery limit.
     let rejection = usize::from(lab.counts_over_the_whole_walk());
     assert_eq!(consumer.count(), 1 + crashes_allowed(&lab) - rejection + 1);
 }
@@ -124,7 +124,7 @@ async fn a_message_that_expires_in_the_source_ends_in_the_dlq(
     let spec =
         ladder(mode, settings).replace("queue: {name: orders}", "queue: {name: orders, messageTTL: 10s}");
     let lab = Lab::new(Broker::of_version(version), "expired", &spec).await;
-    // Half of them by the queue's time, half by one that their producer set.
+    // Half of the messages expire by the queue's TTL, and half by their per-message TTL.
     let sooner = |id: &str| if id.ends_with(['1', '3', '5', '7', '9']) { "300" } else { "60000" };
     publish(&lab, 10, |id| Publisher::properties(id).with_expiration(sooner(id).into())).await;
     lab.holds("orders.dlq", 10, PATIENCE).await;
@@ -134,12 +134,12 @@ async fn a_message_that_expires_in_the_source_ends_in_the_dlq(
     audit.assert_exactly_once();
     assert!(dead.iter().all(|dead| dead.header("x-last-death-reason").as_deref() == Some("expired")));
 
-    // The same after a retry: the consumer fails once and is gone.
+    // Expiry after a retry: the consumer fails each message once and then stops.
     let retry = if mode == "Application" { Act::Retry(0) } else { Act::Reject };
     let script = move |seen: &Seen| if seen.before == 0 { retry } else { Act::Hold };
     let consumer = Consumer::start(&lab, "orders", 5, script);
     publish(&lab, 5, Publisher::properties).await;
-    // What comes back is put back when the consumer goes, and expires.
+    // The retried messages are requeued when the consumer stops, and then expire.
     consumer.sees(10).await;
     drop(consumer);
     lab.holds("orders.dlq", 5, PATIENCE).await;
@@ -155,7 +155,7 @@ async fn a_message_that_expires_in_the_source_ends_in_the_dlq(
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_rejected_message_goes_where_its_headers_ask(#[values("43", "40")] version: &str) {
+async fn headers_route_a_rejected_message_to_the_dlq_or_quarantine(#[values("43", "40")] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "headers", LADDER).await;
     let consumer = Consumer::start(&lab, "orders", 10, |_| Act::Reject);
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
@@ -163,7 +163,7 @@ async fn a_rejected_message_goes_where_its_headers_ask(#[values("43", "40")] ver
         (&[("x-opt-category", "schema")], "orders.dlq.quarantine.schema"),
         (&[("x-opt-redrive", "dead")], "orders.dlq"),
         (&[("x-redrive-on-failure", "dead-letter"), ("x-redrive-work-queue", "orders")], "orders.dlq"),
-        // What asks for the DLQ comes first.
+        // A request for the DLQ takes precedence over a quarantine category.
         (&[("x-opt-category", "schema"), ("x-opt-redrive", "dead")], "orders.dlq"),
     ];
     for (number, (headers, _)) in wishes.iter().enumerate() {
@@ -185,7 +185,7 @@ async fn a_rejected_message_goes_where_its_headers_ask(#[values("43", "40")] ver
     assert_eq!(consumer.count(), 4, "none was retried");
 }
 
-/// What a producer may write to look like a message with a past.
+/// Properties with forged death headers and a forged delivery count.
 fn forged(id: &str) -> BasicProperties {
     let text = |text: &str| AMQPValue::LongString(text.into());
     let mut death = FieldTable::default();
@@ -213,7 +213,7 @@ fn forged(id: &str) -> BasicProperties {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_forged_past_changes_no_way(#[values("43", "40")] version: &str) {
+async fn forged_death_headers_do_not_change_the_route(#[values("43", "40")] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "forged", LADDER).await;
     let consumer = Consumer::start(&lab, "orders", 10, |_| Act::Reject);
     publish(&lab, 10, forged).await;
@@ -236,7 +236,7 @@ async fn a_forged_past_changes_no_way(#[values("43", "40")] version: &str) {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_forged_past_does_not_shorten_a_poisonous_message_s_life(#[values("43", "40")] version: &str) {
+async fn forged_headers_do_not_quarantine_a_poison_message_early(#[values("43", "40")] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "forged", LADDER).await;
     let consumer = Consumer::start(&lab, "orders", 1, |_| Act::Crash);
     publish(&lab, 1, forged).await;

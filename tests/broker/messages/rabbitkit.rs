@@ -36,7 +36,7 @@ fn app(lab: &Lab, mode: &str, delays: &str, count: usize) -> Python {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn rabbitkit_starts_on_the_example_as_it_is(
+async fn rabbitkit_starts_on_the_example_and_changes_nothing(
     #[values("43", "40")] version: &str,
     #[values("AUTO_DECLARE", "PASSIVE_ONLY")] mode: &str,
 ) {
@@ -50,7 +50,7 @@ async fn rabbitkit_starts_on_the_example_as_it_is(
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn rabbitkit_retries_through_our_queues_and_gives_up_into_our_dlq(
+async fn rabbitkit_retries_through_the_retry_queues_and_dead_letters_to_the_dlq(
     #[values("43", "40")] version: &str,
     #[values("AUTO_DECLARE", "PASSIVE_ONLY")] mode: &str,
 ) {

@@ -1,5 +1,5 @@
-//! Somebody deletes the source queue while messages wait in the tiers: they come back to
-//! the queue that takes its place. What lay in the deleted one is gone, and nothing else.
+//! The work queue is deleted while messages wait in the retry queues. They return to the recreated work queue, and only
+//! the messages in the deleted queue are lost.
 
 use std::time::Duration;
 
@@ -22,13 +22,13 @@ retry: {{delays: [{first}, 200ms]}}
     )
 }
 
-/// Thirty messages wait in the first tier, ten lie in the source, which is deleted then.
+/// Puts thirty messages into the first retry queue and ten into the work queue, then deletes the work queue.
 async fn delete(lab: &Lab, publisher: &Publisher) {
     let consumer = Consumer::start(lab, "orders", 50, |_| Act::Reject);
     publisher.send_all("shop", "orders.created", &ids(30)).await;
     lab.holds("orders.retry.0", 30, PATIENCE).await;
     drop(consumer);
-    // Once it is really gone, they stay.
+    // These messages remain ready once the broker has removed the consumer.
     let inside: Vec<String> = (100..110).map(id).collect();
     publisher.send_all("shop", "orders.created", &inside).await;
     lab.holds("orders", 10, PATIENCE).await;
@@ -37,7 +37,7 @@ async fn delete(lab: &Lab, publisher: &Publisher) {
     assert!(!lost.expect("an answer"), "a producer is told that nobody takes its message");
 }
 
-/// All that waited walks on from where it was, and what is new the whole way.
+/// Asserts that the delayed messages continue with their next tier, and that new messages pass all tiers.
 async fn assert_walks(lab: &Lab, publisher: &Publisher, patience: Duration) {
     let consumer = Consumer::start(lab, "orders", 50, |_| Act::Reject);
     let new: Vec<String> = (300..305).map(id).collect();
@@ -56,9 +56,7 @@ async fn assert_walks(lab: &Lab, publisher: &Publisher, patience: Duration) {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn messages_in_the_tiers_come_back_to_a_source_that_was_deleted_and_only_its_own_are_gone(
-    #[values("43", "40")] version: &str,
-) {
+async fn messages_in_retry_queues_return_to_a_recreated_work_queue(#[values("43", "40")] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "deleted", &ladder("30s")).await;
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
     delete(&lab, &publisher).await;
@@ -76,7 +74,7 @@ async fn messages_whose_delay_ends_while_there_is_no_source_are_held_in_their_ti
     let lab = Lab::new(Broker::of_version(version), "held", &ladder("30s")).await;
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
     delete(&lab, &publisher).await;
-    // None is ready any more, and none has gone.
+    // The delay has ended: all messages are now pending dead letters of the retry queue.
     lab.holds("orders.retry.0", 0, PATIENCE).await;
     lab.keeps("orders.retry.0", 30).await;
     lab.converge().await;

@@ -1,6 +1,6 @@
-//! Somebody binds a queue of their own into the chain, or the chain to the source, while
-//! messages travel. Until the next look the broker does as it is told; what is promised is
-//! that the look finds it and takes it away, and that no message is lost by either.
+//! Foreign bindings under load, from the dead-letter routing to a foreign queue or back to the work queue. The broker
+//! follows such a binding until the next reconciliation removes it. Neither the binding nor its removal loses a
+//! message.
 
 use std::time::Duration;
 
@@ -25,30 +25,30 @@ deadLetter:
   quarantine: [{category: schema, headers: {x-opt-category: schema}}]
 ";
 
-/// Where messages end.
+/// The queues in which messages end.
 const ENDS: [&str; 2] = ["orders.dlq", "orders.dlq.quarantine.schema"];
 
-/// The tiers of `LADDER`.
+/// The number of tiers in `LADDER`.
 const TIERS: usize = 2;
 
-/// Looks without a change, ten times as long as a tier holds a message: what still walks shows in
-/// them, also on a machine that pauses between two.
+/// The number of consecutive polls without a change. They take ten times a tier's delay, so they detect any message in
+/// flight, even if the machine stalls between two polls.
 const CALM_LOOKS: usize = 30;
 
-/// Exchanges that no message of a whole chain reaches.
+/// Exchanges that no message reaches while the dead-letter routing is intact.
 const UNREACHED: [&str; 3] = ["orders.dlx.alt", "orders.dlx.fallback", "orders.dlx.rest"];
 
-/// A binding without arguments: a headers exchange sends everything there, too.
+/// A binding without arguments, which matches every message even on a headers exchange.
 fn stranger(exchange: &str, queue: &str) -> Binding {
     let destination = Destination::Queue(queue.to_owned());
     Binding { source: exchange.to_owned(), destination, routing_key: String::new(), arguments: Args::new() }
 }
 
-/// Every exchange that is the pipeline's alone.
+/// The internal exchanges whose bindings Redrive manages exclusively.
 async fn exchanges(lab: &Lab) -> Vec<String> {
     let operator = lab.operator.lock().await;
     let wanted = desired::build(&operator.pipeline, &operator.facts, &Generations::default());
-    // Only replays publish to the one that isn't internal, and none runs here.
+    // Only replays publish to the exchange that isn't internal, and this test runs no replay.
     let closed =
         wanted.exchanges.into_iter().filter(|exchange| exchange.closed && exchange.exchange.internal);
     closed.map(|exchange| exchange.exchange.name).collect()
@@ -62,8 +62,7 @@ async fn travel(publisher: &Publisher, numbers: std::ops::Range<usize>) {
     }
 }
 
-/// Binds a queue to one exchange after twenty messages, and looks after forty. Returns
-/// what is wrong.
+/// Binds a foreign queue to one exchange after twenty messages, and reconciles after forty. Returns the violations.
 async fn bind_a_spy(version: &str, exchange: String) -> Vec<String> {
     let lab = Lab::new(Broker::of_version(version), "spy", LADDER).await;
     lab.other_queue("spy", "shop", "never").await;
@@ -74,7 +73,7 @@ async fn bind_a_spy(version: &str, exchange: String) -> Vec<String> {
     travel(&publisher, 0..20).await;
     lab.management.bind(&lab.vhost, &binding).await.expect("bound");
     travel(&publisher, 20..40).await;
-    // By then the first of them have passed the whole ladder, or the spy has taken all.
+    // After 60 moves the first messages have passed all tiers, or the foreign queue has taken them all.
     eventually("the messages have moved on", async || {
         let spied = usize::try_from(lab.counts().await["spy"]).unwrap_or_default();
         let moves = consumer.seen().len() + spied;
@@ -92,7 +91,7 @@ async fn bind_a_spy(version: &str, exchange: String) -> Vec<String> {
     account(&lab, &consumer, &exchange, &after).await
 }
 
-/// Waits until the last messages have walked the whole ladder, and nothing is under way.
+/// Waits until the last messages have passed all tiers and no message is in flight.
 async fn come_to_rest(lab: &Lab, consumer: &Consumer, last: &[String]) {
     eventually("the last messages come to their end", async || {
         let walks = consumer.by_id();
@@ -104,8 +103,8 @@ async fn come_to_rest(lab: &Lab, consumer: &Consumer, last: &[String]) {
     calm(lab, consumer).await;
 }
 
-/// Waits until nothing is delivered and nothing dies any more. Totals would not show it: they
-/// are older than a walk through the ladder.
+/// Waits until deliveries and dead-lettering have stopped. The queue totals can't show this, because they lag by more
+/// than a pass through all tiers.
 async fn calm(lab: &Lab, consumer: &Consumer) {
     let (mut last, mut calm) = ((0, 0), 0);
     eventually("nothing is under way", async || {
@@ -117,8 +116,8 @@ async fn calm(lab: &Lab, consumer: &Consumer) {
     .await;
 }
 
-/// Accounts for every message: each is in one queue of ours at most, and in one of ours or
-/// the stranger's at least; those that came after the look are in ours alone.
+/// Checks that each message is in the pipeline's queues at most once, and in those or the foreign queue at least once.
+/// Messages published after the reconciliation must be only in the pipeline's queues.
 async fn account(lab: &Lab, consumer: &Consumer, exchange: &str, after: &[String]) -> Vec<String> {
     let (mut ours, mut any, mut late) = (Audit::of(&ids(60)), Audit::of(&ids(60)), Audit::of(after));
     let is_late = |seen: &&Seen| after.contains(&seen.id);
@@ -147,7 +146,7 @@ async fn account(lab: &Lab, consumer: &Consumer, exchange: &str, after: &[String
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_strange_binding_is_found_and_taken_away_and_no_message_is_lost_or_doubled_in_our_queues(
+async fn foreign_binding_is_removed_and_the_pipeline_loses_and_duplicates_nothing(
     #[values("43", "40")] version: &str,
 ) {
     let lab = Lab::new(Broker::of_version(version), "strangers", LADDER).await;
@@ -161,7 +160,7 @@ async fn a_strange_binding_is_found_and_taken_away_and_no_message_is_lost_or_dou
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_strange_way_back_to_the_source_leads_in_circles_only_until_the_next_look(
+async fn foreign_binding_to_the_work_queue_loops_only_until_the_next_reconciliation(
     #[values("43", "40")] version: &str,
     #[values("orders.dlx", "orders.dlx.ladder", "orders.dlx.first")] exchange: &str,
 ) {
@@ -176,7 +175,7 @@ async fn a_strange_way_back_to_the_source_leads_in_circles_only_until_the_next_l
     let plan = lab.operator.lock().await.plan().await.expect("a look");
     assert_eq!(plan, [Step::Unbind(binding)]);
     lab.converge().await;
-    // What went round ends now, as often as it was copied; nothing that failed is lost.
+    // The looping messages now reach the DLQ, possibly in several copies. None is lost.
     calm(&lab, &consumer).await;
     let mut audit = Audit::of(&all);
     audit.found("orders.dlq", &lab.drain("orders.dlq").await);

@@ -1,4 +1,4 @@
-//! What a consumer that only rejects gets: growing delays, in order, then the DLQ.
+//! The path of a rejected message: increasing delays, in order, then the DLQ.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::messages::lab::{
     Act, Audit, Broker, Consumer, Control, Lab, PATIENCE, Publisher, Seen, eventually, id, ids, own_headers,
 };
 
-/// A ladder of three tiers, with a place for where the numbers go.
+/// A pipeline with three tiers. `settings` selects whether its limits are policies or arguments.
 fn ladder(settings: &str) -> String {
     format!(
         "
@@ -30,7 +30,7 @@ settings: {settings}
 const POLICY: &str = "{policy: {}}";
 const ARGUMENTS: &str = "{arguments: {}}";
 
-/// Numbers stand where the settings say, and nowhere else.
+/// Asserts that the limits are either in policies or in arguments, as `settings` selects.
 async fn assert_settings(lab: &Lab, settings: &str) {
     let observed = lab.management.snapshot(&lab.vhost).await.expect("a snapshot");
     let argument = observed.queues["orders"].arguments.contains_key("x-delivery-limit");
@@ -49,7 +49,7 @@ fn assert_way(deliveries: &[Seen]) {
     }
 }
 
-/// Everything that a producer wrote is as it was.
+/// Asserts that the publisher's properties, headers and body are unchanged.
 fn assert_unchanged(seen: &Seen, sent: &BasicProperties, what: &str) {
     let but_headers = |properties: &BasicProperties| properties.clone().with_headers(FieldTable::default());
     assert_eq!(but_headers(&seen.properties), but_headers(sent), "{} {what}", seen.id);
@@ -64,7 +64,7 @@ fn longest_excess(walks: &BTreeMap<String, Vec<Seen>>, delays: &[u64]) -> Durati
     walks.map(|(pair, delay)| excess(pair, delay)).max().unwrap_or_default()
 }
 
-/// Publishes a few at a time: what waits for others is not what is measured.
+/// Publishes a few messages at a time, so that no backlog adds to the measured delays.
 async fn publish(lab: &Lab, all: &[String], properties: impl Fn(&str) -> BasicProperties) {
     let publisher = Publisher::new(lab.connect().await).await.expect("a publisher");
     for some in all.chunks(4) {
@@ -167,7 +167,7 @@ async fn a_client_that_publishes_to_the_tiers_itself_gets_each_message_back_afte
 #[case::on_4_3("43")]
 #[case::differs_on_4_0("40")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_message_that_succeeds_at_the_third_attempt_is_done(#[case] version: &str) {
+async fn message_that_succeeds_at_the_third_attempt_is_not_delivered_again(#[case] version: &str) {
     let lab = Lab::new(Broker::of_version(version), "third", &ladder(POLICY)).await;
     let control = Control::start(&lab).await;
     let script = |seen: &Seen| if seen.before == 2 { Act::Ack } else { Act::Reject };
@@ -190,7 +190,7 @@ async fn a_message_that_succeeds_at_the_third_attempt_is_done(#[case] version: &
     assert_eq!(consumer.count(), 150, "nobody hears of them again");
 }
 
-/// Properties of every kind, but those that change a message's way.
+/// Properties of every kind, except those that affect routing.
 fn properties(id: &str) -> BasicProperties {
     let text = |text: &str| AMQPValue::LongString(text.into());
     let mut headers = FieldTable::default();
@@ -243,8 +243,8 @@ async fn a_retried_message_differs_by_nothing_but_its_exchange(
     let dead = lab.drain("orders.dlq").await;
     assert_eq!(dead.len(), 1);
     for (attempt, seen) in deliveries.iter().chain(&dead).enumerate() {
-        // The broker hides BCC, and takes the expiration off when the message dies first, so that
-        // it can't die early in a tier.
+        // The broker hides BCC. It removes the expiration at the first dead-lettering, so the message can't expire
+        // early in a retry queue.
         assert_unchanged(seen, if attempt == 0 { &expires } else { &stays }, &format!("at {attempt}"));
         assert_eq!(seen.routing_key, "orders.created");
     }

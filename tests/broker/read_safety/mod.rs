@@ -40,7 +40,7 @@ async fn default_dlq(v: &Vhost) {
         .await;
 }
 
-/// Requeues the only message of a queue this often.
+/// Requeues the only message of a queue `times` times.
 async fn redeliver(v: &Vhost, queue: &str, times: usize) {
     let channel = v.connection.create_channel().await.unwrap();
     let consume =
@@ -54,7 +54,7 @@ async fn redeliver(v: &Vhost, queue: &str, times: usize) {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn question_lifts_the_default_limit_only_after_yes_and_keeps_the_policy(
+async fn prompt_lifts_the_default_limit_only_after_yes_and_keeps_the_policy(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "lift", async |v| {

@@ -1,4 +1,4 @@
-//! Two equal queues, of which the commands read one: afterwards both have the same messages.
+//! Two identical queues, of which the commands read one. Afterwards both must have the same messages.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Read;
@@ -76,7 +76,7 @@ async fn drain(v: &Vhost, queue: &str) -> Vec<Vec<u8>> {
     bodies
 }
 
-/// Kills an export that waits for its output while it holds messages.
+/// Kills an export that holds messages while it is blocked on its output pipe.
 async fn kill_a_reader(v: &Vhost, queue: &str) {
     let mut export = command(v.version, &v.name, "export", queue)
         .stdout(Stdio::piped())
@@ -122,7 +122,7 @@ async fn read_and_compare(v: &Vhost, name: &str) -> Option<String> {
     (first.code != 0).then_some(first.err)
 }
 
-/// The keys of a queue type with some values. The lower length limits are exactly reached.
+/// The settings of a queue type, each with sample values. The test's messages reach the lower length limits exactly.
 fn keys(is_quorum: bool) -> Value {
     let mut keys = match is_quorum {
         true => json!({

@@ -1,4 +1,4 @@
-//! What a replay asks for, with the judge that it really has, and messages of every kind.
+//! Replay requests that use the production classifier, and messages of every kind.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -23,7 +23,7 @@ pub(crate) struct Asked {
 }
 
 impl Asked {
-    /// Everything, to the work queue, as the defaults are.
+    /// Replays every message to the work queue, with the default settings.
     pub(crate) fn all() -> Self {
         Self {
             criteria: Criteria::default(),
@@ -41,20 +41,19 @@ impl Asked {
         }
     }
 
-    /// Only messages for which the expression holds.
+    /// Selects only messages that match the expression.
     pub(crate) fn matching(expression: &str) -> Self {
         let expression = Some(expression.to_owned());
         Self { criteria: Criteria { expression, ..Criteria::default() }, ..Self::all() }
     }
 
-    /// The judge of its run.
     pub(crate) fn classifier(&self) -> ReplayClassifier {
         let selection = CompiledSelection::new(self.criteria.clone(), true).unwrap();
         let wire = Wire { frame_max: 131_072, max_body: None };
         ReplayClassifier::new(selection, self.target.clone(), self.rewriting.clone(), wire, Box::new(now))
     }
 
-    /// Runs it with guards that never trip, however many messages find no queue.
+    /// Starts the replay with guards that never trip, even for unroutable messages.
     pub(crate) fn go(self, vhost: &Vhost) -> Worker {
         let mut start = Start::all(50);
         start.controls.guard.max_unroutable = 100_000;
@@ -71,7 +70,7 @@ fn now() -> u64 {
     u64::try_from(since.as_millis()).unwrap()
 }
 
-/// Publishes a message that must find its queue.
+/// Publishes a message and asserts that it is routed.
 pub(crate) async fn put(channel: &Channel, queue: &str, properties: BasicProperties, body: &[u8]) {
     let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
     let confirm = channel.basic_publish("".into(), queue.into(), options, body, properties).await.unwrap();
@@ -97,12 +96,12 @@ pub(crate) fn headers<const N: usize>(pairs: [(&str, AMQPValue); N]) -> FieldTab
     table
 }
 
-/// A header that is a text.
+/// A string header value.
 pub(crate) fn text(value: &str) -> AMQPValue {
     AMQPValue::LongString(value.into())
 }
 
-/// A header of every type that the broker knows, the extremes of numbers among them.
+/// A header of every type that the broker supports, including the extreme values of numbers.
 pub(crate) fn every_type() -> FieldTable {
     let decimal = |scale, value| AMQPValue::DecimalValue(DecimalValue { scale, value });
     let list = vec![

@@ -52,7 +52,7 @@ fn send_signal(child: &Child, signal: &str) {
     assert!(Command::new("kill").args([signal, &child.id().to_string()]).status().unwrap().success());
 }
 
-/// Removes the test's files.
+/// Returns the message ids in the audit file, and removes the test's files.
 fn audited_ids(v: &Vhost) -> BTreeSet<usize> {
     let records = fs::read_to_string(directory(v).join("audit")).unwrap();
     fs::remove_dir_all(directory(v)).unwrap();
@@ -61,7 +61,7 @@ fn audited_ids(v: &Vhost) -> BTreeSet<usize> {
     records.lines().map(id).collect()
 }
 
-/// Two dead letters of each work queue, in turn, behind one message of an unknown queue.
+/// Fills the DLQ with one message of unknown origin, then two dead letters of each work queue, alternating.
 async fn shared_dlq(v: &Vhost) {
     v.queue(DLQ, Classic, []).await;
     v.publish("", DLQ).await;
@@ -205,7 +205,7 @@ async fn dead_letters_of_a_pipeline_are_refused() {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn restore_after_an_interrupted_discard_of_identical_messages_adds_only_the_recorded(
+async fn restore_after_an_interrupted_discard_of_identical_messages_adds_only_audited_ones(
     #[values("-INT", "-KILL")] signal: &str,
 ) {
     in_vhost(V43, "direct-archive", async |v| {

@@ -1,4 +1,4 @@
-//! When a replay pauses or stops by itself.
+//! The conditions in which a replay pauses or stops automatically.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -42,7 +42,9 @@ async fn a_consumer_that_fails_everything_gets_each_message_once(#[values(V43, V
 /// T18: returned messages trip the circuit breaker, and a failed canary test stops the replay.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn returns_pause_it_and_a_failed_test_stops_it(#[values(V43, V40)] version: Version) {
+async fn returned_messages_pause_the_replay_and_a_failed_canary_stops_it(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "replay-breaker", async |vhost| {
         failing_work(&vhost).await;
         fill(&vhost, DLQ, 1_000).await;
@@ -72,7 +74,7 @@ async fn returns_pause_it_and_a_failed_test_stops_it(#[values(V43, V40)] version
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_test_that_goes_well_lets_it_go_on(#[values(V43, V40)] version: Version) {
+async fn successful_canary_resumes_the_replay(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-canary", async |vhost| {
         failing_work(&vhost).await;
         fill(&vhost, DLQ, 300).await;
@@ -90,7 +92,7 @@ async fn a_test_that_goes_well_lets_it_go_on(#[values(V43, V40)] version: Versio
             .await;
         // The fix is rolled out: nothing fails any more.
         let closing = consumer.close(200, "OK".into());
-        // The test can be over before the broker confirms the close.
+        // The canary test can end before the broker confirms the close.
         let testing = worker.shows("a test", |report| report.activity == Activity::Canary);
         tokio::join!(closing, testing).0.unwrap();
         worker.controls.send_modify(|controls| controls.pace.per_second = 1_000);
@@ -102,7 +104,7 @@ async fn a_test_that_goes_well_lets_it_go_on(#[values(V43, V40)] version: Versio
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn it_waits_for_a_consumer_and_for_room_in_the_target(#[values(V43, V40)] version: Version) {
+async fn replay_waits_for_a_consumer_and_for_room_in_the_target(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-target", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 100).await;
@@ -133,7 +135,7 @@ async fn it_waits_for_a_consumer_and_for_room_in_the_target(#[values(V43, V40)] 
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn nothing_leaves_while_the_audit_trail_fails(#[values(V43, V40)] version: Version) {
+async fn no_message_leaves_the_dlq_while_the_audit_trail_fails(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-audit", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 200).await;
@@ -156,20 +158,20 @@ async fn nothing_leaves_while_the_audit_trail_fails(#[values(V43, V40)] version:
     .await;
 }
 
-/// Needs the cluster for itself.
+/// Tests that need exclusive use of the broker.
 mod alone {
     use super::*;
 
     /// T25: a memory alarm on the broker pauses the replay and does not count as a failure.
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_memory_alarm_pauses_it_and_counts_as_no_failure() {
+    async fn memory_alarm_pauses_the_replay_and_is_not_a_failure() {
         in_vhost(V43, "replay-alarm", async |vhost| {
             queues(&vhost, QueueType::Quorum).await;
             fill(&vhost, DLQ, 1_000).await;
-            // So slow that it can't end before the broker knows of its shortage.
+            // The rate is so low that the replay can't end before the broker raises the alarm.
             let mut worker = Start::all(100).paced(10, 10).go(&vhost);
             worker.shows("messages moved", |report| report.counts.replayed >= 10).await;
-            // Goes back whatever happens: until then no test on this broker can publish.
+            // The watermark is restored even after a panic, because the alarm blocks every publisher on this broker.
             let mark = "set_vm_memory_high_watermark";
             let alarm = Setting::by(V43, &[mark, "absolute", "1MB"], &[mark, "absolute", "2GB"]);
             worker
@@ -179,7 +181,7 @@ mod alone {
                 )
                 .await;
             let before = vhost.ready(WORK).await;
-            // Without a pause thirty would; a batch may have been on its way.
+            // Without the pause thirty messages would move. One batch may have been in flight.
             throughout(3.0, "nothing moves", async || vhost.ready(WORK).await <= before + 10).await;
             drop(alarm);
             worker.controls.send_modify(|controls| controls.pace.per_second = 100_000);
@@ -194,7 +196,7 @@ mod alone {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deadline_ends_it_with_nothing_held(#[values(V43, V40)] version: Version) {
+async fn deadline_ends_the_replay_and_requeues_held_messages(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-deadline", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 500).await;

@@ -1,4 +1,4 @@
-//! A dead-letter queue with numbered messages, a worker that replays it, and what it wrote.
+//! A DLQ with numbered messages, a replay worker, and its in-memory journal.
 
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,7 +29,7 @@ use crate::support::{PATIENCE, Version, Vhost, eventually, guard};
 pub(crate) const DLQ: &str = "orders.dlq";
 pub(crate) const WORK: &str = "orders";
 
-/// Queues without a delivery limit, as a replay demands.
+/// Declares the DLQ and the work queue without a delivery limit, as a replay requires.
 pub(crate) async fn queues(vhost: &Vhost, dlq: QueueType) {
     match dlq {
         QueueType::Quorum => vhost.queue(DLQ, dlq, [("x-delivery-limit", (-1i64).into())]).await,
@@ -38,7 +38,7 @@ pub(crate) async fn queues(vhost: &Vhost, dlq: QueueType) {
     vhost.queue(WORK, QueueType::Quorum, [("x-delivery-limit", (-1i64).into())]).await;
 }
 
-/// Puts so many numbered messages into a queue.
+/// Publishes `count` numbered messages to a queue.
 pub(crate) async fn fill(vhost: &Vhost, queue: &str, count: usize) {
     let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
     let numbers: Vec<usize> = (0..count).collect();
@@ -68,7 +68,7 @@ pub(crate) async fn deliveries(vhost: &Vhost, queue: &str) -> Vec<lapin::message
     taken.into_iter().map(Result::unwrap).collect()
 }
 
-/// Takes everything out of a queue: the numbers in their order.
+/// Consumes all messages of a queue and returns their numbers in order.
 pub(crate) async fn empty(vhost: &Vhost, queue: &str) -> Vec<usize> {
     let number = |delivery: lapin::message::Delivery| {
         delivery.properties.message_id().as_ref().unwrap().as_str().parse().unwrap()
@@ -76,7 +76,7 @@ pub(crate) async fn empty(vhost: &Vhost, queue: &str) -> Vec<usize> {
     deliveries(vhost, queue).await.into_iter().map(number).collect()
 }
 
-/// The run, as its messages carry it.
+/// The replay's name in the header `header::REQUEST`.
 pub(crate) const REQUEST: &str = "shop/run";
 
 /// Which messages move.
@@ -118,7 +118,7 @@ impl MessageClassifier for ByNumber {
     }
 }
 
-/// What outlives a worker.
+/// An in-memory journal that outlives a worker.
 #[derive(Clone, Default)]
 pub(crate) struct Memory {
     pub(crate) entries: Arc<Mutex<Vec<MovedMessage>>>,
@@ -151,7 +151,7 @@ impl Memory {
     }
 }
 
-/// A replay that is about to start; tests change what they are about.
+/// The settings of a replay before its start. Each test overrides the settings that it covers.
 pub(crate) struct Start {
     pub(crate) pick: Pick,
     pub(crate) to: (String, String),
@@ -163,7 +163,7 @@ pub(crate) struct Start {
 }
 
 impl Start {
-    /// As fast as it goes, to the work queue, with guards that never trip.
+    /// Replays every message to the work queue at full speed, with guards that never trip.
     pub(crate) fn all(window: u32) -> Self {
         Self {
             pick: Pick::All,
@@ -225,7 +225,7 @@ impl Start {
         self.go_by(vhost, classifier, target)
     }
 
-    /// With another judge, who says where messages go.
+    /// Starts the replay with a custom classifier, which decides where messages go.
     pub(crate) fn go_by(
         self,
         vhost: &Vhost,
@@ -257,7 +257,7 @@ impl Start {
     }
 }
 
-/// A worker at work.
+/// A running replay worker.
 pub(crate) struct Worker {
     pub(crate) controls: watch::Sender<ReplayControls>,
     pub(crate) reports: watch::Receiver<RunReport>,
@@ -271,7 +271,7 @@ impl Worker {
         self.reports.borrow().counts.clone()
     }
 
-    /// Waits until a report shows what is asked for.
+    /// Waits until a report meets `condition`.
     pub(crate) async fn shows(&mut self, what: &str, condition: impl FnMut(&RunReport) -> bool) {
         let wait = tokio::time::timeout(PATIENCE, self.reports.wait_for(condition));
         let shown = wait.await.map(|shown| shown.is_ok());
@@ -281,7 +281,7 @@ impl Worker {
         }
     }
 
-    /// Waits for its end, for as long as its counts change.
+    /// Waits for the run to end. Fails if its counts don't change for `PATIENCE`.
     pub(crate) async fn ends(mut self) -> (RunEnd, Counts) {
         let mut before = None;
         let ended = loop {
@@ -302,7 +302,7 @@ impl Worker {
         }
     }
 
-    /// Kills it: nothing is settled, the connections just go.
+    /// Aborts the worker: its connections close without settling any message.
     pub(crate) async fn dies(self) -> Memory {
         self.task.abort();
         let _ = self.task.await;
@@ -310,7 +310,7 @@ impl Worker {
     }
 }
 
-/// Waits until nothing of a queue is unacknowledged.
+/// Waits until `total` messages of a queue are ready, which shows that none is unacknowledged.
 pub(crate) async fn nothing_held(vhost: &Vhost, queue: &str, total: u32) {
     eventually(&format!("{total} ready in {queue}"), async || vhost.ready(queue).await == total).await;
 }
@@ -344,22 +344,22 @@ fn rabbitmqctl(version: Version, arguments: &[&str]) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// A setting of a running broker, which goes back with this.
+/// A changed setting of a running broker, restored on drop.
 pub(crate) struct Setting {
     version: Version,
     back: Vec<String>,
 }
 
 impl Setting {
-    /// Both are Erlang.
+    /// `to` and `back` are Erlang expressions.
     pub(crate) fn change(version: Version, to: &str, back: &str) -> Self {
         Self::by(version, &["eval", to], &["eval", back])
     }
 
-    /// Both are what `rabbitmqctl` is called with.
+    /// `to` and `back` are arguments of `rabbitmqctl`.
     pub(crate) fn by(version: Version, to: &[&str], back: &[&str]) -> Self {
         let back = back.iter().map(|&part| part.to_owned()).collect();
-        // Goes back even where the change fails half-way.
+        // Created first, so that the setting is restored even if the change fails halfway.
         let setting = Self { version, back };
         rabbitmqctl(version, to);
         setting
@@ -373,7 +373,7 @@ impl Drop for Setting {
     }
 }
 
-/// How often the broker logged that it took messages of this vhost back from a consumer.
+/// The number of consumer timeouts that the broker has logged for this vhost.
 pub(crate) fn consumer_timeouts(vhost: &Vhost) -> usize {
     let variable = |name: &str| std::env::var(name).expect("eval \"$(hack/dev env)\"");
     let series = vhost.version.series();

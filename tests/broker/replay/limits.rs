@@ -10,11 +10,11 @@ use crate::support::Version::{self, V40, V43};
 use crate::support::{Vhost, encode, in_vhost};
 use redrive::replay::outcome::RunEnd;
 
-/// Far above every other body in these tests, which share the broker.
+/// The lowered `max_message_size`. It is far above the other bodies in these tests, which share the broker.
 const LOWERED: usize = 1 << 20;
 
-/// Lowers the largest body that a broker takes, for as long as it lives. What the configuration
-/// says is read when the broker starts, and looked up here.
+/// Lowers the broker's `max_message_size` until the result is dropped. The broker copies the configured value into a
+/// persistent term at startup, so the test changes that term.
 fn lower_the_limit(version: Version) -> Setting {
     let back = "persistent_term:put(max_message_size, \
                 element(2, application:get_env(rabbit, max_message_size))).";
@@ -28,14 +28,16 @@ async fn fill(vhost: &Vhost, sizes: &[usize]) {
     vhost.wait_ready(DLQ, u32::try_from(sizes.len()).unwrap()).await;
 }
 
-/// Needs the cluster for itself.
+/// Tests that need exclusive use of the broker.
 mod alone {
     use super::*;
 
     /// T23: a message above the broker's current size limit is left in the DLQ, and the others are replayed.
     #[rstest]
     #[tokio::test(flavor = "multi_thread")]
-    async fn what_is_too_large_by_now_stays_and_the_others_move(#[values(V43, V40)] version: Version) {
+    async fn messages_above_a_lowered_size_limit_stay_in_the_dlq_and_the_others_move(
+        #[values(V43, V40)] version: Version,
+    ) {
         in_vhost(version, "replay-large", async |vhost| {
             queues(&vhost, QueueType::Quorum).await;
             let sizes = [10, LOWERED, LOWERED + 1, 10, 2 * LOWERED, 10];
@@ -59,7 +61,7 @@ mod alone {
             let sent = ids.len() as u64;
             ids.dedup();
             assert_eq!(ids, ["0", "1", "3", "5"]);
-            // The broker closes the channel, once, and what was under way on it is in doubt.
+            // The broker closes the channel once, and the publishes in flight on it are possible duplicates.
             assert!(counts.replayed <= 4 && counts.replayed + counts.duplicates_possible >= 4, "{counts:?}");
             assert!(sent - 4 <= counts.duplicates_possible && counts.duplicates_possible <= 6, "{counts:?}");
         })
@@ -67,7 +69,7 @@ mod alone {
     }
 }
 
-/// Takes the target's exchange away in the midst of a run, and puts another one there or none.
+/// Deletes the target exchange during a run. If `internal`, replaces it with an internal exchange.
 async fn loses_its_target(vhost: Vhost, internal: bool, refusal: &str) {
     queues(&vhost, QueueType::Quorum).await;
     vhost.exchange("shop", "fanout", []).await;
@@ -77,7 +79,7 @@ async fn loses_its_target(vhost: Vhost, internal: bool, refusal: &str) {
     start.to = ("shop".to_owned(), "key".to_owned());
     let mut worker = start.go(&vhost);
     worker.shows("messages moved", |report| report.counts.replayed >= 20).await;
-    // Only a pause keeps it from meeting what is between the two.
+    // The pause keeps the replay from publishing between the deletion and the new declaration.
     worker.controls.send_modify(|controls| controls.pause = Some("suspended".to_owned()));
     worker.shows("a pause", |report| matches!(report.activity, Activity::Paused(_))).await;
     crate::support::eventually("nothing is under way", async || {
@@ -105,7 +107,7 @@ async fn loses_its_target(vhost: Vhost, internal: bool, refusal: &str) {
     assert!(worker.counts().duplicates_possible <= 50, "one window: {:?}", worker.counts());
     let moved = lab::empty(&vhost, WORK).await;
     nothing_held(&vhost, DLQ, 300 - u32::try_from(moved.len()).unwrap()).await;
-    // What was held comes back with its connection, and stands where the broker puts it.
+    // Held messages are requeued when the connection closes, at a position that the broker chooses.
     let mut all = [moved, lab::empty(&vhost, DLQ).await].concat();
     all.sort_unstable();
     assert_eq!(all, (0..300).collect::<Vec<_>>());
@@ -113,13 +115,13 @@ async fn loses_its_target(vhost: Vhost, internal: bool, refusal: &str) {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn an_exchange_that_goes_ends_the_run_and_the_rest_stays(#[values(V43, V40)] version: Version) {
+async fn deleted_target_exchange_fails_the_replay_and_loses_nothing(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-gone", |vhost| loses_its_target(vhost, false, "no exchange 'shop'")).await;
 }
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_refused_publish_is_an_error_that_can_pass(#[values(V43, V40)] version: Version) {
+async fn refused_publish_is_a_retryable_error(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-internal", |vhost| loses_its_target(vhost, true, "internal exchange 'shop'"))
         .await;
 }

@@ -1,4 +1,4 @@
-//! Workers that die, connections that go, consumers that time out.
+//! Killed workers, lost connections and consumer timeouts.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -64,7 +64,7 @@ async fn survives_the_loss_of(version: Version, connection: &str) {
     in_vhost(version, "replay-lost", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 1_000).await;
-        // Long enough for the broker to list the connection, which takes it seconds.
+        // The replay must last until the broker lists the connection, which takes seconds.
         let mut worker = Start::all(100).paced(5, 50).go(&vhost);
         worker.shows("messages moved", |report| report.counts.replayed >= 20).await;
         eventually("the connection is listed and closed", async || {
@@ -87,18 +87,18 @@ async fn survives_the_loss_of(version: Version, connection: &str) {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn the_reading_connection_may_go_at_any_time(#[values(V43, V40)] version: Version) {
+async fn replay_survives_the_loss_of_its_reading_connection(#[values(V43, V40)] version: Version) {
     survives_the_loss_of(version, "redrive replay: reads").await;
 }
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn the_publishing_connection_may_go_at_any_time(#[values(V43, V40)] version: Version) {
+async fn replay_survives_the_loss_of_its_publishing_connection(#[values(V43, V40)] version: Version) {
     survives_the_loss_of(version, "redrive replay: publishes").await;
 }
 
-/// A dead-letter queue whose consumers may hold a message for three seconds; 4.0 looks for
-/// such ones once a minute, unless it is told otherwise.
+/// Declares a DLQ with a consumer timeout of three seconds. 4.0 checks for timeouts once a minute by default, so its
+/// interval is shortened until the result is dropped.
 async fn impatient(vhost: &Vhost) -> Option<Setting> {
     let sooner = (vhost.version == V40).then(|| {
         let set = |millis| format!("application:set_env(rabbit, channel_tick_interval, {millis}).");
@@ -119,7 +119,7 @@ async fn a_consumer_that_times_out_is_reopened_and_nothing_counts_twice(#[case] 
     in_vhost(version, "replay-timeout", async |vhost| {
         let sooner = impatient(&vhost).await;
         fill(&vhost, DLQ, 60).await;
-        // At this pace the last one would be held for half a minute, ten times what is allowed.
+        // At this rate the last message would be held for 30 seconds, ten times the consumer timeout.
         let mut worker = Start::all(100).picking(Pick::Odd).paced(1, 1).go(&vhost);
         eventually("the broker takes back what is held", async || consumer_timeouts(&vhost) > 0).await;
         let moved = worker.counts().replayed;
@@ -130,7 +130,7 @@ async fn a_consumer_that_times_out_is_reopened_and_nothing_counts_twice(#[case] 
         drop(sooner);
         assert_eq!(outcome, ReplayOutcome::Completed);
         assert_eq!((counts.examined, counts.matched), (60, 30));
-        // An acknowledgement that was on its way when the broker cut it off counts as possible.
+        // An acknowledgement that was in flight at the timeout counts as a possible duplicate.
         assert!(counts.replayed <= 30 && counts.replayed + counts.duplicates_possible >= 30, "{counts:?}");
         nothing_held(&vhost, DLQ, 30).await;
         let moved = empty(&vhost, WORK).await;
@@ -158,12 +158,12 @@ async fn a_consumer_that_sets_its_own_timeout_is_not_cut_off() {
     .await;
 }
 
-/// T28: 4.0 takes no wish from a consumer, and neither does a classic queue.
+/// T28: a consumer can't set its own timeout on 4.0 or on a classic queue.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test(flavor = "multi_thread")]
-async fn where_the_timeout_can_not_be_set_everything_is_returned_in_time(#[case] version: Version) {
+async fn replay_requeues_held_messages_before_a_fixed_consumer_timeout(#[case] version: Version) {
     in_vhost(version, "replay-renewal", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 60).await;
@@ -174,7 +174,7 @@ async fn where_the_timeout_can_not_be_set_everything_is_returned_in_time(#[case]
         assert_eq!(outcome, ReplayOutcome::Completed);
         assert_eq!((counts.examined, counts.matched, counts.replayed), (60, 30, 30));
         assert_eq!((counts.duplicates_possible, counts.beyond_fence), (0, 0));
-        // Six seconds, so that twice at least nothing was held in between, and once at the end.
+        // The run takes six seconds, so it releases all held messages at least twice, and once more at the end.
         let settled = memory.checkpoints.lock().unwrap().iter().filter(|kept| kept.under_way == 0).count();
         assert!(settled >= 3, "{settled}");
         nothing_held(&vhost, DLQ, 30).await;

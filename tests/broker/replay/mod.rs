@@ -1,6 +1,6 @@
-//! Replays on the real brokers, with a judge that knows nothing but numbers.
+//! Replays on real brokers. The default classifier selects messages by their number.
 //!
-//! Every test runs in a vhost of its own. `T` with a number is the case of tests/cases/README.md.
+//! Every test runs in its own vhost. `T` with a number is a case of tests/cases/README.md.
 
 mod archive;
 mod asked;

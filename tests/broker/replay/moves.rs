@@ -1,4 +1,4 @@
-//! What moves, what stays, and what is counted.
+//! Which messages a replay moves or leaves, and how it counts them.
 
 use std::time::Duration;
 
@@ -12,9 +12,7 @@ use crate::support::{PATIENCE, eventually, in_vhost};
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn every_selected_message_moves_once_with_a_record_before_it_leaves(
-    #[values(V43, V40)] version: Version,
-) {
+async fn every_selected_message_moves_once_and_has_an_audit_record(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-all", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 1_500).await;
@@ -36,7 +34,7 @@ async fn every_selected_message_moves_once_with_a_record_before_it_leaves(
 /// T3: unroutable messages are left in the DLQ, and the run ends as Unroutable.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn messages_that_find_no_queue_stay_where_they_are(#[values(V43, V40)] version: Version) {
+async fn unroutable_messages_stay_in_the_dlq(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-unroutable", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         vhost.exchange("nowhere", "direct", []).await;
@@ -55,7 +53,7 @@ async fn messages_that_find_no_queue_stay_where_they_are(#[values(V43, V40)] ver
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn every_unroutable_message_is_counted_where_that_is_allowed(#[values(V43, V40)] version: Version) {
+async fn every_unroutable_message_is_counted_below_max_unroutable(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-all-unroutable", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         vhost.exchange("nowhere", "direct", []).await;
@@ -74,7 +72,7 @@ async fn every_unroutable_message_is_counted_where_that_is_allowed(#[values(V43,
 /// T15
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_filter_that_matches_nothing_ends_and_leaves_all_in_order(#[values(V43, V40)] version: Version) {
+async fn replay_that_selects_nothing_completes_and_keeps_the_order(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-none", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 6_000).await;
@@ -89,7 +87,7 @@ async fn a_filter_that_matches_nothing_ends_and_leaves_all_in_order(#[values(V43
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn reading_and_moving_end_at_their_limits(#[values(V43, V40)] version: Version) {
+async fn replay_ends_at_its_message_limit_or_scan_limit(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-limits", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 1_000).await;
@@ -110,7 +108,7 @@ async fn reading_and_moving_end_at_their_limits(#[values(V43, V40)] version: Ver
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_missing_origin_queue_is_said_so(#[values(V43, V40)] version: Version) {
+async fn replay_of_a_missing_queue_fails_and_names_the_queue(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-missing", async |vhost| {
         let (outcome, _) = Start::all(50).go(&vhost).finishes().await;
         assert_eq!(outcome, ReplayOutcome::Failed("the queue \"orders.dlq\" does not exist".to_owned()));
@@ -121,7 +119,7 @@ async fn a_missing_origin_queue_is_said_so(#[values(V43, V40)] version: Version)
 /// T26: cancelling a replay at full speed neither loses nor duplicates messages.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cancel_at_full_speed_loses_and_doubles_nothing(#[values(V43, V40)] version: Version) {
+async fn cancellation_at_full_speed_loses_and_duplicates_nothing(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-cancel", async |vhost| {
         const COUNT: usize = 15_000;
         queues(&vhost, QueueType::Quorum).await;
@@ -150,7 +148,9 @@ async fn a_cancel_at_full_speed_loses_and_doubles_nothing(#[values(V43, V40)] ve
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_is_told_to_stop_settles_and_another_goes_on(#[values(V43, V40)] version: Version) {
+async fn stopped_worker_settles_its_messages_and_the_next_worker_continues(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "replay-stop", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 600).await;

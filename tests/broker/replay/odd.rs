@@ -1,4 +1,4 @@
-//! Messages that other libraries, or nobody, can make sense of.
+//! Messages with binary bodies, with the headers of other libraries, or with malformed headers.
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldArray};
@@ -17,7 +17,7 @@ fn ids(messages: &[Message]) -> Vec<&str> {
     messages.iter().filter_map(|message| message.properties.message_id.as_deref()).collect()
 }
 
-/// What gzip makes of `{"tenant": 42}`.
+/// `{"tenant": 42}`, compressed with gzip.
 const PACKED: &[u8] = &[
     0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0xff, 0xab, 0x56, 0x2a, 0x49, 0xcd, 0x4b, 0xcc,
     0x2b, 0x51, 0xb2, 0x52, 0x30, 0x31, 0xaa, 0x05, 0x00, 0x2d, 0xd7, 0x10, 0x19, 0x0e, 0x00, 0x00, 0x00,
@@ -26,9 +26,7 @@ const PACKED: &[u8] = &[
 /// T34: binary bodies match no body filter and are replayed unchanged.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn bodies_that_are_no_text_match_no_filter_and_arrive_as_they_were(
-    #[values(V43, V40)] version: Version,
-) {
+async fn binary_bodies_match_no_body_filter_and_arrive_unchanged(#[values(V43, V40)] version: Version) {
     const JSON: &[u8] = br#"{"tenant": 42}"#;
     in_vhost(version, "replay-bodies", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
@@ -45,7 +43,7 @@ async fn bodies_that_are_no_text_match_no_filter_and_arrive_as_they_were(
         let moved = take_all(&vhost, WORK).await;
         assert_eq!((ids(&moved), moved[0].body.as_slice()), (vec!["3"], JSON));
 
-        // Another filter moves them, whatever they are.
+        // A filter on properties selects messages regardless of their bodies.
         let (outcome, counts) = Asked::matching(r#"properties.messageId != "5""#).go(&vhost).finishes().await;
         assert_eq!((outcome, counts.replayed), (ReplayOutcome::Completed, 4));
         let moved = take_all(&vhost, WORK).await;
@@ -58,10 +56,10 @@ async fn bodies_that_are_no_text_match_no_filter_and_arrive_as_they_were(
     .await;
 }
 
-/// T33: what plugins and traces wrote.
+/// T33: a replay removes the headers of plugins and keeps the trace context.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn headers_of_plugins_go_and_those_of_traces_stay(#[values(V43, V40)] version: Version) {
+async fn replay_removes_plugin_headers_and_keeps_trace_headers(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-plugins", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
@@ -83,8 +81,8 @@ async fn headers_of_plugins_go_and_those_of_traces_stay(#[values(V43, V40)] vers
     .await;
 }
 
-/// An exchange that takes some messages and drops the others, as one that knows duplicates
-/// does: both confirm what they drop, and return it where that was asked for.
+/// Declares an exchange that routes some messages and drops the others, like a deduplication exchange. Both confirm a
+/// dropped message, and return it if it is mandatory.
 async fn choosy(vhost: &Vhost) {
     queues(vhost, QueueType::Quorum).await;
     vhost.exchange("choosy", "headers", []).await;
@@ -105,7 +103,9 @@ fn to_choosy() -> Asked {
 /// T33: messages that the target exchange can't route are counted as unroutable and left in the DLQ.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn what_an_exchange_drops_is_counted_and_stays(#[values(V43, V40)] version: Version) {
+async fn messages_that_the_exchange_drops_are_counted_and_stay_in_the_dlq(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "replay-dropped", async |vhost| {
         choosy(&vhost).await;
         let (outcome, counts) = to_choosy().go(&vhost).finishes().await;
@@ -116,7 +116,7 @@ async fn what_an_exchange_drops_is_counted_and_stays(#[values(V43, V40)] version
         assert_eq!(ids(&take_all(&vhost, DLQ).await), odd);
         let even: Vec<String> = (0..100).step_by(2).map(|number| number.to_string()).collect();
         assert_eq!(ids(&take_all(&vhost, WORK).await), even);
-        // By default the first one ends the run.
+        // By default the first unroutable message ends the run.
         choosy(&vhost).await;
         let (outcome, counts) = to_choosy().go_as(Start::all(50), &vhost).finishes().await;
         assert_eq!(outcome, ReplayOutcome::Unroutable);
@@ -128,7 +128,7 @@ async fn what_an_exchange_drops_is_counted_and_stays(#[values(V43, V40)] version
     .await;
 }
 
-/// Messages whose past is written down by somebody else, malformed, or not at all.
+/// Messages whose origin is recorded by another library, malformed or missing.
 fn pasts() -> Vec<(BasicProperties, Vec<u8>)> {
     let list = |value| AMQPValue::FieldArray(FieldArray::from(vec![value]));
     let with = |pairs| numbered(0).with_headers(pairs);
@@ -169,7 +169,7 @@ fn pasts() -> Vec<(BasicProperties, Vec<u8>)> {
 /// T38: a replay to the origin uses other libraries' headers, and skips messages without a usable origin.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn what_names_its_origin_goes_back_and_what_does_not_stays(#[values(V43, V40)] version: Version) {
+async fn replay_to_the_origin_skips_messages_without_a_known_origin(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-pasts", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         vhost.exchange("shop", "topic", []).await;
@@ -186,7 +186,7 @@ async fn what_names_its_origin_goes_back_and_what_does_not_stays(#[values(V43, V
         let keys: Vec<&str> = moved.iter().map(|message| message.routing_key.as_str()).collect();
         assert_eq!((ids(&moved), keys), (vec!["0", "1"], vec!["spring", ""]));
         nothing_held(&vhost, DLQ, 7).await;
-        // Wherever they came from, they can go to a queue, except for the two incomplete envelopes.
+        // A replay to a queue needs no origin, so it moves all but the two incomplete envelopes.
         let (outcome, counts) = Asked::all().go(&vhost).finishes().await;
         assert_eq!((outcome, counts.replayed), (ReplayOutcome::CompletedWithFailures, 5));
         assert_eq!(ids(&take_all(&vhost, WORK).await), ["4", "5", "6", "7", "8"]);

@@ -1,4 +1,4 @@
-//! Messages that stay, stay in order.
+//! The messages that a replay leaves in the queue keep their order.
 
 use futures::StreamExt;
 use lapin::options::{BasicConsumeOptions, BasicGetOptions};
@@ -48,7 +48,7 @@ async fn a_quorum_queue_keeps_its_order(#[case] version: Version) {
 /// T14: messages left in the queue keep their order when the replay reads it in several windows.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn many_windows_keep_their_order(#[values(V43, V40)] version: Version) {
+async fn queue_keeps_its_order_across_many_windows(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-windows", async |vhost| {
         for kind in [QueueType::Quorum, QueueType::Classic] {
             queues(&vhost, kind).await;
@@ -64,7 +64,7 @@ async fn many_windows_keep_their_order(#[values(V43, V40)] version: Version) {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn holding_again_and_again_changes_no_order(#[values(V43, V40)] version: Version) {
+async fn repeated_pauses_keep_the_order(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-holds", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         fill(&vhost, DLQ, 400).await;
@@ -91,13 +91,13 @@ async fn holding_again_and_again_changes_no_order(#[values(V43, V40)] version: V
     .await;
 }
 
-/// Why nothing here reads by `basic.get`: to a quorum queue each one is a consumer of its own, and
-/// what several held comes back in an order that nobody can tell.
+/// This is why a replay never uses `basic.get`: a quorum queue treats each get as a separate consumer, and requeues the
+/// messages of several consumers in an unpredictable order.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test(flavor = "multi_thread")]
-async fn what_one_consumer_held_comes_back_in_order_and_what_was_fetched_does_not(#[case] version: Version) {
+async fn requeue_keeps_the_order_after_basic_consume_but_not_after_basic_get(#[case] version: Version) {
     in_vhost(version, "replay-fetched", async |vhost| {
         const MESSAGES: u16 = 100;
         queues(&vhost, QueueType::Quorum).await;

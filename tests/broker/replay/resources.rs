@@ -30,7 +30,7 @@ fn peak() -> u64 {
     procfs::process::Process::myself().unwrap().status().unwrap().vmhwm.unwrap() * 1_024
 }
 
-/// The work on large messages may take half of their size.
+/// Asserts that peak memory has grown by less than half the total size of the large messages.
 fn assert_growth_is_bounded(before: u64) {
     let grown = peak().saturating_sub(before);
     println!("{} MiB more", grown >> 20);
@@ -48,7 +48,7 @@ async fn assert_bounded(work: impl AsyncFnOnce(&Vhost)) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replay_keeps_to_its_memory_also_if_messages_are_larger_than_planned() {
+async fn replay_memory_is_bounded_even_if_messages_are_larger_than_planned() {
     assert_bounded(async |vhost| {
         let mut start = Start::all(500);
         start.limits.resources.bytes = 8 << 20;
@@ -64,7 +64,7 @@ async fn a_replay_keeps_to_its_memory_also_if_messages_are_larger_than_planned()
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_reader_leaves_messages_at_the_broker() {
     in_vhost(Version::V43, "large", async |vhost| {
-        // After small ones it requests all others at once.
+        // After the small messages, the reader requests all remaining messages in one portion.
         fill(&vhost, 1).await;
         fill(&vhost, SIZE).await;
         let before = peak();
@@ -100,7 +100,7 @@ mod alone {
         in_vhost(Version::V43, "move-alarm", async |vhost| {
             fill(&vhost, SIZE).await;
             vhost.queue("new", QueueType::Classic, []).await;
-            // Not by the subcommand: on a busy machine its start can take longer than a move waits.
+            // Uses `eval`, because on a busy machine the subcommand can take longer to start than a move waits.
             let mark = |bytes: u32| {
                 format!("vm_memory_monitor:set_vm_memory_high_watermark({{absolute, {bytes}}}).")
             };

@@ -1,4 +1,4 @@
-//! What a message looks like where it arrives, after a whole run.
+//! The properties and headers of a replayed message at its target.
 
 use redrive::broker::convert;
 use std::collections::BTreeSet;
@@ -24,7 +24,7 @@ use crate::replay::lab::{DLQ, Start, WORK, nothing_held, queues};
 use crate::support::Version::{self, V40, V43};
 use crate::support::{Vhost, encode, guard, in_vhost, throughout};
 
-/// What a replay adds, whatever the message is.
+/// The headers that a replay adds to every message.
 const ADDED: [&str; 6] =
     [header::WORK_QUEUE, header::ID, header::COUNT, header::AT, header::REQUEST, header::ON_FAILURE];
 
@@ -32,7 +32,7 @@ fn ids(messages: &[Message]) -> Vec<&str> {
     messages.iter().filter_map(|message| message.properties.message_id.as_deref()).collect()
 }
 
-/// A work queue whose rejected messages come into the dead-letter queue.
+/// Declares a work queue that dead-letters to the DLQ.
 async fn dying(vhost: &Vhost) {
     vhost.queue(DLQ, QueueType::Quorum, [("x-delivery-limit", (-1i64).into())]).await;
     let to_dlq = [("x-dead-letter-exchange", "".into()), ("x-dead-letter-routing-key", DLQ.into())];
@@ -58,7 +58,8 @@ fn every_property(user: &str) -> BasicProperties {
         .with_cluster_id("reserved".into())
 }
 
-/// Compares what arrived with what was published, but for these headers.
+/// Asserts that the message arrived as published, except for the headers in `ADDED` and `added`, the delivery mode, the
+/// user id and the expiration.
 fn same_but(arrived: &Message, published: &BasicProperties, added: &[&str]) {
     let before = convert::properties(published);
     let mut headers = arrived.properties.headers.clone().unwrap();
@@ -79,7 +80,7 @@ fn same_but(arrived: &Message, published: &BasicProperties, added: &[&str]) {
 /// T30
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn every_property_and_type_of_header_arrives_as_it_was(#[values(V43, V40)] version: Version) {
+async fn every_property_and_header_type_survives_a_replay(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-types", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let user = vhost.version.endpoint().credentials.username.clone();
@@ -99,10 +100,10 @@ async fn every_property_and_type_of_header_arrives_as_it_was(#[values(V43, V40)]
     .await;
 }
 
-/// T30, of a message that the broker has moved before.
+/// T30, for a message that the broker has dead-lettered.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn what_died_is_the_same_again_but_for_its_origin(#[values(V43, V40)] version: Version) {
+async fn replayed_dead_letter_equals_the_original_plus_origin_headers(#[values(V43, V40)] version: Version) {
     use redrive::replay::origin::header::{EXCHANGE, KEYS, QUEUE, REASON, TIME};
     in_vhost(version, "replay-died", async |vhost| {
         dying(&vhost).await;
@@ -124,7 +125,7 @@ async fn what_died_is_the_same_again_but_for_its_origin(#[values(V43, V40)] vers
     .await;
 }
 
-/// Publishes as somebody else, who writes their own name into the message.
+/// Publishes as another user, who sets `user_id`.
 async fn put_as(vhost: &Vhost, user: &str, properties: BasicProperties) {
     let body = json!({"password": "secret", "tags": ""});
     assert_eq!(vhost.raw("PUT", &format!("/users/{user}"), Some(body)).await.0, 201);
@@ -140,7 +141,7 @@ async fn put_as(vhost: &Vhost, user: &str, properties: BasicProperties) {
     assert_eq!(vhost.raw("DELETE", &format!("/users/{user}"), None).await.0, 204);
 }
 
-/// The code with which the broker closes a channel on this publish.
+/// The error with which the broker closes the channel on this publish.
 async fn refused_with(vhost: &Vhost, properties: BasicProperties) -> String {
     let channel = vhost.connection.create_channel().await.unwrap();
     channel.confirm_select(ConfirmSelectOptions::default()).await.unwrap();
@@ -152,7 +153,9 @@ async fn refused_with(vhost: &Vhost, properties: BasicProperties) -> String {
 /// T5: a message with another user's `user_id` is replayed with that value in a header instead.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_message_of_another_user_stops_none(#[values(V43, V40)] version: Version) {
+async fn message_with_another_user_id_is_replayed_with_the_id_in_a_header(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "replay-user", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let user = format!("app-{}-{:?}", std::process::id(), vhost.version);
@@ -163,7 +166,7 @@ async fn a_message_of_another_user_stops_none(#[values(V43, V40)] version: Versi
             }
         }
         vhost.wait_ready(DLQ, 10).await;
-        // Published as it is, it would close the channel.
+        // Publishing the message unchanged would close the channel.
         let refusal = refused_with(&vhost, numbered(6).with_user_id(user.as_str().into())).await;
         assert!(refusal.contains("user_id"), "{refusal}");
         let (outcome, counts) = Asked::all().go(&vhost).finishes().await;
@@ -182,8 +185,8 @@ async fn a_message_of_another_user_stops_none(#[values(V43, V40)] version: Versi
     .await;
 }
 
-/// Moves one message that expires soon, and returns after how many milliseconds. It may be gone
-/// before it is read, and is published again with twice the time then.
+/// Replays one message with a short TTL, and returns that TTL in milliseconds. If the message expires before it is
+/// read, repeats with twice the TTL.
 async fn move_what_expires(vhost: &Vhost, keep: bool) -> u32 {
     for doubled in 0..10 {
         let millis = 300_u32 << doubled;
@@ -202,9 +205,7 @@ async fn move_what_expires(vhost: &Vhost, keep: bool) -> u32 {
 /// T6: a replay removes the per-message TTL, unless it is set to keep it.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_message_that_expires_soon_waits_for_its_consumer_unless_it_keeps_its_time(
-    #[values(V43, V40)] version: Version,
-) {
+async fn replay_removes_the_expiration_unless_it_is_set_to_keep_it(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-expires", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let millis = move_what_expires(&vhost, false).await;
@@ -220,7 +221,7 @@ async fn a_message_that_expires_soon_waits_for_its_consumer_unless_it_keeps_its_
 /// T9: Redrive counts replays although `x-death` restarts, and moves a message over the limit to another queue.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn the_third_replay_of_a_message_leads_aside_although_it_died_once_by_the_brokers_count(
+async fn message_over_max_replays_is_quarantined_although_x_death_restarts(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "replay-thrice", async |vhost| {
@@ -250,7 +251,7 @@ async fn the_third_replay_of_a_message_leads_aside_although_it_died_once_by_the_
     .await;
 }
 
-/// A judge who notes what the broker's `x-death` counts in all.
+/// A classifier that records the sum of the counts in each message's `x-death`.
 struct Watched {
     classifier: ReplayClassifier,
     deaths: std::sync::Arc<std::sync::Mutex<Vec<u64>>>,
@@ -277,7 +278,7 @@ impl MessageClassifier for Watched {
     }
 }
 
-/// A judge before whom somebody edits one message.
+/// A classifier that first sets the direct reply-to address on message 1.
 struct Edited(ReplayClassifier);
 
 impl MessageClassifier for Edited {
@@ -289,10 +290,10 @@ impl MessageClassifier for Edited {
     }
 }
 
-/// T32: the broker stores no message with this address, so that it comes in on the way.
+/// T32: the broker never stores a message with this address, so the classifier injects it.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn who_wants_an_answer_on_the_publishing_channel_stays(#[values(V43, V40)] version: Version) {
+async fn message_with_the_direct_reply_to_address_stays_in_the_dlq(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-reply", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         for number in 0..4 {
@@ -305,7 +306,7 @@ async fn who_wants_an_answer_on_the_publishing_channel_stays(#[values(V43, V40)]
         let worker = Start::all(50).go_by(&vhost, Edited(asked.classifier()), asked.target);
         let (outcome, counts) = worker.finishes().await;
         assert_eq!(outcome, ReplayOutcome::CompletedWithFailures);
-        // A publish that closed the channel would leave others in doubt.
+        // A publish that closed the channel would make other messages possible duplicates.
         assert_eq!((counts.replayed, counts.unmovable, counts.duplicates_possible), (3, 1, 0));
         assert_eq!(counts.unmovable_messages, ["1"]);
         nothing_held(&vhost, DLQ, 1).await;
@@ -315,10 +316,10 @@ async fn who_wants_an_answer_on_the_publishing_channel_stays(#[values(V43, V40)]
     .await;
 }
 
-/// T32: what an application really stores when it waits for an answer on its channel.
+/// T32: the address that the broker stores when an application uses direct reply-to.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stored_address_of_an_answer_stays_as_it_is(#[values(V43, V40)] version: Version) {
+async fn stored_reply_to_address_is_replayed_unchanged(#[values(V43, V40)] version: Version) {
     in_vhost(version, "replay-stored-reply", async |vhost| {
         queues(&vhost, QueueType::Quorum).await;
         let options = BasicConsumeOptions { no_ack: true, ..BasicConsumeOptions::default() };
@@ -342,7 +343,7 @@ async fn a_stored_address_of_an_answer_stays_as_it_is(#[values(V43, V40)] versio
     .await;
 }
 
-/// The addresses of answers of what is in the dead-letter queue, which stays.
+/// The `reply_to` addresses of the messages in the DLQ, which are requeued afterwards.
 async fn examined(vhost: &Vhost) -> BTreeSet<String> {
     let channel = vhost.connection.create_channel().await.unwrap();
     let mut addresses = BTreeSet::new();

@@ -1,4 +1,4 @@
-//! What a replay reads of messages that an AMQP 1.0 client has published.
+//! How a replay reads messages that an AMQP 1.0 client has published.
 
 use std::process::{Command, Stdio};
 
@@ -15,7 +15,7 @@ use crate::replay::lab::{DLQ, Start, queues};
 use crate::support::Version::{self, V40, V43};
 use crate::support::*;
 
-/// A client of its own that publishes one message.
+/// The command of an AMQP 1.0 client that publishes one message.
 fn publisher(v: &Vhost, queue: &str, more: &[&str]) -> Command {
     client(v, "amqp10_publish.py", queue, more)
 }
@@ -38,10 +38,12 @@ fn publish(v: &Vhost, queue: &str, more: &[&str]) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// docs/reference/replays.md names what is lost.
+/// docs/reference/replays.md lists the fields that are lost.
 #[rstest]
 #[tokio::test]
-async fn it_has_no_subject_and_its_id_is_text(#[values(V43, V40)] version: Version) {
+async fn amqp_1_0_message_is_read_without_its_subject_and_with_a_string_id(
+    #[values(V43, V40)] version: Version,
+) {
     in_vhost(version, "amqp10", async |v| {
         readable(&v, "dlq", QueueType::Quorum).await;
         publish(&v, "dlq", &[]);
@@ -57,10 +59,10 @@ async fn it_has_no_subject_and_its_id_is_text(#[values(V43, V40)] version: Versi
     .await;
 }
 
-/// So that a plan can warn before anything is lost.
+/// A plan uses this to warn before any field is lost.
 #[rstest]
 #[tokio::test]
-async fn its_client_is_seen_while_it_is_connected(#[values(V43, V40)] version: Version) {
+async fn amqp_1_0_client_is_detected_while_it_is_connected(#[values(V43, V40)] version: Version) {
     in_vhost(version, "amqp10-client", async |v| {
         v.queue("dlq", QueueType::Quorum, []).await;
         assert!(!v.management.has_amqp10_clients(&v.name).await.unwrap());
@@ -75,7 +77,7 @@ async fn its_client_is_seen_while_it_is_connected(#[values(V43, V40)] version: V
 
 #[rstest]
 #[tokio::test]
-async fn one_that_the_broker_can_not_convert_is_explained(#[values(V43, V40)] version: Version) {
+async fn unconvertible_message_fails_a_read_with_an_explanation(#[values(V43, V40)] version: Version) {
     in_vhost(version, "uuid", async |v| {
         readable(&v, "dlq", QueueType::Quorum).await;
         for _ in 0..13 {
@@ -103,10 +105,10 @@ async fn one_that_the_broker_can_not_convert_is_explained(#[values(V43, V40)] ve
     .await;
 }
 
-/// It may arrive after the plan was made.
+/// An unconvertible message can arrive after the plan was made.
 #[rstest]
 #[tokio::test(flavor = "multi_thread")]
-async fn one_that_the_broker_can_not_convert_ends_a_replay(#[values(V43, V40)] version: Version) {
+async fn unconvertible_message_fails_a_replay(#[values(V43, V40)] version: Version) {
     in_vhost(version, "uuid-run", async |v| {
         queues(&v, QueueType::Quorum).await;
         publish(&v, DLQ, &["uuid"]);
@@ -124,9 +126,7 @@ async fn one_that_the_broker_can_not_convert_ends_a_replay(#[values(V43, V40)] v
 
 #[rstest]
 #[tokio::test]
-async fn one_that_the_broker_can_not_convert_is_explained_when_its_queue_is_recreated(
-    #[values(V43, V40)] version: Version,
-) {
+async fn unconvertible_message_fails_a_move_with_an_explanation(#[values(V43, V40)] version: Version) {
     in_vhost(version, "uuid-move", async |v| {
         for queue in ["old", "new"] {
             readable(&v, queue, QueueType::Quorum).await;

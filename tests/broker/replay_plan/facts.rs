@@ -1,4 +1,4 @@
-//! What is observed before a replay, and what speaks against it.
+//! The preflight facts and findings of a replay.
 
 use std::time::Duration;
 
@@ -44,12 +44,12 @@ pub(crate) async fn observe(v: &Vhost, from: &str, target: &ReplayTarget) -> Pre
     look.facts(&broker, TouchedObjects { from, target, limit_queue: None }).await.unwrap()
 }
 
-/// The errors and warnings, as names of checks.
+/// The check names of the errors and warnings.
 async fn found(v: &Vhost, target: &ReplayTarget) -> Vec<&'static str> {
     all_findings(v, target).await.iter().map(|found| found.check).collect()
 }
 
-/// That there is this finding, with a sentence that holds all of this.
+/// Asserts that the finding `check` exists and that its message contains all `parts`.
 async fn says(v: &Vhost, target: &ReplayTarget, check: &str, parts: &[&str]) {
     let findings = all_findings(v, target).await;
     let found = findings.iter().find(|found| found.check == check);
@@ -81,7 +81,7 @@ fn work() -> ReplayTarget {
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn nothing_speaks_against_what_a_pipeline_declares(#[case] version: Version) {
+async fn preflight_accepts_the_queues_of_a_pipeline(#[case] version: Version) {
     in_vhost(version, "right", async |v| {
         v.policy("p", "^dlq$", ApplyTo::Queues, [("delivery-limit", (-1).into())]).await;
         v.queue("dlq", QueueType::Quorum, []).await;
@@ -96,7 +96,7 @@ async fn nothing_speaks_against_what_a_pipeline_declares(#[case] version: Versio
     .await;
 }
 
-/// T1: what the policy in effect says counts, also a foreign one of higher priority.
+/// T1: the effective policy decides, even if it is a foreign policy of higher priority.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
@@ -113,7 +113,7 @@ async fn a_delivery_limit_forbids_reading(#[case] version: Version) {
     .await;
 }
 
-/// A message that died of 21 rejects, in a dead-letter queue whose limit is the default.
+/// Dead-letters a message by 21 requeues, into a DLQ that has the default delivery limit.
 async fn died_of_its_deliveries(v: &Vhost) {
     v.queue("dlq", QueueType::Quorum, []).await;
     v.exchange("dlx", "fanout", []).await;
@@ -126,10 +126,10 @@ async fn died_of_its_deliveries(v: &Vhost) {
     v.wait_ready("dlq", 1).await;
 }
 
-/// T1: the queue is not read before it has no limit, and then a dry run leaves the message.
+/// T1: the DLQ is refused while it has a delivery limit. Without the limit, a dry run keeps the message.
 #[rstest]
 #[tokio::test]
-async fn what_died_of_its_deliveries_survives_a_dry_run(#[values(V43, V40)] version: Version) {
+async fn message_over_the_delivery_limit_survives_a_dry_run(#[values(V43, V40)] version: Version) {
     in_vhost(version, "killed", async |v| {
         died_of_its_deliveries(&v).await;
         let parts = [
@@ -157,7 +157,7 @@ async fn what_died_of_its_deliveries_survives_a_dry_run(#[values(V43, V40)] vers
     .await;
 }
 
-/// Whether a message is ready, at once or soon: the count follows a return.
+/// Whether a message becomes ready within three seconds. The ready count lags behind a requeue.
 async fn comes_back(v: &Vhost, queue: &str) -> bool {
     for _ in 0..30 {
         if v.ready(queue).await == 1 {
@@ -168,12 +168,12 @@ async fn comes_back(v: &Vhost, queue: &str) -> bool {
     false
 }
 
-/// T1: what the refusal is good for. The count comes along on 4.3, so that one look is enough.
+/// T1: the reason for the refusal. On 4.3 the delivery count carries over, so one read deletes the message.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn looking_at_what_died_of_its_deliveries_destroys_it(#[case] version: Version) {
+async fn reading_a_dlq_with_the_default_delivery_limit_destroys_its_message(#[case] version: Version) {
     in_vhost(version, "destroyed", async |v| {
         died_of_its_deliveries(&v).await;
         let mut looks = 0;
@@ -242,10 +242,10 @@ async fn queues_that_drop_messages_and_foreign_consumers_are_reported(#[values(V
     .await;
 }
 
-/// T3, T4 and T21: where nothing would arrive, and where that would not even show.
+/// T3, T4 and T21: missing and unroutable targets, and alternate exchanges that would hide unroutable messages.
 #[rstest]
 #[tokio::test]
-async fn targets_that_lead_nowhere_are_found_and_never_created(#[values(V43, V40)] version: Version) {
+async fn missing_and_unroutable_targets_are_reported_and_never_created(#[values(V43, V40)] version: Version) {
     in_vhost(version, "nowhere", async |v| {
         readable(&v, "dlq", QueueType::Quorum).await;
         assert_eq!(found(&v, &ReplayTarget::Queue("typo".to_owned())).await, ["TargetMissing"]);
@@ -300,7 +300,7 @@ async fn routes_are_followed_through_exchanges_and_counted(#[values(V43, V40)] v
 
 #[rstest]
 #[tokio::test]
-async fn an_origin_queue_that_is_gone_is_told(#[values(V43, V40)] version: Version) {
+async fn missing_origin_queue_is_reported(#[values(V43, V40)] version: Version) {
     in_vhost(version, "gone", async |v| {
         v.queue("work", QueueType::Quorum, []).await;
         assert_eq!(found(&v, &work()).await, ["OriginMissing"]);

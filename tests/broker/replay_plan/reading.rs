@@ -1,4 +1,4 @@
-//! Reading a queue and returning everything.
+//! Reading a queue and requeuing every message.
 
 use std::time::Duration;
 
@@ -87,12 +87,12 @@ pub(crate) async fn examine(
         stop,
     };
     let result = read.run(&mut each).await;
-    // The broker may have closed it with an error.
+    // The broker may have closed the connection with an error.
     let _ = connection.close(200, "OK".into()).await;
     result
 }
 
-/// Takes everything away, and says what it was, in order.
+/// Consumes all messages of a queue and returns them in order.
 async fn drain(v: &Vhost, queue: &str) -> Vec<Message> {
     let mut messages = Vec::new();
     while let Some(delivery) = v.take(queue).await {
@@ -103,7 +103,7 @@ async fn drain(v: &Vhost, queue: &str) -> Vec<Message> {
     messages
 }
 
-/// Without the counters of deliveries, which may rise.
+/// The message without its redelivered flag and delivery counters, which a read may change.
 fn lasting(mut message: Message) -> Message {
     message.redelivered = false;
     if let Some(headers) = &mut message.properties.headers {
@@ -117,7 +117,7 @@ fn lasting(mut message: Message) -> Message {
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn order_bodies_properties_and_depth_are_the_same_afterwards(
+async fn read_keeps_the_order_bodies_properties_and_depth(
     #[case] version: Version,
     #[values(QueueType::Quorum, QueueType::Classic)] kind: QueueType,
 ) {
@@ -174,12 +174,12 @@ async fn a_scan_that_ends_early_leaves_the_order_as_it_was(
     .await;
 }
 
-/// T1 and T2: without a limit no number of reads destroys anything, also not one that breaks off.
+/// T1 and T2: without a delivery limit, neither repeated nor aborted reads destroy a message.
 #[rstest]
 #[case::on_4_3(V43)]
 #[case::differs_on_4_0(V40)]
 #[tokio::test]
-async fn a_message_survives_any_number_of_reads_and_a_broken_one(#[case] version: Version) {
+async fn messages_survive_repeated_and_aborted_reads(#[case] version: Version) {
     in_vhost(version, "again", async |v| {
         readable(&v, "q", QueueType::Quorum).await;
         fill(&v, "q", 3).await;
@@ -202,7 +202,7 @@ async fn a_message_survives_any_number_of_reads_and_a_broken_one(#[case] version
 
 #[rstest]
 #[tokio::test]
-async fn an_empty_queue_and_one_that_is_gone_end_at_once(#[values(V43, V40)] version: Version) {
+async fn read_of_an_empty_or_missing_queue_ends_immediately(#[values(V43, V40)] version: Version) {
     in_vhost(version, "empty", async |v| {
         readable(&v, "q", QueueType::Quorum).await;
         assert_eq!(examine(&v, "q", u64::MAX, |_| panic!("nothing is there")).await.unwrap(), 0);
@@ -214,7 +214,7 @@ async fn an_empty_queue_and_one_that_is_gone_end_at_once(#[values(V43, V40)] ver
 
 #[rstest]
 #[tokio::test]
-async fn somebody_elses_exclusive_consumer_is_named(#[values(V43, V40)] version: Version) {
+async fn read_reports_the_exclusive_consumer_of_another_client(#[values(V43, V40)] version: Version) {
     in_vhost(version, "exclusive", async |v| {
         readable(&v, "q", QueueType::Classic).await;
         fill(&v, "q", 2).await;
@@ -230,10 +230,10 @@ async fn somebody_elses_exclusive_consumer_is_named(#[values(V43, V40)] version:
     .await;
 }
 
-/// With thousands of messages the broker's own batches begin to show.
+/// The broker's internal batching shows only with thousands of messages.
 #[rstest]
 #[tokio::test]
-async fn the_order_of_thousands_stays_through_two_reads(#[values(V43, V40)] version: Version) {
+async fn two_reads_keep_the_order_of_thousands_of_messages(#[values(V43, V40)] version: Version) {
     const THOUSANDS: usize = 12_000;
     in_vhost(version, "thousands", async |v| {
         readable(&v, "q", QueueType::Quorum).await;

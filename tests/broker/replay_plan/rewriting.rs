@@ -1,4 +1,4 @@
-//! Rewritten messages on real brokers: what is published is what arrives.
+//! Rewritten messages on real brokers: they arrive as they were published.
 
 use lapin::options::BasicPublishOptions;
 use lapin::{BasicProperties, Confirmation};
@@ -51,10 +51,10 @@ async fn receive(v: &Vhost, queue: &str) -> Message {
     message
 }
 
-/// T10 and T11: after a second death the broker knows nothing of the first, but we do.
+/// T10 and T11: after a second dead-lettering, only Redrive's headers still record the first.
 #[rstest]
 #[tokio::test]
-async fn count_and_origin_outlive_a_second_death(#[values(V43, V40)] version: Version) {
+async fn replay_count_and_origin_survive_a_second_dead_lettering(#[values(V43, V40)] version: Version) {
     in_vhost(version, "twice", async |v| {
         v.exchange("dlx", "fanout", []).await;
         v.queue("dlq", QueueType::Quorum, [("x-delivery-limit", (-1).into())]).await;
@@ -91,10 +91,10 @@ async fn count_and_origin_outlive_a_second_death(#[values(V43, V40)] version: Ve
     .await;
 }
 
-/// T31: the priority, and a delivery mode that outlives a restart.
+/// T31: the priority is kept, and the delivery mode becomes persistent.
 #[rstest]
 #[tokio::test]
-async fn the_priority_stays(#[values(V43, V40)] version: Version) {
+async fn rewritten_message_keeps_its_priority_and_becomes_persistent(#[values(V43, V40)] version: Version) {
     in_vhost(version, "priority", async |v| {
         v.queue("to", QueueType::Classic, [("x-max-priority", 5.into())]).await;
         for priority in [None, Some(4)] {

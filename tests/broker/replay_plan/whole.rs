@@ -1,4 +1,4 @@
-//! A whole plan from real dead letters.
+//! Complete replay plans for real dead letters.
 
 use lapin::options::{BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
@@ -117,7 +117,7 @@ async fn real_dead_letters_are_counted_by_reason_origin_and_allowed_header(
         assert_eq!(summary.histogram.origins.values, origins);
         let tenants = [bucket("a", 2), bucket("b", 1), bucket("c", 1)];
         assert_eq!(summary.histogram.headers[0].1.values, tenants);
-        // Three go back where they came from, at 10 a second.
+        // Three messages return to their origin, at 10 per second.
         assert_eq!(plan.expected, Some(Duration::from_millis(300)));
         let checks: Vec<&str> = plan.findings.iter().map(|finding| finding.check).collect();
         assert_eq!(checks, ["UnknownOrigin", "NoErrorTypes"]);
@@ -156,7 +156,7 @@ async fn put(channel: &Channel, properties: BasicProperties, body: &[u8]) {
 /// T6: the plan warns if messages keep their per-message TTL.
 #[rstest]
 #[tokio::test]
-async fn a_time_to_live_that_is_kept_is_warned_of(#[values(V43, V40)] version: Version) {
+async fn plan_warns_if_messages_keep_their_ttl(#[values(V43, V40)] version: Version) {
     in_vhost(version, "kept", async |v| {
         readable(&v, "dlq", QueueType::Quorum).await;
         v.queue("work", QueueType::Quorum, []).await;
@@ -180,10 +180,10 @@ async fn a_time_to_live_that_is_kept_is_warned_of(#[values(V43, V40)] version: V
     .await;
 }
 
-/// T32: the address that the broker makes of it, for a channel that is gone by now.
+/// T32: the broker rewrites a direct reply-to address to name a channel, which has closed since.
 #[rstest]
 #[tokio::test]
-async fn an_answer_that_nobody_gets_is_noted(#[values(V43, V40)] version: Version) {
+async fn plan_notes_a_stale_direct_reply_to_address(#[values(V43, V40)] version: Version) {
     in_vhost(version, "stale", async |v| {
         readable(&v, "dlq", QueueType::Quorum).await;
         v.queue("work", QueueType::Quorum, []).await;
@@ -207,10 +207,10 @@ async fn an_answer_that_nobody_gets_is_noted(#[values(V43, V40)] version: Versio
     .await;
 }
 
-/// T38: deaths as texts, lists of texts and nothing, and what the client libraries write.
+/// T38: `x-death` as a string, a list of strings or void, and the origin headers of client libraries.
 #[rstest]
 #[tokio::test]
-async fn origins_are_grouped_by_who_names_them_and_unknown_without_anybody(
+async fn plan_groups_origins_by_library_headers_and_counts_the_rest_as_unknown(
     #[values(V43, V40)] version: Version,
 ) {
     in_vhost(version, "witnesses", async |v| {
@@ -258,7 +258,7 @@ async fn origins_are_grouped_by_who_names_them_and_unknown_without_anybody(
             bucket("shop: spring", 1),
         ];
         assert_eq!(summary.histogram.origins.values, expected);
-        // An envelope is not the message that could go back.
+        // The EasyNetQ envelope is left too, because it isn't the original message.
         assert_eq!(summary.left, [(KeptReason::UnknownOrigin, 6)].into());
         v.wait_ready("dlq", 9).await;
     })

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Seen, body_of};
 
-/// Counts the ends of messages: acknowledged, in the DLQ, in quarantine.
+/// Records where each message ended: acknowledged, in the DLQ or in quarantine.
 #[derive(Debug, Default)]
 pub(crate) struct Audit {
     ends: BTreeMap<String, Vec<String>>,
@@ -23,7 +23,7 @@ impl Audit {
         }
     }
 
-    /// Counts messages taken from a queue, and checks that they are whole.
+    /// Records messages taken from a queue, and checks that their bodies are intact.
     pub(crate) fn found(&mut self, place: &str, messages: &[Seen]) {
         for message in messages {
             assert_eq!(message.body, body_of(&message.id), "the body of {} in {place}", message.id);
@@ -36,7 +36,7 @@ impl Audit {
         self.ends.iter().filter(|(_, ends)| ends.is_empty()).map(|(id, _)| id.as_str()).collect()
     }
 
-    /// Messages that ended more than once, with where.
+    /// Messages that ended more than once, and the places where they ended.
     pub(crate) fn doubled(&self) -> BTreeMap<&str, &[String]> {
         let doubled = self.ends.iter().filter(|(_, ends)| ends.len() > 1);
         doubled.map(|(id, ends)| (id.as_str(), ends.as_slice())).collect()

@@ -10,7 +10,7 @@ pub(crate) struct Broker {
     pub(crate) endpoint: Endpoint,
 }
 
-/// Fails, never skips, where a variable is missing.
+/// Panics if the variable is missing, so that no test is silently skipped.
 pub(crate) fn variable(name: &str) -> String {
     std::env::var(name).unwrap_or_else(|_| {
         panic!(
@@ -53,7 +53,7 @@ impl Broker {
     }
 
     pub(crate) fn management(&self) -> Management {
-        // Both TLS libraries of our dependencies use this one.
+        // Both TLS libraries of the dependencies use this crypto provider.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         Management::new(&self.endpoint, Self::guard()).expect("a client")
     }
@@ -65,7 +65,7 @@ impl Broker {
         format!("amqp://{user}:{password}@{}/{vhost}", self.endpoint.amqp)
     }
 
-    /// A call that Redrive itself never makes.
+    /// Sends a management API request that Redrive's client doesn't offer. Returns the HTTP status.
     pub(crate) async fn call(&self, method: Method, path: &str, body: Option<serde_json::Value>) -> u16 {
         let credentials = &self.endpoint.credentials;
         let mut call = reqwest::Client::new()

@@ -1,4 +1,4 @@
-//! Programs beside the tests: the development cluster and clients in Python.
+//! External processes: `hack/dev` and the Python clients.
 
 use std::io::Read;
 use std::process::{Child, Command, Stdio};
@@ -19,7 +19,7 @@ fn development(name: &str, arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).expect("text")
 }
 
-/// A client in Python; it ends with its owner.
+/// A Python client process, killed on drop.
 pub(crate) struct Python {
     child: Child,
     output: Option<JoinHandle<String>>,
@@ -43,7 +43,7 @@ impl Python {
         Self { child, output, errors }
     }
 
-    /// Waits for its end: whether it succeeded, what it printed, what it complained of.
+    /// Waits for the process to exit. Returns whether it succeeded, its stdout and its stderr.
     pub(crate) async fn end(mut self, patience: Duration) -> (bool, String, String) {
         let start = Instant::now();
         let status = loop {
@@ -58,7 +58,7 @@ impl Python {
         (status.success(), output.unwrap_or_default(), errors.unwrap_or_default())
     }
 
-    /// Waits for its success and what it printed, a JSON object a line.
+    /// Waits for a successful exit, and parses each line of stdout as JSON.
     pub(crate) async fn lines(self, patience: Duration) -> Vec<serde_json::Value> {
         let (success, output, errors) = self.end(patience).await;
         assert!(success, "the client failed: {errors}");

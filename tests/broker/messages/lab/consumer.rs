@@ -1,4 +1,4 @@
-//! Consumers that behave as a script says, and what they saw.
+//! Scripted consumers that record their deliveries.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex as Lock};
@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use super::{Background, Broker, Lab, PATIENCE, eventually_within};
 
-/// How long a node may take to begin or end a consumer.
+/// The timeout for starting a consumer and for closing its connection.
 const SETUP: Duration = Duration::from_secs(10);
 
 /// What a consumer does with a message.
@@ -32,12 +32,12 @@ pub(crate) enum Act {
     Requeue,
     /// `basic.nack` with requeue.
     NackRequeue,
-    /// Closes the connection with the message unsettled, and comes back.
+    /// Closes the connection without settling the message, and reconnects.
     Crash,
-    /// Publishes it to the tier of this number, and acknowledges it: what a client library does
-    /// in mode Application.
+    /// Publishes the message to the retry queue with this number and acknowledges it, as a client library does in mode
+    /// Application.
     Retry(usize),
-    /// Keeps it.
+    /// Leaves the message unacknowledged.
     Hold,
 }
 
@@ -46,13 +46,13 @@ pub(crate) enum Act {
 pub(crate) struct Seen {
     pub(crate) at: Instant,
     pub(crate) id: String,
-    /// How many deliveries of this message the same recorder saw before.
+    /// The number of earlier deliveries of this message to the same `Consumer`.
     pub(crate) before: usize,
     pub(crate) exchange: String,
     pub(crate) routing_key: String,
     pub(crate) properties: BasicProperties,
     pub(crate) body: Vec<u8>,
-    /// What was done.
+    /// The consumer's response.
     pub(crate) act: Act,
 }
 
@@ -79,13 +79,13 @@ impl Seen {
         }
     }
 
-    /// Headers but those that the broker stamps itself.
+    /// The headers, except those that the broker adds.
     pub(crate) fn own_headers(&self) -> BTreeMap<String, AMQPValue> {
         own_headers(&self.properties)
     }
 }
 
-/// Headers but those that the broker stamps itself.
+/// The headers, except those that the broker adds.
 pub(crate) fn own_headers(properties: &BasicProperties) -> BTreeMap<String, AMQPValue> {
     let stamped = |name: &str| {
         ["x-death", "x-first-death-", "x-last-death-", "x-delivery-count", "x-acquired-count"]
@@ -103,8 +103,7 @@ pub(crate) fn own_headers(properties: &BasicProperties) -> BTreeMap<String, AMQP
 
 type Script = dyn Fn(&Seen) -> Act + Send + Sync;
 
-/// A consumer in the background. It comes back after every end of its connection
-/// or its queue, until it is dropped.
+/// A background consumer. It reconnects whenever it loses its connection or its queue, until it is dropped.
 pub(crate) struct Consumer {
     seen: Arc<Lock<Vec<Seen>>>,
     _task: Background,
@@ -121,7 +120,7 @@ impl Consumer {
         Self::on(vec![lab.broker.clone()], &lab.vhost, queue, prefetch, script)
     }
 
-    /// Consumes through one of several nodes, the next after each failure.
+    /// Consumes through one of several nodes, and switches to the next after each failure.
     pub(crate) fn on(
         brokers: Vec<Broker>,
         vhost: &str,
@@ -138,10 +137,10 @@ impl Consumer {
                 if let Ok(connection) = connected {
                     tokio::select! {
                         _ = consume(&connection, &queue, prefetch, &script, &record, &mut deliveries) => {}
-                        // A delivery that is being settled may wait for ever.
+                        // Settling a delivery can hang forever on a lost connection.
                         () = lost(&connection) => {}
                     }
-                    // A node that died answers nothing, and neither does one without a quorum.
+                    // A dead node, or a node without a quorum, never answers the close.
                     let _ = timeout(SETUP, connection.close(200, "gone".into())).await;
                 }
                 tokio::time::sleep(Duration::from_millis(20)).await;
@@ -165,7 +164,7 @@ impl Consumer {
         self.seen.lock().expect("no panic").iter().filter(|seen| seen.before == 0).count()
     }
 
-    /// How many deliveries came back from this queue.
+    /// The number of deliveries that were last dead-lettered from this queue.
     pub(crate) fn waited_in(&self, queue: &str) -> usize {
         let seen = self.seen.lock().expect("no panic");
         seen.iter().filter(|seen| seen.header("x-last-death-queue").as_deref() == Some(queue)).count()
@@ -185,13 +184,13 @@ impl Consumer {
         by_id
     }
 
-    /// The messages that were acknowledged, each as often as it was.
+    /// The ids of the acknowledged messages, once for each acknowledgement.
     pub(crate) fn acknowledged(&self) -> Vec<String> {
         let seen = self.seen.lock().expect("no panic");
         seen.iter().filter(|seen| seen.act == Act::Ack).map(|seen| seen.id.clone()).collect()
     }
 
-    /// Waits for so many deliveries.
+    /// Waits for at least this number of deliveries.
     pub(crate) async fn sees(&self, deliveries: usize) {
         self.sees_within(deliveries, PATIENCE).await;
     }
@@ -245,7 +244,7 @@ async fn consume(
         record.lock().expect("no panic").push(seen);
         match act {
             Act::Crash => return Ok(()),
-            // Beside the others, as the confirmation takes its time. What fails stays unsettled.
+            // A separate task, because the confirm takes time. If the publish fails, the delivery remains unsettled.
             Act::Retry(tier) => {
                 drop(tokio::spawn(retry(channel.clone(), format!("{queue}.retry.{tier}"), delivery)));
             }
@@ -267,7 +266,7 @@ async fn settle(delivery: Delivery, act: Act) -> lapin::Result<()> {
     }
 }
 
-/// Lets go of a message only once the broker has it in its next queue.
+/// Acknowledges the delivery only after the broker has confirmed its copy in the retry queue.
 async fn retry(channel: Channel, tier: String, delivery: Delivery) -> lapin::Result<()> {
     let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
     let (body, properties) = (&delivery.data, delivery.properties.clone());
@@ -277,7 +276,7 @@ async fn retry(channel: Channel, tier: String, delivery: Delivery) -> lapin::Res
     settle(delivery, Act::Ack).await
 }
 
-/// Takes and acknowledges all that is ready.
+/// Takes and acknowledges all ready messages.
 pub(super) async fn drain(connection: &Connection, queue: &str) -> Vec<Seen> {
     let channel = connection.create_channel().await.expect("a channel");
     let mut found = Vec::new();

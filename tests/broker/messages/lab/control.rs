@@ -1,9 +1,9 @@
-//! A control beside what is measured.
+//! Control messages that measure the machine's load during a timing test.
 //!
-//! Messages of a delay that has nothing to do with the topology under test are rejected, wait and come back on the
-//! same broker, and are received by the same process at the same time. How late they are is how busy the machine is,
-//! so that a busy machine fails no test, but a wrong delay does. They are dead-lettered twice, as a retried message
-//! is: on a busy broker each time takes longer.
+//! They are rejected, delayed and redelivered by the same broker and received by the same process at the same time, but
+//! outside the topology under test. Their lateness is added to the tolerance, so a busy machine fails no test, but a
+//! wrong delay does. Like a retried message they are dead-lettered twice, because each step takes longer on a busy
+//! broker.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex as Lock};
@@ -16,21 +16,21 @@ use super::{
     make_vhost,
 };
 
-/// Where control messages wait.
+/// The queue that delays control messages.
 const WAIT: &str = "wait";
 
-/// Where they are received, rejected once, and received again.
+/// The queue from which control messages are received, rejected once, and received again.
 const DONE: &str = "done";
 
 const DELAY: Duration = Duration::from_millis(200);
 
-/// Shorter than the delay: there is always one on its way, so that no stall goes unseen.
+/// The publish interval. It is shorter than `DELAY`, so a message is always in flight and no stall is missed.
 const EVERY: Duration = Duration::from_millis(100);
 
-/// What a wait may be longer than its delay: a tenth of it, and this.
+/// A wait may exceed its delay by ten percent plus this duration.
 const SLACK: Duration = Duration::from_millis(500);
 
-/// Control messages in a vhost of their own, until it is dropped.
+/// Sends control messages in a separate vhost until it is dropped.
 pub(crate) struct Control {
     broker: Broker,
     vhost: String,
@@ -40,7 +40,7 @@ pub(crate) struct Control {
 }
 
 impl Control {
-    /// Starts the control of a lab, and waits for the first message of it.
+    /// Starts the control messages for a lab, and waits for their first two deliveries.
     pub(crate) async fn start(lab: &Lab) -> Self {
         let (broker, vhost) = (lab.broker.clone(), format!("{}-control", lab.vhost));
         make_vhost(&broker, &vhost).await;
@@ -60,14 +60,14 @@ impl Control {
         Self { broker, vhost, sent, received, _task: task }
     }
 
-    /// What the control messages tell until now.
+    /// The lateness of the control messages so far.
     pub(crate) fn read(&self) -> Lateness {
         let now = Instant::now();
         let sent = self.sent.lock().expect("no panic").clone();
         let walks = self.received.by_id();
         let probe = |(id, sent): (&String, &Instant)| {
             let walk = walks.get(id).map(Vec::as_slice).unwrap_or_default();
-            // One that is still on its way is as late as it is by now.
+            // A message that is still in flight counts as arriving now.
             (walk.first().map_or(*sent, |seen| seen.at), walk.get(1).map_or(now, |seen| seen.at))
         };
         Lateness { probes: sent.iter().map(probe).collect(), now }
@@ -81,7 +81,7 @@ impl Drop for Control {
     }
 }
 
-/// As the queues of a pipeline are: quorum queues that dead-letter at least once.
+/// The arguments of a quorum queue that dead-letters at least once, like a pipeline's queues.
 fn dead_lettering(to: &str, delay: Option<(&str, Arg)>) -> Args {
     let arguments = [
         ("x-queue-type", "quorum".into()),
@@ -112,16 +112,16 @@ pub(crate) struct Lateness {
 }
 
 impl Lateness {
-    /// The latest of the control messages that were on their way at some time in between.
+    /// The maximum lateness of the control messages that were in flight between `from` and `to`.
     pub(crate) fn between(&self, from: Instant, to: Instant) -> Duration {
         let meanwhile = self.probes.iter().filter(|(sent, arrived)| *sent <= to && *arrived >= from);
         let late = meanwhile.map(|(sent, arrived)| (*arrived - *sent).saturating_sub(DELAY));
         late.max().expect("a control message was on its way")
     }
 
-    /// Checks the waits of one delay. None is shorter, but for what clocks differ by. The shortest is
-    /// at most ten percent and half a second longer, beside what control messages were late by: all
-    /// of them share the delay, and each by itself may meet a moment in which the machine stands still.
+    /// Checks the shortest of `waits` against `delay`, in milliseconds. It may be ten percent shorter, to allow for
+    /// clock differences. It may be longer by ten percent, `SLACK` and the lateness of the control messages. The longer
+    /// waits have no upper bound, because the machine can stall during any single wait.
     pub(crate) fn assert_delay(
         &self,
         waits: impl IntoIterator<Item = (Instant, Instant)>,
@@ -138,7 +138,7 @@ impl Lateness {
         );
     }
 
-    /// Checks the waits between the deliveries of each message: one for each of these delays.
+    /// Checks that each message waited once for each of `delays`, in order.
     pub(crate) fn assert_delays(&self, walks: &BTreeMap<String, Vec<Seen>>, delays: &[u64]) {
         for (id, walk) in walks {
             assert_eq!(walk.len(), delays.len() + 1, "deliveries of {id}");
@@ -149,7 +149,7 @@ impl Lateness {
         }
     }
 
-    /// The moment that another process has written down as a Unix time.
+    /// Converts a Unix time from another process to an `Instant`.
     pub(crate) fn moment(&self, time: f64) -> Instant {
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("a later year");
         let past = now.saturating_sub(self.now.elapsed());

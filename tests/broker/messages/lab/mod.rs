@@ -1,5 +1,5 @@
-//! A vhost of a real broker, with a pipeline in it, an operator that keeps it
-//! true, and clients that publish, consume, fail and count.
+//! A vhost on a real broker with one pipeline, an operator that reconciles it, and clients that publish, consume, fail
+//! and count.
 
 mod audit;
 mod broker;
@@ -35,11 +35,11 @@ pub(crate) use control::{Control, Lateness};
 pub(crate) use operator::Operator;
 pub(crate) use publisher::{Publisher, body_of, id, ids};
 
-/// How long dead letters may wait after what they waited for was repaired: every three
-/// minutes the broker tries again what has waited for three minutes by then.
+/// How long dead letters may remain pending after their route is repaired. Every three minutes the broker retries those
+/// that have been pending for at least three minutes.
 pub(crate) const DEAD_LETTER_PATIENCE: Duration = Duration::from_secs(400);
 
-/// How long the operator in the background waits after a look that led to no write.
+/// The background operator's minimum pause after a round without writes.
 const IDLE: Duration = Duration::from_millis(500);
 
 static VHOSTS: AtomicUsize = AtomicUsize::new(0);
@@ -52,7 +52,7 @@ pub(crate) struct Lab {
     pub(crate) operator: Arc<Mutex<Operator>>,
     /// The broker's version.
     pub(crate) version: (u32, u32, u32),
-    /// What the operator could not do, but for what a repair finds half done.
+    /// The background operator's blocked changes and non-transient errors.
     pub(crate) troubles: Arc<Lock<Vec<String>>>,
     observer: lapin::Connection,
 }
@@ -60,7 +60,7 @@ pub(crate) struct Lab {
 /// Checks the YAML of a pipeline's `spec` (without `broker`), as the API server
 /// and the controller would.
 pub(crate) fn pipeline(yaml: &str) -> Pipeline {
-    // By way of JSON, as from the API server: YAML alone writes enums another way.
+    // Converts through JSON, as the API server does, because `serde_yaml` represents enums differently.
     let mut spec: serde_json::Value = serde_yaml::from_str(yaml).expect("YAML");
     spec["broker"] = json!({"secretRef": {"name": "lab"}});
     let spec: RetryPipelineSpec = serde_json::from_value(spec).expect("a specification");
@@ -75,7 +75,7 @@ pub(crate) fn pipeline(yaml: &str) -> Pipeline {
 }
 
 impl Lab {
-    /// A vhost of its own, with the pipeline declared.
+    /// Creates a vhost and declares the pipeline in it.
     pub(crate) async fn new(broker: Broker, purpose: &str, spec: &str) -> Self {
         let number = VHOSTS.fetch_add(1, Ordering::Relaxed);
         let vhost = format!("messages-{}-{number}-{purpose}", std::process::id());
@@ -100,12 +100,12 @@ impl Lab {
         lab
     }
 
-    /// Whether one count of deliveries follows a message from queue to queue.
+    /// Whether the delivery count carries over from queue to queue.
     pub(crate) fn counts_over_the_whole_walk(&self) -> bool {
         self.version >= (4, 3, 0)
     }
 
-    /// Changes what is wanted; the next round acts on it.
+    /// Replaces the spec. The next round applies it.
     pub(crate) async fn want(&self, spec: &str) {
         self.operator.lock().await.pipeline = pipeline(spec);
     }
@@ -124,14 +124,14 @@ impl Lab {
         .await;
     }
 
-    /// Runs the operator in the background until the guard goes, with at most so
-    /// many steps a look, as if it died after them.
+    /// Runs the operator in the background until the result is dropped. A round applies at most `most` steps, which
+    /// simulates a restart after those steps.
     pub(crate) fn repair(&self, every: Duration, most: usize) -> Background {
         let (operator, troubles) = (Arc::clone(&self.operator), Arc::clone(&self.troubles));
         Background(tokio::spawn(async move {
             loop {
                 let round = operator.lock().await.round(most).await;
-                // Each look costs the broker something, and queues take seconds to drain.
+                // Idle rounds are less frequent: each round loads the broker, and queues take seconds to drain.
                 let is_idle = round.as_ref().is_ok_and(|round| round.steps.is_empty());
                 match round {
                     Ok(round) => troubles.lock().expect("no panic").extend(round.blocked),
@@ -143,8 +143,7 @@ impl Lab {
         }))
     }
 
-    /// Ends the operator in the background between two of its looks, so that no call of it is
-    /// still under way.
+    /// Stops the background operator between two rounds, so that none of its requests is in flight.
     pub(crate) async fn rest(&self, repair: Background) {
         let _between = self.operator.lock().await;
         drop(repair);
@@ -168,7 +167,7 @@ impl Lab {
         connect(&self.broker, &self.vhost).await
     }
 
-    /// How many messages each queue holds in any state, up to five seconds ago.
+    /// The number of messages in any state, for each queue. The totals are up to five seconds old.
     pub(crate) async fn counts(&self) -> BTreeMap<String, i64> {
         let observed = self.management.snapshot(&self.vhost).await.expect("a snapshot");
         let count = |queue: &redrive::topology::observed::ObservedQueue| queue.totals.messages.unwrap_or(-1);
@@ -181,7 +180,7 @@ impl Lab {
         usize::try_from(ready.expect("a count").unwrap_or_default()).expect("a count")
     }
 
-    /// Waits until so many messages of a queue are ready.
+    /// Waits until a queue has exactly this number of ready messages.
     pub(crate) async fn holds(&self, queue: &str, messages: usize, patience: Duration) {
         eventually_within(patience, &format!("{queue} has {messages} messages ready"), async || {
             let ready = self.ready(queue).await;
@@ -190,7 +189,7 @@ impl Lab {
         .await;
     }
 
-    /// Waits until a queue keeps so many messages in any state.
+    /// Waits until a queue has exactly this number of messages in any state.
     pub(crate) async fn keeps(&self, queue: &str, messages: usize) {
         let wanted = i64::try_from(messages).expect("a count");
         eventually(&format!("{queue} keeps {messages}"), async || {
@@ -200,7 +199,7 @@ impl Lab {
         .await;
     }
 
-    /// Takes all that is ready in a queue.
+    /// Takes all ready messages from a queue.
     pub(crate) async fn drain(&self, queue: &str) -> Vec<Seen> {
         consumer::drain(&self.connect().await, queue).await
     }
@@ -209,7 +208,7 @@ impl Lab {
         self.management.unbind(&self.vhost, binding).await.expect("unbound");
     }
 
-    /// Declares a queue beside the pipeline's and binds it.
+    /// Declares and binds a queue that isn't part of the pipeline.
     pub(crate) async fn other_queue(&self, name: &str, exchange: &str, key: &str) {
         let arguments = json!({"x-queue-type": "quorum", "x-delivery-limit": -1});
         let queue = json!({"durable": true, "arguments": arguments});
@@ -219,14 +218,14 @@ impl Lab {
         assert_eq!(self.broker.call(Method::POST, &path, Some(json!({"routing_key": key}))).await, 201);
     }
 
-    /// What the operator could not do.
+    /// The background operator's blocked changes and non-transient errors.
     pub(crate) fn troubles(&self) -> Vec<String> {
         self.troubles.lock().expect("no panic").clone()
     }
 }
 
 impl Drop for Lab {
-    /// Deletes the vhost; after a failure it says first what was left in it.
+    /// Deletes the vhost. If the test has failed, first prints the state of its queues.
     fn drop(&mut self) {
         let (broker, vhost, management) = (self.broker.clone(), self.vhost.clone(), self.management.clone());
         let failed = std::thread::panicking();
@@ -265,7 +264,7 @@ async fn delete_vhost(broker: &Broker, vhost: &str) {
     broker.call(Method::DELETE, &format!("vhosts/{vhost}"), None).await;
 }
 
-/// Runs to the end what a guard leaves to do: the test's own runtime may be on its way out.
+/// Runs cleanup for `drop` on a separate runtime, because the test's runtime may be shutting down.
 fn block_on(work: impl Future<Output = ()> + Send + 'static) {
     let thread = std::thread::spawn(|| {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
@@ -279,7 +278,7 @@ async fn connect(broker: &Broker, vhost: &str) -> lapin::Connection {
     connection.expect("an AMQP connection")
 }
 
-/// A task that ends with its owner.
+/// A task that is aborted on drop.
 pub(crate) struct Background(tokio::task::JoinHandle<()>);
 
 impl Drop for Background {

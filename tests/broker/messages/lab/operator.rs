@@ -1,5 +1,5 @@
-//! A small operator: it looks, compares and applies, as the controller does, with
-//! no Kubernetes behind it. The inventory that status would hold stays in memory.
+//! A small operator that reads, compares and applies as the controller does, without Kubernetes. It keeps the inventory
+//! in memory instead of in the status.
 
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
@@ -21,26 +21,26 @@ use tokio_util::sync::CancellationToken;
 
 use super::Broker;
 
-/// How long a queue must stay empty and unreachable before it may go. Its totals
-/// can be five seconds old, or older where the broker is busy.
+/// How long a queue must stay empty and unreachable before it may be deleted. Its totals can be five seconds old, or
+/// older on a busy broker.
 const PROOF: Duration = Duration::from_secs(10);
 
-/// What one look led to.
+/// The result of one reconciliation.
 #[derive(Debug, Default)]
 pub(crate) struct Round {
     /// The steps applied.
     pub(crate) steps: Vec<String>,
-    /// The steps left for the next look.
+    /// The steps left for the next round.
     pub(crate) left: Vec<String>,
-    /// What stands in the way.
+    /// The reasons why changes are blocked.
     pub(crate) blocked: Vec<String>,
-    /// What was there and is gone.
+    /// Objects of the inventory that no longer exist.
     pub(crate) missing: Vec<String>,
     /// Queues that wait to be proven empty.
     pub(crate) draining: Vec<String>,
 }
 
-/// Keeps one pipeline true in one vhost.
+/// Reconciles one pipeline in one vhost.
 pub(crate) struct Operator {
     pub(crate) management: Management,
     pub(crate) vhost: String,
@@ -50,9 +50,9 @@ pub(crate) struct Operator {
     empty_since: BTreeMap<String, Instant>,
     endpoint: Endpoint,
     asking: Option<lapin::Connection>,
-    /// The pending plan that is allowed.
+    /// The hash of the approved pending plan.
     pub(crate) consent: Option<String>,
-    /// What the last look wanted to be empty, although something may lead there.
+    /// Queues that the last plan drains or deletes. They can be proven empty even if they still have bindings.
     emptied: BTreeSet<String>,
     /// Gets a permit for each write.
     pub(crate) written: Option<Arc<Semaphore>>,
@@ -81,8 +81,8 @@ impl Operator {
         }
     }
 
-    /// Looks once and applies at most so many steps. What is left is found again
-    /// by the next look, as after the death of an operator.
+    /// Reads the vhost once and applies at most `most` steps. The next round plans the remaining steps again, as after
+    /// a restart of the operator.
     pub(crate) async fn round(&mut self, most: usize) -> Result<Round, BrokerError> {
         let found = self.look().await?;
         let mut round = Round {
@@ -109,19 +109,19 @@ impl Operator {
         Ok(round)
     }
 
-    /// Wants something else, and allows what it takes.
+    /// Replaces the pipeline, and approves the pending plan that it needs.
     pub(crate) async fn allow(&mut self, pipeline: Pipeline) -> Result<(), BrokerError> {
         self.pipeline = pipeline;
         self.consent = self.look().await?.plan.pending.map(|pending| pending.hash);
         Ok(())
     }
 
-    /// What a look would do; all of it is intended from now on.
+    /// Returns the planned steps without applying them, and records their objects in the inventory as intended.
     pub(crate) async fn plan(&mut self) -> Result<Vec<Step>, BrokerError> {
         Ok(self.look().await?.plan.steps.into_iter().map(|planned| planned.step).collect())
     }
 
-    /// What does not move now moves after a later look.
+    /// Ignores errors, because a later round repeats the move.
     async fn move_messages(&self, moved: &Move) {
         let (guard, stop) = (Broker::guard(), CancellationToken::new());
         drop(move_all(&self.endpoint, &guard, &self.vhost, moved, &stop).await);
@@ -178,8 +178,8 @@ impl Operator {
         }
     }
 
-    /// Queues that were empty, with nothing leading to them, in two looks, and of which the
-    /// broker says now that nothing is ready in them.
+    /// Queues that have been empty and unreachable for `PROOF`, and for which a passive declaration now reports no
+    /// ready message.
     async fn proven_empty(&mut self, observed: &Observed) -> Result<BTreeSet<String>, BrokerError> {
         let unreachable = |name: &str| {
             let queue = Destination::Queue(name.to_owned());

@@ -1,19 +1,19 @@
-//! A publisher that believes nothing but the broker's confirmation.
+//! A publisher that waits for publisher confirms.
 
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
 
-/// The name of the n-th message.
+/// The id of the n-th message.
 pub(crate) fn id(number: usize) -> String {
     format!("m-{number:06}")
 }
 
-/// The names of the first messages.
+/// The ids of the first `count` messages.
 pub(crate) fn ids(count: usize) -> Vec<String> {
     (0..count).map(id).collect()
 }
 
-/// Each message has a body of its own, with a word that no output may hold.
+/// A unique body for each message, with a marker that must not appear in any output.
 pub(crate) fn body_of(id: &str) -> Vec<u8> {
     format!("{{\"order\": \"{id}\", \"note\": \"unveränderlich 9c2e41\"}}").into_bytes()
 }
@@ -31,12 +31,12 @@ impl Publisher {
         Ok(Self { channel, _connection: connection })
     }
 
-    /// What every message carries.
+    /// The properties of every message: its id and persistent delivery.
     pub(crate) fn properties(id: &str) -> BasicProperties {
         BasicProperties::default().with_message_id(id.into()).with_delivery_mode(2)
     }
 
-    /// Publishes one message; `false` where the broker refused it.
+    /// Publishes one message. Returns `false` if the broker nacks or returns it.
     pub(crate) async fn send(
         &self,
         exchange: &str,
@@ -51,10 +51,10 @@ impl Publisher {
         Ok(matches!(confirm.await?, Confirmation::Ack(None)))
     }
 
-    /// Publishes messages side by side and waits for all confirmations.
+    /// Publishes messages concurrently and waits for all confirms.
     ///
     /// # Panics
-    /// If one is refused or can't be routed.
+    /// If a message is nacked or unroutable.
     pub(crate) async fn send_all(&self, exchange: &str, key: &str, ids: &[String]) {
         for chunk in ids.chunks(200) {
             let sent = chunk.iter().map(|id| self.send(exchange, key, id, Self::properties(id)));

@@ -1,4 +1,4 @@
-//! Where each message of a round has ended, and whether the result agrees.
+//! Where each message of a round ended, and whether the replay's reported result agrees.
 
 use std::collections::BTreeSet;
 use std::fs;

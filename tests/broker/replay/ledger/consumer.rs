@@ -24,7 +24,7 @@ kinds!(Behaviour: Acknowledges, Slow, Rejects, Stalls, AutoAcknowledges);
 pub(super) struct Deliveries {
     pub(super) handled: BTreeSet<usize>,
     pub(super) failed: BTreeSet<usize>,
-    /// It had these unacknowledged when it stopped.
+    /// The messages that were unacknowledged when the consumer stopped.
     pub(super) held: BTreeSet<usize>,
 }
 

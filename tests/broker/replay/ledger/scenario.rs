@@ -109,7 +109,7 @@ impl Scenario {
         self.setting.apply(v).await;
     }
 
-    /// Returns the ids. There are none where the target would drop them without a replay.
+    /// Returns the ids of the live messages. Publishes none if the target could drop them even without a replay.
     pub(super) async fn publish_live(&self, v: &Vhost) -> Vec<usize> {
         if self.changes_setting_during_run() || self.has_setting(TargetSetting::Expiring) {
             return Vec::new();

@@ -1,8 +1,7 @@
-//! The command line: arguments to validated settings, settings to an outcome.
+//! The command line. It converts arguments to validated settings, and runs the command with them.
 //!
-//! Each subcommand has a file of its own, with its raw arguments, the settings that
-//! they are converted to, and the command itself. Only the conversion reads raw
-//! arguments.
+//! Each subcommand has its own file with its raw arguments, its settings and the command itself. Only the conversion
+//! reads raw arguments.
 
 /// Replaces the standard macro, whose panic after the terminal has closed would abort a graceful stop.
 macro_rules! eprint {
@@ -70,7 +69,7 @@ pub use self::replay::text::plan as replay_plan_text;
 use crate::actions::control::ReplayAction;
 use crate::actions::error::ActionError;
 
-/// The name under which kubectl runs this as `kubectl redrive`.
+/// The binary name under which kubectl runs this as `kubectl redrive`.
 const PLUGIN: &str = "kubectl-redrive";
 
 /// The flags of [`cluster::Cluster`].
@@ -136,7 +135,7 @@ enum Command {
     ReplayWorker(Box<replay_worker::ReplayWorkerArguments>),
 }
 
-/// How a command ended; the worst of several counts.
+/// The result of a command. Ordered by severity, so that the maximum of several results is the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum CommandOutcome {
     /// Success, and nothing to change.
@@ -199,7 +198,7 @@ fn run_with(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Audit(arguments) => audit::run(&arguments),
         Command::Completion(arguments) => completion::run(&arguments),
         Command::Controller(arguments) => controller::run(*arguments),
-        // Its exit codes are for Kubernetes.
+        // The replay worker has its own exit codes, which Kubernetes evaluates.
         Command::ReplayWorker(arguments) => return replay_worker::run(*arguments),
     }
     .exit_code()
@@ -212,7 +211,7 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Arguments, cla
     command.try_get_matches_from(arguments).and_then(|matches| Arguments::from_arg_matches(&matches))
 }
 
-/// Puts the subcommand before flags that choose the cluster, where kubectl takes them as well.
+/// Moves the subcommand before any leading cluster flags, because kubectl accepts these flags in either position.
 fn verb_first(mut arguments: Vec<OsString>) -> Vec<OsString> {
     let mut verb = 1;
     while let Some(flag) = arguments.get(verb).and_then(|argument| argument.to_str()) {
@@ -246,7 +245,7 @@ fn as_plugin(command: clap::Command) -> clap::Command {
     })
 }
 
-/// Runs a future to its end on a runtime of its own.
+/// Runs a future to completion on a new runtime.
 fn block_on<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, String> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
@@ -258,7 +257,7 @@ fn block_on<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, Strin
     outcome
 }
 
-/// Errors of actions contain text from resources and messages.
+/// Escapes the error, because it can contain text from resources and messages.
 impl From<ActionError> for String {
     fn from(error: ActionError) -> Self {
         escape::lines(&error.to_string())
@@ -287,20 +286,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_arguments_hold_together() {
+    fn argument_definitions_pass_the_clap_assertions() {
         Arguments::command().debug_assert();
         as_plugin(Arguments::command()).debug_assert();
     }
 
     #[test]
-    fn kubectl_knows_it_by_its_name() {
+    fn kubectl_plugin_is_detected_by_the_binary_name() {
         assert!(is_plugin(OsStr::new("/usr/local/bin/kubectl-redrive")));
         assert!(is_plugin(OsStr::new("kubectl-redrive.exe")));
         assert!(!is_plugin(OsStr::new("/usr/local/bin/redrive")));
     }
 
     #[test]
-    fn flags_of_the_cluster_may_stand_before_the_subcommand() {
+    fn cluster_flags_may_precede_the_subcommand() {
         let ordered = |text: &str| {
             let words = verb_first(text.split(' ').map(OsString::from).collect());
             words.join(OsStr::new(" ")).into_string().unwrap()

@@ -8,14 +8,14 @@ use super::cluster::{Connected, UNMAPPED_SUFFIX};
 use super::error::ActionError;
 use crate::api::{Approval, DlqReplay, OidcAccount, ReplayPlan, Severity};
 
-/// How often an approval is sent while other writers change the replay.
+/// The maximum number of attempts to write an approval while other writers change the replay.
 const MAX_ATTEMPTS: u32 = 5;
 
 /// The user who approves.
 pub(crate) struct Approver {
-    /// As the admission policies know the user.
+    /// The user name that the admission policies see.
     pub(crate) name: String,
-    /// Only in the team console.
+    /// The OIDC account. Set only in the team console.
     pub(crate) account: Option<OidcAccount>,
 }
 
@@ -26,7 +26,7 @@ pub(crate) struct PendingApproval {
     pub(crate) approver: Approver,
 }
 
-/// Reads a replay for its approval. With `plan_hash` it must have that plan.
+/// Reads a replay for approval. Fails if `plan_hash` is given and differs from the hash of the plan.
 pub(crate) async fn review(
     cluster: &Connected,
     name: &str,
@@ -77,7 +77,7 @@ pub(crate) async fn approve(
 
 fn require_unchanged(pending: &PendingApproval, current: &DlqReplay) -> Result<(), ActionError> {
     let PendingApproval { replay, plan, approver } = pending;
-    // An edit of the pace or the replay guard precedes the new plan that it causes.
+    // An edit of the pace or the replay guard is visible before the operator has planned again.
     let is_unchanged = current.uid() == replay.uid()
         && current.spec.pace == replay.spec.pace
         && current.spec.guard == replay.spec.guard

@@ -15,7 +15,7 @@ pub(crate) struct AuditCoverage {
     pub(crate) missing: usize,
 }
 
-/// Whether the audit stream has taken records of a replay.
+/// Whether any records of the replay were written to the audit stream.
 pub(crate) fn needs_stream(replay: &DlqReplay) -> bool {
     progress(Some(replay)).is_some_and(|progress| progress.audited > Some(0))
 }

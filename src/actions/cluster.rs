@@ -10,9 +10,11 @@ use super::error::ActionError;
 pub(crate) const CONSOLE_USER: &str = "redrive:console";
 /// The extra field of that user with the name of the signed-in user.
 const USER_FIELD: &str = "redrive.dev/user";
-/// The extra field that is present if the administrator has stated how those names correspond to the cluster's.
+/// The extra field that is present if the administrator has configured how console user names map to cluster user
+/// names.
 const NAMES_FIELD: &str = "redrive.dev/names";
-/// Ends a name without that statement. The admission policies refuse any approval that involves it.
+/// The suffix of a user name without that mapping. The admission policies refuse any approval that involves such a
+/// name.
 pub(crate) const UNMAPPED_SUFFIX: &str = " (team console)";
 
 /// A client for the cluster, and the namespace to work in.

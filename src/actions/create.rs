@@ -15,10 +15,10 @@ use crate::api::{DlqReplay, DlqReplaySpec, InvalidRun, RetryPipeline, Selection}
 /// The longest name of a DlqReplay.
 const MAX_NAME: usize = 63;
 
-/// The maximum number of replays of one pipeline that get a generated name within the same second.
+/// The maximum number of replays of one pipeline that can get a generated name within the same second.
 const MAX_NAME_ATTEMPTS: u32 = 9;
 
-/// Creates the replay. If its name `is_generated` and taken, it gets a number.
+/// Creates the replay. If a generated name is already taken, a number is appended.
 pub(crate) async fn create(
     cluster: &Connected,
     mut replay: DlqReplay,
@@ -44,7 +44,7 @@ pub(crate) async fn create(
                 attempt += 1;
                 replay.metadata.name = Some(format!("{name}-{attempt}"));
             }
-            // An older CRD drops `to.edited`, and then misses a target.
+            // An older CRD drops `to.edited`, and its validation then finds no target.
             Err(kube::Error::Api(status))
                 if replay.spec.edit().is_some() && status.message.contains("set exactly one of") =>
             {
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_says_which_pipeline_and_when() {
+    fn generated_name_contains_the_pipeline_and_the_time() {
         let now: Timestamp = "2026-11-29T22:00:05Z".parse().unwrap();
         assert_eq!(generated_name("orders", now), "orders-20261129-220005");
         let long = generated_name(&format!("{}.b", "a".repeat(44)), now);

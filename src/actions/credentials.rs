@@ -12,7 +12,7 @@ use crate::api::{Broker, RetryPipeline};
 use crate::broker::Endpoint;
 use crate::kubernetes::rabbitmq_cluster::{Clusters, resource_of};
 
-/// One of a pipeline's connections. For a RabbitmqCluster that is its default user.
+/// The endpoint of one of a pipeline's brokers. For a RabbitmqCluster it has the credentials of the default user.
 pub(crate) async fn of_broker(
     cluster: &Connected,
     pipeline: &RetryPipeline,

@@ -21,9 +21,9 @@ use crate::replay::selection::{CompiledSelection, SelectionAnswer};
 use crate::replay::{death, failure};
 
 const MAX_EXAMPLES: usize = 3;
-/// The changes of one body that are listed.
+/// The maximum number of changes that are listed for one body.
 const MAX_CHANGES: usize = 50;
-/// The characters of a value that are shown.
+/// The maximum displayed length of a value, in characters.
 const MAX_VALUE: usize = 500;
 const ABSENT: &str = "(none)";
 
@@ -43,11 +43,11 @@ pub(crate) fn describe_edit(
 
 #[derive(Clone, Debug)]
 pub(crate) struct EditExample {
-    /// The id, or else the fingerprint.
+    /// The message id, or the fingerprint if there is no id.
     pub(crate) message: String,
     /// Each field with its value before and after.
     pub(crate) changes: Vec<[String; 3]>,
-    /// What `changes` does not show.
+    /// A remark on what `changes` omits.
     pub(crate) note: Option<String>,
 }
 
@@ -161,8 +161,8 @@ impl MessageVisitor for EditExampleScan {
     }
 }
 
-/// Reads the queue of a planned replay with the user's rights, and as far as its plan did: a shorter read can reorder it.
-/// The error says why there is no example.
+/// Reads the queue of a planned replay with the user's permissions. It reads as far as the plan did, because a shorter
+/// read can reorder the queue. The error explains why there is no example.
 pub(crate) async fn read_examples(
     cluster: &Connected,
     replay: &DlqReplay,
@@ -182,7 +182,7 @@ pub(crate) async fn read_examples(
     scan_examples(replay, &pipeline, queue, &broker, stop).await
 }
 
-/// As [`read_examples`], for a caller that has the queue and its broker.
+/// Like [`read_examples`], for a caller that already has the queue and its broker.
 pub(crate) async fn scan_examples(
     replay: &DlqReplay,
     pipeline: &RetryPipeline,

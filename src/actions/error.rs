@@ -17,7 +17,7 @@ pub(crate) enum ActionError {
     /// An object does not exist.
     #[error("{0}")]
     NotFound(String),
-    /// The current state of an object does not permit it.
+    /// The object's current state does not permit the action.
     #[error("{0}")]
     Conflict(String),
     /// The request, or an object that it needs, is invalid.
@@ -42,7 +42,7 @@ impl From<kube::Error> for ActionError {
     }
 }
 
-/// An error followed by those of its causes that its own text does not name.
+/// Formats an error and its sources. Skips a source whose message is already included.
 pub(crate) fn chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
@@ -82,7 +82,7 @@ fn sentence(error: &kube::Error) -> String {
 
 /// The part of an error that was written for users, without the API server's technical prefix.
 pub(crate) fn refusal(status: &Status) -> String {
-    // Of an admission policy: `… is forbidden: ValidatingAdmissionPolicy '…' with binding '…' denied request: …`
+    // An admission policy's format: `… is forbidden: ValidatingAdmissionPolicy '…' with binding '…' denied request: …`
     if let Some((_, sentence)) = status.message.split_once(" denied request: ") {
         return sentence.to_owned();
     }
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_speaks_for_itself() {
+    fn admission_policy_error_shows_only_its_message() {
         let message = "dlqreplays.redrive.dev \"a\" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' \
                        denied request: the requester may not approve their own replay: let another user approve";
         let found = described(json!({"status": "Failure", "code": 422, "message": message}));
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_schema_names_fields_and_repeats_no_value() {
+    fn schema_error_names_fields_without_their_values() {
         let found = described(json!({
             "status": "Failure", "code": 422, "message": "DlqReplay.redrive.dev \"a\" is invalid: […]",
             "details": {"causes": [
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_rights_are_named_without_the_object() {
+    fn rbac_error_omits_the_object_prefix() {
         let message = "dlqreplays.redrive.dev is forbidden: User \"a\" cannot create resource \"dlqreplays\" in API \
                        group \"redrive.dev\" in the namespace \"shop\"";
         let found = described(json!({"status": "Failure", "code": 403, "message": message}));
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_without_the_definitions_is_told_apart() {
+    fn missing_crd_is_distinguished_from_a_missing_object() {
         let found = described(json!({"status": "Failure", "code": 404, "message": "404 page not found\n"}));
         assert!(found.contains("install the CRDs"), "{found}");
         let message = "dlqreplays.redrive.dev \"a\" not found";

@@ -45,15 +45,15 @@ pub(crate) struct ExportSummary {
     pub(crate) redelivery_warning: Option<String>,
     pub(crate) omitted_headers: BTreeSet<String>,
     pub(crate) is_unlocked: bool,
-    /// What a search could not read of the messages that it has left out.
+    /// The parts of the omitted messages that the search could not read.
     pub(crate) search_gaps: SearchGaps,
-    /// With a search, the exported messages, up to the number that a selection can list.
+    /// The fingerprints of the messages that a search has exported, up to the maximum that a selection can list.
     pub(crate) matches: Vec<Fingerprint>,
 }
 
 struct ExportOutput<W> {
     write: W,
-    /// The newest message. It is written when it is known whether it is the last.
+    /// The most recent message. It is buffered until it is known whether it is the last one.
     pending: Option<ExportedMessage>,
 }
 
@@ -69,7 +69,7 @@ impl<W: FnMut(&ExportedMessage) -> io::Result<()>> ExportOutput<W> {
     }
 }
 
-/// An export whose selection is valid. `W` takes each message, on a thread that may block.
+/// An export with a validated selection. `W` receives each message, on a thread that may block.
 pub(crate) struct MessageExport<W> {
     selection: CompiledSelection,
     search: Option<TextSearch>,

@@ -33,7 +33,7 @@ use crate::replay::{death, failure, framework};
 
 const MAX_CAUSES_WITHOUT_QUEUE: usize = 1_000;
 
-/// What to show.
+/// The options of an inspection.
 #[derive(Default)]
 pub(crate) struct InspectRequest {
     /// The maximum number of messages to read.
@@ -142,7 +142,7 @@ impl InspectionCounter {
     fn count(&mut self, message: &Message) {
         let values = self.statistics.values(message);
         if let Some(id) = values.variant().map(|variant| cause_of_id(&variant.id)) {
-            // The command of a trait selects only messages that are known to be the pipeline's.
+            // The command suggested for a trait selects only messages that are known to belong to the pipeline.
             let is_own =
                 |failure: Failure| !failure.is_foreign(&self.queues) && !failure.is_ambiguous(&self.queues);
             let with_body = self.rules.with_bodies
@@ -150,7 +150,7 @@ impl InspectionCounter {
                 && is_own(Failure::of(message, &self.queues));
             self.details.add(id, values.time(), message, with_body);
             let counts = &mut self.report.without_return_queue;
-            // Only a pipeline limits the headers, and its replays need no target.
+            // Restricted headers imply a pipeline, whose replays need no explicit target.
             if self.rules.headers.is_none()
                 && (counts.len() < MAX_CAUSES_WITHOUT_QUEUE || counts.contains_key(id))
                 && failure::return_queue(message, &self.queues).is_none()

@@ -27,17 +27,18 @@ impl<K> Listable for K where
 {
 }
 
-/// Those of the cluster's namespace.
+/// Lists the resources in the current namespace.
 pub(crate) async fn in_namespace<K: Listable>(cluster: &Connected) -> Result<Vec<K>, ActionError> {
     list(cluster.api()).await
 }
 
-/// Those of all namespaces in which the user may list them. A user who may not list namespaces gets those of their own.
+/// Lists the resources in every namespace where the user may list them. Falls back to the current namespace if the user
+/// may not list namespaces.
 pub(crate) async fn everywhere<K: Listable>(cluster: &Connected) -> Result<Vec<K>, ActionError> {
     everywhere_or_in(cluster, None).await
 }
 
-/// As [`everywhere`]. With `known` namespaces, it tries these instead of the user's own.
+/// Like [`everywhere`], but falls back to the `known` namespaces if they are given.
 pub(crate) async fn everywhere_or_in<K: Listable>(
     cluster: &Connected,
     known: Option<&BTreeSet<String>>,

@@ -11,7 +11,7 @@ use crate::broker::{BrokerError, Management};
 /// The minimum similarity of a suggested name, from 0 to 1.
 const MIN_SIMILARITY: f64 = 0.6;
 
-/// The end of an error; empty if no name is similar.
+/// The suffix `: did you mean …?` for an error message. Empty if no name is similar.
 pub(super) fn suggest_nearest(wanted: &str, names: impl IntoIterator<Item = String>) -> String {
     let wanted = wanted.to_lowercase();
     let rated = names
@@ -21,7 +21,7 @@ pub(super) fn suggest_nearest(wanted: &str, names: impl IntoIterator<Item = Stri
     nearest.map(|(_, name)| format!(": did you mean {name:?}?")).unwrap_or_default()
 }
 
-/// Completes the error of a request for the pipeline `name`.
+/// Adds the namespace and a suggestion to the `NotFound` error for the pipeline `name`.
 pub(crate) async fn explain_pipeline(cluster: &Connected, name: &str, error: ActionError) -> ActionError {
     // Without the CRD, the error has its own advice.
     if !matches!(&error, ActionError::NotFound(text) if text.ends_with("not found")) {
@@ -44,7 +44,7 @@ pub(crate) async fn explain_vhost(management: &Management, error: &BrokerError) 
     format!("{error}{}", suggest_nearest(vhost, management.list_vhosts().await.unwrap_or_default()))
 }
 
-/// Fails if the queue is not in this vhost. Its reader or writer reports all other errors.
+/// Fails if the queue is not in this vhost. Other errors are left to the later read or write.
 pub(crate) async fn require_queue(
     management: &Management,
     vhost: &str,

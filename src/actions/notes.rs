@@ -16,7 +16,7 @@ use crate::api::cause_notes::{
 /// An attempt fails only if another user's write has succeeded.
 const MAX_ATTEMPTS: usize = 20;
 
-/// The last saved note first. `NotFound` means that the cluster lacks the CRD.
+/// The notes, most recently saved first. `NotFound` means that the cluster lacks the CRD.
 pub(crate) async fn list(cluster: &Connected, pipeline: &str) -> Result<Vec<CauseNote>, ActionError> {
     Ok(read_set(cluster, pipeline).await?.map(|set| set.spec.notes).unwrap_or_default())
 }
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn released_notes_open_whole() {
+    fn released_notes_deserialize_without_loss() {
         let stored: serde_json::Value =
             serde_yaml::from_str(include_str!("../../tests/released/8379fc7/cause-notes.yaml")).unwrap();
         let set: CauseNoteSet = serde_json::from_value(stored.clone()).unwrap();
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn length_counts_characters() {
+    fn note_length_limit_counts_characters() {
         let is_accepted = |length| replace_note(&mut Vec::new(), &note("a", &"é".repeat(length)), "").is_ok();
         assert_eq!([MAX_NOTE_TEXT, MAX_NOTE_TEXT + 1].map(is_accepted), [true, false]);
     }

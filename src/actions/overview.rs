@@ -1,4 +1,4 @@
-//! Where dead letters are, the worst first: for `redrive status` and the console's first page.
+//! Queues and pipelines with their dead letters, worst first, for `redrive status` and the console's start page.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -29,7 +29,7 @@ pub(crate) struct QueueOverview {
     /// `None` if the queue is unavailable.
     pub(crate) messages: Option<i64>,
     pub(crate) is_dead_letter_queue: bool,
-    /// The queues whose dead letters it keeps.
+    /// The queues that dead-letter into this queue.
     pub(crate) work_queues: Vec<String>,
 }
 
@@ -117,7 +117,7 @@ pub(crate) fn shared_queue(pipeline: &RetryPipeline) -> Option<&QueueDepth> {
     dead_letter_queue(pipeline).filter(|_| is_shared)
 }
 
-/// In a shared queue only a current and complete survey knows which dead letters are the pipeline's.
+/// The pipeline's own dead letters in a shared queue. `None` unless the survey is current and complete.
 pub(crate) fn own_share(pipeline: &RetryPipeline) -> Option<i64> {
     let survey = pipeline.status.as_ref()?.dead_letters.as_ref()?;
     let queue = shared_queue(pipeline)?;

@@ -26,7 +26,7 @@ const DIRECT_TIMEOUT: Duration = Duration::from_secs(3);
 const USE_AMQP_FLAG: &str = "use --amqp. Without that flag Redrive assumes the standard port if the broker is behind \
     a proxy, or if the broker user lacks the tag monitoring";
 
-/// A broker as this machine reaches it. Dropping it ends the forwarding.
+/// A broker that this machine reaches directly or through forwarded ports. Dropping it stops the forwarding.
 pub(crate) struct ReachedBroker {
     pub(crate) endpoint: Arc<Endpoint>,
     pub(crate) guard: AddressGuard,
@@ -72,12 +72,12 @@ impl ReachedBroker {
         Management::new(&self.endpoint, self.guard.clone())
     }
 
-    /// Adds to an error why a port could not be forwarded.
+    /// Appends the reason of the last port-forwarding failure to an error.
     pub(crate) fn explain(&self, error: impl std::fmt::Display) -> String {
         self.failure.borrow().as_ref().map_or_else(|| error.to_string(), |why| format!("{error} ({why})"))
     }
 
-    /// As [`Self::explain`], with the remedy if the AMQP address may be wrong. Another broker may listen there.
+    /// Like [`Self::explain`], and adds a remedy if the AMQP address may be wrong. Another broker may listen on it.
     pub(crate) fn explain_scan(&self, error: &ScanError, has_pipeline: bool) -> String {
         let ScanError::Broker(
             BrokerError::Unreachable { address, .. }
@@ -126,7 +126,7 @@ impl ReachedBroker {
     }
 }
 
-/// A Service that a host name may stand for.
+/// A Service that a host name may refer to.
 #[derive(Debug, PartialEq, Eq)]
 struct ServiceName<'a> {
     name: &'a str,
@@ -201,7 +201,7 @@ fn container_port(pod: &Pod, target: &IntOrString) -> Option<u16> {
     number.try_into().ok()
 }
 
-/// Closes a connection that fails, after it has recorded the reason.
+/// Forwards each accepted connection to the pod. A failure is recorded before the connection is closed.
 async fn forward(
     listener: TcpListener,
     pods: Api<Pod>,
@@ -251,7 +251,7 @@ mod tests {
     #[case("localhost", None)]
     #[case("10.0.0.1", None)]
     #[case("::1", None)]
-    fn a_host_names_a_service(#[case] host: &str, #[case] expected: Option<(&str, bool)>) {
+    fn host_name_is_parsed_as_a_service_name(#[case] host: &str, #[case] expected: Option<(&str, bool)>) {
         let expected =
             expected.map(|(namespace, is_certain)| ServiceName { name: "rabbit", namespace, is_certain });
         assert_eq!(service_of(host, "shop"), expected);

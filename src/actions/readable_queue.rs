@@ -22,9 +22,10 @@ use crate::replay::pipeline_queues::PipelineQueues;
 use crate::replay::trace_link::TraceUrl;
 use crate::topology::read_safety::ReaderOptions;
 
-/// How long a reader waits for the lock before it reports that it waits.
+/// How long a reader waits for the lock before it reports the wait.
 const SILENT_WAIT: Duration = Duration::from_secs(2);
-/// How long it waits after that. A survey, a plan or a round of an adaptive replay usually ends within this time.
+/// How long a reader then keeps waiting. A survey, a plan or a round of an adaptive replay usually ends within this
+/// time.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) const ASK_FOR_BODIES: &str =
@@ -36,18 +37,18 @@ pub(crate) enum ReadableQueueError {
     /// The pipeline has no such queue.
     #[error("{0}")]
     NoSuchQueue(String),
-    /// The pipeline or its replays don't permit it, or can't be read.
+    /// The pipeline or one of its replays prevents the read, or the API server has returned an error.
     #[error(transparent)]
     Cluster(#[from] ActionError),
 }
 
-/// A queue that its pipeline permits to read, or one without a pipeline.
+/// A queue that its pipeline permits reading, or a queue without a pipeline.
 #[derive(Clone)]
 pub(crate) struct ReadableQueue {
     pub(crate) vhost: String,
     pub(crate) name: String,
     pub(crate) queues: PipelineQueues,
-    /// The headers that may be shown in addition to those of failures; `None` for all. Audit records permit fewer.
+    /// The headers that may be shown in addition to the failure headers, or `None` for all. Audit records permit fewer.
     pub(crate) headers: Option<Vec<String>>,
     pub(crate) allows_bodies: bool,
     /// Whether bodies are hidden only because the user lacks the verb `read-bodies`.
@@ -57,7 +58,7 @@ pub(crate) struct ReadableQueue {
     pub(crate) trace_url: Option<TraceUrl>,
     pub(crate) reader: ReaderOptions,
     pub(crate) lock_policy: LockPolicy,
-    /// Called with the timeout if another reader has the queue.
+    /// Called with the timeout if another reader holds the queue's lock.
     pub(crate) on_wait: fn(Duration),
 }
 
@@ -79,7 +80,8 @@ impl ReadableQueue {
         }
     }
 
-    /// A queue of a pipeline, unless a replay holds it until its end. An adaptive replay releases it between rounds.
+    /// A queue of a pipeline. Fails while a replay holds the queue for its whole run; an adaptive replay releases it
+    /// between rounds.
     pub(crate) async fn of_pipeline(
         cluster: &Connected,
         pipeline: &RetryPipeline,
@@ -132,7 +134,7 @@ impl ReadableQueue {
         }
     }
 
-    /// How to get hidden bodies: the missing right, or else the `setting` of the pipeline.
+    /// The remedy for hidden bodies: the missing permission, or else the pipeline's `setting`.
     pub(crate) fn body_remedy(&self, setting: &'static str) -> &'static str {
         if self.lacks_body_right { ASK_FOR_BODIES } else { setting }
     }
@@ -150,7 +152,7 @@ impl ReadableQueue {
         }
     }
 
-    /// Connects, and waits for the lock. The broker shows the connection as `command`.
+    /// Connects and waits for the lock. `command` is the connection name that the broker shows.
     pub(crate) async fn open(
         &self,
         broker: &ReachedBroker,

@@ -1,4 +1,4 @@
-//! What the API server permits the user to do, so that a page can show it before the user tries.
+//! Checks the user's RBAC permissions, so that a page can show them before the user tries an action.
 
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec,

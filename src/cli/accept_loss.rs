@@ -10,7 +10,7 @@ pub(super) enum ExitArgument {
     QueueDeletion,
 }
 
-/// The given exits, each once.
+/// Converts the flag's values and removes duplicates.
 pub(super) fn to_accepted_losses(exits: &[ExitArgument]) -> Vec<AcceptedLoss> {
     let distinct = std::collections::BTreeSet::from_iter(exits);
     let to_loss = |exit: &ExitArgument| match exit {

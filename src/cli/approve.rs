@@ -89,7 +89,7 @@ async fn approve(arguments: &ApproveArguments) -> Result<Ending, String> {
     }
 }
 
-/// What the approver is asked, and what follows from the approval.
+/// The phrases for the confirmation prompt and for the effect of the approval.
 fn wording(PendingApproval { replay, plan, .. }: &PendingApproval, most: i64) -> (String, String) {
     let operation = replay.spec.operation();
     if operation == ReplayOperation::Replay {

@@ -96,7 +96,7 @@ fn missing_records(missing: usize) -> String {
     )
 }
 
-/// The stream that the flags name, or else that of the one operator that has one.
+/// The audit stream that the flags name, or else the stream of the only operator that has one.
 async fn find_stream(arguments: &AuditArguments) -> Result<Stream, String> {
     const INSTEAD: &str = "name the stream with --audit-vhost and --broker";
     let access = arguments.broker.clone().or_environment();
@@ -156,7 +156,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn records_are_lines_of_json_or_documents_of_yaml() {
+    fn records_are_encoded_as_json_lines_or_yaml_documents() {
         let record = json!({"messageId": "a: b"});
         assert_eq!(RecordFormat::Json.encode(&record), "{\"messageId\":\"a: b\"}\n");
         assert_eq!(RecordFormat::Yaml.encode(&record), "---\nmessageId: 'a: b'\n");

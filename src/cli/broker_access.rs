@@ -22,7 +22,7 @@ use crate::broker::{BrokerError, Endpoint, EndpointError};
 /// The variable with the password of the broker user.
 const PASSWORD: &str = "REDRIVE_BROKER_PASSWORD";
 
-/// The answers to the prompts. The flags name one broker, to which a command may connect several times.
+/// The cached answers to the prompts. A command may connect to its one broker several times.
 static TYPED_USER: OnceLock<Option<String>> = OnceLock::new();
 static TYPED_PASSWORD: OnceLock<Option<String>> = OnceLock::new();
 
@@ -62,8 +62,8 @@ impl BrokerAccess {
         self.broker.as_ref().is_some_and(|uri| !uri.is_empty())
     }
 
-    /// Adds what is missing from REDRIVE_BROKER_URI, REDRIVE_BROKER_AMQP_URI and REDRIVE_BROKER_CA. Only for commands
-    /// that don't read the broker of a pipeline in the cluster: that one may be another.
+    /// Fills unset flags from REDRIVE_BROKER_URI, REDRIVE_BROKER_AMQP_URI and REDRIVE_BROKER_CA. Not for commands that
+    /// use the broker of a pipeline in the cluster, which may be a different broker.
     pub(super) fn or_environment(self) -> Self {
         let given = |text: Option<String>| text.filter(|text| !text.is_empty());
         let broker = given(self.broker).or_else(|| variable("REDRIVE_BROKER_URI"));
@@ -76,7 +76,7 @@ impl BrokerAccess {
         Self { broker, amqp, ca, ..self }
     }
 
-    /// The broker that the flags name. No message repeats the address, which may hold a password.
+    /// The broker that the flags name. Errors omit the address, which may contain a password.
     pub(super) fn endpoint(&self) -> Result<Option<Endpoint>, String> {
         let Some(uri) = &self.broker else {
             let others = [
@@ -93,7 +93,7 @@ impl BrokerAccess {
         self.parse(uri).map(Some)
     }
 
-    /// As [`Self::endpoint`], for commands that need one.
+    /// Like [`Self::endpoint`], but fails without `--broker`.
     pub(super) fn required_endpoint(&self) -> Result<Endpoint, String> {
         let missing =
             "--broker is missing: write one such as http://USER@HOST:15672, or set REDRIVE_BROKER_URI";
@@ -115,8 +115,8 @@ impl BrokerAccess {
         })
     }
 
-    /// The broker of the flags or the variables, and the vhost: `vhost`, that of the address, or `/`. If the queue is
-    /// not there, the error suggests the nearest name.
+    /// Connects to the broker of the flags or environment variables, and returns it with the vhost: `vhost`, else the
+    /// vhost in the address, else `/`. If the queue does not exist, the error suggests the nearest name.
     pub(super) async fn find_queue(
         &self,
         vhost: Option<&str>,
@@ -130,7 +130,7 @@ impl BrokerAccess {
         Ok((broker, vhost))
     }
 
-    /// `endpoint` with the AMQP port that the broker reports, for commands that start even if it does not answer.
+    /// Sets the AMQP port that the broker reports. Ignores errors, for commands that start even if the broker is down.
     pub(super) async fn with_amqp_port(&self, mut endpoint: Endpoint) -> Endpoint {
         let _ = self.ask_amqp_port(&mut endpoint).await;
         endpoint
@@ -153,7 +153,7 @@ impl BrokerAccess {
             .find_map(|(flag, given)| given.vhost.filter(|_| flag == "--broker" || given.user.is_some()))
     }
 
-    /// Fails if an address names another vhost than the pipeline that a command would change.
+    /// Fails if an address names a different vhost than that of the pipeline which the command would change.
     pub(super) fn require_vhost(&self, of_pipeline: &str) -> Result<(), String> {
         match self.vhost().filter(|vhost| vhost != of_pipeline) {
             Some(vhost) => Err(format!(
@@ -196,7 +196,7 @@ impl BrokerAccess {
             .filter_map(|(flag, uri)| Some((flag, GivenAddress::parse(flag, uri.as_ref()?).ok()?)))
     }
 
-    /// The broker of a pipeline: the one that the flags name, or else that of its connection.
+    /// Reaches the broker that the flags name, or else the broker that the pipeline uses for replays.
     pub(super) async fn reach(
         &self,
         cluster: &Connected,
@@ -205,7 +205,7 @@ impl BrokerAccess {
         self.reach_with(cluster, pipeline, &pipeline.spec.broker_for_replays()).await.map_err(with_advice)
     }
 
-    /// As [`Self::reach`], with a certain connection of the pipeline.
+    /// Like [`Self::reach`], with a specific connection of the pipeline.
     pub(super) async fn reach_with(
         &self,
         cluster: &Connected,
@@ -219,12 +219,12 @@ impl BrokerAccess {
         ReachedBroker::through(cluster, endpoint).await
     }
 
-    /// Adds to an error where [`Self::reach`] has found the connection.
+    /// Appends the source of the connection that [`Self::reach`] used to an error.
     pub(super) fn explain(&self, pipeline: &RetryPipeline, error: String) -> String {
         self.explain_for(&pipeline.spec.broker_for_replays(), error)
     }
 
-    /// Adds to an error where the connection is from, unless flags have replaced it.
+    /// Appends the Secret or RabbitmqCluster of the connection to an error, unless flags override it.
     pub(super) fn explain_for(&self, broker: &Broker, error: String) -> String {
         match broker {
             _ if self.is_given() => error,
@@ -308,19 +308,19 @@ fn prompt_once(
     answer.get_or_init(ask).clone()
 }
 
-/// A variable; an empty one counts as not set.
+/// Reads an environment variable. An empty value counts as unset.
 fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|text| !text.is_empty())
 }
 
-/// Editors and `echo` end the file with a line break.
+/// Reads a password or token file without the trailing line break that editors and `echo` add.
 fn read_secret(flag: &str, file: &PathBuf) -> Result<String, String> {
     std::fs::read_to_string(file)
         .map(|text| text.trim_end_matches(['\r', '\n']).to_owned())
         .map_err(|error| format!("{flag} {} can't be read: {error}", file.display()))
 }
 
-/// An endpoint's error names keys of a Secret; here they come from flags.
+/// Formats an endpoint error with flags in place of the Secret keys that it names.
 fn explained(error: &EndpointError) -> String {
     let (key, problem, advice) = match error {
         EndpointError::Missing { key, advice } => (*key, "is missing", *advice),

@@ -1,9 +1,8 @@
 //! `redrive plan --capacity`: memory and disk of the retry queues and the DLQ.
 //!
-//! Messages held are arrivals per second times the time that they stay (Little's
-//! law). What a message costs comes from RabbitMQ's documentation of quorum queues
-//! ("Resources that Quorum Queues Use"): at least 32 bytes of memory each, more with
-//! a TTL, whatever its size; bodies are on disk, in a log that every member has.
+//! The number of queued messages is the arrival rate times the time in the queue (Little's law). The cost per message
+//! comes from RabbitMQ's documentation of quorum queues ("Resources that Quorum Queues Use"): at least 32 bytes of
+//! memory regardless of its size, and more with a TTL. Bodies are on disk, in a log that every member stores.
 
 use serde::Serialize;
 
@@ -12,15 +11,15 @@ use crate::topology::model::QueueType;
 use crate::topology::spec::Mode;
 use crate::topology::validate::Pipeline;
 
-/// Memory of a message in a quorum queue, as documented.
+/// Bytes of memory per message in a quorum queue, as documented.
 const MEMORY: f64 = 32.0;
-/// The same with a TTL. The documentation says "more"; this assumes twice as much.
+/// Bytes of memory per message with a TTL. The documentation says only "more", so this assumes twice as much.
 const MEMORY_WITH_TTL: f64 = 64.0;
-/// Properties, headers and the log's own fields.
+/// Bytes on disk per message for properties, headers and the fields of the log entry.
 const OVERHEAD: f64 = 256.0;
-/// What x-death grows by for each queue that dead-lettered a message: 7 KB after 32 tiers.
+/// Bytes that x-death grows by for each queue that dead-letters a message: 7 KB after 32 tiers.
 const DEATH: f64 = 220.0;
-/// The broker's group size where none is given.
+/// The broker's default group size.
 const REPLICAS: i64 = 3;
 const DAY: f64 = 86_400.0;
 
@@ -62,14 +61,14 @@ pub(super) struct CapacityRow {
     pub(super) arrivals_per_second: f64,
     pub(super) held_seconds: f64,
     pub(super) messages: f64,
-    /// Of one member of the queue.
+    /// The memory of one member of the queue.
     pub(super) memory_bytes: f64,
-    /// Of one member of the queue.
+    /// The disk space of one member of the queue.
     pub(super) disk_bytes: f64,
     pub(super) replicas: i64,
 }
 
-/// All queues with all their members.
+/// The sum over all queues and all their members.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Total {
@@ -111,7 +110,7 @@ struct Sizing<'a> {
 }
 
 impl Sizing<'_> {
-    /// Failures per second after so many retries.
+    /// Failures per second after `retries` retries.
     fn failing(&self, retries: usize) -> f64 {
         let again = self.load.repeated_failures.0 / 100.0;
         let retries = i32::try_from(retries).unwrap_or(i32::MAX);

@@ -60,7 +60,7 @@ pub(super) fn run(arguments: &CheckArguments) -> CommandOutcome {
 async fn check(arguments: &CheckArguments) -> Result<CommandOutcome, String> {
     let cluster = arguments.cluster.connect().await?;
     let Some(name) = &arguments.pipeline else {
-        // Without it every part would be reported as a problem.
+        // Fails early if the API server is unreachable, instead of reporting every part as a problem.
         answered(cluster.client.apiserver_version()).await?;
         let parts = installation::check(&cluster, &arguments.broker).await;
         let printed = arguments.output.print(&parts, &part::text(&parts));

@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn every_file_is_a_frameworks() {
+    fn every_template_file_belongs_to_a_framework() {
         let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/src/cli/client/frameworks");
         let files = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
         let names: BTreeSet<String> =

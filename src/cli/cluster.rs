@@ -46,12 +46,12 @@ pub(super) struct ClusterAccess {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct DefaultNamespace {
     pub(super) name: String,
-    /// Whether `--namespace` names it: manifests can't name another one then.
+    /// Whether `--namespace` sets it. Manifests must then not name another namespace.
     pub(super) is_required: bool,
 }
 
 impl DefaultNamespace {
-    /// That of the pod in which the command runs, or `default`.
+    /// The namespace of the pod in which the command runs, or `default` outside a pod.
     fn of_pod() -> Self {
         match Config::incluster() {
             Ok(config) => Self { name: config.default_namespace, is_required: false },
@@ -67,7 +67,7 @@ impl Default for DefaultNamespace {
 }
 
 impl Cluster {
-    /// The namespace that `kubectl apply` would take. Without a kubeconfig it is `default`.
+    /// The namespace that `kubectl apply` would use. Without a kubeconfig it is the pod's namespace or `default`.
     pub(super) fn default_namespace(&self) -> Result<DefaultNamespace, String> {
         if let Some(name) = &self.namespace {
             return Ok(DefaultNamespace { name: name.clone(), is_required: true });
@@ -116,7 +116,7 @@ impl Cluster {
 }
 
 impl ClusterAccess {
-    /// How the API server is reached. Nothing is sent yet.
+    /// The client configuration for the API server. Sends no request.
     pub(super) async fn config(&self) -> Result<Config, String> {
         let mut config = apply_no_proxy(self.configured().await?);
         let _ = API_SERVER.set(config.cluster_url.to_string());
@@ -145,7 +145,7 @@ impl ClusterAccess {
     }
 }
 
-/// The error outside a pod, if there is no kubeconfig.
+/// The error message if there is no kubeconfig and the command runs outside a pod.
 fn missing_kubeconfig() -> Option<String> {
     let is_in_pod = std::env::var_os("KUBERNETES_SERVICE_HOST").is_some();
     match Kubeconfig::read() {
@@ -166,7 +166,7 @@ pub(super) async fn get_pipeline(cluster: &Connected, name: &str) -> Result<Retr
     }
 }
 
-/// The API server's answer, or its error as one sentence.
+/// Awaits a request to the API server, and formats its error as one sentence.
 pub(super) async fn answered<T>(answer: impl Future<Output = Result<T, kube::Error>>) -> Result<T, String> {
     answer.await.map_err(|error| ActionError::from(error).to_string())
 }

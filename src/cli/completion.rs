@@ -22,7 +22,7 @@ const VARIABLE: &str = "REDRIVE_COMPLETE";
 /// How long a key press waits for the API server.
 const TIME_LIMIT: Duration = Duration::from_secs(2);
 
-/// The most names that are offered.
+/// The maximum number of names that are offered.
 const MOST_NAMES: u32 = 500;
 
 const AFTER_HELP: &str = "\
@@ -66,9 +66,9 @@ pub(super) fn run(arguments: &CompletionArguments) -> CommandOutcome {
     }
 }
 
-/// Answers a shell that asks for completions, and then ends the process.
+/// Prints completions and exits the process if a shell has requested them.
 pub(super) fn answer_shell() {
-    // With the flags that may precede the verb.
+    // Includes the cluster flags, which may precede the subcommand.
     CompleteEnv::with_factory(|| Cluster::augment_args(Arguments::command())).var(VARIABLE).complete();
 }
 
@@ -82,7 +82,7 @@ pub(super) fn replays() -> ArgValueCandidates {
     ArgValueCandidates::new(names::<DlqReplay>)
 }
 
-/// The names in the namespace that the command line names so far; none if the cluster does not answer.
+/// The resource names in the namespace of the incomplete command line. Empty if the API server does not respond.
 fn names<K>() -> Vec<CompletionCandidate>
 where
     K: kube::Resource<Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
@@ -99,7 +99,7 @@ where
     objects.iter().map(|object| CompletionCandidate::new(object.name_any())).collect()
 }
 
-/// The cluster that the flags choose, in a command line that is not complete.
+/// Parses the cluster flags from an incomplete command line.
 fn typed_cluster() -> Cluster {
     let words = std::env::args_os().skip_while(|word| word != "--").skip(1);
     let typed = Arguments::command()

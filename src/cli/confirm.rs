@@ -2,7 +2,7 @@
 
 use std::io::{BufRead as _, IsTerminal as _, Write as _};
 
-/// Fails if the user can't be asked.
+/// Fails unless standard input is a terminal.
 pub(super) fn require_terminal() -> Result<(), String> {
     let advice = "standard input is not a terminal, so the command can't ask for confirmation: review the plan, and add --yes";
     if std::io::stdin().is_terminal() { Ok(()) } else { Err(advice.to_owned()) }
@@ -22,7 +22,7 @@ pub(super) fn confirm(question: &str) -> Result<bool, String> {
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 
-/// Asks on a thread of its own, which the process does not wait for after Ctrl-C.
+/// Prompts on a detached thread, so that the process can exit after Ctrl-C without an answer.
 pub(super) async fn ask(question: String) -> Result<bool, String> {
     let (sender, answer) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || sender.send(confirm(&question)));

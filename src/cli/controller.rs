@@ -22,7 +22,7 @@ use crate::controller::{
 use crate::kubernetes::replay::job::WorkerPodTemplate;
 use crate::ops::traces::Traces;
 
-/// Polling a vhost more often only costs the broker.
+/// The minimum poll interval. Polling a vhost more often only adds load to the broker.
 const SHORTEST_POLL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
@@ -170,7 +170,8 @@ enum ReplayRunner {
 }
 
 impl ControllerReplayArguments {
-    /// Whether Jobs can work: a service account is needed, which an operator in a terminal has not installed.
+    /// Whether replay workers can run as Jobs. Jobs need a service account, which is not installed for an operator that
+    /// runs in a terminal.
     fn is_for_jobs(&self) -> bool {
         let texts = [&self.replay_namespace, &self.replay_image, &self.replay_service_account];
         std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
@@ -209,7 +210,7 @@ impl ControllerReplayArguments {
     }
 }
 
-/// Namespace and name of a Secret. `None` if the text is empty, as the chart sets it.
+/// Namespace and name of a Secret. `None` for an empty string, which the chart passes for an unset value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Secret(Option<(String, String)>);
 
@@ -227,7 +228,7 @@ fn secret(text: &str) -> Result<Secret, String> {
     }
 }
 
-/// URL of an OTLP collector. `None` if the text is empty, as the chart sets it.
+/// URL of an OTLP collector. `None` for an empty string, which the chart passes for an unset value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Collector(Option<String>);
 
@@ -256,7 +257,7 @@ fn poll_interval(text: &str) -> Result<Duration, String> {
 
 impl ControllerArguments {
     fn settings(&self) -> OperatorSettings {
-        // The chart sets the variable of a missing value to an empty text.
+        // The chart passes an unset value as an empty string.
         let given = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
         OperatorSettings {
             cluster_id: given(&self.cluster_id),
@@ -315,14 +316,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_broker_is_not_polled_all_the_time() {
+    fn poll_interval_below_one_second_is_refused() {
         assert_eq!(poll_interval("60s"), Ok(Duration::from_secs(60)));
         assert!(poll_interval("999ms").is_err());
         assert!(poll_interval("often").is_err());
     }
 
     #[test]
-    fn a_collector_is_a_url() {
+    fn collector_must_be_an_http_url() {
         assert_eq!(collector(""), Ok(Collector(None)));
         let url = "https://collector:4318";
         assert_eq!(collector(url), Ok(Collector(Some(url.to_owned()))));
@@ -332,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_named_with_its_namespace() {
+    fn secret_reference_needs_namespace_and_name() {
         let named = Secret(Some(("redrive".to_owned(), "events".to_owned())));
         assert_eq!(secret("redrive/events"), Ok(named));
         assert_eq!(secret(""), Ok(Secret(None)));

@@ -82,7 +82,7 @@ fn totals(summary: &ExportSummary) -> String {
     format!("{} of {bound}{in_queue} messages exported{assurance}", summary.exported)
 }
 
-/// What keeps the export from being a complete archive.
+/// The reasons why the export is not a complete archive.
 fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
     let headers: Vec<String> = summary.omitted_headers.iter().map(|name| clean(name)).collect();
     let gaps = [
@@ -102,7 +102,7 @@ fn gaps(summary: &ExportSummary, has_bodies: bool) -> Vec<String> {
     gaps.chain(selection_gaps(summary, "exported")).collect()
 }
 
-/// Escapes the characters that JSON permits and that would change a terminal.
+/// Writes one JSON line, and also escapes the control and invisible characters that JSON permits.
 fn write_line(message: &ExportedMessage) -> io::Result<()> {
     let mut line = String::new();
     for letter in serde_json::to_string(message)?.chars() {

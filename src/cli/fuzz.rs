@@ -6,7 +6,7 @@ use reqwest::Url;
 use super::broker_access::address::GivenAddress;
 use super::manifest::Manifests;
 
-/// Each problem has a line of the file, and each accepted specification can be written and read again.
+/// Checks that each problem's line is within the file, and that each accepted spec survives a JSON round trip.
 pub(crate) fn manifests(input: &[u8]) {
     let text = String::from_utf8_lossy(input);
     let Manifests { pipelines, problems, .. } = Manifests::of_text("-", &text);

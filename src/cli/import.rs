@@ -121,7 +121,7 @@ struct ImportSettings {
     output: Option<PathBuf>,
 }
 
-/// The queues to import, and the values that the broker does not have.
+/// The queues to import, and the manifest values that can't be read from the broker.
 struct ImportRequest {
     vhost: String,
     queues: Vec<fancy_regex::Regex>,
@@ -185,13 +185,13 @@ impl ImportSettings {
                 .filter(|id| !id.is_empty())
                 .unwrap_or_else(|| "import".to_owned()),
         };
-        // With its slash, no directory has the name of a format.
+        // The trailing slash keeps a directory name from being taken for an output format.
         let output = arguments.dir.map(|dir| dir.join("")).or(arguments.output);
         Ok(Self { wanted, output })
     }
 }
 
-/// `*` stands for anything, `?` for one character.
+/// Compiles a glob: `*` matches any string, and `?` one character.
 fn pattern(glob: &str) -> Result<fancy_regex::Regex, String> {
     let literal = |character: char| match character {
         '*' => ".*".to_owned(),
@@ -219,7 +219,7 @@ fn cluster_ref(text: &str) -> ClusterRef {
     }
 }
 
-/// Reads the vhost from a file, which shows no clients, or from the broker.
+/// Reads the vhost from the broker, or from a definitions file, which has no information about clients.
 fn load(arguments: ImportArguments) -> Result<(ImportSettings, BrokerFacts, Observed, QueueClients), String> {
     if let Some(file) = &arguments.file {
         let (vhost, facts, observed) = definitions::read(file, arguments.vhost.clone())?;

@@ -14,7 +14,7 @@ pub(super) struct SizeLimit {
 
 const MANIFEST_LIMIT: SizeLimit = SizeLimit { mebibytes: 16, explanation: " and can't be a manifest" };
 
-/// The files of a directory that are read.
+/// The extensions of the files that are read from a directory.
 const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
 
 /// The flags that name manifests.
@@ -34,7 +34,7 @@ impl InputFiles {
         Self { files: vec![file.to_owned()], recursive: false }
     }
 
-    /// The texts, each with its file's name for messages.
+    /// The content of each file, with the file's name for error messages.
     pub(super) fn read(&self) -> impl Iterator<Item = (String, Result<String, String>)> {
         self.files.iter().flat_map(|argument| read(argument, self.recursive))
     }
@@ -61,7 +61,7 @@ fn read(argument: &str, recursive: bool) -> Vec<(String, Result<String, String>)
     vec![(argument.to_owned(), Err(problem))]
 }
 
-/// The manifests in a directory, by name. Links to directories are not followed.
+/// The manifest files in a directory, sorted by name. Symbolic links to directories are not followed.
 fn files_in(directory: &Path, recursive: bool) -> std::io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in directory.read_dir()? {

@@ -57,7 +57,7 @@ const UNLOCKED: &str =
     "note: no configure permission on redrive.lock.*, so a concurrent replay may have missed messages";
 
 const DEFAULT_SAMPLES: u32 = 5;
-/// The matches of a search that are listed outside the short output.
+/// The default number of search matches that are listed, except in the short output.
 const DEFAULT_MATCHES: u32 = 100;
 
 #[derive(Debug, clap::Args)]
@@ -166,7 +166,7 @@ async fn inspect(arguments: &InspectArguments) -> Result<Ending, String> {
 /// Completes the report for output, and returns its text.
 fn describe(report: &mut InspectReport, commands: &InspectCommands, is_short: bool) -> String {
     commands.add_to_report(report);
-    // JSON doesn't escape all characters that change a terminal.
+    // JSON doesn't escape every character that a terminal interprets.
     report.strings_mut().for_each(|text| *text = clean(text));
     text::report(report, commands, is_short)
 }
@@ -201,7 +201,7 @@ impl InspectArguments {
             true => None,
             false => only_work_queue(&chosen.broker, &chosen.queue).await,
         };
-        // A search in a replay would otherwise find messages that this one has not read.
+        // Without the same scan limit, the replay's search would find messages that this inspection has not read.
         let scan_limit = (self.search.is_some() && report.coverage.has_reached_scan_limit())
             .then(|| self.scan_limit.to_string());
         let filters = [

@@ -29,16 +29,16 @@ pub(super) enum LogFormat {
 }
 
 impl LogFormat {
-    /// As flags and variables spell it.
+    /// The value as it is written in flags and environment variables.
     pub(super) fn name(self) -> String {
         self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
     }
 }
 
-/// Starts logging with a filter, and tracing. Lines that hold message bodies are never logged.
+/// Starts logging with a filter, and tracing. Lines that contain message bodies are never logged.
 ///
-/// A directive can't exclude these lines: one for a span, such as `[io_loop]=trace`, takes
-/// precedence over all that name a module.
+/// A filter directive can't exclude these lines, because a span directive such as `[io_loop]=trace` takes precedence
+/// over every module directive.
 pub(super) fn start_logging(asked: EnvFilter, format: LogFormat, traces: Option<&Traces>) {
     let shown = asked.and(filter_fn(is_loggable));
     Registry::default().with(lines(format).with_filter(shown)).with(traces.map(Traces::layer)).init();

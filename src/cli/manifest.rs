@@ -1,5 +1,4 @@
-//! Manifests from files: every RetryPipeline in them, checked, and all that is wrong
-//! with them, each with file, document, line and field.
+//! Reads and validates the RetryPipeline manifests in files. Each problem has its file, document, line and field.
 
 mod metadata;
 mod typos;
@@ -21,13 +20,13 @@ use crate::topology::names;
 use crate::topology::spec::Identity;
 use crate::topology::validate::{self, Pipeline};
 
-/// Something that keeps a pipeline from being planned.
+/// A problem that prevents planning a pipeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct ManifestProblem {
-    /// The file, `-` for standard input; absent where the cause is no file.
+    /// The file, or `-` for standard input. Absent if the problem is not in a file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) file: Option<String>,
-    /// Which document of the file, counted from 1.
+    /// The document's number in the file, starting at 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) document: Option<usize>,
     /// The line in the file.
@@ -41,7 +40,6 @@ pub(super) struct ManifestProblem {
 }
 
 impl ManifestProblem {
-    /// A problem that is in no file.
     pub(super) fn of_no_file(message: String) -> Self {
         Self { file: None, document: None, line: None, field: None, message }
     }
@@ -67,11 +65,9 @@ impl fmt::Display for ManifestProblem {
 /// A document of a kind that is not planned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Skipped {
-    /// The file.
     pub(super) file: String,
-    /// Which document, counted from 1.
+    /// The document's number in the file, starting at 1.
     pub(super) document: usize,
-    /// Its kind.
     pub(super) kind: String,
     /// Its name, if it has one.
     pub(super) name: String,
@@ -80,24 +76,21 @@ pub(super) struct Skipped {
 /// A RetryPipeline that can be planned.
 #[derive(Debug)]
 pub(super) struct Manifest {
-    /// The file.
     pub(super) file: String,
-    /// Which document, counted from 1.
+    /// The document's number in the file, starting at 1.
     pub(super) document: usize,
     /// Its namespace, or that of the kubeconfig's context.
     pub(super) namespace: String,
-    /// Its name.
     pub(super) name: String,
     /// Its UID, if the file was exported from a cluster.
     pub(super) uid: Option<String>,
-    /// The pending change list that it allows.
+    /// The value of the `ALLOW_RECREATE` annotation: the pending change list that the manifest allows.
     pub(super) consent: Option<String>,
-    /// Its specification.
     pub(super) spec: RetryPipelineSpec,
 }
 
 impl Manifest {
-    /// The checked pipeline under an identity.
+    /// Validates the spec and returns the pipeline with this identity.
     pub(super) fn pipeline(&self, identity: Identity) -> Result<Pipeline, Vec<validate::Problem>> {
         let pipeline = validate::validate(identity, self.spec.to_topology())?;
         self.spec.recovery_run(&pipeline)?;
@@ -132,7 +125,7 @@ impl Manifests {
         manifests
     }
 
-    /// Reads a text that does not come from a file.
+    /// Parses a string. `shown` is the file name that problems report.
     pub(super) fn of_text(shown: &str, text: &str) -> Self {
         let mut manifests = Self::default();
         manifests.file(shown, text, &DefaultNamespace::default());
@@ -156,7 +149,7 @@ impl Manifests {
         }
     }
 
-    /// Reads a resource, or all that a List holds, as `kubectl get` prints it.
+    /// Reads a resource, or the items of a List as `kubectl get` prints it.
     fn resource(&mut self, place: &DocumentPlace<'_>, resource: Value) {
         let Value::Object(mut document) = resource else {
             return self
@@ -202,7 +195,7 @@ impl Manifests {
         }
     }
 
-    /// One name can only belong to one resource.
+    /// Reports pipelines with the same namespace and name.
     fn find_doubles(&mut self) {
         let mut by_name = HashMap::new();
         for manifest in &self.pipelines {
@@ -218,7 +211,7 @@ impl Manifests {
     }
 }
 
-/// Where a document is.
+/// The location of a document, for problem reports.
 struct DocumentPlace<'a> {
     file: &'a str,
     number: usize,
@@ -320,7 +313,7 @@ fn beyond_the_schema(
     let expanded = manifest.pipeline(unchecked).err().unwrap_or_default();
     for problem in expanded {
         let field = format!("spec.{}", problem.field);
-        // Both report the same problem for some fields, and a missing field has no invalid children.
+        // Skips a problem that is already reported for the same field or for one of its parents.
         let covers = |other: &str| {
             field.strip_prefix(other).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
         };
@@ -340,7 +333,7 @@ mod table;
 mod tests {
     use super::*;
 
-    /// The API server checks the fields and not the names that derive from them, which the operator refuses.
+    /// The case that the API server accepts and the operator refuses: only the operator checks derived names.
     const TOO_LONG_WITH_ITS_ENDING: &str = "a name of exactly 255 bytes";
 
     /// JSON without the characters that YAML reads as line breaks.

@@ -24,7 +24,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_kind_may_stand_before_the_name() {
+    fn name_may_have_a_kind_prefix() {
         for text in ["orders", "rp/orders", "retrypipelines/orders", "RetryPipeline.redrive.dev/orders"] {
             assert_eq!(pipeline(text).unwrap(), "orders");
         }

@@ -24,7 +24,7 @@ impl OutputFormat {
         if self == Self::Text {
             return print(text);
         }
-        // As YAML, unions would have tags.
+        // Converted to JSON first, because the YAML serializer writes enums as tags.
         match serde_json::to_value(resource) {
             Ok(value) => self.print(&value, text),
             Err(error) => fail(format!("the resource can't be written: {error}")),

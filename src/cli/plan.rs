@@ -54,7 +54,7 @@ Examples:
 JSON and YAML output have the apiVersion plan.redrive.dev/v1 and the fields
 outcome, pipelines, skipped and errors. Within v1, new releases only add fields.";
 
-/// The version of RabbitMQ that is planned for, unless the arguments name another or a broker.
+/// The RabbitMQ version to plan for, unless the arguments name another version or a broker.
 const DEFAULT_VERSION: &str = "4.3";
 
 #[derive(Debug, clap::Args)]
@@ -197,7 +197,8 @@ pub(super) fn run(arguments: PlanArguments) -> CommandOutcome {
     report.outcome.max(printed)
 }
 
-/// Prints a document of the whole topology, or the errors: its reader would silently load an incomplete one.
+/// Prints a document of the whole topology. If there are errors it prints only those, because a tool would silently
+/// load an incomplete document.
 fn print_whole(report: &PlanReport, document: fn(&PlanReport) -> serde_json::Value) -> CommandOutcome {
     let errors = report.errors.iter().map(ToString::to_string);
     let blocked = report.pipelines.iter().flat_map(|planned| &planned.plan.blocked).map(ToString::to_string);

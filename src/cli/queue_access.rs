@@ -60,7 +60,7 @@ pub(super) struct QueueAccess {
 pub(super) struct ChosenQueue {
     pub(super) queue: ReadableQueue,
     pub(super) broker: ReachedBroker,
-    /// The first Ctrl-C cancels it, so that the scan requeues its messages in their order.
+    /// Cancelled by the first Ctrl-C, so that the scan requeues its messages in order.
     pub(super) stop: CancellationToken,
     pub(super) pipeline: Option<RetryPipeline>,
 }
@@ -74,7 +74,7 @@ impl QueueArguments {
         check: impl FnOnce(&mut ReadableQueue) -> Result<(), String>,
     ) -> Result<(ReadableQueue, ReachedBroker, Option<RetryPipeline>), String> {
         if let Some(name) = &self.pipeline {
-            // With --broker, the name is often meant as that of a queue.
+            // With --broker, the user has often meant a queue name.
             let or_queue = |why: String| match access.is_given() || self.vhost.is_some() {
                 true => format!("{why}\nFor a queue without a pipeline, write --queue {}", clean(name)),
                 false => why,
@@ -174,7 +174,7 @@ impl ChosenQueue {
         Ok(Self { queue, broker, stop, pipeline })
     }
 
-    /// The error of a scan, with the place where the user can correct the connection.
+    /// Formats a scan error, and names the source of the connection settings so that the user can correct them.
     pub(super) fn explain(&self, error: &ScanError, access: &BrokerAccess) -> String {
         let text = self.broker.explain_scan(error, self.pipeline.is_some());
         match &self.pipeline {

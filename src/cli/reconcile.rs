@@ -1,4 +1,4 @@
-//! `redrive reconcile`: asks the operator to compare a pipeline with its broker at once.
+//! `redrive reconcile`: asks the operator to reconcile a pipeline immediately.
 
 use jiff::Timestamp;
 use kube::api::Patch;

@@ -299,7 +299,8 @@ impl ReplayArguments {
         screen
     }
 
-    /// Flags that scripts use keep their meaning, because a script inherits the terminal of its user.
+    /// Whether to plan, ask and follow interactively. Flags that scripts use turn this off, because a script inherits
+    /// its user's terminal.
     fn is_interactive(&self) -> bool {
         let is_scripted = self.watch
             || self.wait
@@ -360,7 +361,7 @@ fn show(manifest: &DlqReplay, output: OutputFormat) -> Ending {
 
 async fn create(arguments: &ReplayArguments, manifest: DlqReplay) -> Result<Ending, String> {
     let cluster = arguments.cluster.connect().await?;
-    // A script that asks for the resource reads the refusal from its status.
+    // A script that requests JSON or YAML reads the refusal from the resource's status.
     if arguments.output == OutputFormat::Text
         && let Some(error) = actions::create::why_invalid(&cluster, &manifest).await
     {

@@ -123,7 +123,7 @@ async fn serve(arguments: ReplayWorkerArguments) -> Result<WorkerEnd, String> {
         .transpose()
         .map_err(|error| format!("--plan can't be read: {error}"))?;
     stop.run_until_cancelled(await_network(&client)).await;
-    // The API server is asked only if its addresses are refused.
+    // Looks up the API server's addresses only if brokers must not use them.
     let refused = match arguments.allow_local_brokers {
         true => Vec::new(),
         false => api_server_addresses(&client).await,

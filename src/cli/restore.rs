@@ -172,8 +172,8 @@ fn print_warnings(checked: &CheckedExport, undeleted_lines: Option<&BTreeSet<u64
 }
 
 impl QueueRestore<'_> {
-    /// The messages that a reader holds don't count towards a length limit. When it requeues them into a queue that a
-    /// restore has filled, the broker drops the oldest.
+    /// Publishes while holding the queue's lock. Messages that a reader holds don't count towards a length limit, so
+    /// the broker would drop the oldest when the reader requeues them into a queue that the restore has filled.
     async fn publish_under_lock(
         &mut self,
         chosen: &ChosenQueue,

@@ -1,5 +1,5 @@
-//! Checks fields that exclude each other. The API server's rules refuse them, and
-//! `topology::validate` can't: its input no longer has these fields.
+//! Checks fields that exclude each other, as the CRD's validation rules do. `topology::validate` can't check them,
+//! because its input no longer has these fields.
 
 use crate::api::rules::{EDIT_NEEDS_QUEUE, EXTERNAL_DLQ, KEEP_ORIGINALS_NEEDS_QUEUE};
 use crate::api::{ChosenQueueType, Ownership, Retry, RetryMode, RetryPipelineSpec, Source, check_trace_url};

@@ -1,8 +1,8 @@
-//! Checks a resource against the schema of its definition, without an API server.
+//! Checks a resource against the schema of its CRD, without an API server.
 //!
-//! Unknown fields, which an API server prunes silently, are errors here: in a file
-//! they are nearly always typing errors. One pass finds all mistakes. The CEL rules
-//! are not run; `rules` and `topology::validate` check the same in Rust.
+//! Unknown fields, which an API server prunes silently, are errors here, because in a file they are nearly always
+//! typos. One pass finds all errors. The CEL rules are not run: `rules` and `topology::validate` implement them in
+//! Rust.
 
 use std::sync::LazyLock;
 
@@ -29,7 +29,7 @@ static SPEC: LazyLock<Value> = LazyLock::new(|| {
         .unwrap_or_default()
 });
 
-/// Checks a RetryPipeline's spec; drops what is null, as the API server does.
+/// Checks a RetryPipeline's spec. Null values are dropped first, as the API server does.
 pub(super) fn check_spec(spec: &mut Value) -> Vec<SchemaMismatch> {
     drop_nulls(spec);
     let mut check = SchemaCheck { path: vec![Segment::Key("spec".to_owned())], found: Vec::new() };
@@ -163,7 +163,7 @@ impl SchemaCheck {
     }
 }
 
-/// The sentence of a union's rule: such an object has exactly one member.
+/// The message of the validation rule that requires exactly one member of a union.
 fn union_rule(schema: &Value) -> Option<&str> {
     let rules = schema["x-kubernetes-validations"].as_array()?;
     rules
@@ -223,19 +223,19 @@ mod tests {
     }
 
     #[test]
-    fn a_minimal_spec_fits() {
+    fn minimal_spec_matches_the_schema() {
         assert_eq!(found(minimal()), Vec::<String>::new());
     }
 
     #[test]
-    fn null_counts_as_left_out() {
+    fn null_field_counts_as_absent() {
         let mut spec = minimal();
         spec["retry"] = json!({"mode": null, "delays": null});
         assert_eq!(found(spec), Vec::<String>::new());
     }
 
     #[test]
-    fn all_mistakes_are_found_at_once() {
+    fn all_schema_errors_are_reported_in_one_pass() {
         let mut spec = minimal();
         spec["source"]["queue"] = json!({"tpye": "quorum", "maxLength": 0, "groupSize": 3_000_000_000_i64});
         spec["retry"] = json!({"mode": "broker", "delays": ["5s", 7, "2w", "0s"]});
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_field_is_no_member_of_a_union() {
+    fn unknown_field_does_not_count_as_a_union_member() {
         let mut spec = minimal();
         spec["broker"]["vhost"] = json!("shop");
         assert_eq!(

@@ -12,7 +12,7 @@ pub(super) fn stop_on_signals(shutdown: CancellationToken) -> Result<(), String>
     tokio::spawn(async move {
         let mut is_requested = false;
         while let Some(kind) = signals.next().await {
-            // Both the shell and the kernel report a closed terminal.
+            // SIGHUP never counts as the second signal: both the shell and the kernel send it when a terminal closes.
             if kind != SignalKind::hangup() && std::mem::replace(&mut is_requested, true) {
                 tracing::warn!("received a second signal to stop: exiting without finishing running work");
                 std::process::exit(1);
@@ -45,7 +45,7 @@ fn stop_signals() -> Result<impl Stream<Item = SignalKind> + Unpin, String> {
         .collect::<Result<stream::SelectAll<_>, _>>()
 }
 
-/// SIGHUP is the lowest bit of the hexadecimal mask.
+/// Whether SIGHUP is ignored. It is the lowest bit of the hexadecimal `SigIgn` mask.
 fn ignores_hangup(process_status: &str) -> Option<bool> {
     let mask = process_status.lines().find(|line| line.starts_with("SigIgn:"))?;
     Some(mask.chars().last()?.to_digit(16)? & 1 == 1)

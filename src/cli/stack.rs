@@ -1,7 +1,8 @@
-//! Stacks that are large enough for any message.
+//! Thread stacks that are large enough for any message.
 //!
 //! A frame of 128 KiB can hold headers that are nested 26,000 levels deep, and lapin parses them recursively. One such
-//! dead letter would abort the process. lapin starts its threads with the default size, which only a variable sets.
+//! dead letter would abort the process. lapin starts its threads with the default stack size, which only an environment
+//! variable can change.
 
 use std::env;
 use std::os::unix::process::CommandExt as _;
@@ -9,19 +10,19 @@ use std::process::{Command, ExitCode};
 
 const VARIABLE: &str = "RUST_MIN_STACK";
 
-/// Address space for each thread. Only the pages that it uses take memory: about 50 MiB for such a message, and
-/// six times as much without optimisation.
+/// The stack size of each thread. Only used pages take memory: about 50 MiB for the most deeply nested message, and six
+/// times as much without optimisation.
 const BYTES: usize = if cfg!(debug_assertions) { 512 << 20 } else { 128 << 20 };
 
-/// Runs the program with large stacks. It first replaces the process to set the variable, because safe Rust
-/// has no other way.
+/// Runs `program` with large stacks. The process first re-executes itself with the variable set, because safe Rust has
+/// no other way to set it.
 pub(super) fn with_large_stacks(program: fn() -> ExitCode) -> ExitCode {
     if env::var(VARIABLE).ok().and_then(|size| size.parse().ok()) < Some(BYTES)
         && let Ok(path) = env::current_exe()
     {
         let mut arguments = env::args_os();
         let name = arguments.next().unwrap_or_default();
-        // If it returns, the program still works with all ordinary messages.
+        // If `exec` fails, the binary still handles all ordinary messages.
         let _ = Command::new(path).arg0(name).args(arguments).env(VARIABLE, BYTES.to_string()).exec();
     }
     match std::thread::Builder::new().stack_size(BYTES).spawn(program) {

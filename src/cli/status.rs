@@ -29,7 +29,7 @@ Examples:
   redrive status --broker amqp://ann@localhost/shop
   redrive status -n shop";
 
-/// The rows of a table on a terminal.
+/// The maximum number of table rows on a terminal.
 const MAX_ROWS: usize = 15;
 
 #[derive(Debug, clap::Args)]
@@ -67,7 +67,7 @@ async fn show(arguments: &StatusArguments) -> Result<CommandOutcome, String> {
         }
         _ if arguments.vhost.is_some() => Err("--vhost needs --broker".to_owned()),
         _ => {
-            // Refuses the other flags for a broker.
+            // Refuses broker flags that are given without --broker.
             arguments.broker.endpoint()?;
             pipelines::show(arguments).await
         }

@@ -8,7 +8,8 @@ use crate::topology::names::shell_word;
 /// The width of output for a terminal.
 pub(super) const TERMINAL_COLUMNS: usize = 100;
 
-/// A command that can be pasted into a shell: its beginning, and each flag with its value.
+/// A command that can be pasted into a shell. The first element is the command, and each further one is a flag with its
+/// value.
 #[derive(Clone)]
 pub(super) struct SuggestedCommand(Vec<String>);
 
@@ -31,7 +32,7 @@ impl SuggestedCommand {
         self
     }
 
-    /// Indented, and continued on further lines where it is too wide.
+    /// Formats the command indented, with continuation lines if it is too wide.
     pub(super) fn to_block(&self) -> String {
         let mut lines: Vec<String> = Vec::new();
         for part in &self.0 {

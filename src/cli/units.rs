@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// The RabbitMQ version that a change list without a broker is made for.
+/// The RabbitMQ version to plan for without a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Version {
     /// Major, minor, patch.
@@ -125,7 +125,7 @@ fn positive(text: &str) -> Option<f64> {
     text.trim().parse::<f64>().ok().filter(|number| number.is_finite() && *number > 0.0)
 }
 
-/// Bytes in the unit that leaves one to four digits.
+/// Formats bytes in the largest binary unit that gives a value of at least 1, such as `1.5 KiB`.
 pub(super) fn bytes(number: f64) -> String {
     const UNITS: [&str; 6] = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
     let mut number = number;
@@ -150,7 +150,7 @@ pub(super) fn count(number: f64) -> String {
     text
 }
 
-/// Milliseconds as the two largest units that matter, such as `12m35s`.
+/// Formats milliseconds with every non-zero unit, such as `12m35s`.
 pub(super) fn span(milliseconds: i64) -> String {
     const UNITS: [(i64, &str); 5] =
         [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1_000, "s"), (1, "ms")];
@@ -184,12 +184,12 @@ mod tests {
     #[case("4.3.1.2")]
     #[case("4.x")]
     #[case("")]
-    fn anything_else_is_no_version(#[case] text: &str) {
+    fn malformed_version_is_refused(#[case] text: &str) {
         assert!(text.parse::<Version>().is_err());
     }
 
     #[test]
-    fn rates_and_sizes_are_brought_to_one_unit() {
+    fn rates_and_sizes_are_converted_to_base_units() {
         assert_eq!("50/s".parse(), Ok(MessageRate(50.0)));
         assert_eq!("50".parse(), Ok(MessageRate(50.0)));
         assert_eq!("120/m".parse(), Ok(MessageRate(2.0)));
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_print_short() {
+    fn bytes_counts_and_durations_are_formatted_compactly() {
         assert_eq!(bytes(0.0), "0 B");
         assert_eq!(bytes(1536.0), "1.5 KiB");
         assert_eq!(count(1_234_567.2), "1,234,568");

@@ -1,4 +1,4 @@
-//! `redrive version`: the versions of this program and of the operators in the cluster.
+//! `redrive version`: the versions of this binary and of the operators in the cluster.
 
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::api::ListParams;
@@ -10,7 +10,7 @@ use super::cluster::{Cluster, answered};
 use super::output::OutputFormat;
 use crate::actions::cluster::Connected;
 
-/// As the chart labels its Deployment.
+/// The label selector for the chart's Deployment.
 pub(super) const SELECTOR: &str = "app.kubernetes.io/name=redrive";
 const VERSION: &str = "app.kubernetes.io/version";
 
@@ -28,7 +28,7 @@ pub(super) struct VersionArguments {
 struct Versions {
     client: &'static str,
     operators: Vec<Operator>,
-    /// Why the operators are not known.
+    /// The error that prevented listing the operators.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
 }

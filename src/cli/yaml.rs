@@ -1,6 +1,6 @@
-//! YAML as kubectl reads it, with `yes` for true and 010 for 8; a key that is given twice is an error.
+//! Parses YAML as kubectl does: `yes` is true, and 010 is 8. A duplicate key is an error.
 //!
-//! A document becomes JSON, which the schema check then walks, together with the line of every value in it.
+//! Each document becomes JSON for the schema check, together with the line number of every value.
 
 use std::fmt;
 
@@ -9,10 +9,11 @@ use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 use serde_saphyr::{Error, MessageFormatter as _, Options, Spanned, UserMessageFormatter};
 
-/// Values and documents of one file. It is limited by its size already.
+/// The parser's limit on the values and documents of one file. It is high because the file's size is already limited.
 const MOST_VALUES: usize = 16_000_000;
 
-/// What aliases may add to a document, and to a file beyond one value for each of its bytes.
+/// The maximum number of values that aliases may add to a document. A file may have this many values in addition to one
+/// for each of its bytes.
 const MOST_REPEATED: usize = 100_000;
 
 /// Why a document can't be read.
@@ -20,25 +21,22 @@ const MOST_REPEATED: usize = 100_000;
 pub(super) struct YamlError {
     /// The line, counted from 1.
     pub(super) line: Option<usize>,
-    /// What is wrong.
     pub(super) message: String,
 }
 
 /// A document that is not empty.
 #[derive(Debug)]
 pub(super) struct YamlDocument {
-    /// Which of its file, counted from 1.
+    /// The document's number in the file, starting at 1.
     pub(super) number: usize,
     /// Its content, with the lines of the values in it.
     pub(super) content: Result<(Value, Lines), YamlError>,
 }
 
-/// One step on the way to a value.
+/// One segment of the path to a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Segment {
-    /// Into a map.
     Key(String),
-    /// Into a list.
     Index(usize),
 }
 
@@ -55,7 +53,7 @@ pub(super) fn show(path: &[Segment]) -> String {
     text
 }
 
-/// Reads a path back from its text.
+/// Parses a path in the format of [`show`].
 pub(super) fn path(text: &str) -> Vec<Segment> {
     let mut path = Vec::new();
     for part in text.split('.') {
@@ -66,8 +64,8 @@ pub(super) fn path(text: &str) -> Vec<Segment> {
     path
 }
 
-/// The documents of a stream, without empty ones. The parser continues after one that is no YAML, but what follows may be a
-/// part of it.
+/// The non-empty documents of a stream. Stops at a syntax error: the parser would continue, but the text that follows
+/// may belong to the invalid document.
 pub(super) fn documents(text: &str) -> Vec<YamlDocument> {
     let mut bytes = text.as_bytes();
     let numbers = DocumentNumbers::new(text);
@@ -132,7 +130,7 @@ fn too_many_aliases(line: Option<usize>) -> YamlError {
     }
 }
 
-/// A long text counts as many values as would take the same memory.
+/// Counts the values in `value`. A long string counts as the number of values that would take the same memory.
 fn count_values(value: &Value) -> usize {
     const BYTES_PER_VALUE: usize = 128;
     1 + match value {
@@ -149,11 +147,11 @@ fn line_number(line: u64) -> usize {
     usize::try_from(line).unwrap_or(usize::MAX)
 }
 
-/// Which document a line belongs to: the parser leaves out empty ones.
+/// Maps lines to document numbers, because the parser skips empty documents.
 struct DocumentNumbers {
     /// The lines that separate documents.
     separators: Vec<usize>,
-    /// Whether the first document begins without one.
+    /// Whether the first document begins without a separator.
     is_first_bare: bool,
 }
 
@@ -175,7 +173,7 @@ impl DocumentNumbers {
     }
 }
 
-/// The line of a value, and of those in it.
+/// The line numbers of a value and of its nested values.
 #[derive(Debug)]
 pub(super) struct Lines {
     line: usize,
@@ -183,7 +181,7 @@ pub(super) struct Lines {
 }
 
 impl Lines {
-    /// The line of a value, or of the nearest value around it that exists.
+    /// The line of the value at `path`, or of its nearest existing ancestor.
     pub(super) fn of(&self, path: &[Segment]) -> Option<usize> {
         let mut here = self;
         for (index, segment) in path.iter().enumerate() {
@@ -297,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn documents_become_json_and_empty_ones_count() {
+    fn documents_become_json_and_numbering_includes_empty_documents() {
         assert_eq!(
             read("a: 1\nb: [yes, x, 1.5]\n---\n# nothing\n---\n- ~\n"),
             [(1, Ok(json!({"a": 1, "b": [true, "x", 1.5]}))), (3, Ok(json!([null])))]
@@ -306,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_what_kubectl_takes_them_for() {
+    fn scalars_are_parsed_as_kubectl_parses_them() {
         let text =
             "[y, yes, On, no, ~, 010, 0o14, 0x10, 1_000, 1e3, 1.0, .5, 1:30, 2024-01-01, 'yes', &a b, *a]";
         let wanted = json!([
@@ -333,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_yaml_ends_the_stream() {
+    fn syntax_error_ends_the_stream() {
         for (text, document, line) in
             [("a: 1\n\tb: 2\n", 1, 1), ("a: {b\n", 1, 1), ("a: 1\n---\n]\n---\nb: 2\n", 2, 3)]
         {
@@ -343,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_stands_twice_is_found_on_its_second_line() {
+    fn duplicate_key_is_reported_at_its_second_occurrence() {
         let (_, content) = read("a:\n  b: 1\n  c: 2\n  b: 1\n").remove(0);
         let error = content.unwrap_err();
         assert_eq!(error.line, Some(4));
@@ -367,13 +365,13 @@ mod tests {
     }
 
     #[test]
-    fn one_anchor_serves_a_long_list() {
+    fn many_aliases_of_one_small_anchor_are_accepted() {
         let text = format!("a: &a {{name: x}}\nb: [{}]\n", "*a, ".repeat(2_000));
         assert_eq!(read(&text).iter().map(|(_, content)| content.is_ok()).collect::<Vec<_>>(), [true]);
     }
 
     #[test]
-    fn a_path_reads_back_as_it_shows() {
+    fn path_survives_parsing_and_formatting() {
         for text in ["spec", "spec.retry.delays[2]", "a[0][1].b"] {
             assert_eq!(show(&path(text)), text);
         }
@@ -390,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_exist_is_looked_for_around_it() {
+    fn missing_path_gets_the_line_of_its_nearest_ancestor() {
         let lines = lines("spec:\n  map:\n    key: v\n");
         assert_eq!(lines.of(&path("spec.map.other")), Some(2));
         assert_eq!(lines.of(&path("nothing")), None);

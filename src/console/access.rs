@@ -24,11 +24,11 @@ const RESPONSE_HEADERS: [(&str, &str); 5] = [
     ("cache-control", "no-store"),
 ];
 
-/// The key of the start address, and the cookie that a browser gets for it.
+/// The one-time key in the start URL, and the cookie that a browser gets in exchange for it.
 pub(super) struct BrowserAccess {
     port: u16,
     key: Mutex<String>,
-    /// `NAME=VALUE`. The name has the port, because browsers send the cookies of a host to all its ports.
+    /// `NAME=VALUE`. The name includes the port, because browsers send a host's cookies to all its ports.
     cookie: String,
     announce: fn(&str, bool),
 }
@@ -40,7 +40,7 @@ impl BrowserAccess {
         Ok(Self { port, key: Mutex::new(key), cookie, announce })
     }
 
-    /// Replaces the key if it is the current one.
+    /// Returns whether `given` is the current key. If so, replaces the key and announces the new URL.
     fn use_key(&self, given: &str) -> bool {
         let mut key = self.key.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(next) = secret().ok().filter(|_| is_same_secret(&key, given)) else { return false };
@@ -110,7 +110,7 @@ fn secret() -> io::Result<String> {
     Ok(format!("{:032x}", u128::from_be_bytes(bytes)))
 }
 
-/// The time of a comparison of hashes reveals nothing about the secret.
+/// Compares hashes, so that the timing reveals nothing about the secret.
 fn is_same_secret(left: &str, right: &str) -> bool {
     Sha256::digest(left) == Sha256::digest(right)
 }
@@ -141,7 +141,7 @@ mod tests {
     #[case::other_local_page("GET", &[("sec-fetch-site", "same-site")], 403)]
     #[case::form_of_another_port("POST", &[("origin", "http://127.0.0.1:8001")], 403)]
     #[case::form_without_origin("POST", &[], 403)]
-    fn only_the_own_browser_is_admitted(
+    fn only_same_origin_requests_with_the_cookie_are_admitted(
         #[case] method: &str,
         #[case] headers: &[(&str, &str)],
         #[case] expected: u16,

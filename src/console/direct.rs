@@ -37,20 +37,20 @@ pub(super) enum ConsoleReplayStage {
 #[derive(Clone, Default)]
 pub(super) struct ConsoleReplayState {
     pub(super) stage: ConsoleReplayStage,
-    /// Why it has ended before it touched a message.
+    /// Why the replay ended before it touched any message.
     pub(super) refusal: Option<String>,
     /// One replay for each target.
     pub(super) parts: Vec<watch::Sender<DlqReplay>>,
     pub(super) warnings: Vec<String>,
     pub(super) new_exchanges: Vec<String>,
     pub(super) audit_file: Option<PathBuf>,
-    /// One for each part.
+    /// One archive for each part.
     pub(super) archives: Vec<PathBuf>,
     pub(super) examples: Option<Vec<EditExample>>,
 }
 
 pub(super) struct ConsoleReplay {
-    /// The address of its page. A restarted console never uses it for another replay.
+    /// The path of the replay's page. A restarted console never reuses it for another replay.
     pub(super) path: String,
     pub(super) vhost: String,
     /// `pipelineRef` names the queue.
@@ -105,7 +105,7 @@ impl ConsoleReplay {
         report(&format!("Audit records {}", audit.display()));
     }
 
-    /// An error means that no message was touched.
+    /// Plans, waits for the user's confirmation, and runs. An error means that no message was touched.
     async fn run(&self, source: &QueueSource, directory: &Path) -> Result<ReplayReason, String> {
         let (queue, broker) = source.open().await?;
         let direct = Box::pin(DirectReplay::plan(&queue, &broker, &self.request.spec, &self.cancel)).await;
@@ -153,7 +153,7 @@ impl ConsoleReplay {
                 continue;
             }
             let summary = Box::pin(direct.run(part, &audit_file, state.clone(), &self.cancel)).await;
-            // An early end outweighs failed messages.
+            // An early end is a worse result than failed messages.
             if summary.result != Completed
                 && matches!(worst, Completed | CompletedWithFailures | MessagesReturned)
             {
@@ -177,13 +177,13 @@ fn edit_flags(ReplayEdit { set_headers, remove_headers, patch, .. }: &ReplayEdit
 /// The command that restores an archive to a vhost and a queue.
 type RestoreCommand = Box<dyn Fn(&str, &str, &str) -> String + Send + Sync>;
 
-/// Exists only in a console that may write to its broker.
+/// The replays without a cluster. Exists only in a console that may write to its broker.
 pub(crate) struct ConsoleReplays {
     directory: PathBuf,
     pub(super) restore_command: RestoreCommand,
     /// Prints a line in the terminal.
     report: fn(&str),
-    /// The newest is the first.
+    /// Newest first.
     recent: Mutex<Vec<Arc<ConsoleReplay>>>,
 }
 
@@ -197,8 +197,8 @@ impl ConsoleReplays {
         self.recent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Starts the plan, and returns the address of its page. A form that is sent again gets the same address
-    /// while its replay is open.
+    /// Starts planning, and returns the path of the replay's page. A resubmitted form gets the same path while its
+    /// replay is open.
     pub(super) fn plan(
         &self,
         scans: Arc<Scans>,

@@ -25,13 +25,13 @@ struct EditReadKey {
     scope: Option<ReadScope>,
 }
 
-/// The newest is the first.
+/// The recent reads, newest first.
 #[derive(Default)]
 pub(super) struct EditReads(Mutex<Vec<(EditReadKey, EditRead)>>);
 
 impl EditReads {
-    /// No read starts after the replay has, because the first messages are then gone.
-    /// The team console reads through `granted`, the local console with the user's own access to the Secret.
+    /// Starts no read after the replay has started, because the first messages are then gone. The team console reads
+    /// through `granted`, and the local console with the user's own access to the Secret.
     pub(super) async fn of_replay(
         &self,
         scans: &Scans,

@@ -2,7 +2,7 @@
 
 use crate::actions::error::ActionError;
 
-/// `pages` renders it, with the next step for its kind.
+/// An error that `pages` renders, with a remedy that depends on its kind.
 #[derive(Debug)]
 pub(super) struct PageError(pub(super) ActionError);
 

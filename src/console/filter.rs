@@ -1,4 +1,4 @@
-//! The filter in a page's address: which rows it shows, and the `select` that replays them.
+//! The filter in a page's URL: the rows that it shows, and the `select` that replays them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,17 +33,17 @@ pub(super) struct ShownSelection {
     pub(super) example: Option<String>,
 }
 
-/// Empty fields filter nothing, because a form sends them all.
+/// The query parameters of a filter. An empty field does not filter, because a form sends all its fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct MessageFilter {
     /// `parking-lot` or `quarantine:CATEGORY`, instead of the dead-letter queue.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) from: String,
-    /// Ids of causes or variants, with commas between them.
+    /// Comma-separated ids of causes or variants.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) cause: String,
-    /// A part of any permitted field, in any case.
+    /// A substring of any permitted field, case-insensitive.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) text: String,
     /// Whether the text matches only as a whole word.
@@ -57,7 +57,7 @@ pub(super) struct MessageFilter {
     pub(super) header: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) id: String,
-    /// Fingerprints, with commas between them. Each matches one message, even if the queue has equal messages.
+    /// Comma-separated fingerprints. Each matches one message, even if the queue has identical messages.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) fingerprint: String,
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -67,13 +67,13 @@ pub(super) struct MessageFilter {
     /// The order of the causes.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) sort: String,
-    /// The first row of the causes.
+    /// The offset of the first cause that is shown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) cause_start: Option<usize>,
     /// [`NEWEST_FIRST`] reverses the list of messages.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(super) order: String,
-    /// The first row of the messages.
+    /// The offset of the first message that is shown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) start: Option<usize>,
     /// For a new replay or an export: the scan that the page has shown.
@@ -91,13 +91,13 @@ pub(super) struct MessageFilter {
 }
 
 impl MessageFilter {
-    /// The address of a page with this filter.
+    /// The URL of the page at `path` with this filter.
     pub(super) fn address(&self, path: &str) -> String {
         let query = serde_urlencoded::to_string(self).unwrap_or_default();
         if query.is_empty() { path.to_owned() } else { format!("{path}?{query}") }
     }
 
-    /// All messages of the same queue.
+    /// A filter that matches all messages of the same queue.
     pub(super) fn cleared(&self) -> Self {
         Self { from: self.from.clone(), ..Self::default() }
     }
@@ -136,7 +136,7 @@ impl MessageFilter {
         }
     }
 
-    /// All fields except the text.
+    /// The selection for all filter fields except the text.
     fn criteria(&self) -> Result<Selection, String> {
         let given = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());
         let age = |text| {
@@ -220,7 +220,8 @@ impl MessageFilter {
         Ok(index.rows.iter().enumerate().filter(is_match).collect())
     }
 
-    /// A fingerprint would claim a message of an unknown work queue for this pipeline, so the user has to name it.
+    /// The matching rows that may be selected. A message of an unknown work queue needs an explicit id or fingerprint,
+    /// because selecting it claims it for this pipeline.
     fn selectable_rows<'a>(
         &self,
         index: &'a MessageIndex,
@@ -231,8 +232,8 @@ impl MessageFilter {
         Ok(rows.filter(|row| is_named || !row.has_unknown_queue).collect())
     }
 
-    /// Selects the matching rows by their fingerprints. Too many rows for that are selected by the filter and the
-    /// period of their failures.
+    /// Selects the matching rows by fingerprint. If there are too many, it selects by the filter and the period of
+    /// their failures.
     pub(super) fn selection(
         &self,
         index: Option<&MessageIndex>,
@@ -271,7 +272,8 @@ impl MessageFilter {
         Ok(ShownSelection { select, count: Some(rows.len()), example: Some(first.error.to_string()) })
     }
 
-    /// The flags of a command with this filter, or else with its selection. `None` if they are too many to read.
+    /// The command flags for this filter, or for `select` if flags can't express the filter. `None` if there are more
+    /// than `MAX_FLAGS` fingerprints.
     pub(super) fn flags(&self, select: &Selection) -> Option<String> {
         let is_equivalent = |criteria: &Selection| {
             !self.has_text()
@@ -284,7 +286,7 @@ impl MessageFilter {
     }
 }
 
-/// The causes of the rows, unless other candidates have them too.
+/// The causes of `rows`, if selecting these causes matches no other candidate.
 fn whole_causes(rows: &[&MessageRow], candidates: &[&MessageRow]) -> Option<Vec<String>> {
     let causes: BTreeSet<&str> = rows.iter().map(|row| &*row.cause).collect();
     let selected = candidates.iter().filter(|row| causes.contains(&*row.cause)).count();
@@ -305,7 +307,8 @@ fn within_period(select: &Selection, rows: &[&MessageRow]) -> Option<Selection> 
     })
 }
 
-/// The flags of `redrive replay` for the fields that the form can set. `None` if they are too many to read.
+/// The flags of `redrive replay` for the fields that the form can set. `None` if there are more than `MAX_FLAGS`
+/// fingerprints.
 pub(super) fn replay_flags(spec: &DlqReplaySpec) -> Option<String> {
     let select = Some(spec.select.clone().unwrap_or_default())
         .filter(|select| select.fingerprints.len() <= MAX_FLAGS)?;
@@ -396,7 +399,7 @@ mod tests {
         index
     }
 
-    /// Has too many copies of the last row for their fingerprints.
+    /// An index with more copies of the last row than a selection can list by fingerprint.
     fn large_index() -> MessageIndex {
         let mut index = index();
         index.rows.extend(vec![index.rows[4].clone(); MAX_SELECTED_FINGERPRINTS]);

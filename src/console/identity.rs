@@ -1,4 +1,4 @@
-//! The cluster or broker and the user, which every page names.
+//! The cluster or broker and the user, which every page displays.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use super::team::TeamUser;
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 tokio::task_local! {
-    /// Set for each request, because the page of an error has no access to the console's state.
+    /// Set for each request, because an error page has no access to the console's state.
     pub(super) static IDENTITY: ConsoleIdentity;
 }
 

@@ -1,4 +1,4 @@
-//! The messages of one scan, in bounded memory. It contains only what the queue's rules permit to show.
+//! The messages of one scan, in bounded memory. It contains only the data that the queue's rules allow to be shown.
 
 mod details;
 mod records;
@@ -25,19 +25,19 @@ use crate::replay::statistics::MessageStatistics;
 use crate::replay::{body, failure, origin};
 
 const MAX_ROWS: usize = 100_000;
-/// The memory for the rows of an index, with their causes and variants.
+/// The memory limit for the rows of an index, including their causes and variants.
 const MAX_ROW_BYTES: usize = 48 << 20;
-/// The memory for the compressed bodies, searchable fields and details.
+/// The memory limit for the compressed bodies, searchable fields and details.
 const MAX_CONTENT_BYTES: usize = 88 << 20;
-/// From this size of the contents, only the shown part of a body is kept.
+/// Once the contents reach this size, only the shown part of each further body is kept.
 const LARGE_CONTENT_BYTES: usize = 16 << 20;
-/// The longest header value that a row has, in bytes.
+/// The maximum length of a header value in a row, in bytes.
 pub(super) const MAX_HEADER_BYTES: usize = 255;
 /// The memory that the allocator and the reference counts add to a string.
 const STRING_OVERHEAD: usize = 24;
 const MAX_RECENT_STRINGS: usize = 4_096;
 
-/// What lists show of a message, and what filters compare.
+/// The fields of a message that lists show and filters compare.
 #[derive(Clone, Debug)]
 pub(super) struct MessageRow {
     pub(super) fingerprint: Fingerprint,
@@ -47,7 +47,7 @@ pub(super) struct MessageRow {
     pub(super) routing_key: Arc<str>,
     /// The error type or the reason, and the error message after a colon.
     pub(super) error: Arc<str>,
-    /// When it has failed, in seconds since 1970.
+    /// The time of the failure, in seconds since 1970.
     pub(super) time: Option<u64>,
     pub(super) attempts: Option<u64>,
     pub(super) has_unknown_queue: bool,
@@ -58,13 +58,14 @@ pub(super) struct MessageRow {
 }
 
 impl MessageRow {
-    /// `ids` are those of causes or variants, with commas between them.
+    /// `ids` is a comma-separated list of cause or variant ids.
     pub(super) fn has_cause(&self, ids: &str) -> bool {
         ids.split(',').any(|id| *id == *self.cause || *id == *self.variant)
     }
 }
 
-/// The counters can take many times the memory of their results, so only a running scan has them.
+/// The statistics of a scan. Counters can take many times the memory of their results, so only a running scan keeps
+/// them.
 enum IndexStatistics {
     Counting(Box<MessageStatistics>, BodyStatistics),
     Finished(Vec<CauseSummary>, HashMap<Arc<str>, Vec<TraitCount>>),
@@ -76,21 +77,21 @@ pub(super) struct MessageIndex {
     pub(super) rows: Vec<MessageRow>,
     /// The messages that were read, including those without a row.
     pub(super) read: u64,
-    /// Messages that belong to other users of the queue.
+    /// Messages that belong to other work queues that share this queue.
     pub(super) of_other_queues: u64,
     /// Whether the scan has ended, and each of the pipeline's messages has a row.
     pub(super) is_complete: bool,
     pub(super) redelivery_warning: Option<String>,
     pub(super) gaps: SearchGaps,
-    /// Whether it has each body as an expression reads it, so that a trait's expression selects the same rows.
+    /// Whether every body is stored as an expression reads it, so that a trait's expression selects the same rows.
     pub(super) has_exact_bodies: bool,
-    /// A further limit of its memory. Contents end at five eighths of it and rows at seven, which leaves room for the
-    /// last message and the statistics.
+    /// An additional memory limit for the index. It stops storing contents at five eighths of it and rows at seven
+    /// eighths, which leaves room for the last message and the statistics.
     pub(super) max_bytes: usize,
     statistics: IndexStatistics,
     causes: HashMap<Arc<str>, Cause>,
     variants: HashMap<Arc<str>, CauseVariant>,
-    /// Rows share equal strings.
+    /// Interned strings, so that rows share equal values.
     recent_strings: HashSet<Arc<str>>,
     row_bytes: usize,
     bodies: CompressedRecords,
@@ -339,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn an_index_has_nothing_that_the_pipeline_does_not_permit() {
+    fn index_omits_hidden_headers_and_bodies() {
         let queue =
             ReadableQueue { headers: Some(vec!["tenant".to_owned()]), allows_bodies: false, ..any_queue() };
         let mut index = MessageIndex::new(queue, 0);
@@ -372,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_index_only_counts() {
+    fn full_index_counts_messages_without_adding_rows() {
         let mut index = MessageIndex { row_bytes: MAX_ROW_BYTES - 1, ..MessageIndex::new(any_queue(), 0) };
         (0..3).for_each(|number| index.add(message(number, &[], b"")));
         assert_eq!((index.rows.len(), index.read), (1, 3));

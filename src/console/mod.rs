@@ -36,8 +36,8 @@ use self::state::Console;
 pub(crate) use self::state::ConsoleSource;
 use crate::actions::error::ActionError;
 
-/// Serves until `stop`, and returns when its scans and replays have requeued their messages. `announce` gets each
-/// address with a new key, and whether it is the first.
+/// Serves until `stop`, and returns once its scans and replays have requeued their messages. `announce` receives each
+/// URL with a new key, and whether it is the first URL.
 pub(crate) async fn serve(
     listener: TcpListener,
     source: ConsoleSource,

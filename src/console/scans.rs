@@ -26,19 +26,19 @@ use crate::broker::replay::scanner::MessageVisitor;
 use crate::replay::coverage::ReadCoverage;
 use crate::replay::message::Message;
 
-/// The maximum number of messages that a scan reads. It reads more than an index takes, because a partial read can
-/// reorder a quorum queue.
+/// The maximum number of messages that a scan reads. It exceeds what an index holds, because a partial read can reorder
+/// a quorum queue.
 const SCAN_LIMIT: u64 = 1_000_000;
-/// The memory of the earlier scans that is kept when a queue is read.
+/// The maximum memory that earlier scans keep when the local console reads a queue.
 const MAX_KEPT_BYTES: usize = 16 << 20;
 const MAX_SCANS: usize = 64;
-/// The parallel scans of the team console, and its parallel exports and previews of edits.
+/// The team console's maximum number of parallel scans, and separately of parallel exports and edit previews.
 const TEAM_READS: usize = 2;
-/// The time without a request after which no page counts as showing a scan.
+/// The time without a request after which a scan counts as idle.
 const IDLE_AFTER: SignedDuration = SignedDuration::from_mins(5);
-/// The time after which a page repeats a scan that has failed before it has read a message.
+/// The delay before a page retries a scan that failed before it read any message.
 const RETRY_DELAY: SignedDuration = SignedDuration::from_secs(30);
-/// The age at which a page reads the depths and the replays again.
+/// The minimum interval between two reads of the queue depths and the replays.
 const CHECK_INTERVAL: SignedDuration = SignedDuration::from_secs(3);
 /// How long a page waits for that check.
 const CHECK_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(1);
@@ -60,7 +60,8 @@ pub(super) enum QueueChange {
 }
 
 impl QueueChange {
-    /// An open replay comes first, because it prevents or outdates a new scan.
+    /// The change that a replay has caused since the scan. An open replay takes precedence, because it prevents or
+    /// outdates a new scan.
     fn by_replays(replays: &[DlqReplay], scanned: Timestamp) -> Option<Self> {
         let is_active = |replay: &&DlqReplay| {
             let checkpoint = replay.progress().and_then(|progress| progress.last_checkpoint.as_ref());
@@ -120,7 +121,7 @@ impl QueueSource {
         }
     }
 
-    /// Whether a scan of one is a scan of the other. An edit of a pipeline can change what may be shown.
+    /// Whether both sources can share a scan. An edit of a pipeline can change what may be shown.
     fn is_same(&self, other: &Self) -> bool {
         let version =
             |pipeline: &RetryPipeline| (pipeline.metadata.uid.clone(), pipeline.metadata.generation);
@@ -167,23 +168,23 @@ pub(super) struct ScanProgress {
     pub(super) in_queue: u64,
     /// Unknown until the scan has succeeded.
     pub(super) coverage: ReadCoverage,
-    /// Whether it reads without the lock of replays.
+    /// Whether the scan reads without the queue's lock.
     pub(super) is_unlocked: bool,
-    /// `None` while it runs.
+    /// `None` while the scan runs.
     pub(super) result: Option<Result<(), String>>,
     /// The messages in the pipeline's queues, including those that a reader holds; empty if the broker doesn't answer.
     pub(super) depths: BTreeMap<String, i64>,
     pub(super) change: Option<QueueChange>,
     pub(super) next: Option<NextScan>,
-    /// The scan that pages show until this one reads. A replay can prevent that for hours.
+    /// The scan that pages show until this one starts reading, which a replay can delay for hours.
     previous: Option<Arc<QueueScan>>,
     is_outdated: bool,
     /// The team console does not repeat the scan before this time.
     not_before: Option<Timestamp>,
-    /// When a page has last requested it.
+    /// When a page last requested the scan.
     used: Option<Timestamp>,
     checked: Option<Timestamp>,
-    /// When a page repeats the failed scan. Without it only the user does.
+    /// When a page retries the failed scan. If `None`, only the user can retry it.
     retry: Option<Timestamp>,
     broker: Option<Arc<ReachedBroker>>,
 }
@@ -215,7 +216,8 @@ impl ScanProgress {
         (before != now).then_some(QueueChange::Depth { before, now })
     }
 
-    /// Arrivals replace only an empty scan, so that a list does not change while the user chooses from it.
+    /// Whether to scan again. New messages trigger this only for an empty scan, so that a list does not change while
+    /// the user selects from it.
     fn needs_repeat(&self, now: Timestamp) -> bool {
         self.is_outdated
             || self.retry.is_some_and(|retry| retry <= now)
@@ -268,13 +270,13 @@ impl QueueScan {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Part of the addresses of actions, so that an old address never selects other messages.
+    /// The id that action URLs include, so that an old URL never selects the messages of another scan.
     pub(super) fn id(&self) -> i64 {
         self.started.as_millisecond()
     }
 
-    /// Reads the depths and the replays, unless they are recent. A slow answer serves later pages.
-    /// `source` is that of the request, because the user who has started the scan may have lost their rights.
+    /// Reads the depths and the replays, unless they are recent. A response that arrives too late is used by later
+    /// pages. `source` is the current request's, because the user who started the scan may have lost their permissions.
     pub(super) async fn check_for_changes(self: &Arc<Self>, source: QueueSource) {
         let (scan, now) = (self.clone(), Timestamp::now());
         let broker = {
@@ -315,7 +317,7 @@ impl QueueScan {
         Some(join_all(reads).await.into_iter().flatten().collect())
     }
 
-    /// Without `is_requested` it does not read a queue if that has a side effect.
+    /// Reads the queue. If reading has a side effect, it does so only if the user has requested it.
     async fn read(self: &Arc<Self>, is_requested: bool, scans: &Scans) -> Result<(), String> {
         let (mut queue, broker) =
             scans.stop.run_until_cancelled(self.source.open()).await.ok_or("the console has stopped")??;
@@ -386,15 +388,16 @@ impl MessageVisitor for Arc<QueueScan> {
 
 /// The scans of the queues that were shown last.
 pub(super) struct Scans {
-    /// The one that a page has used last is the first.
+    /// Most recently used first.
     recent: Mutex<Vec<Arc<QueueScan>>>,
     /// The local console reads one queue at a time.
     turn: Semaphore,
-    /// For exports and previews of edits, so that a slow download delays no scan of another queue.
+    /// The permits for exports and edit previews. They are separate, so that a slow download delays no scan of another
+    /// queue.
     pub(super) other_turns: Arc<Semaphore>,
     /// `None` in the local console.
     limits: Option<ScanLimits>,
-    /// A read must not be dropped with its request, because that reorders the queue.
+    /// Reads run as tracked tasks, because dropping one with its request would reorder the queue.
     pub(super) reads: TaskTracker,
     pub(super) stop: CancellationToken,
 }
@@ -419,7 +422,7 @@ impl Scans {
     }
 
     /// The last scan of a queue. A new one starts if the user requests it, if a replay has ended since, if an empty
-    /// queue has got messages, or some time after a failure. A refused user gets a failed scan that is not shared.
+    /// queue has received messages, or some time after a failure. A refused user gets a failed scan that is not shared.
     pub(super) fn current(self: &Arc<Self>, source: &QueueSource, is_requested: bool) -> Arc<QueueScan> {
         if let Some(why) = source.access().refusal() {
             let scan = QueueScan::new(source.clone(), Timestamp::now(), None);
@@ -429,7 +432,7 @@ impl Scans {
         let (mut recent, now) = (self.lock(), Timestamp::now());
         let is_current = |scan: &Arc<QueueScan>| {
             let progress = scan.progress();
-            // The team console runs for weeks, and the link of an alert must not show the last incident.
+            // The team console runs for weeks, and a link in an alert must not show the scan of the previous incident.
             let is_abandoned = self.limits.is_some() && progress.is_idle(now);
             let is_due = progress.needs_repeat(now) || is_abandoned;
             progress.result.is_none()
@@ -487,7 +490,8 @@ impl Scans {
         scan.progress().index = Some(index);
     }
 
-    /// The pages of a dropped index don't read their queue again, or two of them would take turns for ever.
+    /// Drops the indexes beyond `MAX_KEPT_BYTES`. Their pages don't rescan automatically, or two pages would keep
+    /// evicting each other's index.
     fn free_memory(recent: &[Arc<QueueScan>]) {
         let mut bytes = 0;
         for scan in recent.iter().map(QueueScan::shown) {
@@ -551,7 +555,7 @@ mod tests {
     #[case(7, Some(30), Some(QueueChange::Depth { before: 7, now: 30 }), false)]
     #[case(0, Some(30), Some(QueueChange::Depth { before: 0, now: 30 }), true)]
     #[case(7, None, Some(QueueChange::Unknown), false)]
-    fn scan_with_another_depth_is_marked_and_repeated_if_empty(
+    fn depth_change_is_reported_and_repeats_only_an_empty_scan(
         #[case] in_queue: u64,
         #[case] depth: Option<i64>,
         #[case] change: Option<QueueChange>,

@@ -17,12 +17,12 @@ use tokio_util::sync::CancellationToken;
 use tower::Service as _;
 
 const MAX_CONNECTIONS: usize = 512;
-/// Also the maximum size of a request's address and headers.
+/// The buffer size of a connection, which also limits a request's URL and headers.
 const MAX_BUFFER_BYTES: usize = 64 << 10;
 /// How long open requests can take after the signal to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// An extension of each request. It is raised if the connection's latest request has a session.
+/// A request extension that gives a connection priority if its latest request has a session.
 #[derive(Clone, Default)]
 pub(super) struct ConnectionPriority(Arc<AtomicBool>);
 
@@ -32,8 +32,8 @@ impl ConnectionPriority {
     }
 }
 
-/// At the limit, a new connection replaces the oldest one of the lowest priority. Refusing it instead would let idle
-/// connections lock out users and probes.
+/// Accepts connections until `stop`. At the limit, a new connection replaces the oldest one of the lowest priority,
+/// because refusing it would let idle connections lock out users and probes.
 pub(super) async fn serve(mut listener: TcpListener, router: Router, stop: &CancellationToken) {
     let mut open: Vec<(JoinHandle<()>, ConnectionPriority)> = Vec::new();
     while let Some((stream, _)) = stop.run_until_cancelled(Listener::accept(&mut listener)).await {

@@ -33,7 +33,7 @@ pub(crate) struct TeamSettings {
     pub(crate) approvals: ApprovalSettings,
     #[serde(default)]
     pub(crate) allow_local_brokers: bool,
-    /// For all kept scans together.
+    /// The memory limit for all cached scans together.
     #[serde(default = "number::<256>", rename = "scanMemoryMiB")]
     pub(crate) scan_memory_mib: u64,
     #[serde(default = "number::<30>")]
@@ -48,7 +48,7 @@ pub(crate) struct OidcSettings {
     pub(crate) client_secret_file: PathBuf,
     /// Replaces the system's certificate authorities.
     pub(crate) ca_file: Option<PathBuf>,
-    /// If empty, they follow from the provider's metadata.
+    /// If empty, the scopes are derived from the provider's metadata.
     #[serde(default)]
     pub(crate) scopes: Vec<String>,
     #[serde(default = "default_username_claim")]
@@ -68,7 +68,7 @@ pub(crate) struct ApprovalSettings {
 /// How the names in the console correspond to those in the cluster.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
 pub(crate) enum ApprovalNames {
-    /// Not stated, so the console offers no approval.
+    /// Not configured, so the console offers no approval.
     #[default]
     #[serde(rename = "")]
     Unset,

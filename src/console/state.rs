@@ -50,7 +50,8 @@ pub(crate) enum ConsoleSource {
 }
 
 impl ConsoleSource {
-    /// `client` has the console's own account. No broker may have an address of the `api_servers`.
+    /// `client` uses the console's own service account. Connections to brokers at the addresses in `api_servers` are
+    /// refused.
     pub(crate) fn team(client: kube::Client, api_servers: Vec<IpAddr>, settings: &TeamSettings) -> Self {
         Self::Team(Arc::new(TeamCluster::new(client, api_servers, settings)))
     }
@@ -69,7 +70,7 @@ pub(super) struct ShownQueue {
     /// The namespace and the pipeline, or the vhost and the queue.
     pub(super) scope: String,
     pub(super) name: String,
-    /// The address of its page, without a query.
+    /// The path of the queue's page, without a query.
     pub(super) path: String,
     pub(super) source: QueueSource,
     pub(super) trace_url: Option<TraceUrl>,
@@ -119,14 +120,14 @@ impl Console {
         format!("{}/{scope}/{name}", self.queue_prefix())
     }
 
-    /// The cluster with the user's rights, for a resource whose namespace and name come from an address.
+    /// The cluster with the user's permissions, for a resource whose namespace and name come from a URL.
     pub(super) fn cluster_for(&self, namespace: &str, name: &str) -> Result<Connected, PageError> {
         let client = match &self.source {
             ConsoleSource::Cluster { cluster, .. } => cluster.client.clone(),
             ConsoleSource::Team(_) => TeamUser::current()?.client,
             ConsoleSource::Broker { .. } => return Err(no_cluster()),
         };
-        // Both become part of the path of a call.
+        // Both become part of the path of an API request.
         let is_name = |text: &str| {
             text.starts_with(|letter: char| letter.is_ascii_alphanumeric())
                 && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte))

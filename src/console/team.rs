@@ -18,7 +18,7 @@ use crate::broker::AddressGuard;
 
 pub(crate) struct TeamCluster {
     pub(super) name: String,
-    /// Where lists are read for a user who may list neither the whole cluster nor its namespaces.
+    /// The namespaces to list for a user who may list neither cluster-wide nor the namespaces themselves.
     pub(super) namespaces: BTreeSet<String>,
     pub(super) names: ApprovalNames,
     pub(super) limits: ScanLimits,

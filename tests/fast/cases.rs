@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// What names tests.
+/// The pages that refer to tests by name.
 const PAGES: [&str; 4] =
     ["tests/cases/README.md", "tests/failure-modes.md", "tests/threats.md", "tests/broker-facts.md"];
 
@@ -16,14 +16,14 @@ fn read(below: &str) -> String {
     fs::read_to_string(root().join(below)).unwrap_or_else(|error| panic!("{below}: {error}"))
 }
 
-/// What stands between backticks and looks like `file.rs: function`.
+/// The test references in a text: code spans of the form `file.rs: function`.
 fn tests_in(text: &str) -> Vec<(String, String)> {
     let quoted = text.split('`').skip(1).step_by(2);
     let named = quoted.filter_map(|quoted| quoted.split_once(".rs: "));
     named.map(|(file, name)| (format!("{file}.rs"), name.to_owned())).collect()
 }
 
-/// Whether the function stands in the text behind an attribute that makes it a test.
+/// Whether the source defines this function with a test attribute.
 fn is_test(source: &str, name: &str) -> bool {
     let Some(start) = source.find(&format!("fn {name}(")) else { return false };
     let before = &source[..start];
@@ -40,7 +40,7 @@ fn rows_with<'a>(page: &'a str, column: &str) -> Vec<&'a str> {
 }
 
 #[test]
-fn every_failure_and_threat_of_the_manual_has_a_row_with_its_tests() {
+fn every_documented_failure_and_threat_has_a_row_in_the_test_tables() {
     let pages = [
         ("docs/operate/failure-modes.md", "failure", "tests/failure-modes.md"),
         ("docs/security.md", "threat", "tests/threats.md"),

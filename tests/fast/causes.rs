@@ -1,4 +1,4 @@
-//! Causes: what libraries write, which messages form a group, and the ids of groups.
+//! Causes: the error headers that libraries write, the grouping of messages, and the group ids.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -73,7 +73,7 @@ fn libraries_report_the_same_cause(#[case] headers: Value) {
     "a.B: x\n\tat a.B(B.java:1)\nCaused by: StockException: 1 ---> 2",
     Some("StockException")
 )]
-fn no_word_of_an_error_text_becomes_its_type(
+fn error_message_text_is_never_taken_for_the_error_type(
     #[case] header: &str,
     #[case] text: &str,
     #[case] expected: Option<&str>,
@@ -98,7 +98,7 @@ fn a_replayed_message_can_have_a_new_cause(
 }
 
 #[test]
-fn an_error_is_read_from_an_envelope_and_without_a_type() {
+fn error_is_read_from_an_easynetq_envelope_and_from_a_message_header_alone() {
     let mut envelope =
         Message { body: json!({"Exception": DOTNET}).to_string().into(), ..Message::default() };
     envelope.properties.kind = Some("EasyNetQ.SystemMessages.Error, EasyNetQ".to_owned());
@@ -185,7 +185,7 @@ fn real_errors_of_four_languages_form_about_one_group_for_each_cause() {
 }
 
 #[test]
-fn a_large_cause_is_found_among_more_causes_than_are_counted() {
+fn largest_cause_is_found_when_causes_exceed_the_counter_limit() {
     let mut statistics = MessageStatistics::new(PipelineQueues::default(), &["tenant".to_owned()], 0);
     for number in 0..9_000 {
         let headers = match number % 3 {

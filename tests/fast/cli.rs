@@ -1,6 +1,6 @@
-//! The command as users run it, without a broker: what it prints and how it ends.
+//! The output and exit codes of the binary, without a broker.
 //!
-//! `UPDATE_GOLDEN=1` writes the expected texts below `tests/golden/cli` again.
+//! `UPDATE_GOLDEN=1` rewrites the golden files in `tests/golden/cli`.
 
 use crate::command;
 
@@ -14,7 +14,7 @@ use crate::cli_input::with;
 use crate::command::{Ended, feed};
 
 pub(crate) fn redrive_with(arguments: &[&str], input: &[u8], variables: &[(&str, &str)]) -> Ended {
-    // The kubeconfig of whoever runs the tests changes nothing.
+    // Isolates the test from the developer's kubeconfig.
     let mut command = command::redrive(arguments);
     feed(command.env("KUBECONFIG", "no-kubeconfig").envs(variables.iter().copied()), input).into()
 }
@@ -56,7 +56,7 @@ fn an_example_is_planned_offline(#[case] example: &str) {
 }
 
 #[test]
-fn every_example_is_among_those() {
+fn every_pipeline_example_has_a_test_case() {
     let mut names: Vec<String> = fs::read_dir("examples")
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -83,7 +83,7 @@ fn every_example_is_among_those() {
 }
 
 #[test]
-fn an_older_broker_has_another_limit_and_other_warnings() {
+fn plan_for_rabbitmq_4_0_has_its_own_delivery_limit_and_warnings() {
     let ended = redrive_with(&["plan", "-f", "-", "--rabbitmq", "4.0"], with("").as_bytes(), &[]);
     assert_eq!(ended.code, 0);
     assert!(!ended.out.contains("~ policy"), "20 is the broker's default: {}", ended.out);
@@ -104,13 +104,13 @@ fn an_older_broker_has_another_limit_and_other_warnings() {
      routes failed messages: upgrade it to 3.13.7 or newer, or use an existing dead-letter queue with \
      deadLetter.ownership External"
 )]
-fn a_broker_that_can_not_take_it_is_an_error(#[case] file: &str, #[case] version: &str, #[case] why: &str) {
+fn unsupported_broker_version_is_an_error(#[case] file: &str, #[case] version: &str, #[case] why: &str) {
     let ended = redrive(&["plan", "-f", file, "--rabbitmq", version]);
     assert_eq!((ended.code, ended.err), (1, format!("error: {why}\n")));
 }
 
 #[test]
-fn a_plan_without_retry_queues_says_so() {
+fn plan_reports_that_there_are_no_retry_queues() {
     let manifest = "apiVersion: redrive.dev/v1alpha1\nkind: RetryPipeline\nmetadata: {name: jobs}\nspec:\n  \
         broker: {secretRef: {name: rabbit}}\n  source: {queue: {name: jobs}}\n  \
         retry: {mode: Application, delays: []}\n";
@@ -236,7 +236,7 @@ fn two_pipelines_can_not_declare_the_same_queue() {
 #[case(&["status", "--broker", "http://u:p@host", "-n", "shop"], "remove -n")]
 #[case(&["pause"], "Usage: redrive suspend")]
 #[case(&["launch"], "unrecognized subcommand")]
-fn wrong_arguments_end_with_1_and_say_what_to_write(#[case] arguments: &[&str], #[case] wanted: &str) {
+fn invalid_arguments_exit_with_1_and_name_the_fix(#[case] arguments: &[&str], #[case] wanted: &str) {
     let ended = redrive(arguments);
     assert_eq!(ended.code, 1);
     assert!(ended.err.contains(wanted), "{}", ended.err);
@@ -244,7 +244,7 @@ fn wrong_arguments_end_with_1_and_say_what_to_write(#[case] arguments: &[&str], 
 }
 
 #[test]
-fn the_definitions_are_those_in_crds() {
+fn crds_command_prints_and_writes_the_files_in_crds() {
     let mut files: Vec<_> = fs::read_dir("crds").unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
     let texts: Vec<String> = files.iter().map(|file| fs::read_to_string(file).unwrap()).collect();
@@ -260,7 +260,7 @@ fn the_definitions_are_those_in_crds() {
 }
 
 #[test]
-fn the_operator_says_why_it_can_not_start() {
+fn operator_reports_a_missing_kubeconfig() {
     let nowhere = [("KUBECONFIG", "/nowhere/config"), ("HOME", "/nowhere")];
     let mut operator = command::redrive(&["controller"]);
     let ended = Ended::from(feed(operator.envs(nowhere).env_remove("KUBERNETES_SERVICE_HOST"), ""));
@@ -275,7 +275,7 @@ fn the_operator_says_why_it_can_not_start() {
 #[case("Shared", "quorum", "The application may declare", true)]
 #[case("External", "classic", "The application must declare", true)]
 #[case("Managed", "quorum", "Switch off the framework's declaration", false)]
-fn the_code_for_a_client_follows_the_pipeline(
+fn client_code_matches_the_pipeline_ownership_and_queue_type(
     #[case] ownership: &str,
     #[case] queue_type: &str,
     #[case] advice: &str,

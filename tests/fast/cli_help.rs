@@ -1,4 +1,4 @@
-//! Help texts, and what a shell completes.
+//! Help texts and shell completion.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -71,16 +71,16 @@ fn help_errors_and_logs_have_no_colour_codes_in_a_pipe() {
 }
 
 #[test]
-fn the_operator_takes_its_namespace_as_the_other_commands_do() {
+fn operator_accepts_the_namespace_flag_of_the_other_commands() {
     for arguments in [["-n", "shop", "controller"], ["controller", "--namespace", "shop"]] {
         let line = first_log_line(&arguments);
         assert!(line.contains(r#"namespaces: ["shop"]"#), "{line}");
     }
 }
 
-/// As kubectl runs a plugin: by a link of that name.
+/// kubectl runs a plugin by its file name, here a symbolic link.
 #[test]
-fn under_the_name_of_a_plugin_it_calls_itself_so() {
+fn help_shows_kubectl_redrive_when_run_as_a_plugin() {
     let folder = std::env::temp_dir().join(format!("redrive-plugin-{}", std::process::id()));
     fs::create_dir_all(&folder).unwrap();
     let link = folder.join("kubectl-redrive");
@@ -99,7 +99,7 @@ fn under_the_name_of_a_plugin_it_calls_itself_so() {
 }
 
 #[test]
-fn the_plugin_is_a_program_of_the_package() {
+fn package_builds_the_kubectl_plugin_binary() {
     let output = Command::new(env!("CARGO_BIN_EXE_kubectl-redrive")).arg("--help").output().unwrap();
     assert!(String::from_utf8(output.stdout).unwrap().contains("Usage: kubectl redrive <COMMAND>"));
 }

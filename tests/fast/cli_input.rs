@@ -1,4 +1,4 @@
-//! What `redrive plan -f` reads, and how it names what is wrong in it.
+//! The input that `redrive plan -f` accepts, and the errors that it reports.
 
 mod summary;
 
@@ -9,7 +9,7 @@ use rstest::rstest;
 
 use crate::cli::{plan, redrive, redrive_with};
 
-/// A manifest of which one line is of interest.
+/// A manifest with this spec.
 fn manifest(spec: &str) -> String {
     format!("apiVersion: redrive.dev/v1alpha1\nkind: RetryPipeline\nmetadata: {{name: a}}\nspec:\n{spec}")
 }
@@ -48,7 +48,7 @@ fn a_manifest_without_a_namespace_takes_that_of_the_context_or_of_the_flag() {
 }
 
 #[test]
-fn what_is_no_text_is_refused() {
+fn binary_input_is_refused() {
     for bytes in [&b"\xff\xfe\x00"[..], b"a: \xc3\x28", b"\xfe\xff\xd8\x00"] {
         assert_eq!(errors_of(bytes), ": is not text in UTF-8 or UTF-16\n");
     }
@@ -56,7 +56,7 @@ fn what_is_no_text_is_refused() {
 }
 
 #[test]
-fn what_kubectl_reads_is_read() {
+fn merge_keys_byte_order_marks_and_lists_are_read_as_by_kubectl() {
     let planned = |input: &[u8]| {
         let ended = plan(input);
         assert_eq!((ended.code, ended.err.as_str()), (0, ""));
@@ -80,14 +80,14 @@ fn what_kubectl_reads_is_read() {
 }
 
 #[test]
-fn an_empty_file_holds_no_pipeline() {
+fn empty_file_is_reported_as_containing_no_pipeline() {
     for input in ["", "\n", "---\n---\n", "# a comment\n"] {
         assert_eq!(errors_of(input), "error: no file contains a RetryPipeline\n", "{input:?}");
     }
 }
 
 #[test]
-fn a_directory_stands_for_the_manifests_in_it() {
+fn directory_argument_reads_only_its_own_manifest_files() {
     let folder = std::env::temp_dir().join(format!("redrive-plan-{}", std::process::id()));
     fs::create_dir_all(folder.join("below")).unwrap();
     let pipeline = |name: &str| with("").replace("{name: a}", &format!("{{name: {name}}}"));
@@ -102,7 +102,7 @@ fn a_directory_stands_for_the_manifests_in_it() {
 }
 
 #[test]
-fn what_can_not_be_opened_is_named() {
+fn missing_file_and_directory_without_manifests_are_reported() {
     let ended = redrive(&["plan", "-f", "nowhere.yaml", "-f", "src"]);
     let errors = "error: nowhere.yaml: does not exist\nerror: src: contains no file that ends with .yaml, .yml or .json\n";
     assert_eq!(ended.err, errors);
@@ -120,7 +120,7 @@ fn what_can_not_be_opened_is_named() {
 #[case::plain_text("hello\n", ", document 1, line 1: is not a resource: a resource is a map\n")]
 #[case::no_kind("apiVersion: redrive.dev/v1alpha1\n", ", document 1: kind: is missing\n")]
 #[case::number_key(&with("  1: 2\n"), ", document 1, line 7: spec.1: is not a known field: the fields are adopt, broker, deadLetter, deleteAdopted, deletionPolicy, driftPolicy, mergePolicy, owner, recovery, replayPolicy, retry, settings, source, suspend, vhost\n")]
-fn what_can_not_be_read_is_placed(#[case] input: &str, #[case] wanted: &str) {
+fn unparsable_input_is_reported_with_its_location(#[case] input: &str, #[case] wanted: &str) {
     assert_eq!(errors_of(input), wanted);
 }
 
@@ -163,7 +163,7 @@ fn what_can_not_be_read_is_placed(#[case] input: &str, #[case] wanted: &str) {
         ", document 1, line 9: spec.retry.delays: has no step: give at least one delay, or use mode None\n",
     )
 )]
-fn what_is_wrong_is_named_with_line_and_field(#[case] input: &str, #[case] wanted: &str) {
+fn invalid_manifest_is_reported_with_line_and_field(#[case] input: &str, #[case] wanted: &str) {
     assert_eq!(errors_of(input), wanted);
 }
 
@@ -177,7 +177,7 @@ fn a_name_that_grows_too_long_is_refused() {
 }
 
 #[test]
-fn the_document_and_the_line_in_the_file_are_named() {
+fn error_in_the_second_document_names_the_document_and_file_line() {
     let good = with("");
     let ended = plan(format!("{good}---\n{}", with("  colour: red\n").replace("name: a}", "name: b}")));
     assert_eq!(ended.code, 1);
@@ -195,7 +195,7 @@ fn the_document_and_the_line_in_the_file_are_named() {
 }
 
 #[test]
-fn the_same_name_twice_is_an_error() {
+fn duplicate_pipeline_name_is_an_error() {
     let ended = plan(format!("{}---\n{}", with(""), with("")));
     assert_eq!(ended.code, 1);
     assert_eq!(
@@ -221,7 +221,7 @@ fn each_of_two_thousand_errors_has_its_line() {
     errors_of(with("  retri: {}\n---\n").repeat(200));
     let after_a_tenth = ticks();
     let errors = errors_of(with("  retri: {}\n---\n").repeat(2_000));
-    // In CPU time. A search from the start of the file for each error would take a hundred times as much.
+    // Compares CPU time. A search from the start of the file for each error would take a hundred times as long.
     assert!(ticks() - after_a_tenth < 40 * (after_a_tenth - start).max(1));
     let last = errors.lines().rfind(|line| line.contains("retri")).unwrap();
     assert!(last.contains("15999"), "{last}");
@@ -230,7 +230,7 @@ fn each_of_two_thousand_errors_has_its_line() {
 #[rstest]
 #[case("singleActiveConsumer: true", "Later messages overtake")]
 #[case("messageTTL: 1h", "newer ones expire only after these are consumed")]
-fn the_plan_warns_of_what_a_setting_does_not_do(#[case] setting: &str, #[case] note: &str) {
+fn plan_warns_about_the_limitations_of_queue_settings(#[case] setting: &str, #[case] note: &str) {
     let ended =
         plan(with("  retry: {delays: [5s]}\n").replace("{name: q}", &format!("{{name: q, {setting}}}")));
     assert!(

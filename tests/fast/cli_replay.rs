@@ -12,7 +12,7 @@ fn replay(arguments: &[&str]) -> Ended {
 }
 
 #[test]
-fn the_shortest_replay_names_pipeline_and_reason() {
+fn minimal_replay_has_a_pipeline_and_a_justification() {
     let ended = replay(&["--print", "--name", "orders-1"]);
     assert_eq!((ended.code, ended.err.as_str()), (0, ""));
     assert_golden("replay-short.yaml", &ended.out);
@@ -56,7 +56,7 @@ fn edit_flags_keep_the_text_of_the_patch_and_wrap_the_target() {
 }
 
 #[test]
-fn a_ramp_needs_only_its_beginning() {
+fn ramp_needs_only_the_ramp_from_flag() {
     let ended = replay(&["--print", "--name", "a", "--ramp-from", "1"]);
     assert!(ended.out.contains("ramp:\n      every: 30s\n      factor: 2\n      from: 1\n"), "{}", ended.out);
 }

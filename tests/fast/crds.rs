@@ -1,4 +1,4 @@
-//! The generated definitions: fresh, small, bounded, and without defaults.
+//! The generated CRDs are up to date, small, bounded and without defaults.
 
 use std::{fs, path::Path};
 
@@ -34,7 +34,7 @@ fn walk(schema: &Value, path: &str, see: &mut impl FnMut(&str, &Value)) {
     }
 }
 
-/// What each schema for which `wrong` holds is, and where.
+/// The path and content of each schema for which `wrong` is true.
 fn findings(wrong: impl Fn(&str, &Value) -> bool) -> Vec<String> {
     let mut found = Vec::new();
     for (kind, schema) in schemas() {
@@ -47,7 +47,7 @@ fn findings(wrong: impl Fn(&str, &Value) -> bool) -> Vec<String> {
     found
 }
 
-/// Whether a user writes what stands at this path.
+/// Whether the path is in the spec, which users write.
 fn is_input(path: &str) -> bool {
     path.contains(".spec.")
 }
@@ -76,7 +76,7 @@ fn the_files_in_crds_are_what_the_types_generate() {
 }
 
 #[test]
-fn each_definition_is_under_200_kilobytes() {
+fn each_crd_is_under_200_kilobytes() {
     for (file, yaml) in crds::render().unwrap() {
         assert!(yaml.len() < 200_000, "{file} has {} bytes", yaml.len());
     }
@@ -114,7 +114,7 @@ fn no_number_is_a_float() {
 }
 
 #[test]
-fn every_text_that_a_user_writes_is_bounded() {
+fn every_string_in_a_spec_has_a_maximum_length() {
     let unbounded = |path: &str, part: &Value| {
         is_input(path)
             && part["type"] == "string"
@@ -125,7 +125,7 @@ fn every_text_that_a_user_writes_is_bounded() {
 }
 
 #[test]
-fn every_list_is_bounded_and_says_how_it_merges() {
+fn every_list_has_max_items_and_a_list_type() {
     let loose = |_: &str, part: &Value| {
         part["type"] == "array"
             && (part.get("maxItems").is_none() || part.get("x-kubernetes-list-type").is_none())
@@ -134,7 +134,7 @@ fn every_list_is_bounded_and_says_how_it_merges() {
 }
 
 #[test]
-fn every_map_that_a_user_writes_is_bounded() {
+fn every_map_in_a_spec_has_max_properties() {
     let unbounded = |path: &str, part: &Value| {
         is_input(path) && part.get("additionalProperties").is_some() && part.get("maxProperties").is_none()
     };
@@ -153,7 +153,7 @@ fn every_field_is_described() {
 }
 
 #[test]
-fn every_rule_says_what_is_wrong_in_one_line() {
+fn every_validation_rule_has_a_one_line_message() {
     let mute = |_: &str, part: &Value| {
         let rules = part["x-kubernetes-validations"].as_array();
         rules.into_iter().flatten().any(|rule| {
@@ -163,9 +163,9 @@ fn every_rule_says_what_is_wrong_in_one_line() {
     assert_eq!(findings(mute), nothing());
 }
 
-/// A resource must not reach for the Secrets of other namespaces.
+/// A resource must not refer to the Secrets of other namespaces.
 #[test]
-fn a_secret_is_named_without_a_namespace() {
+fn secret_references_have_no_namespace() {
     for (kind, schema) in schemas() {
         let mut found = 0;
         walk(&schema, &kind, &mut |path, part| {

@@ -1,5 +1,5 @@
-//! The documentation stays true: it explains every reason that the code can give, its links lead
-//! somewhere, and what it shows of the command is what the command prints.
+//! The documentation matches the code: it explains every condition reason, its links resolve, and its command output is
+//! what the command prints.
 
 use crate::command;
 
@@ -18,7 +18,7 @@ fn read(below: &str) -> String {
     fs::read_to_string(root().join(below)).unwrap_or_else(|error| panic!("{below}: {error}"))
 }
 
-/// What the rows of all tables begin with that have this heading in their first column.
+/// The first cell of each row, in all tables whose first column has this heading.
 fn first_cells<'a>(page: &'a str, heading: &str) -> Vec<&'a str> {
     let heading = format!("| {heading} |");
     let mut found = Vec::new();
@@ -35,7 +35,7 @@ fn first_cells<'a>(page: &'a str, heading: &str) -> Vec<&'a str> {
     found
 }
 
-/// Compares the reasons that a page explains with those that there are.
+/// Asserts that a page explains each of `reasons` exactly once, and no other reason.
 fn assert_explained<'a>(page: &str, reasons: impl Iterator<Item = &'a str>) {
     let explained = first_cells(page, "reason");
     let mut left: Vec<&str> = explained.iter().map(|cell| cell.trim_matches('`')).collect();
@@ -47,7 +47,7 @@ fn assert_explained<'a>(page: &str, reasons: impl Iterator<Item = &'a str>) {
 }
 
 #[test]
-fn every_reason_is_explained_once_and_nothing_else() {
+fn conditions_page_explains_exactly_the_existing_reasons() {
     let page = read("docs/reference/conditions.md");
     let (pipelines, replays) = page.split_once("\n## Conditions of a DlqReplay\n").unwrap();
     assert_explained(pipelines, PipelineReason::ALL.iter().map(|reason| reason.as_str()));
@@ -72,14 +72,14 @@ fn prose(page: &str) -> String {
     page.split("```").step_by(2).collect()
 }
 
-/// Where the links of a page lead.
+/// The link targets of a page.
 fn links(page: &str) -> Vec<String> {
     let prose = prose(page);
     let ends = prose.split("](").skip(1);
     ends.filter_map(|end| end.split_once(')')).map(|(target, _)| target.to_owned()).collect()
 }
 
-/// What a heading is called in links to it.
+/// The link anchors of a page's headings.
 fn anchors(page: &str) -> BTreeSet<String> {
     let prose = prose(page);
     let headings = prose.lines().filter(|line| line.starts_with('#'));
@@ -91,7 +91,7 @@ fn anchors(page: &str) -> BTreeSet<String> {
     headings.map(slug).collect()
 }
 
-/// A path below the root, without steps up.
+/// Resolves a relative link to a path from the repository root, without `..`.
 fn resolved(page: &str, target: &str) -> String {
     let mut parts: Vec<&str> = page.split('/').collect();
     parts.pop();
@@ -106,7 +106,7 @@ fn resolved(page: &str, target: &str) -> String {
 }
 
 #[test]
-fn every_link_leads_somewhere() {
+fn every_relative_link_and_anchor_resolves() {
     let mut broken = Vec::new();
     for page in pages() {
         for link in links(&read(&page)) {
@@ -247,7 +247,7 @@ fn the_page_of_client_frameworks_shows_the_contract_of_the_readme() {
     assert_eq!(block(&read("docs/reference/frameworks.md"), "text"), contract);
 }
 
-/// The lines of an application that give way to those of the command.
+/// The lines of a framework's test application that the output of `redrive client` replaces.
 fn quickstart(name: &str) -> BTreeSet<String> {
     let is_its = |path: &PathBuf| path.parent().unwrap().ends_with(name);
     let texts = files(&root().join("tests/frameworks")).into_iter().filter(is_its).map(fs::read);

@@ -13,7 +13,7 @@ pub(crate) type Module = Vec<String>;
 #[derive(Default)]
 struct Paths {
     used: Vec<Module>,
-    /// With the name under which other files see them.
+    /// The re-exported paths, each with its exported name.
     exported: Vec<(String, Module)>,
     children: Vec<String>,
 }
@@ -87,7 +87,7 @@ fn read(module: Module, files: &mut BTreeMap<Module, Paths>) {
     files.insert(module, paths);
 }
 
-/// The file that defines what a path in `from` names, through re-exports. `None` for other crates.
+/// The file that defines the item at `path` as seen from `from`, following re-exports. `None` for other crates.
 fn resolve(files: &BTreeMap<Module, Paths>, from: &[String], path: &[String]) -> Option<Module> {
     let mut at = from.to_vec();
     if !["crate", "super", "self"].contains(&path[0].as_str()) && !files[from].children.contains(&path[0]) {

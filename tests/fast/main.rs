@@ -1,4 +1,4 @@
-//! What needs neither a broker nor a cluster.
+//! Tests that need neither a broker nor a cluster.
 
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 

@@ -27,7 +27,7 @@ fn check_fresh(page: &str, wanted: &str) {
 const SHARED_FLAGS: [&str; 2] = ["Broker", "Cluster"];
 
 #[test]
-fn the_command_line_is_documented_as_it_is() {
+fn cli_reference_matches_the_help_texts() {
     let mut index = "# Command line\n\nThe help texts of all commands. As a plugin of kubectl, `redrive` is \
                      `kubectl redrive`. [How to install it](../install/install.md#the-command-redrive).\n\n\
                      | command | purpose |\n|---|---|\n"
@@ -98,7 +98,7 @@ fn spec_table(spec: &Value) -> String {
     for field in fields(spec) {
         let default = if field.is_required { "required".to_owned() } else { field.default() };
         let can_change = match field.path.as_str() {
-            // The operator refuses other edits of these two, and the API server accepts them.
+            // The API server accepts other edits of these two fields, but the operator refuses them.
             "source.exchange.type" => "only with the name",
             "source.ownership" => "only to `Shared`",
             _ if field.is_fixed(&fixed) => "no",
@@ -123,7 +123,7 @@ fn status_table(status: &Value) -> String {
     table
 }
 
-/// Whether a rule keeps fields from changing.
+/// Whether a validation rule makes fields immutable.
 fn fixes(rule: &Value) -> bool {
     let message = rule["message"].as_str().unwrap_or_default();
     ["is immutable", "is fixed once declared", " may change: ", "never changes once set"]
@@ -173,14 +173,14 @@ impl Field<'_> {
         }
     }
 
-    /// As a cell of a table.
+    /// The field's description, escaped for a table cell.
     fn meaning(&self) -> String {
         let text =
             self.schema["description"].as_str().unwrap_or_else(|| panic!("{} has no description", self.path));
         text.split_whitespace().collect::<Vec<_>>().join(" ").replace('|', "\\|").replace('<', "&lt;")
     }
 
-    /// What the description says of it: `Default 5s.`, `Default: none.` or `quorum (default)`.
+    /// The default that the description states: `Default 5s.`, `Default: none.` or `quorum (default)`.
     fn default(&self) -> String {
         let text = self.meaning();
         let stated = text.split_once("Default: ").or_else(|| text.split_once("Default "));

@@ -1,5 +1,5 @@
-//! What earlier versions have offered is still there: fields, flags, variables, values of the chart, metrics, alerts
-//! and Rust paths.
+//! Everything that earlier releases offered still exists: fields, flags, environment variables, chart values, metrics,
+//! alerts and Rust paths.
 //!
 //! `tests/released/` has a folder for each released commit.
 
@@ -43,7 +43,7 @@ fn fields(path: &str, schema: &Value, found: &mut BTreeMap<String, (String, BTre
 }
 
 #[test]
-fn every_field_has_its_type_and_takes_its_values() {
+fn every_released_field_keeps_its_type_and_enum_values() {
     let mut found = BTreeMap::new();
     for crd in crds::all() {
         let kind = &crd.spec.names.kind;
@@ -94,7 +94,7 @@ fn every_variable_is_read() {
     assert_none("variables", &missing);
 }
 
-/// Whether there is a value at a path; a name in it may have dots itself.
+/// Whether there is a value at a dotted path. A key may itself contain dots.
 fn exists(values: &Value, path: &str) -> bool {
     let below = |at: usize| values.get(&path[..at]).is_some_and(|inner| exists(inner, &path[at + 1..]));
     values.get(path).is_some() || path.match_indices('.').any(|(at, _)| below(at))
@@ -103,7 +103,7 @@ fn exists(values: &Value, path: &str) -> bool {
 #[test]
 fn every_value_of_the_chart_is_accepted() {
     let values: Value = serde_yaml::from_str(&read("charts/redrive/values.yaml")).unwrap();
-    // A number without a default.
+    // A number without a default is missing from values.yaml, so this checks that the chart renders it.
     let is_rendered = |path: &str| {
         crate::helm::Helm::Four.template(&["--set", &format!("{path}=765432")]).contains(": 765432")
     };

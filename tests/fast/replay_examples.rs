@@ -1,6 +1,6 @@
-//! The replays in `examples/`, against the pipeline of `examples/orders.yaml`: each can be carried
-//! out, and each asks for what its comment says. What the API server thinks of them is in
-//! `tests/cluster/admission`; `tests/cluster` applies them and looks at which messages move.
+//! The replays in `examples/` are valid for the pipeline in `examples/orders.yaml`, and do what their comments
+//! describe. `tests/cluster/admission` checks them against the API server, and `tests/cluster` applies them and checks
+//! which messages move.
 
 use std::fs;
 
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 fn documents<T: serde::de::DeserializeOwned>(name: &str) -> Vec<T> {
     let text = fs::read_to_string(format!("examples/{name}.yaml")).unwrap();
     serde_yaml::Deserializer::from_str(&text)
-        // YAML itself has another form for unions.
+        // Converted through JSON, because serde_yaml expects tags for enums.
         .map(|document| serde_json::from_value(Value::deserialize(document).unwrap()).unwrap())
         .collect()
 }
@@ -44,7 +44,7 @@ fn run(replay: &DlqReplay, policy: Value) -> Result<ReplayRun, Vec<Problem>> {
 #[case("replay-error-type", 1)]
 #[case("replay-ramp", 1)]
 #[case("replay-tenant", 1)]
-fn an_example_can_be_carried_out(#[case] name: &str, #[case] replays: usize) {
+fn example_replay_is_valid_for_the_orders_pipeline(#[case] name: &str, #[case] replays: usize) {
     let found: Vec<DlqReplay> = documents(name);
     assert_eq!(found.len(), replays);
     for replay in found {
@@ -55,7 +55,7 @@ fn an_example_can_be_carried_out(#[case] name: &str, #[case] replays: usize) {
 }
 
 #[test]
-fn every_replay_is_among_those() {
+fn every_replay_example_has_a_test() {
     let mut names: Vec<String> = fs::read_dir("examples")
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -79,7 +79,7 @@ fn messages_are_deleted_only_where_the_pipeline_allows_it() {
 }
 
 #[test]
-fn ten_go_first_and_the_rest_is_held() {
+fn canary_example_replays_ten_messages_and_suspends_the_rest() {
     let replays: Vec<DlqReplay> = documents("replay-canary");
     let limits = replays.iter().map(|replay| run(replay, json!({})).unwrap().limits.messages);
     assert_eq!(limits.collect::<Vec<_>>(), [Some(10), None]);
@@ -87,7 +87,7 @@ fn ten_go_first_and_the_rest_is_held() {
 }
 
 #[test]
-fn what_is_put_aside_needs_no_consumer() {
+fn move_to_quarantine_needs_no_consumer() {
     let replay: DlqReplay = documents("replay-error-type").remove(0);
     let run = run(&replay, json!({})).unwrap();
     assert_eq!(run.target, ReplayTarget::Queue("orders.queue.dlq.quarantine.schema".to_owned()));

@@ -47,7 +47,7 @@ fn message(headers: &[(&str, &str)], deaths: &[(&str, &str)]) -> Message {
 #[case(&[("x-error-type", "Schema")], &[("shipping.retry.0", "expired"), ("shipping", "rejected")], None, true)]
 #[case(&[("NServiceBus.FailedQ", "shipping")], &[], None, true)]
 #[case(&[("NServiceBus.FailedQ", "orders")], &[], None, false)]
-fn the_reason_and_the_queue_of_a_failure(
+fn failure_reason_and_queue_are_read_from_deaths_and_headers(
     #[case] headers: &[(&str, &str)],
     #[case] deaths: &[(&str, &str)],
     #[case] reason: Option<&str>,
@@ -66,7 +66,7 @@ fn the_reason_and_the_queue_of_a_failure(
 #[case("NServiceBus.TimeOfFailure", "2026-01-02 10:00:00:123456 Z")]
 #[case("failed-at", "2026-01-02T11:00:00.0000000+01:00")]
 #[case("timestamp_in_ms", "1767348000123")]
-fn the_time_of_a_failure_in_a_header(#[case] name: &str, #[case] value: &str) {
+fn failure_time_is_read_from_framework_headers(#[case] name: &str, #[case] value: &str) {
     assert_eq!(failure::time(&message(&[(name, value)], &[])), Some(TIME));
     assert_eq!(failure::time(&message(&[(name, "yesterday")], &[])), None);
 }
@@ -77,7 +77,7 @@ fn the_time_of_a_failure_in_a_header(#[case] name: &str, #[case] value: &str) {
 #[case(TIME * 1_000_000, Some(TIME))]
 #[case(TIME * 1_000_000_000, Some(TIME))]
 #[case(0, None)]
-fn a_publishers_timestamp_in_any_unit(#[case] timestamp: u64, #[case] expected: Option<u64>) {
+fn publisher_timestamp_is_read_in_any_unit(#[case] timestamp: u64, #[case] expected: Option<u64>) {
     let mut message = Message::default();
     message.properties.timestamp = Some(timestamp);
     assert_eq!(failure::time(&message), expected);

@@ -1,8 +1,7 @@
-//! Plans of replays as the command line prints them, one file per scenario in `tests/golden/replay`, and what their
-//! hash covers.
+//! Replay plans as the command line prints them, with one file per scenario in `tests/golden/replay`, and the fields
+//! that a plan's hash covers.
 //!
-//! `UPDATE_GOLDEN=1 cargo test --test fast replay_golden::` writes them again; read the difference
-//! before you commit it.
+//! `UPDATE_GOLDEN=1 cargo test --test fast replay_golden::` rewrites the files. Review the diff before you commit it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -28,7 +27,7 @@ use serde_json::{Value, json};
 
 const FENCE: RunFence = RunFence { count: 1_000, time: 1_764_460_800_000 };
 
-/// Compares the text that reaches a user: by way of the status, through the command line.
+/// Compares the text that a user sees, after the plan's conversion to the status, with a golden file.
 #[track_caller]
 fn golden(name: &str, to: &str, plan: PlannedReplay) {
     let replay = json!({
@@ -177,7 +176,7 @@ fn to_work() -> ReplayTarget {
 }
 
 #[test]
-fn everything_goes_back_to_the_work_queue() {
+fn plan_without_a_selection_moves_all_messages_to_the_work_queue() {
     let mut counter = counter(Criteria::default(), to_work());
     (0..120).for_each(|number| counter.add(dead_letter(number)));
     assert_eq!(read_and_left(&counter), (120, BTreeMap::new()));
@@ -200,7 +199,7 @@ fn one_error_type_of_the_last_hour_is_selected() {
 }
 
 #[test]
-fn odd_messages_are_told_one_kind_by_another() {
+fn plan_counts_unusual_messages_by_the_reason_they_stay() {
     let mut counter = counter(Criteria::default(), ReplayTarget::Origin { exchanges: vec!["shop".into()] });
     let with = |name: &str, value: HeaderValue| {
         let mut message = dead_letter(1);
@@ -228,7 +227,7 @@ fn odd_messages_are_told_one_kind_by_another() {
 }
 
 #[test]
-fn a_queue_that_reading_would_destroy_is_not_read() {
+fn plan_is_refused_if_reading_would_lose_messages() {
     let origin = QueueFacts {
         delivery_limit: None,
         max_length: Some(100),
@@ -255,7 +254,7 @@ fn routes(names: &[&str]) -> Vec<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
-/// Something that changes a plan's parts.
+/// A mutation of the inputs of a plan's hash.
 type Change = fn(&mut String, &mut RunPace, &mut RunGuard, &mut Vec<String>, &mut Vec<PreflightFinding>);
 
 fn hash_after(change: Change) -> String {
@@ -270,7 +269,7 @@ fn hash_after(change: Change) -> String {
 }
 
 #[test]
-fn the_hash_covers_what_a_person_consents_to() {
+fn plan_hash_covers_everything_that_the_approver_reviews() {
     let changes: [Change; 22] = [
         |_, _, _, _, _| {},
         |spec, _, _, _, _| spec.push(' '),
@@ -301,7 +300,7 @@ fn the_hash_covers_what_a_person_consents_to() {
 }
 
 #[test]
-fn the_hash_ignores_what_changes_by_itself() {
+fn plan_hash_ignores_order_and_the_text_and_count_of_findings() {
     let same: [Change; 4] = [
         |_, _, _, routes, _| routes.reverse(),
         |_, _, _, _, findings| findings.reverse(),

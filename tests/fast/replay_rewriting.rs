@@ -1,4 +1,4 @@
-//! What a moved message looks like, for every message that there can be.
+//! The properties and headers of a moved message, for arbitrary messages.
 
 use std::collections::BTreeSet;
 
@@ -73,7 +73,7 @@ fn value() -> impl Strategy<Value = HeaderValue> {
     })
 }
 
-/// Names that some list knows, and others.
+/// Header names that a replay treats specially, and random ones.
 fn name() -> impl Strategy<Value = String> {
     let ours = [header::ID, header::COUNT, header::AT, header::REQUEST, "x-redrive-work-queue"];
     let origins = [origin::header::QUEUE, origin::header::EXCHANGE, origin::header::KEYS];
@@ -125,7 +125,7 @@ fn touched() -> BTreeSet<String> {
     texts(&all).into_iter().collect()
 }
 
-/// Headers that a replay adds where there were none.
+/// The origin headers, which a replay adds only if they are missing.
 fn kept_origins() -> BTreeSet<String> {
     use origin::header::{EXCHANGE, KEYS, QUEUE, REASON, TIME};
     texts(&[QUEUE, EXCHANGE, KEYS, REASON, TIME]).into_iter().collect()
@@ -133,7 +133,7 @@ fn kept_origins() -> BTreeSet<String> {
 
 proptest! {
     #[test]
-    fn everything_stays_but_what_the_lists_name(message in message(), keep in any::<bool>()) {
+    fn replay_changes_only_the_listed_headers_and_properties(message in message(), keep in any::<bool>()) {
         let rewriting = Rewriting { keep_expiration: keep, ..rewriting() };
         let outgoing = moved(message.clone(), &rewriting).expect("it fits");
         let (touched, origins) = (touched(), kept_origins());
@@ -159,7 +159,7 @@ proptest! {
     }
 
     #[test]
-    fn no_header_that_is_stripped_or_counts_retries_gets_through(message in message()) {
+    fn stripped_headers_and_retry_counters_are_removed(message in message()) {
         let outgoing = moved(message, &rewriting()).expect("it fits");
         for name in STRIPPED.iter().chain(&RETRY_COUNTERS).filter(|name| **name != header::ON_FAILURE) {
             prop_assert_eq!(header_value(&outgoing, name), None, "{}", name);
@@ -168,7 +168,7 @@ proptest! {
     }
 
     #[test]
-    fn what_comes_out_fits_into_the_frame_whatever_the_limit(message in message(), frame_max in 64..1_024_u32) {
+    fn rewritten_headers_fit_any_frame_max(message in message(), frame_max in 64..1_024_u32) {
         let wire = Wire { frame_max, max_body: None };
         let outgoing = rewrite(message, TO, Purpose::Replay, &rewriting(), wire, NOW);
         if let Ok(outgoing) = outgoing {
@@ -179,7 +179,7 @@ proptest! {
 }
 
 #[test]
-fn each_replay_counts_although_the_broker_starts_over() {
+fn replay_count_increases_with_each_replay() {
     let first = moved(Message::default(), &rewriting()).expect("moved");
     let back = Message { properties: first.properties, ..Message::default() };
     assert_eq!(replays(&back), 1);
@@ -190,7 +190,7 @@ fn each_replay_counts_although_the_broker_starts_over() {
 }
 
 #[test]
-fn putting_aside_is_no_replay_and_asks_for_no_dead_letter() {
+fn move_to_quarantine_keeps_the_replay_count_and_sets_no_on_failure_header() {
     let message = with_headers([(header::COUNT, HeaderValue::I64(3))]);
     let outgoing = rewrite(message, TO, Purpose::Quarantine, &rewriting(), WIRE, NOW).expect("moved");
     assert_eq!(header_value(&outgoing, header::COUNT), Some(HeaderValue::I64(3)));
@@ -198,7 +198,7 @@ fn putting_aside_is_no_replay_and_asks_for_no_dead_letter() {
 }
 
 #[test]
-fn a_count_that_is_none_counts_as_never() {
+fn invalid_replay_count_is_read_as_zero() {
     for odd in ["three".into(), "-1".into(), HeaderValue::I64(-1), HeaderValue::Void, HeaderValue::F64(2.0)] {
         assert_eq!(replays(&with_headers([(header::COUNT, odd)])), 0);
     }
@@ -219,7 +219,7 @@ fn died(exchange: &str) -> (&'static str, HeaderValue) {
 }
 
 #[test]
-fn the_first_origin_stays_through_every_further_death() {
+fn first_origin_is_kept_after_further_dead_lettering() {
     let first = moved(with_headers([died("a")]), &rewriting()).expect("moved");
     assert_eq!(header_value(&first, origin::header::EXCHANGE), Some(HeaderValue::from("a")));
     assert_eq!(header_value(&first, origin::header::TIME), Some(HeaderValue::Timestamp(77)));
@@ -235,7 +235,7 @@ fn the_first_origin_stays_through_every_further_death() {
 }
 
 #[test]
-fn the_publisher_is_kept_where_the_broker_does_not_compare_it() {
+fn user_id_property_is_moved_to_a_header() {
     let mut message = Message::default();
     message.properties.user_id = Some("app".into());
     let outgoing = moved(message, &rewriting()).expect("moved");
@@ -244,7 +244,7 @@ fn the_publisher_is_kept_where_the_broker_does_not_compare_it() {
 }
 
 #[test]
-fn an_answer_on_the_publishing_channel_is_refused_and_a_stored_address_stays() {
+fn direct_reply_to_is_refused_and_a_resolved_reply_address_is_kept() {
     let mut message = Message::default();
     message.properties.reply_to = Some("amq.rabbitmq.reply-to".into());
     assert_eq!(moved(message.clone(), &rewriting()), Err(Unmovable::DirectReply));
@@ -254,7 +254,7 @@ fn an_answer_on_the_publishing_channel_is_refused_and_a_stored_address_stays() {
 }
 
 #[test]
-fn a_time_to_live_that_is_none_is_refused_where_it_would_be_kept() {
+fn invalid_expiration_is_refused_only_if_it_would_be_kept() {
     let keep = Rewriting { keep_expiration: true, ..rewriting() };
     for (text, fine) in
         [("300", true), ("0", true), ("10s", false), ("", false), ("-1", false), ("315360000001", false)]
@@ -268,7 +268,7 @@ fn a_time_to_live_that_is_none_is_refused_where_it_would_be_kept() {
 }
 
 #[test]
-fn what_is_too_large_is_told_before_it_is_published() {
+fn oversized_headers_and_bodies_are_refused_before_publishing() {
     let message = with_headers([("big", HeaderValue::Text(vec![b'x'; 140_000]))]);
     assert!(matches!(moved(message, &rewriting()), Err(Unmovable::Headers { bytes }) if bytes > 140_000));
     let wire = Wire { frame_max: 0, max_body: Some(3) };
@@ -278,7 +278,7 @@ fn what_is_too_large_is_told_before_it_is_published() {
 }
 
 #[test]
-fn the_origin_gives_way_where_all_of_it_does_not_fit() {
+fn origin_headers_are_omitted_if_they_exceed_the_frame() {
     let message = with_headers([died(&"e".repeat(200))]);
     let whole = moved(message.clone(), &rewriting()).expect("moved");
     let bytes = u32::try_from(size::header_frame(&whole.properties)).expect("small");
@@ -289,7 +289,7 @@ fn the_origin_gives_way_where_all_of_it_does_not_fit() {
 }
 
 #[test]
-fn an_idempotency_header_is_made_only_where_it_is_asked_for_and_missing() {
+fn idempotency_header_is_generated_only_if_requested_and_missing() {
     let asks = |generate| Rewriting {
         idempotency: Some(IdempotencyHeader { header: "x-deduplication-header".into(), generate }),
         ..rewriting()

@@ -8,7 +8,7 @@ use std::process::Command;
 use crate::command::Ended;
 use crate::imports::{Module, imports};
 
-/// Crates and modules that a pure module must not name, and what they bring.
+/// Crates and modules that a pure module must not use, and what each provides.
 const FORBIDDEN: [(&str, &str); 13] = [
     ("kube::", "a Kubernetes client"),
     ("k8s_openapi", "Kubernetes types"),
@@ -86,10 +86,10 @@ fn channels_are_opened_through_open_channel() {
 }
 
 #[test]
-fn pure_modules_import_nothing_else_than_allowed() {
+fn pure_modules_import_only_allowed_crates() {
     for (module, crates) in ALLOWED {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(module);
-        // What tests the module is not part of it.
+        // Test files may import anything.
         for path in sources(&root).into_iter().filter(|path| !path.ends_with("tests.rs")) {
             for (number, line) in code_lines(&path) {
                 let Some(first) = imported(&line) else { continue };
@@ -103,7 +103,7 @@ fn pure_modules_import_nothing_else_than_allowed() {
     }
 }
 
-/// The first name of a path that is imported.
+/// The first segment of the path that a `use` line imports.
 fn imported(line: &str) -> Option<&str> {
     let exported = || Some(line.strip_prefix("pub")?.split_once(" use ")?.1);
     let imported = line.strip_prefix("use ").or_else(exported)?;
@@ -135,10 +135,10 @@ fn the_layers_import_what_the_architecture_lists() {
     );
 }
 
-/// A directory counts as one module for those beside it, so a circle is found at every depth. A module and its own
-/// parts may use each other.
+/// A directory counts as one module for its siblings, so a cycle is found at every depth. A module and its own
+/// submodules may use each other.
 #[test]
-fn no_modules_import_each_other_in_a_circle() {
+fn modules_have_no_import_cycles() {
     let mut edges: BTreeMap<(String, String), String> = BTreeMap::new();
     for (from, to) in imports() {
         let depth = from.iter().zip(&to).take_while(|(left, right)| left == right).count();
@@ -148,7 +148,7 @@ fn no_modules_import_each_other_in_a_circle() {
         }
     }
     assert!(edges.len() > 500, "{} imports are found", edges.len());
-    // Drops the imports at both ends of a chain, until only circles are left.
+    // Removes the imports at both ends of each chain, until only cycles are left.
     let mut count = 0;
     while std::mem::replace(&mut count, edges.len()) != edges.len() {
         let (importing, imported): (BTreeSet<String>, BTreeSet<String>) = edges.keys().cloned().unzip();

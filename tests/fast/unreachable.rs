@@ -1,4 +1,4 @@
-//! What commands say when the API server can't be reached.
+//! The behaviour of commands when the API server can't be reached.
 
 use std::fs;
 use std::path::Path;
@@ -9,7 +9,7 @@ use crate::command::{Ended, feed, redrive};
 use crate::fake::{Answer, Fake};
 
 #[test]
-fn the_address_of_the_api_server_is_named() {
+fn error_names_the_address_of_the_api_server() {
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("unreachable-{}", std::process::id()));
     let text = r#"
 apiVersion: v1

@@ -84,7 +84,7 @@ fn request_without_an_account_can_be_approved_in_the_team_console() {
 }
 
 #[test]
-fn without_a_plan_there_is_nothing_to_approve() {
+fn replay_without_a_plan_is_not_approved() {
     let condition = json!([{
         "type": "Succeeded", "status": "Unknown", "reason": "Planning", "message": "the queue is being read",
         "lastTransitionTime": "2026-11-29T22:00:00Z",
@@ -97,7 +97,7 @@ fn without_a_plan_there_is_nothing_to_approve() {
 }
 
 #[test]
-fn a_plan_that_can_not_start_or_moves_nothing_is_not_approved() {
+fn plan_with_an_error_or_without_messages_is_not_approved() {
     let mut bad = plan();
     bad["findings"] = json!([
         {"severity": "Error", "check": "TargetMissing", "message": "the target does not exist: create it"},
@@ -112,7 +112,7 @@ fn a_plan_that_can_not_start_or_moves_nothing_is_not_approved() {
 }
 
 #[test]
-fn what_has_ended_is_not_approved() {
+fn ended_replay_is_not_approved() {
     let summary = json!({
         "result": "Stopped", "message": "it came back", "finished": "2026-11-29T22:00:00Z", "matched": 1,
         "replayed": 1, "failed": 0, "skipped": 0, "duplicatesPossible": 0,

@@ -96,7 +96,7 @@ impl DirectReplayPart {
 }
 
 impl DirectReplay {
-    /// `spec.to` is the work queue, a queue or a discard.
+    /// Plans the replay. `spec.to` must be the work queue, a queue or a discard.
     pub(crate) async fn plan(
         queue: &ReadableQueue,
         broker: &ReachedBroker,
@@ -140,7 +140,7 @@ impl DirectReplay {
         let (management, dlq) = (scanner.preflight().management, &whole.from);
         let observed = management.declarations(&self.from.vhost).await?;
         routes::refuse_managed_queue(&observed, dlq)?;
-        // These are the queues of `redrive inspect --queue`, so that its cause ids apply.
+        // The same queues as in `redrive inspect --queue`, so that the cause ids are the same.
         let routes = Some(Arc::new(VhostRoutes::new(observed.clone(), dlq)));
         let criteria =
             Criteria { queues: PipelineQueues { routes, ..PipelineQueues::default() }, ..whole.criteria };

@@ -17,16 +17,16 @@ pub(crate) struct CauseReport {
     #[serde(skip_serializing_if = "is_single")]
     pub(crate) ids: Vec<String>,
     pub(crate) count: u64,
-    /// Its part of the counted messages, from 0 to 1.
+    /// The cause's share of the counted messages, from 0 to 1.
     pub(crate) share: f64,
-    /// As in statuses and metrics.
+    /// The summary that statuses and metrics use.
     pub(crate) summary: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) error_type: Option<String>,
     /// The error message without its variable parts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) pattern: Option<String>,
-    /// With `message_type`, what groups messages without an error.
+    /// The routing key and `message_type` group the messages that have no error.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) routing_key: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -40,9 +40,9 @@ pub(crate) struct CauseReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) max_attempts: Option<u64>,
     pub(crate) example: CauseExample,
-    /// Values that nearly all its messages have, and most others don't.
+    /// Values that nearly all messages of this cause have, and most other messages lack.
     pub(crate) distinguished_by: Vec<SharedValue>,
-    /// Empty unless it has several.
+    /// The cause's variants. Empty unless there are at least two.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) variants: Vec<VariantReport>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -52,7 +52,7 @@ pub(crate) struct CauseReport {
     /// The trace of the first message that has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) trace_url: Option<String>,
-    /// The command that replays it.
+    /// The command that replays the messages of this cause.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) replay_command: Option<String>,
 }
@@ -76,7 +76,7 @@ pub(crate) struct VariantReport {
 pub(crate) struct TraitReport {
     pub(crate) count: u64,
     pub(crate) description: String,
-    /// Selects the counted messages among those of the cause. It needs no escaping for a terminal.
+    /// An expression that selects the counted messages within the cause. It needs no escaping for a terminal.
     pub(crate) expression: String,
     pub(crate) replay_command: String,
 }

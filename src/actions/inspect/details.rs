@@ -11,7 +11,7 @@ use crate::replay::trace_link::{TraceUrl, trace_id};
 
 const MAX_TRACED_CAUSES: usize = 1_000;
 const MAX_HIDDEN_HEADERS: usize = 10;
-/// The number of distinct header names that are checked for whether they are hidden.
+/// The maximum number of distinct header names that are checked for being hidden.
 const MAX_HEADER_NAMES: usize = 100;
 /// The number of messages from which those names are taken.
 const HEADER_NAME_SAMPLE: u64 = 1_000;

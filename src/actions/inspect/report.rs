@@ -46,9 +46,9 @@ pub(crate) struct InspectReport {
     pub(crate) work_queue_unknown: u64,
     #[serde(skip)]
     pub(crate) redelivery_warning: Option<String>,
-    /// The largest causes, the largest first.
+    /// The largest causes, in descending order.
     pub(crate) causes: Vec<CauseReport>,
-    /// The same with similar causes in one row. JSON has only the rows of several causes.
+    /// The causes, with similar ones merged into one row. JSON includes only the merged rows.
     #[serde(rename = "similarCauses", serialize_with = "serialize_similar")]
     pub(crate) rows: Vec<CauseReport>,
     /// The names of some headers whose values are not shown.
@@ -81,7 +81,7 @@ pub(crate) struct SearchReport {
     pub(crate) discard_command: String,
 }
 
-/// How many messages have which value.
+/// Message counts by the value of one attribute.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct CountsBy {
@@ -155,7 +155,7 @@ fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
-/// The values of `all` messages, with those that have another one or none.
+/// One bucket for each top value, one for all other values, and one for messages without a value. `all` is the total.
 fn values(top: &TopValues, all: u64) -> Vec<Bucket> {
     let bucket = |value: &str, count: u64| Bucket {
         value: value.to_owned(),

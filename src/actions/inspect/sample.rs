@@ -28,7 +28,7 @@ pub(crate) struct MessageSample {
     /// The exchange and the routing key of the first publish.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) origin: Option<MessageOrigin>,
-    /// Why it was last dead-lettered; missing if it was published to this queue.
+    /// The reason of the last dead-lettering. Missing if the message was published directly to this queue.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) reason: Option<String>,
     /// The queue in which it was first dead-lettered.
@@ -37,7 +37,7 @@ pub(crate) struct MessageSample {
     /// Whether it may belong to another work queue that shares the dead-letter queue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) work_queue_unknown: bool,
-    /// It has failed at this time or later.
+    /// The earliest time at which the message can have failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) since: Option<Timestamp>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -138,7 +138,7 @@ fn body(bytes: &[u8]) -> String {
     let shown = &bytes[..bytes.len() - more];
     let text = match std::str::from_utf8(shown) {
         Ok(text) => text,
-        // The limit cuts a character in two.
+        // The limit splits a multi-byte character.
         Err(error) if more > 0 && error.error_len().is_none() => {
             std::str::from_utf8(&shown[..error.valid_up_to()]).unwrap_or_default()
         }

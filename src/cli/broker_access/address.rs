@@ -5,7 +5,7 @@ use reqwest::Url;
 
 /// The parts of `--broker` or `--amqp`.
 pub(in crate::cli) struct GivenAddress {
-    /// Without any of the other parts.
+    /// The URL without the user, password, vhost and queue.
     pub(in crate::cli) url: Url,
     pub(in crate::cli) user: Option<String>,
     pub(in crate::cli) password: Option<String>,
@@ -14,7 +14,7 @@ pub(in crate::cli) struct GivenAddress {
 }
 
 impl GivenAddress {
-    /// No error repeats the address, which may hold a password.
+    /// Errors omit the address, which may contain a password.
     pub(in crate::cli) fn parse(flag: &str, text: &str) -> Result<Self, String> {
         let (scheme, port) = if flag == "--amqp" { ("amqp", 5672) } else { ("http", 15672) };
         let text = if text.contains("://") { text.to_owned() } else { format!("{scheme}://{text}") };
@@ -51,8 +51,8 @@ impl GivenAddress {
         is_amqp(&self.url)
     }
 
-    /// The address of the management API. Next to an unusual AMQP port, the standard port may be that of another
-    /// broker, whose settings say nothing about the safety of a read.
+    /// The address of the management API. Fails for a non-standard AMQP port: the standard management port may then
+    /// belong to another broker, whose settings don't show whether a read is safe.
     pub(in crate::cli) fn management_uri(&self) -> Result<String, String> {
         let host = self.url.host_str().unwrap_or_default();
         match (self.url.scheme(), self.url.port()) {

@@ -16,11 +16,11 @@ use crate::topology::consumers::{BlindSpot, Consumer, ConsumerMistake, QueueCoun
 use crate::topology::diff::default_type_advice;
 use crate::topology::model::QueueType;
 
-/// What no statistics show.
+/// The failure mode that broker statistics can't reveal.
 const ACKNOWLEDGED_FAILURES: &str = "Redrive can't see what a consumer does when its handler fails. One that \
     acknowledges the message then loses it: let a message fail, and check that it arrives in the dead-letter queue";
 
-/// The checked consumers of a work queue.
+/// The result of checking the consumers of a work queue.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ConsumersReport {
@@ -34,10 +34,11 @@ pub(super) struct ConsumersReport {
     /// Missing if the queue does not exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     consumers: Option<Vec<CheckedConsumer>>,
-    /// What the broker shows of the reason, while the queue has no consumer.
+    /// The probable reason why the queue has no consumer, from the broker's statistics.
     #[serde(skip_serializing_if = "Option::is_none")]
     why_no_consumer: Option<String>,
-    /// How an application may declare the queue and the exchange, while that could be the reason.
+    /// How an application may declare the queue and the exchange. Set only if a refused declaration could explain the
+    /// missing consumer.
     #[serde(skip_serializing_if = "Option::is_none")]
     declaration: Option<String>,
     /// What the operator reports in the pipeline's status.
@@ -163,7 +164,7 @@ impl ConsumersReport {
     }
 }
 
-/// Why the current spec of a pipeline is not known to work.
+/// Why the pipeline is not Ready for its current spec. `None` if it is Ready.
 pub(super) fn not_ready(pipeline: &RetryPipeline) -> Option<String> {
     let ready = condition(pipeline, PipelineCondition::Ready);
     match ready.filter(|ready| ready.observed_generation == pipeline.metadata.generation) {
@@ -174,7 +175,7 @@ pub(super) fn not_ready(pipeline: &RetryPipeline) -> Option<String> {
     }
 }
 
-/// What the counts of a queue show of the consumers that it had.
+/// Explains a missing consumer from the queue's delivery counts.
 fn why_no_consumer(counts: &QueueCounts) -> String {
     if counts.given_back > 0 {
         return format!(

@@ -27,13 +27,13 @@ use crate::controller::check_crds_once;
 use crate::controller::dlq_replay::verifiability;
 use crate::replay_worker::audit::Stream;
 
-/// More connections than this are not checked.
+/// The maximum number of broker connections that are checked.
 const MAX_BROKERS: usize = 20;
 
-/// Further pipelines that are not Ready are only counted.
+/// The maximum number of listed pipelines that are not Ready. The rest are only counted.
 const MAX_LISTED_PIPELINES: usize = 10;
 
-/// What each role allows.
+/// The verb and resource to check, and the role that grants them.
 const RIGHTS: [(&str, &str, &str); 4] = [
     ("get", "retrypipelines", "redrive-viewer"),
     ("update", "retrypipelines", "redrive-pipeline-editor"),
@@ -70,7 +70,7 @@ async fn admission_policies(cluster: &Connected) -> CheckedPart {
     }
 }
 
-/// What the caller may do in the namespace.
+/// Checks the caller's permissions in the namespace.
 async fn rights(cluster: &Connected) -> CheckedPart {
     let mut allowed = Vec::new();
     let mut refused = Vec::new();
@@ -249,10 +249,10 @@ async fn broker(
     }
 }
 
-/// What to do if the address of the Secret can't be reached.
+/// The remedy if the address in the Secret is unreachable.
 const UNREACHABLE: &str = ": if only pods reach this address, forward its port and add --broker; if it is wrong, correct `uri` in the Secret";
 
-/// Whether a broker answers over HTTP and AMQP, or why not; `remedy` helps if its address can't be reached.
+/// Checks that a broker responds over HTTP and AMQP. `remedy` is appended if the management API is unreachable.
 async fn answers(broker: &ReachedBroker, vhost: &str, remedy: &str) -> Result<String, String> {
     let ReachedBroker { endpoint, guard, .. } = broker;
     let management = async {

@@ -19,7 +19,7 @@ pub(super) struct CheckedPart {
 pub(super) enum PartState {
     Works,
     Problem,
-    /// It is optional, or the caller may not read it.
+    /// The part is optional, or the caller may not read it.
     NotChecked,
 }
 

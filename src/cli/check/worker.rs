@@ -14,8 +14,8 @@ use crate::kubernetes::replay::job::{JobError, Jobs};
 const PART: &str = "replay worker";
 const POD_TEMPLATE: &str = "REDRIVE_REPLAY_POD_TEMPLATE";
 
-/// Starts the pod of a worker, as the operator would. Only a real pod shows all that admission, the scheduler and the
-/// node refuse.
+/// Starts a replay worker pod as the operator would. Only a real pod reveals every refusal by admission, the scheduler
+/// and the node.
 pub(super) async fn check(cluster: &Connected, deployment: &Deployment) -> CheckedPart {
     let containers =
         deployment.spec.iter().flat_map(|spec| &spec.template.spec).flat_map(|pod| &pod.containers);
@@ -60,7 +60,7 @@ pub(super) async fn check(cluster: &Connected, deployment: &Deployment) -> Check
     }
 }
 
-/// Quotas and admission policies answer 403 too. Only authorization names the resource in this way.
+/// Whether RBAC has refused the request. Quotas and admission policies also return 403, but with another message.
 fn lacks_right(JobError::Refused { source, .. }: &JobError) -> bool {
     matches!(&**source, kube::Error::Api(status) if status.code == 403 && status.message.contains(" in API group "))
 }

@@ -103,7 +103,7 @@ impl TemplateSyntax {
     }
 }
 
-/// Spring reads `.properties` files as ISO 8859-1, so only ASCII is written as it is.
+/// Escapes all non-ASCII characters, because Spring reads `.properties` files as ISO 8859-1.
 fn escape_property(value: &str) -> String {
     let mut escaped = String::new();
     for unit in value.replace('\\', r"\\").encode_utf16() {
@@ -200,7 +200,7 @@ mod tests {
     #[case(TemplateSyntax::Symfony, r#"\"\\$a#{b}${c}%%é{dlq}"#)]
     #[case(TemplateSyntax::Quarkus, r#""\\\\$a#{b}\\${c}%\u00e9{dlq}"#)]
     #[case(TemplateSyntax::SpringCloudStream, r#""\\$a#{b}\\${c}%\u00e9{dlq}"#)]
-    fn a_queue_name_stays_a_string(#[case] syntax: TemplateSyntax, #[case] expected: &str) {
+    fn queue_name_is_escaped_for_each_syntax(#[case] syntax: TemplateSyntax, #[case] expected: &str) {
         assert_eq!(render("{queue}", syntax, ClientCode::Reject), format!("{expected}\n"));
     }
 
@@ -232,7 +232,7 @@ mod tests {
     #[case(TemplateSyntax::Rust, "AMQPValue::LongInt(5));")]
     #[case(TemplateSyntax::Quarkus, "=classic\nmp.messaging.incoming.requests.queue.x-max-priority=5")]
     #[case(TemplateSyntax::SpringCloudStream, ".consumer.max-priority=5")]
-    fn a_number_stays_a_number(#[case] syntax: TemplateSyntax, #[case] end: &str) {
+    fn numeric_queue_argument_is_not_quoted(#[case] syntax: TemplateSyntax, #[case] end: &str) {
         let formatted =
             syntax.format_arguments(&[(QUEUE_TYPE, json!("classic")), ("x-max-priority", json!(5))]);
         assert!(formatted.ends_with(end), "{formatted}");

@@ -40,7 +40,7 @@ pub(super) struct ProcessArguments {
     health_address: Option<ListenAddress>,
 }
 
-/// An address to listen at. `None` if the text is empty, as the chart sets it.
+/// A listen address. `None` for an empty string, which the chart passes for an unset value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct ListenAddress(Option<SocketAddr>);
 
@@ -54,7 +54,7 @@ fn address(text: &str) -> Result<ListenAddress, String> {
     address.map(|address| ListenAddress(Some(address)))
 }
 
-/// Runs the operator until a signal to stop or the loss of the Lease.
+/// Runs the operator until it receives a stop signal or loses the Lease.
 pub(super) async fn serve(
     settings: OperatorSettings,
     arguments: ProcessArguments,
@@ -62,7 +62,7 @@ pub(super) async fn serve(
 ) -> Result<(), String> {
     let shutdown = CancellationToken::new();
     stop_on_signals(shutdown.clone())?;
-    // Without a read timeout: a quiet watch is no error, and the controller bounds its own calls.
+    // No read timeout: an idle watch is not an error, and the controller sets timeouts on its own calls.
     let config = cluster.config().await?;
     let (version, api_server) = (env!("CARGO_PKG_VERSION"), &config.cluster_url);
     tracing::info!(version, %api_server, ?settings, "the operator starts");
@@ -70,7 +70,7 @@ pub(super) async fn serve(
     arguments.answer(&metrics, &health, &shutdown).await?;
     let client = kubernetes::client_of_term(config.clone(), Term::unlimited(), metrics.calls.clone());
     let client = client.map_err(|error| chain(&error))?;
-    // Before leader election: in an upgrade the old leader continues while CRDs are missing.
+    // Checked before leader election, so that the old leader keeps running during an upgrade while CRDs are missing.
     tokio::select! {
         checked = controller::check_crds(&client) => checked.map_err(|error| explain(&error))?,
         () = shutdown.cancelled() => return Ok(()),
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_written_in_full() {
+    fn listen_address_needs_ip_and_port() {
         assert_eq!(address(""), Ok(ListenAddress(None)));
         assert_eq!(address("0.0.0.0:8080"), Ok(ListenAddress(Some(([0, 0, 0, 0], 8080).into()))));
         for malformed in ["8080", ":8080", "localhost:8080"] {
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn no_two_processes_have_one_name() {
+    fn lease_identity_is_unique() {
         assert_ne!(identity(), identity());
     }
 }

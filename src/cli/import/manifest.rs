@@ -19,7 +19,7 @@ pub(super) struct ImportedManifest {
     pub(super) name: String,
     pub(super) effect: AdoptionEffect,
     pub(super) is_external: bool,
-    /// Why its DLQs can't be read.
+    /// The reasons why the pipeline's DLQs can't be read.
     pub(super) warnings: Vec<String>,
     pub(super) resource: serde_json::Value,
     /// The document, with comments above it.
@@ -81,7 +81,7 @@ impl ImportedManifest {
     }
 }
 
-/// Unions as maps with one key, as Kubernetes has them, and not as tags.
+/// Writes enums as maps with one key, as Kubernetes expects, instead of YAML tags.
 fn yaml(document: &Document<'_>) -> Result<String, String> {
     let mut out = Vec::new();
     let mut serializer = serde_yaml::Serializer::new(&mut out);
@@ -91,7 +91,7 @@ fn yaml(document: &Document<'_>) -> Result<String, String> {
     String::from_utf8(out).map_err(|error| error.to_string())
 }
 
-/// Reads a manifest as `redrive plan` would.
+/// Parses a manifest as `redrive plan` would, and fails if it differs from `meant`.
 fn check(yaml: &str, meant: &topology::PipelineSpec) -> Result<(), String> {
     let read = Manifests::of_text("import", yaml);
     if let Some(problem) = read.problems.first() {

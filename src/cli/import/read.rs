@@ -8,7 +8,7 @@ use crate::broker::{BrokerError, Management};
 use crate::topology::import::{QueueClients, QueueTraffic, related_queues};
 use crate::topology::observed::{BrokerFacts, Observed};
 
-/// Up to so many queues are read one by one. For more, lists take fewer requests.
+/// The maximum number of queues that are read one by one. Above it, list requests are cheaper.
 const MAX_SINGLE_READS: usize = 200;
 
 /// The broker, the objects of the vhost, and how clients use its queues.
@@ -37,7 +37,7 @@ pub(super) async fn vhost(
     Ok((facts, observed, QueueClients { consumers, traffic }))
 }
 
-/// Statistics are optional, and the first thing that a busy broker fails to list.
+/// Warns and continues without traffic statistics. They are optional, and the first list to fail on a busy broker.
 fn without_traffic(error: BrokerError) -> BTreeMap<String, QueueTraffic> {
     let _ =
         writeln!(std::io::stderr(), "warning: the import continues without the traffic of queues: {error}");

@@ -12,7 +12,7 @@ use super::*;
 use crate::topology::model::{ApplyTo, Args, Binding, Destination, Policy, QueueType};
 use crate::topology::observed::{ObservedExchange, ObservedQueue, Totals};
 
-/// A vhost that is put together piece by piece.
+/// A builder for a vhost.
 #[derive(Default)]
 struct TestVhost {
     observed: Observed,
@@ -58,7 +58,7 @@ impl TestVhost {
         self.queue(QueueType::Classic, name, &way)
     }
 
-    /// A classic queue that holds messages for a time and passes them on.
+    /// A classic queue with a message TTL that dead-letters through the default exchange.
     fn delay(self, name: &str, to: &str, milliseconds: i64) -> Self {
         let way = [
             ("x-dead-letter-exchange", "".into()),
@@ -117,7 +117,7 @@ impl TestVhost {
         self
     }
 
-    /// Standard output, standard error and how it ended.
+    /// Returns standard output, standard error and the outcome.
     fn import(mut self, wanted: &ImportRequest) -> (String, String, CommandOutcome) {
         self.observed.operator_policies = Some(Vec::new());
         self.observed.set_bindings(self.bindings);
@@ -171,12 +171,12 @@ fn assert_golden(name: &str, vhost: TestVhost, ends: CommandOutcome) {
 }
 
 #[test]
-fn rabbitkits_queues_are_described_as_they_are() {
+fn rabbitkit_queues_are_imported_without_changes() {
     assert_golden("import-rabbitkit.txt", rabbitkit(), CommandOutcome::Nothing);
 }
 
 #[test]
-fn the_manifest_for_rabbitkits_queues_is_the_example() {
+fn rabbitkit_manifest_matches_the_example() {
     let (out, _, _) = rabbitkit().import(&all());
     let example =
         fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/rabbitkit.yaml")).unwrap();
@@ -186,11 +186,11 @@ fn the_manifest_for_rabbitkits_queues_is_the_example() {
 }
 
 #[test]
-fn chains_of_any_names_are_described() {
+fn retry_chains_are_imported_regardless_of_their_names() {
     let vhost = TestVhost::default()
         .exchange("shop", "topic")
         .exchange("audit", "fanout")
-        // Quorum queues with all that at-least-once needs, delays in their names.
+        // Quorum queues with at-least-once dead-lettering, and with the delays in their names.
         .queue(
             QueueType::Quorum,
             "orders",
@@ -225,7 +225,7 @@ fn chains_of_any_names_are_described() {
         .delay("mails.retry", "mails", 60_000)
         .bind("shop", "mails", "mail.#")
         .bind("audit", "mails", "")
-        // One retry queue is called otherwise than the others.
+        // One retry queue does not follow the naming pattern of the others.
         .leading("stock", "stock.dlq")
         .classic("stock.dlq")
         .delay("stock.retry.5s", "stock", 5_000)
@@ -234,7 +234,7 @@ fn chains_of_any_names_are_described() {
         // A work queue whose messages expire, which looks like a retry queue of its DLQ.
         .delay("alerts", "alerts.dlq", 600_000)
         .classic("alerts.dlq")
-        // Dead letters alone, and a name that a resource can't have.
+        // No retry queues, and a queue name that is not a valid resource name.
         .leading("Reports_EU", "Reports_EU.dlq")
         .queue(QueueType::Classic, "Reports_EU.dlq", &[("x-message-ttl", 86_400_000.into())])
         .classic("unrelated");
@@ -242,7 +242,7 @@ fn chains_of_any_names_are_described() {
 }
 
 #[test]
-fn what_springs_binder_declares_is_told_and_not_described() {
+fn spring_binder_queues_are_imported_as_external() {
     let vhost = TestVhost::default()
         .exchange("orders", "topic")
         .exchange("DLX", "direct")
@@ -266,14 +266,14 @@ fn what_springs_binder_declares_is_told_and_not_described() {
         )
         .delay("orders.stock.dlq", "orders.stock", 5_000)
         .bind("DLX", "orders.stock.dlq", "orders.stock")
-        // A queue and its retry queue, which lead to each other.
+        // A queue and its retry queue, which dead-letter to each other.
         .leading("mails", "mails.retry")
         .delay("mails.retry", "mails", 5_000);
     assert_golden("import-spring.txt", vhost, CommandOutcome::Changes);
 }
 
 #[test]
-fn a_queue_whose_application_says_nothing_of_dead_letters_is_external() {
+fn queue_without_dead_letter_arguments_is_imported_as_external() {
     let vhost = TestVhost::default()
         .classic("by.policy")
         .classic("by.policy.dlq")
@@ -295,7 +295,7 @@ fn a_queue_whose_application_says_nothing_of_dead_letters_is_external() {
 }
 
 #[test]
-fn each_reason_why_something_can_not_be_described_has_its_sentence() {
+fn report_explains_each_reason_for_not_importing_a_queue() {
     let quorum = |vhost: TestVhost, name: &str, arguments: &[(&str, crate::topology::model::Arg)]| {
         vhost.queue(QueueType::Quorum, name, arguments)
     };
@@ -358,7 +358,7 @@ fn thousands_of_foreign_queues_make_a_short_report() {
 }
 
 #[test]
-fn names_that_a_terminal_would_obey_are_shown_and_not_obeyed() {
+fn control_characters_in_queue_names_are_escaped() {
     let (out, err, _) = TestVhost::default().leading("a\u{1b}[2J", "b").classic("b").import(&all());
     assert_eq!(out, "");
     assert!(err.contains("a\\u{1b}[2J (with b): dead-letters to b"), "{err}");
@@ -366,7 +366,7 @@ fn names_that_a_terminal_would_obey_are_shown_and_not_obeyed() {
 }
 
 #[test]
-fn a_choice_of_queues_leaves_the_others_alone() {
+fn queue_filter_excludes_other_queues() {
     let wanted = ImportRequest { queues: vec![pattern("payments.*").unwrap()], ..all() };
     let vhost = rabbitkit().leading("orders", "orders.dlq").classic("orders.dlq");
     let (out, err, outcome) = vhost.import(&wanted);
@@ -376,7 +376,7 @@ fn a_choice_of_queues_leaves_the_others_alone() {
 }
 
 #[test]
-fn resources_never_share_a_name() {
+fn colliding_resource_names_get_a_suffix() {
     let vhost = TestVhost::default()
         .leading("a_b", "a_b.dlq")
         .classic("a_b.dlq")
@@ -397,7 +397,7 @@ fn a_glob_matches_whole_names() {
 }
 
 #[test]
-fn a_cluster_may_be_in_another_namespace() {
+fn cluster_reference_may_include_a_namespace() {
     let there = cluster_ref("messaging/rmq");
     assert_eq!((there.name.as_str(), there.namespace.as_deref()), ("rmq", Some("messaging")));
     assert_eq!(cluster_ref("rmq").namespace, None);

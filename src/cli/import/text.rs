@@ -6,10 +6,10 @@ use super::manifest::ImportedManifest;
 use crate::cli::replay::text::{clean, number};
 use crate::topology::import::{AdoptionEffect, ImportResult, ImportedPipeline, UnfitQueue};
 
-/// Most queues that the report lists one by one.
+/// The maximum number of queues that the report lists individually.
 const LISTED: usize = 50;
 
-/// Most steps that a comment lists.
+/// The maximum number of steps that a comment lists.
 const STEPS: usize = 40;
 
 /// The columns of a comment after its `# `.
@@ -142,7 +142,7 @@ fn entry(unfit: &UnfitQueue) -> String {
     format!("  {}\n    {}\n", clean(&line), clean(&sentence(&unfit.instead)))
 }
 
-/// Begins with a capital and ends with a full stop.
+/// Capitalises the text and appends a full stop.
 fn sentence(text: &str) -> String {
     let mut characters = text.chars();
     let first = characters.next().map(char::to_uppercase);

@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use crate::actions::inspect::{CauseReport, InspectReport};
 use crate::cli::suggested_command::SuggestedCommand;
 
-/// The numbers of ids and fingerprints that fit into one line of a terminal.
+/// The numbers of cause ids and of fingerprints that fit on one terminal line.
 const CAUSES_PER_FLAG: usize = 7;
 const FINGERPRINTS_PER_FLAG: usize = 4;
-/// More matches are selected with `--search`.
+/// The maximum number of fingerprints in a command. More matches are selected with `--search`.
 const MAX_LISTED_FINGERPRINTS: u64 = 8;
 
 pub(super) struct InspectCommands {
@@ -22,7 +22,7 @@ pub(super) struct InspectCommands {
     /// The only variant in the report. The id of its cause would select more messages.
     pub(super) variant: Option<String>,
     pub(super) has_pipeline: bool,
-    /// The target for messages that don't show in which queue they have failed, and their number by cause id.
+    /// The target for messages whose work queue is unknown. `without_queue` counts them by cause id.
     pub(super) work_queue: Option<String>,
     pub(super) without_queue: HashMap<String, u64>,
 }
@@ -79,7 +79,7 @@ impl InspectCommands {
         }
     }
 
-    /// `--to` would also redirect the messages whose work queue is known.
+    /// The `--to` flag, only if no message has a known work queue: it would redirect those messages too.
     fn target(&self, all_lack_a_queue: bool) -> Option<(&'static str, String)> {
         self.work_queue.as_ref().filter(|_| all_lack_a_queue).map(|queue| ("--to", format!("queue:{queue}")))
     }

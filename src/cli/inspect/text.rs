@@ -11,7 +11,7 @@ use crate::cli::suggested_command::TERMINAL_COLUMNS;
 
 /// The height of the short output, without sample messages.
 const SCREEN_LINES: usize = 28;
-/// The short output has no room for a command with more causes.
+/// The maximum number of causes in a command of the short output.
 const MAX_SHORT_COMMAND_CAUSES: usize = 21;
 
 pub(super) fn report(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
@@ -80,7 +80,7 @@ fn totals(report: &InspectReport) -> String {
     out
 }
 
-/// How to see what the report can't show.
+/// Advice on how to reveal hidden headers, hidden bodies and unreported errors.
 fn advice(report: &InspectReport, commands: &InspectCommands, is_short: bool) -> String {
     let mut out = String::new();
     if !report.hidden_headers.is_empty() {

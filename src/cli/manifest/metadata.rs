@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 
 use super::{DefaultNamespace, DocumentPlace, ManifestProblem, Segment};
 
-/// Namespace, name and UID.
+/// Returns the namespace, name and UID, and adds invalid metadata to `problems`.
 pub(super) fn read(
     place: &DocumentPlace<'_>,
     document: &Map<String, Value>,
@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wrong_fields_labels_and_annotations_are_found() {
+    fn unknown_fields_and_invalid_labels_and_annotations_are_reported() {
         let metadata = json!({
             "name": "orders", "resourceVersion": "7", "lables": {},
             "labels": {"app.kubernetes.io/name": "a_b", "empty": "", "blank": "b c", "number": 1, "-key": "a"},

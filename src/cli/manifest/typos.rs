@@ -1,4 +1,4 @@
-//! Typing errors that would otherwise skip a document, or cause a misleading error.
+//! Typos that would otherwise cause a document to be skipped, or a misleading error.
 
 use serde_json::{Map, Value};
 

@@ -30,7 +30,8 @@ Exit codes:
 Example:
   redrive apply -f orders.yaml --broker http://guest:guest@localhost:15672";
 
-/// A first write leads to at most a few more, for example to remove what it has replaced.
+/// The maximum number of rounds of planning and writing. A write needs only a few follow-up rounds, for example to
+/// delete what it has replaced.
 const ROUNDS: usize = 15;
 
 #[derive(Debug, clap::Args)]
@@ -50,7 +51,7 @@ pub(in crate::cli) fn run(arguments: ApplyArguments) -> CommandOutcome {
 
 async fn apply(endpoint: &Endpoint, manifests: &[Manifest]) -> Result<CommandOutcome, String> {
     let broker_state = broker::read(endpoint, manifests).await.map_err(|error| error.to_string())?;
-    // What is wrong with one of them is found before anything is written.
+    // Plans all manifests first, so that nothing is written if one of them has a problem.
     let mut claims = DeclaredNames::default();
     for manifest in manifests {
         plan(manifest, &broker_state, &mut claims)?;

@@ -10,7 +10,7 @@ use crate::topology::spec::Mode;
 
 const BINDING_VERSION: &str = "0.3.0";
 
-/// The topics of the notes that tell a consumer how to fail a message.
+/// The topics of the notes that explain to a consumer how to fail a message.
 const CONSUMER_TOPICS: [&str; 3] = ["failure", "external", "recovery"];
 
 /// The headers that consumers read or set, with their type in JSON Schema.
@@ -113,7 +113,7 @@ fn binding_channel(planned: &PlannedPipeline, binding: &BindingSpec) -> Value {
     let source = &planned.pipeline.spec.source;
     let mut exchange = json!({"name": binding.exchange, "vhost": planned.vhost});
     let declared = source.exchange.as_ref().filter(|exchange| exchange.name == binding.exchange);
-    // The binding's schema has no types of plugins.
+    // The schema of AsyncAPI's AMQP binding does not allow the exchange types of plugins.
     if let Some(declared) =
         declared.filter(|one| ["direct", "fanout", "headers", "topic"].contains(&one.kind.as_str()))
     {

@@ -46,7 +46,7 @@ pub(super) async fn read(endpoint: &Endpoint, pipelines: &[Manifest]) -> Result<
     Ok(PlanBroker::observed(endpoint.base_url(), overview, why_unmanageable, found))
 }
 
-/// The quorum queues that these pipelines would take into use: they exist, and have no ownership marker yet.
+/// The existing quorum queues that these pipelines would adopt, which have no ownership marker yet.
 fn unmarked_queues(pipelines: &[Manifest], vhost: &str, observed: &Observed) -> BTreeSet<String> {
     let manifests = pipelines.iter().filter(|manifest| manifest.spec.vhost() == vhost);
     let checked = manifests.filter_map(|manifest| manifest.pipeline(Identity::default()).ok());

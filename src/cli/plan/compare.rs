@@ -20,7 +20,7 @@ use crate::topology::spec::SourceOwnership;
 use crate::topology::validate::{self, Pipeline, Unsupported};
 use crate::topology::warnings::warnings;
 
-/// A broker with the objects in its vhosts, read or assumed.
+/// A broker and the objects in its vhosts: read with `--broker`, or else assumed to be empty.
 pub(super) struct PlanBroker {
     facts: BrokerFacts,
     why_unmanageable: Option<String>,
@@ -28,7 +28,7 @@ pub(super) struct PlanBroker {
     /// `None` without `--broker`.
     address: Option<String>,
     vhosts: BTreeMap<String, Result<Observed, String>>,
-    /// Queues that hold no message and that nothing leads to, by vhost and name.
+    /// Queues that are empty and that no route leads to, by vhost and name.
     pub(super) proven_empty: BTreeSet<(String, String)>,
 }
 
@@ -47,7 +47,7 @@ impl PlanBroker {
         }
     }
 
-    /// A broker that was read.
+    /// A broker with the vhosts that were read from it.
     pub(super) fn observed(
         address: String,
         overview: Overview,
@@ -89,7 +89,7 @@ impl PlanBroker {
     }
 }
 
-/// Names that the files so far declare, by broker and vhost, each with its pipeline.
+/// The pipeline that declares each name in the files read so far, by broker and vhost.
 #[derive(Default)]
 pub(super) struct DeclaredNames(BTreeMap<(String, ObjectKey), String>);
 
@@ -206,7 +206,7 @@ fn difference(
         adopt: manifest.spec.adopt,
         proven_empty: &proven_empty.collect(),
         contested: &BTreeMap::new(),
-        // A file is treated as an edit: there is no status to show that it was applied before.
+        // A file is treated as an edit, because it has no status that shows whether it was applied before.
         edited: true,
         consent: manifest.consent.as_deref(),
         inventory_is_own: false,

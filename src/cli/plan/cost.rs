@@ -1,9 +1,8 @@
 //! Estimates how long the policy writes of a change list take.
 //!
-//! The broker matches every queue of the vhost against every policy at each policy
-//! write. Measured on RabbitMQ 4.3: 0.01 s with 10 queues and 10 policies, 0.08 s
-//! with 200 and 200, 1.14 s with 1,000 and 1,000. A line through these is
-//! 0.01 s and 1.13 µs for each pair of a queue and a policy.
+//! At each policy write, the broker matches every queue of the vhost against every policy. Measured on RabbitMQ 4.3:
+//! 0.01 s with 10 queues and 10 policies, 0.08 s with 200 and 200, 1.14 s with 1,000 and 1,000. A linear fit gives 0.01
+//! s plus 1.13 µs for each pair of a queue and a policy.
 
 use serde::Serialize;
 
@@ -19,12 +18,12 @@ const SECONDS_A_PAIR: f64 = 1.13e-6;
 pub(super) struct Cost {
     /// Policies that the change list writes or removes.
     pub(super) policy_writes: usize,
-    /// Size of the vhost and the time that follows from it. Absent without `--broker`.
+    /// The vhost's size and the time estimated from it. Absent without `--broker`.
     #[serde(flatten)]
     pub(super) vhost: Option<VhostCost>,
 }
 
-/// Cost at the size of a vhost.
+/// The estimated cost for a vhost of a given size.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct VhostCost {
@@ -63,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_estimate_is_near_what_was_measured() {
+    fn estimate_is_within_40_percent_of_the_measurements() {
         for (size, measured) in [(10, 0.01), (200, 0.08), (1000, 1.14)] {
             let estimated = seconds(1, size, size);
             assert!((estimated / measured - 1.0).abs() < 0.4, "{size}: {estimated} s and not {measured} s");
@@ -71,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_written_costs_nothing() {
+    fn estimate_is_zero_without_policy_writes() {
         assert!(seconds(0, 1000, 1000).abs() < f64::EPSILON);
     }
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::report::{PlanReport, PlannedPipeline, ShownObjects};
 use crate::topology::model::{Binding, Destination, Exchange, Policy, Queue};
 
-/// Objects by vhost and name: pipelines may share an exchange.
+/// Objects by vhost and name, so that an exchange that pipelines share is listed once.
 #[derive(Default)]
 struct Definitions<'a> {
     vhosts: BTreeSet<&'a str>,

@@ -84,14 +84,14 @@ async fn delete(endpoint: &Endpoint, manifests: &[Manifest], with_messages: bool
     Ok(out)
 }
 
-/// Removes the bindings that bring messages, and fails if messages have arrived meanwhile.
+/// Removes the bindings that route messages to the pipelines, and fails if messages have arrived in the meantime.
 async fn cut_off(
     endpoint: &Endpoint,
     manifests: &[Manifest],
     declared: &[DeclaredPipeline<'_>],
 ) -> Result<(), String> {
     write(endpoint, declared, |removal| removal.unbind()).await?;
-    // The totals lag, and a message may still be on its way between two queues.
+    // The totals lag, and a message may still be in flight between two queues.
     local::wait_for_second_count().await;
     refuse_messages(endpoint, &read(endpoint, manifests).await?, declared).await.map(drop)
 }
@@ -112,7 +112,7 @@ async fn write(
     Ok(())
 }
 
-/// Fails if a queue that would be deleted may hold messages. Returns whether there are such queues at all.
+/// Fails if a queue to delete may contain messages. Returns whether there is any queue to delete.
 async fn refuse_messages(
     endpoint: &Endpoint,
     broker_state: &PlanBroker,
@@ -142,7 +142,8 @@ impl<'a> DeclaredPipeline<'a> {
         let (identity, mut inventory) = ownership::read(manifest, Some(local::CLUSTER), observed)?;
         let queue = &manifest.spec.source.queue.name;
         let source = inventory.get(&ObjectKey::Queue(queue.clone())).copied();
-        // Bindings have no markers. All of a queue are deleted with it; those of another owner's queue are not touched.
+        // Bindings have no ownership markers. A queue that Redrive has created is deleted with all its bindings, and
+        // the bindings of another owner's queue are kept.
         if let Some(record) = source.filter(|record| record.state == RecordState::Created) {
             let bindings =
                 local::source_bindings(observed, queue).map(|binding| ObjectKey::Binding(binding.into()));
@@ -161,7 +162,8 @@ impl<'a> DeclaredPipeline<'a> {
         }
     }
 
-    /// Plans with the present state of the vhost: pipelines may share an exchange. Returns what it has found there.
+    /// Plans and writes with a fresh read of the vhost, because pipelines may share an exchange. Returns the number of
+    /// steps and the objects that are left over.
     async fn write(
         &self,
         endpoint: &Endpoint,

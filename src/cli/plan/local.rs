@@ -1,4 +1,4 @@
-//! What `redrive apply` and `redrive delete` share: they work on a broker that no operator manages.
+//! Code shared by `redrive apply` and `redrive delete`, which work on a broker that no operator manages.
 
 use std::collections::BTreeSet;
 use std::io::{IsTerminal as _, Write as _};
@@ -15,7 +15,7 @@ use crate::topology::names::OWNER_EXCHANGE;
 use crate::topology::observed::Observed;
 use crate::topology::pipeline::PipelineNames;
 
-/// The cluster in the ownership markers of what these commands declare, in place of an operator's cluster id.
+/// The cluster id that these commands write into ownership markers, in place of an operator's.
 pub(super) const CLUSTER: &str = "redrive-apply";
 
 /// A queue's vhost and name.
@@ -37,13 +37,13 @@ impl LocalArguments {
     /// The broker and the pipelines, or everything that is wrong with the arguments and the files.
     pub(super) fn read(self) -> Result<(Endpoint, Vec<Manifest>), Vec<String>> {
         let one = |why: String| vec![why];
-        // Variables for another broker must not complete the flags for this one.
+        // Environment variables may describe another broker, so they are ignored if `--broker` is given.
         let broker = if self.broker.is_given() { self.broker } else { self.broker.or_environment() };
         let endpoint = broker.required_endpoint().map_err(one)?;
         let Manifests { mut pipelines, problems, .. } =
             Manifests::read(&self.files, &self.cluster.default_namespace().map_err(one)?);
         for manifest in &mut pipelines {
-            // A manifest from a cluster has both, and they are for its operator.
+            // A manifest exported from a cluster can have a UID and a consent. Both apply only to its operator.
             (manifest.uid, manifest.consent) = (None, None);
         }
         if !problems.is_empty() {
@@ -55,7 +55,7 @@ impl LocalArguments {
     }
 }
 
-/// Bindings that bring messages from applications to a work queue, without those of its retries.
+/// The bindings that route messages from applications to a work queue, without the bindings for retries.
 pub(super) fn source_bindings<'a>(
     observed: &'a Observed,
     queue: &'a str,
@@ -77,8 +77,8 @@ pub(super) async fn wait_for_second_count() {
     tokio::time::sleep(PROOF_INTERVAL).await;
 }
 
-/// Those of some queues that hold no message, by the totals of the management API and over AMQP. The totals may lag:
-/// one answer proves nothing.
+/// The subset of `queues` that is empty according to both the management API and AMQP. The totals may lag, so one call
+/// is no proof.
 pub(super) async fn empty_queues(
     endpoint: &Endpoint,
     broker_state: &PlanBroker,

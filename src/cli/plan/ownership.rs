@@ -16,7 +16,7 @@ use crate::topology::ownership::{
 };
 use crate::topology::spec::Identity;
 
-/// The id if neither the arguments nor the file nor the broker give one.
+/// The fallback id if the arguments, the file and the broker provide none.
 const UNKNOWN: &str = "plan";
 
 /// Identity and inventory of a pipeline.

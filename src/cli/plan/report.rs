@@ -75,7 +75,7 @@ fn outcome<S: Serializer>(outcome: &CommandOutcome, serializer: S) -> Result<S::
     })
 }
 
-/// One pipeline's change list with what belongs to it.
+/// One pipeline's change list, with its notes, cost and capacity estimate.
 #[derive(Debug)]
 pub(super) struct PlannedPipeline {
     pub(super) file: String,
@@ -128,7 +128,7 @@ pub(super) struct ShownObjects<'a> {
 impl<'a> ShownObjects<'a> {
     pub(super) fn new(desired: &'a Desired) -> Self {
         let bindings = desired.bindings.iter().map(|wanted| wanted.binding.clone());
-        // It may be at the other slot; there are never two.
+        // The broker may have the binding at the other slot instead, but never at both.
         let in_use = desired.slots.iter().map(|slots| Slots::binding(&slots.head, &slots.entry));
         Self {
             queues: desired.queues.iter().map(|wanted| &wanted.queue).collect(),

@@ -10,7 +10,7 @@ use crate::cli::table::table;
 use crate::cli::units::{bytes, count, span};
 use crate::topology::model::Queue;
 
-/// Columns of running text.
+/// The line width of wrapped text, in columns.
 const WIDTH: usize = 96;
 
 /// The report without its errors, which go to standard error.
@@ -145,12 +145,12 @@ fn held(seconds: f64) -> String {
     span(if milliseconds > 5_000 { milliseconds / 1000 * 1000 } else { milliseconds })
 }
 
-/// Text in lines that are not too long; the first begins with a mark. A command at the end of the text gets one
-/// line of its own, so that it can be pasted.
+/// Appends wrapped text whose first line starts with `mark`. A command at the end of the text gets its own line, so
+/// that it can be pasted.
 pub(in crate::cli) fn paragraph(out: &mut String, mark: &str, text: &str) {
     let indent = " ".repeat(mark.chars().count());
     for program in ["rabbitmqctl", "kubectl"] {
-        // Of several matches, one is part of a name.
+        // Several matches mean that one is inside a name, so the text is split only if there is exactly one.
         if let [prose, arguments] = text.split(&format!(": {program} ")).collect::<Vec<_>>()[..] {
             paragraph(out, mark, &format!("{prose}:"));
             let _ = writeln!(out, "{indent}  {program} {arguments}");

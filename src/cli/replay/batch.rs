@@ -1,7 +1,7 @@
 //! `redrive replay --selector` and `--all`: one replay for each pipeline, a few at a time.
 //!
-//! Each replay is created suspended, which makes its plan and lets another user approve it. The command resumes them
-//! one by one, and deletes those that it has not resumed.
+//! Each replay is created suspended, so that it is planned and another user can approve it. The command resumes the
+//! replays one by one, and deletes those that it has not resumed.
 
 use std::time::{Duration, Instant};
 
@@ -27,7 +27,7 @@ use crate::cli::table::table;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// If no further plan is complete within this time, the remaining pipelines are left out.
 const PLAN_PATIENCE: Duration = Duration::from_secs(120);
-/// How many replays are read in parallel.
+/// The maximum number of replays that are read in parallel.
 const PARALLEL_READS: usize = 8;
 
 #[derive(Debug, clap::Args)]
@@ -199,7 +199,7 @@ impl ReplayBatch {
         Ok(())
     }
 
-    /// A replay that waits for approval takes no place.
+    /// Runs the replays, at most `parallel` at a time. A replay that awaits approval does not count towards the limit.
     async fn follow(&mut self, parallel: usize) -> Result<(), String> {
         while self.members.iter().any(BatchMember::has_work) {
             let running = self.members.iter().filter(|member| member.is_started && member.has_work()).count();
@@ -224,7 +224,7 @@ impl ReplayBatch {
         Ok(())
     }
 
-    /// Reads some replays again after a pause, and prints what has changed of those that the user waits for.
+    /// Waits for one poll interval, rereads the due replays, and prints the state changes of the started ones.
     async fn refresh(&mut self, is_due: impl Fn(&BatchMember) -> bool) -> Result<(), String> {
         tokio::time::sleep(POLL_INTERVAL).await;
         let mut due: Vec<&mut BatchMember> =
@@ -278,7 +278,7 @@ impl ReplayBatch {
         )
     }
 
-    /// A suspended replay would block the recovery of its pipeline.
+    /// Deletes the replays that were not started, because a suspended replay would block its pipeline's recovery.
     async fn delete_unstarted(&self) -> Result<(), String> {
         let mut result = Ok(());
         for member in

@@ -258,7 +258,7 @@ async fn run_parts(
             ));
             print(&restore.to_block());
         }
-        // Its exit code promises that no message was moved, but an earlier part may have moved some.
+        // The exit code of `Refused` promises that no message was moved, but an earlier part may have moved some.
         let ending = Ending::of(summary.result);
         worst = worst.max(if ending == Ending::Refused { Ending::Stopped } else { ending });
     }

@@ -83,7 +83,7 @@ pub(super) fn describe_examples(examples: &[EditExample]) -> String {
 
 /// Prints the examples of a planned edit that has not started, or why the user can't see them.
 ///
-/// A killed read would reorder the queue. From the read on, Ctrl-C therefore only cancels the returned token.
+/// Killing the read would reorder the queue, so once the read starts, Ctrl-C only cancels the returned token.
 pub(in crate::cli) async fn print_examples(
     cluster: &Connected,
     replay: &DlqReplay,

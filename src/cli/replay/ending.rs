@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use crate::api::conditions::ReplayReason;
 
-/// How following a replay ended, from the best result to the worst. The numbers are part of the documentation.
+/// The result of following a replay, ordered from best to worst. The exit codes are documented.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::cli) enum Ending {
     /// All selected messages were moved, or the command succeeded.
@@ -54,7 +54,7 @@ impl Ending {
             Stopped | Cancelled | DeadlineExceeded | ScanLimitReached | Unroutable => Self::Stopped,
             PreflightFailed | PipelineNotFound | InvalidSpec | AlreadyRun | ApprovalUnverifiable
             | ApprovalExpired | ApprovalMismatch => Self::Refused,
-            // Failed; the others are no results.
+            // `Failed`. The remaining reasons never end a replay.
             _ => Self::Failed,
         }
     }
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_reason_that_is_an_end_has_its_number() {
+    fn terminal_reasons_map_to_their_exit_codes() {
         let number = |reason: ReplayReason| Ending::of(reason).number();
         assert_eq!(number(ReplayReason::Completed), 0);
         assert_eq!(number(ReplayReason::Failed), 1);

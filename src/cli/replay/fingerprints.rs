@@ -6,7 +6,7 @@ use crate::api::MAX_SELECTED_FINGERPRINTS;
 use crate::cli::input_files::{SizeLimit, read_text};
 use crate::replay::fingerprint::{Fingerprint, InvalidFingerprint};
 
-/// The lines of an export contain whole messages.
+/// The size limit of the list. It is high because the lines of an export contain whole messages.
 const LIST_LIMIT: SizeLimit =
     SizeLimit { mebibytes: 256, explanation: ": pass only the fingerprints, with `jq -r .fingerprint`" };
 
@@ -33,7 +33,7 @@ struct ExportedFingerprint {
     fingerprint: String,
 }
 
-/// The fingerprints in a file, or on standard input for `-`, with their repetitions.
+/// The fingerprints in a file, or on standard input for `-`, including duplicates.
 pub(super) fn read_list(file: &str) -> Result<Vec<Fingerprint>, FingerprintListError> {
     let text = read_text(file, LIST_LIMIT).map_err(FingerprintListError::Unreadable)?;
     // Concatenated files can have a byte order mark on any line.

@@ -62,7 +62,7 @@ impl FromStr for QueueOrExchange {
                 "discard" => Some(Self::Discard),
                 _ => None,
             },
-            // Everything behind the first colon is the name, which may have colons itself.
+            // Everything after the first colon is the name, which may itself contain colons.
             Some((_, "")) => None,
             Some(("quarantine", category)) => Some(Self::Quarantine(category.to_owned())),
             Some(("queue", name)) => Some(Self::Queue(name.to_owned())),
@@ -114,7 +114,7 @@ impl FromStr for Reason {
     }
 }
 
-/// A time with its offset from UTC.
+/// Parses a timestamp, which must include its UTC offset.
 pub(super) fn moment(text: &str) -> Result<Timestamp, String> {
     text.parse().map_err(|_| "write a time with its UTC offset, such as 2026-11-29T22:00:00Z".to_owned())
 }
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_may_have_colons_of_its_own() {
+    fn queue_name_may_contain_colons() {
         assert_eq!("queue:a:b".parse(), Ok(QueueOrExchange::Queue("a:b".to_owned())));
         assert_eq!("exchange:shop.events".parse(), Ok(QueueOrExchange::Exchange("shop.events".to_owned())));
         assert!("queue:".parse::<QueueOrExchange>().is_err());
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn reasons_are_the_brokers_words() {
+    fn reasons_use_the_x_death_spelling() {
         assert_eq!("delivery_limit".parse(), Ok(Reason(DeathReason::DeliveryLimit)));
         assert!("Rejected".parse::<Reason>().is_err());
     }

@@ -1,6 +1,6 @@
-//! Follows a replay to its end: a bar on a terminal, lines elsewhere.
+//! Follows a replay to its end, with a progress bar on a terminal and progress lines otherwise.
 //!
-//! Results go to standard output, everything in between to standard error.
+//! Results go to standard output, and progress goes to standard error.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::pin::pin;
@@ -24,7 +24,7 @@ use crate::cli::print;
 /// The shortest time between two lines that only show progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
-/// A replay without a status gets a hint after this time.
+/// How long a replay may have no status before the user gets a hint.
 const OPERATOR_PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,7 +39,8 @@ pub(in crate::cli) enum Until {
 
 /// Follows a replay. Fails if the replay is deleted before it has ended.
 ///
-/// Prints each plan but the one that `replay` already has. As JSON or YAML, the result is the resource in the end.
+/// Prints each plan except the one that `replay` already has. With JSON or YAML output, the result is the final
+/// resource.
 pub(in crate::cli) async fn follow(
     cluster: &Connected,
     replay: &DlqReplay,
@@ -76,7 +77,7 @@ fn ending(replay: &DlqReplay, until: Until) -> Option<Ending> {
     (until == Until::EndedOrAwaitsApproval && is_waiting).then_some(Ending::AwaitingApproval)
 }
 
-/// Shows the progress: a bar on a terminal, lines elsewhere.
+/// Shows the progress, as a bar on a terminal and as lines otherwise.
 pub(super) struct Screen {
     bar: Option<ProgressBar>,
     lines: ProgressLines,
@@ -219,7 +220,7 @@ impl Screen {
         }
     }
 
-    /// Prints a part of the result; to standard error if standard output is for a resource.
+    /// Prints part of the result. It goes to standard error if standard output is reserved for JSON or YAML.
     fn result(&self, text: &str) {
         self.without_bar(|| match self.output {
             OutputFormat::Text => drop(print(text)),
@@ -316,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_phase_is_written_once_and_progress_now_and_then() {
+    fn phase_is_printed_once_and_progress_at_most_every_ten_seconds() {
         let mut lines = ProgressLines::default();
         let at = Duration::from_secs;
         let running = |replayed| replay("Running", Some(replayed), Value::Null);
@@ -327,12 +328,12 @@ mod tests {
         assert_eq!(next(&running(2), 3), [""; 0]);
         assert_eq!(next(&running(3), 12), ["3 moved, 9 read"]);
         assert_eq!(next(&running(3), 30), [""; 0]);
-        // The result reports it.
+        // No line at the end, because the summary follows.
         assert_eq!(lines.next(&replay("Completed", Some(9), Value::Null), true, at(60)), [""; 0]);
     }
 
     #[test]
-    fn waiting_for_a_person_ends_only_what_does_not_wait_for_one() {
+    fn awaiting_approval_ends_following_only_if_requested() {
         let waiting = replay("AwaitingApproval", None, Value::Null);
         assert_eq!(ending(&waiting, Until::EndedOrAwaitsApproval), Some(Ending::AwaitingApproval));
         assert_eq!(ending(&waiting, Until::Ended), None);
@@ -359,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn a_summary_is_an_end() {
+    fn summary_ends_following() {
         let mut ended = replay("Stopped", None, Value::Null);
         let summary = json!({
             "result": "Stopped", "message": "it came back", "finished": "2026-11-29T22:00:00Z", "matched": 1,

@@ -17,7 +17,7 @@ use crate::cli::signals::interruption;
 use crate::cli::suggested_command::SuggestedCommand;
 use crate::replay::plan::preflight::NO_SUCH_CAUSE_CHECK;
 
-/// After this time the operator ends the suspended replay of a killed command.
+/// The time after which the operator ends a suspended replay that a killed command has left behind.
 const PLAN_LIFETIME: Duration = Duration::from_secs(3_600);
 
 pub(super) async fn run(
@@ -26,7 +26,7 @@ pub(super) async fn run(
     mut manifest: DlqReplay,
 ) -> Result<Ending, String> {
     manifest.spec.suspend = true;
-    // The console takes an expiring plan with fingerprints for its own.
+    // The console would mistake an expiring plan with fingerprints for one of its own.
     if manifest.spec.select.as_ref().is_none_or(|select| select.fingerprints.is_empty()) {
         manifest.spec.plan_expires_after = Some(PLAN_LIFETIME);
     }
@@ -51,7 +51,7 @@ pub(super) async fn run(
     }
 }
 
-/// Updates `replay` with its plan. Returns `None` if it is to start.
+/// Updates `replay` with its plan. Returns `None` if the replay should start.
 async fn review(
     arguments: &ReplayArguments,
     cluster: &Connected,

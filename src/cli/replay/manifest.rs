@@ -11,10 +11,10 @@ use crate::api::{
 };
 use crate::cli::accept_loss::to_accepted_losses;
 
-/// The shortest justification, in characters.
+/// The minimum length of a justification, in characters.
 const MIN_JUSTIFICATION: usize = 5;
 
-/// For a dry run, and for a replay without a cluster.
+/// The default justification of a dry run and of a replay without a cluster.
 pub(super) const NO_JUSTIFICATION: &str = "no justification given";
 
 /// The manifest for the flags, or an error that names the wrong flag.
@@ -78,7 +78,7 @@ pub(super) fn manifest(
     Ok(manifest)
 }
 
-/// The part, if the flags give any of it.
+/// `None` if the flags have left `part` at its default.
 fn given<T: Default + PartialEq>(part: T) -> Option<T> {
     (part != T::default()).then_some(part)
 }

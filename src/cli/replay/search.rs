@@ -1,5 +1,5 @@
-//! `redrive replay --search`: finds the messages in this process, and selects them by fingerprint. The text can be
-//! personal data, and so enters neither a DlqReplay nor an audit record.
+//! `redrive replay --search`: finds the messages in this process, and selects them by fingerprint. The search text can
+//! be personal data, so it is stored in neither a DlqReplay nor an audit record.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::cli::escape::lines;
 use crate::cli::queue_access::ChosenQueue;
 use crate::replay::export::ExportedMessage;
 
-/// The time that an interrupted read of an edit's examples gets to requeue its messages in their order.
+/// How long an interrupted read of edit examples may take to requeue its messages in order.
 const REQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Searches the queue of a pipeline, and then creates or prints the replay.
@@ -40,7 +40,7 @@ pub(super) async fn run(arguments: &ReplayArguments, mut manifest: DlqReplay) ->
     if arguments.is_interactive() {
         return create.await;
     }
-    // Since the scan, signals no longer end the process.
+    // The scan has installed signal handlers, so a signal no longer ends the process.
     let interrupted = async {
         chosen.stop.cancelled().await;
         tokio::time::sleep(delay).await;

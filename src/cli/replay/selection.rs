@@ -172,7 +172,8 @@ pub(in crate::cli) fn selection_gaps(summary: &ExportSummary, participle: &str) 
     unread.chain(unselected).chain(unsearched).collect()
 }
 
-/// A resource stores whole seconds, as a message does. Rounding up selects the same messages as the given time.
+/// Parses a time and rounds it up to whole seconds, the precision of resources and messages. The rounded time selects
+/// the same messages.
 fn failure_time(text: &str) -> Result<Timestamp, String> {
     let whole_seconds = TimestampRound::new().smallest(Unit::Second).mode(RoundMode::Ceil);
     moment(text)?.round(whole_seconds).map_err(|error| error.to_string())

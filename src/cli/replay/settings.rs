@@ -9,7 +9,7 @@ use crate::api::{
 use crate::cli::units;
 use crate::replay::run::{RunGuard, RunPace};
 
-/// The fingerprints that are shown one by one.
+/// The maximum number of fingerprints that are listed individually.
 const MAX_SHOWN_FINGERPRINTS: usize = 3;
 
 /// Each part with its name and its statements. The strings are not escaped.
@@ -135,7 +135,7 @@ fn guard(guard: &RunGuard, spec: &DlqReplaySpec) -> Vec<String> {
     }
 }
 
-/// How moved messages are treated, as far as that differs from the defaults.
+/// The settings for moved messages that differ from the defaults.
 fn messages(spec: &DlqReplaySpec) -> Vec<String> {
     let flags = [
         (spec.on_failure == Some(OnFailure::Retry), "are retried if they fail again"),

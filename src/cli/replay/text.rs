@@ -22,16 +22,16 @@ use crate::cli::units;
 use crate::replay::cause::UNTYPED_ERROR;
 use crate::replay::plan::counts::MAX_PLANNED_VARIANTS;
 
-/// Rows of one part of the histogram.
+/// The maximum number of values in one section of the histogram.
 const SHOWN: usize = 10;
 
-/// Causes in a short plan.
+/// The maximum number of causes in a short plan.
 const SHORT_CAUSES: usize = 3;
 
 /// Findings that need no decision, and that a short plan omits.
 const ROUTINE_CHECKS: [&str; 2] = ["ConsumerTimeout", "NoErrorTypes"];
 
-/// Columns of running text.
+/// The line width of wrapped text, in columns.
 const WIDTH: usize = 96;
 
 /// Name, source, target, requester and justification of a replay.
@@ -79,7 +79,7 @@ fn target(to: &ReplayTo) -> String {
     }
 }
 
-/// The number of messages that a replay moves at most.
+/// The maximum number of messages that a replay moves.
 pub(in crate::cli) fn most(replay: &DlqReplay, plan: &ReplayPlan) -> i64 {
     let limit = replay.spec.select.as_ref().and_then(|select| select.limit);
     let approved = replay.spec.approval.as_ref().map(|approval| approval.max_messages);
@@ -137,7 +137,7 @@ fn variants(plan: &ReplayPlan, cause: &CauseCount) -> Vec<Bucket> {
     rows
 }
 
-/// A status has no error texts, because they can contain personal data.
+/// Suggests `redrive inspect` for the error texts, which a status omits because they can contain personal data.
 pub(super) fn error_text_hint(replay: &DlqReplay) -> Option<String> {
     let is_untyped = |cause: &CauseCount| cause.summary == UNTYPED_ERROR;
     replay.plan().filter(|plan| !plan.variants.is_empty() || plan.causes.iter().any(is_untyped))?;
@@ -255,7 +255,7 @@ fn histogram(out: &mut String, found: &Histogram) {
     }
 }
 
-/// Values and how often they occur, the most frequent ones.
+/// Appends a histogram section with the most frequent values and their counts.
 pub(in crate::cli) fn buckets(out: &mut String, name: &str, values: &[Bucket]) {
     if values.is_empty() {
         return;
@@ -296,7 +296,7 @@ fn findings(out: &mut String, found: &[Finding], operation: ReplayOperation) {
     }
 }
 
-/// Text in lines that are not too long; the first begins with a mark.
+/// Appends wrapped text whose first line starts with `mark`.
 pub(in crate::cli) fn paragraph(out: &mut String, mark: &str, text: &str) {
     fill_lines(out, mark, text.split_whitespace());
 }
@@ -350,7 +350,7 @@ pub(super) fn warnings(replay: &DlqReplay) -> impl Iterator<Item = String> {
     findings.filter(|finding| finding.severity == Severity::Warning).map(|finding| clean(&finding.message))
 }
 
-/// The phase and why: `Paused: 12 of the last 50 came back`.
+/// The phase with its reason, such as `Paused: 12 of the last 50 came back`.
 pub(in crate::cli) fn phase(replay: &DlqReplay) -> String {
     clean(&replay.describe_phase())
 }
@@ -393,7 +393,7 @@ pub(in crate::cli) fn summary(replay: &DlqReplay, ended: &ReplaySummary) -> Stri
     }
     let selected = ended.selected.unwrap_or(ended.matched);
     if selected == 0 && ended.replayed == 0 {
-        // It was refused before it read the queue, or selected nothing: the message reports which.
+        // The replay was refused before it read the queue, or selected nothing. The message reports which.
         return out;
     }
     row(&mut out, "Selected", &number(selected));

@@ -8,10 +8,10 @@ use flate2::bufread::MultiGzDecoder;
 
 use crate::cli::input_files::{SizeLimit, read_bytes, to_text};
 
-/// Pipes and UTF-16 are kept in memory.
+/// The size limit for pipes and UTF-16 files, which are buffered in memory.
 const BUFFER_LIMIT: SizeLimit = SizeLimit { mebibytes: 256, explanation: ": save it as a file in UTF-8" };
 
-/// RabbitMQ's largest body of 512 MiB fits, as base64.
+/// Large enough for RabbitMQ's maximum body size of 512 MiB in base64.
 const MAX_LINE_BYTES: u64 = 1 << 30;
 
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
@@ -83,7 +83,7 @@ impl ExportFile {
         Ok(Self { input: ExportInput::new(Box::new(Cursor::new(bytes))), line: 0 })
     }
 
-    /// Makes this line the next one.
+    /// Positions the file so that `line` is read next.
     pub(super) fn seek_line(&mut self, line: u64) -> io::Result<()> {
         self.input.rewind()?;
         self.line = 0;

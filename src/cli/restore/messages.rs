@@ -42,15 +42,15 @@ impl RestoreTotals {
     }
 }
 
-/// What the check of a file has found.
+/// The result of validating an export file.
 #[derive(Default)]
 pub(super) struct CheckedExport {
     pub(super) totals: RestoreTotals,
-    /// How many messages each warning concerns.
+    /// The number of messages that each warning applies to.
     pub(super) warnings: BTreeMap<&'static str, u64>,
 }
 
-/// Messages, and the number of each one's line.
+/// Messages to publish, and their line numbers.
 #[derive(Default)]
 pub(super) struct RestoreBatch {
     pub(super) messages: Vec<PreparedMessage>,
@@ -64,7 +64,7 @@ struct RestoredMessage {
 
 pub(super) struct ExportMessages<'a> {
     pub(super) file: ExportFile,
-    /// In its state before `from_line`.
+    /// The reader, initially in its state before `from_line`.
     pub(super) reader: ExportReader,
     pub(super) from_line: u64,
     pub(super) skipped_lines: BTreeSet<u64>,
@@ -72,7 +72,7 @@ pub(super) struct ExportMessages<'a> {
 }
 
 impl ExportMessages<'_> {
-    /// Refuses a file with an invalid, changed or missing line. Afterwards the first message is the next one.
+    /// Refuses a file with an invalid, changed or missing line. Then rewinds to the first message.
     pub(super) fn check(&mut self, writer: &QueueWriter<'_>) -> Result<CheckedExport, RestoreError> {
         let unused_reader = self.reader.clone();
         let mut checked = CheckedExport::default();

@@ -1,4 +1,4 @@
-//! Which lines of a restore are in the queue, and the flags that continue it without publishing one of them again.
+//! Tracks which lines of a restore are in the queue, and derives the flags that continue it without duplicates.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Refuses a restore for which an exit of the queue would drop messages.
+//! Refuses a restore if the queue could drop its messages, for example at a length limit.
 
 use std::time::Duration;
 

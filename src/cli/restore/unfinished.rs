@@ -1,7 +1,7 @@
 //! Finds the messages in the archive of a killed replay or discard that have never left the queue.
 //!
 //! A replay syncs an audit record before it removes a message, so a message without a record is safe to skip. The
-//! queue is no evidence: it can hold an identical message that the replay has not selected.
+//! queue's content proves nothing, because it can hold an identical message that the replay has not selected.
 
 use std::collections::{BTreeSet, HashMap};
 use std::fs::File;

@@ -14,7 +14,7 @@ use crate::cli::CommandOutcome;
 use crate::cli::escape::clean;
 use crate::cli::suggested_command::SuggestedCommand;
 
-/// The state of a resource on whose spec the operator has not reported.
+/// The state of a resource whose current spec the operator has not reported on yet.
 const PENDING: &str = "Pending";
 
 #[derive(Serialize)]

@@ -31,7 +31,7 @@ pub(super) async fn show(
     let total = queues.len();
     queues.retain(|queue| queue.is_dead_letter_queue || arguments.all);
     let text = to_text(arguments, &queues, total - queues.len());
-    // JSON doesn't escape all characters that change a terminal.
+    // JSON doesn't escape every character that a terminal interprets.
     for QueueOverview { vhost, name, work_queues, .. } in &mut queues {
         work_queues.iter_mut().chain([vhost, name]).for_each(|text| *text = clean(text));
     }

@@ -11,28 +11,28 @@ use crate::replay::search::{SearchableText, body_start, readable_body};
 use crate::replay::trace_link::trace_id;
 use crate::replay::{death, failure, origin, rewrite};
 
-/// The part of a body that is shown.
+/// The maximum number of body bytes that are shown.
 pub(super) const SHOWN_BODY_BYTES: usize = 64 << 10;
 
-/// A step of a message's way.
+/// One event in a message's history.
 #[derive(Debug, Serialize, Deserialize)]
 pub(in crate::console) struct MessageEvent {
     pub(in crate::console) time: Option<u64>,
     pub(in crate::console) text: String,
 }
 
-/// What only the page of a message shows.
+/// The data that only a message's own page shows.
 #[derive(Debug, Serialize, Deserialize)]
 pub(in crate::console) struct MessageDetails<M = Value> {
     /// An [`ExportedMessage`] with the start of the decoded body.
     pub(in crate::console) message: M,
     pub(in crate::console) body_bytes: usize,
-    /// Why the body is not the complete, decoded one.
+    /// Why the shown body is incomplete or not decoded.
     pub(in crate::console) body_note: Option<String>,
     pub(in crate::console) events: Vec<MessageEvent>,
     /// When it was set aside, in seconds since 1970.
     pub(in crate::console) set_aside: Option<u64>,
-    /// Can come from a hidden header, so only the link to the trace may show it.
+    /// The trace id can come from a hidden header, so it may appear only in the link to the trace.
     pub(in crate::console) trace_id: Option<String>,
 }
 
@@ -78,7 +78,8 @@ impl MessageDetails {
     }
 }
 
-/// The broker records only the first time of deaths with the same queue and reason.
+/// The history of a message. For repeated deaths with the same queue and reason, the broker records only the first
+/// time.
 fn events(message: &Message) -> Vec<MessageEvent> {
     let time = |name| message.properties.header(name)?.as_time();
     let published = origin::origin(message).map(|origin| {

@@ -3,20 +3,20 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-/// LZ4 decompresses fast enough for a search to read all blocks.
+/// The uncompressed size of a block. LZ4 decompresses fast enough for a search to read all blocks.
 const BLOCK_BYTES: usize = 256 << 10;
 
 #[derive(Default)]
 pub(super) struct CompressedRecords {
     /// The end of each record in the uncompressed bytes.
     ends: Vec<usize>,
-    /// Each block has whole records, and is listed with its range in the uncompressed bytes.
+    /// The compressed blocks, each with its range in the uncompressed bytes. No record spans two blocks.
     blocks: Vec<(Range<usize>, Box<[u8]>)>,
     block_bytes: usize,
     open_block: Vec<u8>,
 }
 
-/// Keeps the last block that it has decompressed.
+/// Reads records, and caches the last decompressed block.
 pub(super) struct RecordReader<'a> {
     records: &'a CompressedRecords,
     start: usize,

@@ -7,7 +7,7 @@ use crate::replay::search::{SearchableText, TextSearch};
 /// The number of searches whose results are kept. Each open page repeats its search with every update.
 pub(super) const MAX_KEPT_SEARCHES: usize = 8;
 
-/// The part of a filter that needs more than a row.
+/// The part of a filter that needs the stored contents in addition to the row.
 #[derive(Clone, PartialEq)]
 pub(in crate::console) struct ContentQuery {
     pub(in crate::console) text: Option<TextSearch>,
@@ -36,7 +36,7 @@ impl MessageIndex {
         matches
     }
 
-    /// The searched parts of the rows at some positions.
+    /// The searchable text of the rows at `positions`.
     pub(in crate::console) fn texts(
         &self,
         positions: impl Iterator<Item = usize>,

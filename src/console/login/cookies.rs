@@ -11,9 +11,9 @@ use openidconnect::CsrfToken;
 use openidconnect::url::Url;
 use sha2::{Digest, Sha256};
 
-/// Proxies commonly limit the headers of a response to 4 KiB.
+/// The maximum length of the return URL. Proxies commonly limit the headers of a response to 4 KiB.
 pub(super) const MAX_RETURN_BYTES: usize = 1800;
-/// Of cookies in one response, for the same reason.
+/// The maximum number of cookie changes in one response, because of the same limit.
 const MAX_CHANGES: usize = 6;
 const MAX_LOGIN_COOKIES_BYTES: usize = 4000;
 const LOGIN_SECONDS: u64 = 30 * 60;
@@ -27,7 +27,7 @@ pub(super) fn random_secret() -> String {
 pub(super) struct PendingLogin {
     /// The PKCE verifier, from which state and nonce are derived.
     pub(super) secret: String,
-    /// Path and query of the requested page. Not checked.
+    /// Path and query of the requested page. Not validated.
     pub(super) return_to: String,
 }
 
@@ -53,7 +53,7 @@ pub(super) struct LoginCookies {
 impl LoginCookies {
     pub(super) fn new(url: &Url) -> Self {
         match url.scheme() {
-            // Only on localhost, where some browsers refuse secure cookies. All its ports share their cookies.
+            // HTTP is allowed only on localhost, where some browsers refuse secure cookies and all ports share cookies.
             "http" => Self { prefix: format!("redrive-{}-", url.port().unwrap_or(80)), secure: "" },
             _ => Self { prefix: "__Host-redrive-".to_owned(), secure: "; Secure" },
         }
@@ -73,7 +73,8 @@ impl LoginCookies {
         Some(PendingLogin { secret: secret.to_owned(), return_to }).filter(|login| login.state() == state)
     }
 
-    /// Each tab has its own cookie. Removes the oldest ones, which browsers send first, if they take too much space.
+    /// Adds a login cookie, one for each tab. If they take too much space, it removes the oldest, which browsers send
+    /// first.
     pub(super) fn add_login(&self, headers: &HeaderMap, login: &PendingLogin) -> Vec<SetCookie> {
         let value = format!("{}.{}", login.secret, BASE64.encode(&login.return_to));
         let mut changes = vec![self.set(&format!("login-{}", login.state()), &value, LOGIN_SECONDS)];
@@ -103,7 +104,7 @@ impl LoginCookies {
         self.own(headers).find(|(name, _)| *name == wanted).map(|(_, value)| value)
     }
 
-    /// Names without the prefix, and values. Cookies of other applications need not be UTF-8.
+    /// The console's cookies, as name without the prefix and value. Cookies of other applications need not be UTF-8.
     fn own<'a>(&self, headers: &'a HeaderMap) -> impl DoubleEndedIterator<Item = (&'a str, &'a str)> {
         let cookies =
             headers.get_all(COOKIE).into_iter().flat_map(|line| line.as_bytes().split(|&byte| byte == b';'));

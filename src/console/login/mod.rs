@@ -64,7 +64,7 @@ impl TeamLogin {
     /// `pages` need a session, and `assets` don't.
     pub(super) fn protect(self, pages: Router, assets: Router) -> Router {
         let login = Arc::new(self);
-        // Logs a wrong issuer or CA before the first user meets it.
+        // Runs discovery at startup, so that a wrong issuer or CA is logged before the first sign-in.
         let starting = login.clone();
         tokio::spawn(async move { starting.provider.discover().await });
         pages
@@ -122,7 +122,7 @@ impl TeamLogin {
         Ok(id)
     }
 
-    /// The absolute address, or the overview if the address leads to another site.
+    /// The absolute URL for `address`, or that of the overview if `address` points to another site.
     fn own_address(&self, address: &str) -> String {
         let own = &self.settings.url;
         let url = own.join(address).ok().filter(|url| url.as_str().starts_with(own.as_str()));
@@ -193,7 +193,7 @@ async fn finish_login(
     let (used, page) = (login.cookies.remove_login(&pending), login.own_address(&pending.return_to));
     match login.create_session(query, &pending).await {
         Ok(id) => {
-            // Signing out could not end a session whose cookie is replaced.
+            // Ends the replaced session now, because signing out can't end it once its cookie is gone.
             if let Some(replaced) = login.cookies.session(&headers) {
                 login.sessions().remove(replaced);
             }

@@ -1,4 +1,4 @@
-//! The pages of the login. Anyone can open them, so they show nothing of the cluster.
+//! The login pages. They need no session, so they show no cluster data.
 
 use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};

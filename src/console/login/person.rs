@@ -11,14 +11,15 @@ const MAX_NAME_BYTES: usize = 200;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Person {
     pub(crate) account: OidcAccount,
-    /// With `usernamePrefix`. The provider may let the user change it.
+    /// The name, including `usernamePrefix`. The provider may let the user change it.
     pub(crate) name: String,
-    /// Only groups that the settings list, and at least one.
+    /// The user's groups that the settings list. Never empty.
     pub(crate) groups: Vec<String>,
 }
 
 impl Person {
-    /// The first source is the ID token, and the first that has a claim decides it. The error is a sentence for the user.
+    /// `sources` starts with the ID token, and the first source that has a claim wins. The error is a message for the
+    /// user.
     pub(super) fn from_claims(sources: &[Value], settings: &TeamSettings) -> Result<Self, String> {
         let (name_claim, groups_claim) = (&settings.oidc.username_claim, &settings.oidc.groups_claim);
         let claim = |name: &str| sources.iter().map(|claims| &claims[name]).find(|value| !value.is_null());
@@ -31,7 +32,7 @@ impl Person {
         let given = claim(name_claim).and_then(Value::as_str).filter(|name| !name.trim().is_empty());
         let name = settings.oidc.username_prefix.clone()
             + given.ok_or_else(|| missing(name_claim, "usernameClaim"))?;
-        // HTTP removes the spaces around a header's value, which would give another user's name.
+        // HTTP strips the spaces around a header value, which could turn this name into another user's.
         let is_plain =
             name == name.trim() && !name.contains(char::is_control) && name.len() <= MAX_NAME_BYTES;
         if !is_plain || name.starts_with("system:") || name == "redrive:console" {

@@ -26,7 +26,7 @@ use super::transport::ProviderTransport;
 use crate::actions::error::chain;
 use crate::console::settings::OidcSettings;
 
-/// Visitors share one discovery for this long. It is short, so that they aren't sent to a provider that is down.
+/// How long a discovery result is cached. It is short, so that visitors aren't sent to a provider that is down.
 const DISCOVERY_LIFETIME: Duration = Duration::from_secs(2);
 
 const UNAVAILABLE: &str = "The identity provider is unavailable, or console.oidc does not match it.";
@@ -73,7 +73,7 @@ pub(super) struct IdentityProvider {
 }
 
 impl IdentityProvider {
-    /// Checks the files, and sends nothing.
+    /// Validates the client secret and CA files. Sends no request.
     pub(super) fn new(settings: OidcSettings, callback: Url) -> Result<Self, String> {
         read_client_secret(&settings).map_err(|error| error.to_string())?;
         let transport = ProviderTransport::new(&settings)?;
@@ -154,7 +154,7 @@ impl IdentityProvider {
         let keys = CoreJsonWebKeySet::fetch_async(metadata.jwks_uri(), &self.transport)
             .await
             .map_err(report(UNAVAILABLE))?;
-        // The library's own type of claims omits those that the standard does not define.
+        // The library's claims type omits non-standard claims.
         let payload = BASE64.decode(token.to_string().split('.').nth(1).unwrap_or_default());
         let claims: Value =
             serde_json::from_slice(&payload.unwrap_or_default()).map_err(report(INVALID_TOKEN))?;

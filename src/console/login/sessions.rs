@@ -11,7 +11,7 @@ const MAX_SESSIONS: usize = 5000;
 const MAX_SESSIONS_PER_PERSON: usize = 20;
 
 struct LoginSession {
-    /// A hash, so that the time of a comparison reveals nothing about the id.
+    /// The hash of the session id, so that comparison timing reveals nothing about the id.
     key: [u8; 32],
     person: Person,
     end: Instant,
@@ -22,7 +22,7 @@ struct LoginSession {
 pub(super) struct LoginSessions(Vec<LoginSession>);
 
 impl LoginSessions {
-    /// At a limit, the new session replaces the oldest.
+    /// Adds a session. At the per-user or the total limit, it replaces the oldest session.
     pub(super) fn insert(&mut self, id: &str, person: Person, now: Instant, lifetime: Duration) {
         self.0.retain(|session| now < session.end);
         let own = (0..self.0.len()).filter(|&index| self.0[index].person.account == person.account);

@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 use crate::actions::error::chain;
 use crate::console::settings::{OidcSettings, is_confidential};
 
-/// Includes the wait for other calls.
+/// The timeout of a call, including the wait for a free slot.
 const TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_CALLS: usize = 16;
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
@@ -26,7 +26,7 @@ impl ProviderTransport {
         let mut builder = Client::builder()
             .user_agent(concat!("redrive/", env!("CARGO_PKG_VERSION")))
             .redirect(reqwest::redirect::Policy::none())
-            // A code works once, so a call that meets a stale connection can't be repeated.
+            // No connection reuse: an authorization code works once, so a call on a stale connection can't be retried.
             .pool_max_idle_per_host(0);
         if let Some(file) = &settings.ca_file {
             let name = format!("oidc.caFile {}", file.display());
@@ -35,7 +35,7 @@ impl ProviderTransport {
             builder = builder
                 .tls_certs_only(roots.ok_or(format!("{name} must contain certificates in PEM format"))?);
         } else if settings.issuer.url().scheme() == "http" {
-            // The system's certificates may be missing where they are not needed.
+            // Plain HTTP needs no certificates, and the system may have none.
             builder = builder.tls_certs_only(std::iter::empty()).no_proxy();
         }
         Ok(Self { client: builder.build().map_err(|error| chain(&error))?, calls: Semaphore::new(MAX_CALLS) })

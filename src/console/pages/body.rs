@@ -7,9 +7,9 @@ use std::sync::LazyLock;
 use encoding_rs::{Encoding, UTF_8};
 use regex::{Captures, Regex};
 
-/// The bytes in a line of a binary body.
+/// The number of bytes per line in a hex dump.
 const HEX_LINE: usize = 16;
-/// The deepest level that is indented, and that is decoded as a nested protobuf message.
+/// The maximum depth for indentation and for decoding nested protobuf messages.
 const MAX_DEPTH: usize = 16;
 
 /// A run of `\uXXXX`, or another escape, which may end with a backslash.
@@ -69,7 +69,7 @@ fn is_printable(text: &str) -> bool {
     !text.contains(|letter: char| letter.is_ascii_control() && !"\n\r\t".contains(letter))
 }
 
-/// By the byte order mark, the properties or the XML declaration.
+/// Detects the encoding from the byte order mark, the properties or the XML declaration.
 fn encoding(bytes: &[u8], declared: &str) -> &'static Encoding {
     let xml = bytes.strip_prefix(b"<?xml").and_then(|rest| rest.split(|byte| *byte == b'?').next());
     let labels = [declared.as_bytes(), xml.unwrap_or_default()].join(&b' ');
@@ -79,13 +79,14 @@ fn encoding(bytes: &[u8], declared: &str) -> &'static Encoding {
     Encoding::for_bom(bytes).map(|(encoding, _)| encoding).or(named).unwrap_or(UTF_8)
 }
 
-/// A number that is cut after its sign, point or exponent would be a syntax error.
+/// Whether `text` is truncated JSON. A trailing sign, point or exponent is ignored, as it would be a syntax error.
 fn is_json_prefix(text: &str) -> bool {
     let text = text.trim_end_matches(['-', '+', '.', 'e', 'E']);
     serde_json::from_str::<serde::de::IgnoredAny>(text).is_err_and(|error| error.is_eof())
 }
 
-/// Invisible characters stay escaped, because they may be the fault. So do quotes and backslashes.
+/// Unescapes visible characters. Quotes and backslashes stay escaped, and so do invisible characters, which may be the
+/// cause of the failure.
 fn unescape_visible(escapes: &Captures<'_>) -> String {
     let text = serde_json::from_str::<String>(&format!("\"{}\"", &escapes[0])).ok();
     text.filter(|text| text.escape_debug().eq(text.chars())).unwrap_or_else(|| escapes[0].to_owned())
@@ -127,7 +128,7 @@ fn indent_json(text: &str) -> String {
     out
 }
 
-/// Only adds line breaks between adjacent tags, so that it also takes malformed and truncated XML.
+/// Only adds line breaks between adjacent tags, so that it also handles malformed and truncated XML.
 fn indent_xml(text: &str) -> String {
     let is_tag = |token: &str| token.starts_with('<') && !token.starts_with("<![");
     let is_start =
@@ -172,7 +173,8 @@ fn protobuf(mut bytes: &[u8], depth: usize) -> Option<String> {
     Some(fields.join(&new_line(depth)))
 }
 
-/// The wire format does not distinguish strings, messages and bytes. A line feed is also the key of field 1.
+/// Formats a length-delimited field, which can be a string, a message or bytes. A leading line feed suggests a message,
+/// because it is also the key of field 1.
 fn protobuf_content(bytes: &[u8], depth: usize) -> String {
     let text = str::from_utf8(bytes).ok().filter(|text| is_printable(text) && !text.starts_with('\n'));
     let nested = || {

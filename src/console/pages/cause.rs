@@ -1,4 +1,4 @@
-//! A cause, a variant, or similar causes: when they have occurred, what sets them apart, and their messages.
+//! The page of a cause, a variant, or similar causes: their failure times, distinguishing values and messages.
 
 use axum::extract::{Path, Query, State};
 use maud::{Markup, html};
@@ -90,7 +90,7 @@ fn surveyed(search: &QueueSearch, notes: &ShownNotes<'_>) -> Markup {
     } } }
 }
 
-/// A notice if the page shows only a part of its cause. The search form is far below.
+/// A notice if the page shows only part of its cause, because the search form that shows the filter is far below.
 fn restriction(search: &QueueSearch, index: &MessageIndex, count: usize) -> Markup {
     let (filter, variant) = (&search.filter, index.variant(&search.filter.cause));
     let body_trait =
@@ -110,7 +110,7 @@ fn restriction(search: &QueueSearch, index: &MessageIndex, count: usize) -> Mark
     } } }
 }
 
-/// `rows` is not empty.
+/// The figures and the chart of the failures. `rows` must not be empty.
 fn failures(index: &MessageIndex, rows: &[(usize, &MessageRow)]) -> Markup {
     let times = || rows.iter().filter_map(|(_, row)| row.time);
     html! {

@@ -48,7 +48,7 @@ impl<'a> MessageGroup<'a> {
         self.rows.iter().any(|row| row.variant != self.rows[0].variant)
     }
 
-    /// Its similar causes, or else its variants. Empty unless it has several.
+    /// The group's similar causes, or else its variants. Empty unless there are at least two.
     pub(super) fn parts(&self, index: &'a MessageIndex) -> Vec<Self> {
         let with_id =
             |row: &'a MessageRow| (if self.ids.len() > 1 { &*row.cause } else { &*row.variant }, row);
@@ -63,7 +63,7 @@ impl<'a> MessageGroup<'a> {
         self.cause.summary()
     }
 
-    /// What else its messages have in common, with `<*>` for variable parts.
+    /// The variant's label or the cause's description, with `<*>` for variable parts.
     pub(super) fn description(&self, index: &MessageIndex) -> String {
         index.variant(self.ids[0]).map_or_else(|| describe(&self.cause), CauseVariant::label)
     }
@@ -88,7 +88,7 @@ pub(super) enum CauseOrder {
 }
 
 impl CauseOrder {
-    /// Each order with its value in an address, and its label.
+    /// Each order with its query parameter value and its label.
     pub(super) const ALL: [(Self, &str, &str); 4] = [
         (Self::Largest, "", "Largest"),
         (Self::Newest, "new", "Newest cause"),

@@ -9,7 +9,7 @@ use crate::api::conditions::PipelineCondition;
 use crate::api::{Category, DriftAction, QueueDepth, QueueRole, ReplayFrom, RetryPipeline, TargetQueue};
 use crate::console::filter::MessageFilter;
 
-/// The conditions that report a problem, each with the status in which it does.
+/// The conditions that can report a problem, each with the status that means a problem and the tone of its badge.
 const PROBLEMS: [(PipelineCondition, &str, &str); 5] = [
     (PipelineCondition::Ready, "False", "bad"),
     (PipelineCondition::ConsumersHealthy, "False", "bad"),
@@ -18,7 +18,7 @@ const PROBLEMS: [(PipelineCondition, &str, &str); 5] = [
     (PipelineCondition::AtLeastOnce, "False", "plain"),
 ];
 
-/// `depths` are from the broker; the status has those that it lacks.
+/// Shows the live `depths` from the broker, and falls back to the status for the other queues.
 pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<String, i64>) -> Markup {
     let all = pipeline.status.as_ref().map_or(&[][..], |status| &status.queues);
     let links = links(pipeline, path);
@@ -45,7 +45,7 @@ pub(super) fn queues(pipeline: &RetryPipeline, path: &str, depths: &BTreeMap<Str
     }
 }
 
-/// The address of each queue of dead letters, by its name.
+/// The page URL of each queue of dead letters, by queue name.
 fn links(pipeline: &RetryPipeline, path: &str) -> BTreeMap<String, String> {
     let Ok(checked) = pipeline.to_pipeline() else { return BTreeMap::new() };
     let categories = pipeline.spec.dead_letter.iter().flat_map(|dead_letter| &dead_letter.quarantine);

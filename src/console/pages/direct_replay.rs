@@ -94,7 +94,7 @@ fn stage_badge(state: &ConsoleReplayState) -> Markup {
     }
 }
 
-/// What happens now, and the files.
+/// The current stage of the replay, and its audit and archive files.
 fn stage(replays: &ConsoleReplays, replay: &ConsoleReplay, state: &ConsoleReplayState) -> Markup {
     let (operation, queue) = (replay.request.spec.operation(), &replay.request.spec.pipeline_ref.name);
     let is_discard = operation == ReplayOperation::Discard;

@@ -23,7 +23,7 @@ pub(super) struct EditFields {
     set_headers: Option<String>,
     remove_headers: String,
     patch: String,
-    /// The body of the only message, as the form has shown it.
+    /// The body of the single selected message, as the form showed it.
     original: String,
     body: String,
     /// The edit of the test that this replay continues, as JSON.
@@ -31,7 +31,7 @@ pub(super) struct EditFields {
 }
 
 impl EditFields {
-    /// With the `details` of the only selected message, the form has its body instead of a patch.
+    /// Given the `details` of a single selected message, the form shows its body instead of a patch field.
     pub(super) fn new(details: Option<MessageDetails>) -> Self {
         let body = details.and_then(editable_body).unwrap_or_default();
         Self { set_headers: Some(String::new()), original: body.clone(), body, ..Self::default() }
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn rest_of_a_test_has_the_same_edit() {
+    fn replay_after_a_test_keeps_the_tested_edit() {
         let edit =
             parse("set_headers=a = b=c%0D%0A&remove_headers=d&original=[1]&body=[1.10]").unwrap().unwrap();
         assert_eq!(

@@ -20,7 +20,7 @@ use crate::console::filter::MessageFilter;
 use crate::console::team::MessageData;
 use crate::replay::export::ExportedMessage;
 
-/// How long a browser that takes no more data may keep the queue locked.
+/// How long a stalled download may keep the queue locked.
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 const BUFFERED_LINES: usize = 4;
 
@@ -32,7 +32,7 @@ pub(in crate::console) async fn download(
 ) -> PageResult {
     let source = console.queue(scope, name, &filter).await?.source;
     source.access().require_messages()?;
-    // An address that names no scan exports the messages that match now.
+    // A URL without a scan id exports the messages that match now.
     let select = if filter.scan.is_none() && !filter.has_text() {
         filter.selection(None, Timestamp::now()).map_err(PageError::invalid)?.select
     } else {

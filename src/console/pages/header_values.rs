@@ -10,7 +10,7 @@ use crate::console::index::{MessageIndex, MessageRow};
 use crate::replay::header_spread::{HeaderSpread, HeaderStatistics};
 use crate::replay::message::HeaderValue;
 
-/// A header with more values is folded.
+/// The maximum number of values for which a header is shown expanded.
 const MAX_OPEN_VALUES: usize = 8;
 
 pub(super) fn section(search: &QueueSearch, index: &MessageIndex, rows: &[(usize, &MessageRow)]) -> Markup {
@@ -44,7 +44,7 @@ fn table(search: &QueueSearch, spread: &HeaderSpread) -> Markup {
             @for value in &spread.values { tr {
                 @let label = if value.value.trim().is_empty() { "(blank)" } else { &value.value };
                 @let filter = MessageFilter { header: format!("{}={}", spread.name, value.value), ..search.filter.clone() };
-                // A filter has one header. Replacing it would show other messages than those that are counted here.
+                // A filter has only one header. Replacing it would show different messages from those counted here.
                 td.id { @if search.filter.header.is_empty() { a href=(cause_path(search, &filter)) { (label) } } @else { (label) } }
                 td.number { (number(value.count)) }
                 td { (date(value.first_failure.map(|time| time.as_second().unsigned_abs()))) }

@@ -1,4 +1,4 @@
-//! Who has replayed what, when, why, and with what result.
+//! The history of replays, with their requester, time, justification and result.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -21,7 +21,7 @@ use crate::api::{
 use crate::console::error::PageError;
 use crate::console::state::Console;
 
-/// The replays on the page. The downloads have all.
+/// The maximum number of replays on the page. Downloads include all.
 const MAX_SHOWN: usize = 200;
 const COLUMNS: [&str; 17] = [
     "namespace",
@@ -57,14 +57,14 @@ struct HistoryRow {
     select: Option<Selection>,
     to: Option<ReplayTo>,
     dry_run: bool,
-    /// The phase, if it has not ended.
+    /// The result, or the current phase if the replay has not ended.
     result: Option<ReplayReason>,
     moved: i64,
     #[serde(skip)]
     uncounted: Option<i64>,
-    /// Only its pipeline's record remains.
+    /// Whether the DlqReplay was deleted, so that only the record in its pipeline's status remains.
     deleted: bool,
-    /// The records of earlier operators have none.
+    /// `None` in records that an older operator has written.
     operation: Option<ReplayOperation>,
     failed_again: Option<i64>,
     edit: Option<ReplayEdit>,
@@ -197,8 +197,8 @@ pub(in crate::console) async fn csv(State(console): ConsoleState) -> PageResult 
         .into_response())
 }
 
-/// An apostrophe keeps a spreadsheet from running text as a formula. Some spreadsheets split cells at semicolons, tabs
-/// or line breaks, even inside quotes.
+/// Formats a CSV cell. A leading apostrophe keeps a spreadsheet from evaluating text as a formula. Some spreadsheets
+/// split cells at semicolons, tabs or line breaks even inside quotes, so each part is guarded.
 fn cell(value: &Value) -> String {
     let text = match value {
         Value::Null => return String::new(),
@@ -226,12 +226,12 @@ mod tests {
     #[case(json!("a;+1"), "\"a;'+1\"")]
     #[case(json!("\u{1b}[2J"), "\"\\u001b[2J\"")]
     #[case(json!(7), "7")]
-    fn a_cell_is_never_a_formula(#[case] value: Value, #[case] expected: &str) {
+    fn csv_cell_is_never_a_formula(#[case] value: Value, #[case] expected: &str) {
         assert_eq!(cell(&value), expected);
     }
 
     #[test]
-    fn the_columns_are_the_fields() {
+    fn csv_columns_match_the_row_fields() {
         let row = json!(HistoryRow::default());
         assert!(
             row.as_object().is_some_and(|fields| fields.len() == COLUMNS.len()

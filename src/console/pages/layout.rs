@@ -13,12 +13,12 @@ use crate::console::identity::IDENTITY;
 use crate::console::login::SIGN_OUT_PATH;
 use crate::console::team::TeamUser;
 
-/// How often the script fetches a page again, to replace its elements with `data-live`.
+/// How often the script refetches a page to replace its `data-live` elements, in seconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum PageRefresh {
     #[default]
     Never = 0,
-    /// Something is about to change. Browsers without JavaScript reload the page.
+    /// A change is imminent. Browsers without JavaScript reload the page.
     Fast = 1,
     Normal = 5,
     /// The page lists resources of the whole cluster.
@@ -28,7 +28,7 @@ pub(super) enum PageRefresh {
 #[derive(Default)]
 pub(super) struct PageLayout<'a> {
     pub(super) title: &'a str,
-    /// The pages above this one, without the overview: name and address.
+    /// The breadcrumbs as name and URL, without the overview.
     pub(super) parents: &'a [(&'a str, &'a str)],
     pub(super) has_history: bool,
     pub(super) refresh: PageRefresh,
@@ -77,8 +77,8 @@ impl PageLayout<'_> {
     }
 }
 
-/// Control characters could act in a terminal into which a command is pasted, and those of direction could disguise
-/// text. The escape is that of JSON, so that JSON in a form keeps its value.
+/// Escapes control characters, which a terminal could interpret in a pasted command, and bidirectional controls, which
+/// could disguise text. It uses JSON escapes, so that JSON in a form keeps its value.
 pub(super) fn with_visible_controls(text: &str) -> String {
     let mut visible = String::with_capacity(text.len());
     for letter in text.chars() {

@@ -13,7 +13,7 @@ use crate::console::scans::ScanProgress;
 use crate::replay::message::truncate;
 
 const PAGE_SIZE: usize = 20;
-/// The variants, and the body traits, in the row of their cause.
+/// The maximum number of variants and body traits in the row of a cause.
 const MAX_SUBGROUPS: usize = 4;
 /// The longest error in a table, in characters.
 const MAX_ERROR: usize = 200;
@@ -23,7 +23,7 @@ pub(super) fn pattern(text: &str) -> Markup {
     html! { @for (index, part) in text.split("<*>").enumerate() { @if index > 0 { var { "…" } } (part) } }
 }
 
-/// The page of the filter's causes.
+/// The URL of the page for the filter's causes.
 pub(super) fn cause_path(search: &QueueSearch, filter: &MessageFilter) -> String {
     search.address(&cause_page(filter), &MessageFilter { cause: String::new(), ..filter.clone() })
 }

@@ -1,4 +1,4 @@
-//! One message: its way through the retries, its headers and its body.
+//! The page of one message: its retry history, its headers and its body.
 
 use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect};
@@ -43,7 +43,7 @@ pub(in crate::console) async fn show(
                 a.button href=(queue) { "Search the queue" }
             } }
         }
-        // Separate, because an update resets the scroll position of the body.
+        // A separate element, because a live update resets the scroll position of the body.
         div #details .stack data-live { @if let Some((index, position)) = found { (sections(&search, index, position)) } }
     };
     let cause = row.map(|row| {
@@ -59,7 +59,7 @@ pub(in crate::console) async fn show(
         .render(&content))
 }
 
-/// The released address of a message, with its scan and its position in that scan.
+/// Redirects the message URL of earlier releases, which has a scan id and a position, to the fingerprint URL.
 pub(in crate::console) async fn redirect_from_position(
     State(console): ConsoleState,
     Path((scope, name, scan, position)): Path<(String, String, i64, usize)>,
@@ -160,7 +160,7 @@ fn body(index: &MessageIndex, details: &MessageDetails) -> Markup {
         &declared.join(" "),
         details.body_note.is_none(),
     );
-    // Compression that the consumer does not expect may be the fault.
+    // Shows the compressed size, because compression that the consumer does not expect may be the cause.
     let decompressed = bytes.as_ref().map(Vec::len).filter(|length| *length != details.body_bytes);
     let size_note = details
         .body_note

@@ -112,7 +112,7 @@ fn excerpt(row: &MessageRow, text: &SearchableText, wanted: Option<&TextSearch>)
     html! { code.preview { @if is_text { (body) } @else { (truncate(&values.join(" "), MAX_TEXT)) } } }
 }
 
-/// Leads to the form of an action, with the checked rows as its filter.
+/// Redirects to the form of an action, with the checked rows as its filter.
 pub(in crate::console) async fn open_checked(
     State(console): ConsoleState,
     Path((scope, name)): Path<(String, String)>,

@@ -29,7 +29,7 @@ use crate::console::index::MessageDetails;
 use crate::console::state::{Console, ShownQueue};
 use crate::console::team::MessageData;
 
-/// The messages of a test replay.
+/// The number of messages in a test replay.
 const TEST_MESSAGES: i64 = 5;
 const DEFAULT_RATE: i32 = 10;
 /// The operator cancels a plan that is not started within this time.
@@ -38,7 +38,7 @@ const PLAN_LIFETIME: &str = "1h";
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(in crate::console) struct ReplayForm {
-    /// Chosen when the form is shown, so that a second click finds the replay of the first.
+    /// The replay's name. It is chosen when the form is shown, so that a double click creates only one replay.
     name: String,
     /// The selection that the form has shown, as JSON.
     select: String,
@@ -183,7 +183,7 @@ fn policy(queue: &ShownQueue) -> Option<ReplayPolicy> {
     Some(queue.source.pipeline()?.spec.replay_policy.clone().unwrap_or_default())
 }
 
-/// The settings that the pipeline lacks for this form.
+/// A notice with the settings that the pipeline lacks for this form. `None` if it lacks none.
 fn policy_refusal(
     queue: &ShownQueue,
     filter: &MessageFilter,
@@ -215,7 +215,7 @@ fn only_message(console: &Console, queue: &ShownQueue, select: &Selection) -> Op
     index.details(index.position(fingerprint.parse().ok()?)?)
 }
 
-/// The rest of a test comes with the edit of that test.
+/// The selection for the form. A replay that continues a test also gets that test's edit.
 async fn selected(
     console: &Console,
     queue: &ShownQueue,
@@ -295,7 +295,7 @@ fn fields(form: &ReplayForm, is_aside: bool, policy: Option<&EffectiveReplayPoli
     }
 }
 
-/// The selection comes from the browser, and its plan must not reveal what the team console hides.
+/// Refuses a request whose plan would reveal data that the team console hides. The selection comes from the browser.
 async fn check_team_request(
     console: &Console,
     namespace: &str,
@@ -359,7 +359,7 @@ pub(in crate::console) async fn create(
     let created = match create::create(&cluster, wanted.clone(), false).await {
         Err(ActionError::Conflict(_)) => {
             let existing = cluster.api::<DlqReplay>().get(&wanted.name_any()).await?;
-            // A second click may come after the start.
+            // The second request of a double click may arrive after the replay has started.
             let spec =
                 DlqReplaySpec { requested_by: None, suspend: true, approval: None, ..existing.spec.clone() };
             if spec == wanted.spec { existing } else { create::create(&cluster, wanted, true).await? }

@@ -38,19 +38,19 @@ impl<'a> ShownNotes<'a> {
         self.search.address(&format!("/causes/{id}{page}"), &self.search.filter.cleared())
     }
 
-    /// For a table row of causes or variants.
+    /// The note excerpts for a table row of causes or variants.
     pub(super) fn excerpts(&self, ids: &[&str]) -> Markup {
         html! { @for note in self.all().iter().filter(|note| is_within(&note.cause, ids)) {
             div.note { @if ids != [&*note.cause] { small { (subject(&note.cause)) } } (excerpt(note)) }
         } }
     }
 
-    /// For a row that has no link to the page of its cause.
+    /// A button to the note form, for a row that has no link to the page of its cause.
     pub(super) fn form_button(&self, id: &str) -> Markup {
         html! { @if matches!(self.read, Some(Ok(_))) { " " a.button.small href=(self.address(id, "/note")) { "Note…" } } }
     }
 
-    /// For the page of a cause, a variant or similar causes. The page of a variant includes the note of its cause.
+    /// The notes for the page of a cause, a variant or similar causes. A variant's page includes the note of its cause.
     pub(super) fn cause_section(&self) -> Markup {
         let ids: Vec<&str> = self.search.filter.cause.split(',').collect();
         let is_shown = |note: &&CauseNote| {

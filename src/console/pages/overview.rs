@@ -33,7 +33,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
     let content = html! {
         div #overview .stack data-live {
             h1 { "Dead letters" }
-            // Zeros would tell a user without rights that all is well.
+            // Hidden from a user who sees no pipelines, because zeros would suggest that there are no dead letters.
             @if console.team().is_none() || !pipelines.is_empty() { div.figures {
                 (figure("Dead letters", number(total(&pipelines))))
                 (figure("Pipelines", number(pipelines.len())))
@@ -61,7 +61,7 @@ pub(in crate::console) async fn show(State(console): ConsoleState) -> PageResult
         .render(&content))
 }
 
-/// A shared queue counts once.
+/// The number of dead letters of all pipelines. A shared queue counts once.
 fn total(pipelines: &[RetryPipeline]) -> i64 {
     let depths = pipelines.iter().filter_map(|pipeline| {
         let (status, queue) = (pipeline.status.as_ref()?, dead_letter_queue(pipeline)?);

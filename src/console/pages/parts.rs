@@ -8,7 +8,7 @@ use crate::api::{Condition, DlqReplay, ReplayOperation, RetryPipeline, Time};
 
 pub(super) const NO_REQUESTER: &str = "To replay you need the role redrive-requester in this namespace.";
 
-/// The bars of a chart.
+/// The number of bars in a chart.
 const BARS: usize = 40;
 
 /// The current time, in seconds since 1970.
@@ -35,7 +35,7 @@ pub(super) fn counted(count: impl ToString, noun: &str) -> String {
     format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
 }
 
-/// A time with its date.
+/// Formats seconds since 1970 as date and time in UTC.
 pub(super) fn date(time: Option<u64>) -> String {
     let time = time.and_then(|time| Timestamp::from_second(time.try_into().ok()?).ok());
     time.map_or_else(|| "–".to_owned(), |time| time.strftime("%Y-%m-%d %H:%M:%S").to_string())
@@ -70,7 +70,7 @@ pub(super) fn readiness(pipeline: &RetryPipeline) -> Markup {
     }
 }
 
-/// `AwaitingApproval` as `Awaiting approval`.
+/// Converts `AwaitingApproval` to `Awaiting approval`.
 pub(super) fn words(reason: &str) -> String {
     let spaced = reason.char_indices().map(|(index, letter)| match letter {
         'A'..='Z' if index > 0 => format!(" {}", letter.to_ascii_lowercase()),
@@ -84,7 +84,7 @@ pub(super) fn capitalized(text: &str) -> String {
     letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
 }
 
-/// A message without the fields and flags that it names for users of the command line.
+/// Replaces the field names and CLI flags in a message with wording for the console.
 pub(super) fn plain_text(message: &str) -> String {
     let phrases = [
         ("spec.suspend is true", "paused on request"),
@@ -139,13 +139,13 @@ pub(super) fn link_button(class: &str, label: &str, address: Result<String, &str
     }
 }
 
-/// A link only if the address is one of the web. Others could run a script.
+/// A link if the URL is HTTP or HTTPS, and plain text otherwise. Other schemes could run a script.
 pub(super) fn external_link(label: &str, address: &str) -> Markup {
     let is_web = reqwest::Url::parse(address).is_ok_and(|url| ["http", "https"].contains(&url.scheme()));
     html! { @if is_web { a href=(address) rel="noreferrer" { (label) } } @else { (label) ": " (address) } }
 }
 
-/// The start of a chart. It leaves out up to a tenth of the times, if they would squeeze the others into a few bars.
+/// The start time of a chart. It omits up to a tenth of the times if they would compress the rest into a few bars.
 pub(super) fn chart_start(times: impl Iterator<Item = u64>, now: u64) -> Option<u64> {
     let mut times: Vec<u64> = times.collect();
     times.sort_unstable();
@@ -154,7 +154,7 @@ pub(super) fn chart_start(times: impl Iterator<Item = u64>, now: u64) -> Option<
     times.into_iter().find(|time| now.saturating_sub(*time) <= span)
 }
 
-/// When messages have failed, from `start` until now.
+/// A bar chart of the failure times from `start` until now.
 pub(super) fn chart(times: impl Iterator<Item = u64>, start: u64) -> Markup {
     let (mut counts, span) = ([0_u64; BARS], now().saturating_sub(start).max(1));
     let (earlier, times): (Vec<u64>, Vec<u64>) = times.partition(|time| *time < start);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn only_addresses_of_the_web_become_links() {
+    fn only_http_urls_become_links() {
         let is_link = |address| external_link("Runbook", address).0.contains("href");
         assert!(is_link("https://example.com/orders"));
         assert!(
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chart_takes_any_time() {
+    fn chart_accepts_extreme_timestamps() {
         assert_eq!(chart([0, u64::MAX].into_iter(), 0).0.matches("<rect x").count(), 2);
     }
 }

@@ -118,7 +118,7 @@ pub(in crate::console) struct QueuePagePath {
     name: String,
 }
 
-/// Returns to the same page.
+/// Starts a new scan, and redirects to the same page.
 pub(in crate::console) async fn scan_again(
     State(console): ConsoleState,
     Path(QueuePagePath { scope, name }): Path<QueuePagePath>,

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::parts::{ago, badge, date, figure, number, plain_text, seconds, words};
 use crate::api::{BreakerState, RecoveryState, RecoveryStatus, RetryPipeline};
 
-/// Badges for the overview. Nothing without a rule.
+/// The recovery badges for the overview. Empty without a recovery rule.
 pub(super) fn badges(pipeline: &RetryPipeline) -> Markup {
     html! {
         @if pipeline.has_paused_retries() { " " (badge("warn", "Retries paused")) }

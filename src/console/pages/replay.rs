@@ -26,7 +26,7 @@ use crate::console::scans::QueueSource;
 use crate::console::state::Console;
 use crate::console::team::MessageData;
 
-/// More fingerprints would make the address too long.
+/// The maximum number of fingerprints in a link. More would make the URL too long.
 const MAX_LINKED_MESSAGES: usize = 200;
 const NO_APPROVER: &str = "To approve you need the role redrive-approver in this namespace.";
 const APPROVAL_IS_OFF: &str = "Approval in the team console is off, because a user with another name in the cluster \
@@ -266,7 +266,7 @@ fn next_steps(replay: &DlqReplay, pipeline_path: &str, may_create: bool) -> Mark
     }
 }
 
-/// Only an approval has all fields.
+/// The form of every action on a replay. Only an approval sends all fields.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(in crate::console) struct ApprovalForm {

@@ -1,4 +1,4 @@
-//! The parts of a replay's page that only show its spec and status.
+//! The read-only sections of a replay's page, which show its spec and status.
 
 use kube::ResourceExt;
 use maud::{Markup, html};
@@ -17,7 +17,7 @@ use crate::console::error::PageError;
 use crate::replay::edit::EditRecord;
 use crate::replay::message::truncate;
 
-/// The audit records on the page.
+/// The maximum number of audit records on the page.
 const MAX_RECORDS: usize = 20;
 /// Longer lists of fingerprints are only counted.
 const MAX_FINGERPRINTS: usize = 3;
@@ -35,7 +35,7 @@ pub(super) fn next_test(replay: &DlqReplay) -> Option<&Time> {
     replay.progress()?.next_test.as_ref().filter(|_| is_active)
 }
 
-/// A warning if the plan has another number of messages than the form has `shown`, or than the selection lists.
+/// A warning if the plan's message count differs from the number that the form has `shown` or the selection lists.
 pub(super) fn difference(replay: &DlqReplay, shown: Option<usize>) -> Markup {
     let listed =
         replay.spec.select.as_ref().map(|select| select.fingerprints.len()).filter(|count| *count > 0);
@@ -51,7 +51,7 @@ pub(super) fn count_difference(counts: Option<(usize, usize)>) -> Markup {
     } }
 }
 
-/// Each field of a part of a spec, so that the page hides nothing from an approver.
+/// Renders every field of a part of the spec, so that the page hides nothing from an approver.
 fn fields(value: &Value) -> Markup {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     html! { @for (name, value) in value.as_object().into_iter().flatten() {
@@ -239,7 +239,7 @@ fn edit_record(edit: &EditRecord) -> Markup {
     }
 }
 
-/// The first records in the status. Those in an audit stream need its broker user.
+/// The first audit records in the status. Records in an audit stream are not shown: they need the stream's credentials.
 pub(super) async fn records(replay: &DlqReplay, flags: &str) -> Result<Markup, PageError> {
     let (mut records, name) = (Vec::new(), replay.name_any());
     let coverage =

@@ -43,7 +43,7 @@ fn remaining(select: &Selection, plan: &ReplayPlan, moved: i64) -> Option<ShownS
         select.failed_before = ends.into_iter().flatten().min();
         select.failed_after = select.failed_after.max(select.newer_than.take().and_then(before_plan));
     } else {
-        // The test has taken the first messages that could move. An empty list would select all messages.
+        // The test has moved the first messages of the list. An empty list would select all messages.
         let rest = select.fingerprints.get(usize::try_from(moved).ok()?..).filter(|rest| !rest.is_empty())?;
         select.fingerprints = rest.to_vec();
     }

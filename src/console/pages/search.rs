@@ -46,9 +46,9 @@ pub(super) struct QueueSearch {
     pub(super) queue: ShownQueue,
     pub(super) scan: Arc<QueueScan>,
     pub(super) filter: MessageFilter,
-    /// The user's right to replay, or why it is missing.
+    /// Whether the user may create a replay, or the reason why not.
     pub(super) may_replay: Result<(), &'static str>,
-    /// The time from which the ages of the filter count.
+    /// The reference time for the filter's ages.
     pub(super) now: Timestamp,
     flags: String,
     is_team: bool,
@@ -163,7 +163,7 @@ impl QueueSearch {
         ago(Some(self.scan.started.as_second().unsigned_abs()))
     }
 
-    /// How far the scan is, or how old.
+    /// The scan's progress while it runs, and its age afterwards.
     pub(super) fn state(&self, progress: &ScanProgress) -> Markup {
         let (read, listed, others) = progress
             .index
@@ -308,7 +308,7 @@ fn unknown_queues(index: &MessageIndex) -> Markup {
     } } }
 }
 
-/// The flag of `redrive replay` for another queue than the dead-letter queue, after a space.
+/// The `--from` flag of `redrive replay`, after a space. Empty for the dead-letter queue.
 pub(super) fn from_flag(from: &str) -> String {
     if from.is_empty() { String::new() } else { format!(" --from {}", shell_word(from)) }
 }

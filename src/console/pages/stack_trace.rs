@@ -11,7 +11,7 @@ use crate::replay::error_text::is_error_text;
 
 const OPEN_LINES: usize = 10;
 
-/// The longest error text with several lines.
+/// The longest multi-line error text in the headers.
 pub(super) fn find(details: &MessageDetails) -> Option<&str> {
     let headers = details.message["headers"].as_object()?.iter().filter(|(name, _)| is_error_text(name));
     let texts = headers.filter_map(|(_, value)| value.as_str().or_else(|| value["error"]["stack"].as_str()));

@@ -1,24 +1,24 @@
 //! Divides the memory of the team console among its scans. Pure.
 //!
 //! Each scan that a page shows is entitled to an equal share. It can borrow unused memory, and is dropped and read
-//! again if another scan needs that memory. Scans within their shares all fit, so they don't take turns.
+//! again if another scan needs that memory. Scans within their shares all fit, so they don't evict each other.
 
-/// One scan takes at most this fraction of the memory.
+/// One scan takes at most `1 / MIN_SHARES` of the memory.
 const MIN_SHARES: usize = 4;
 
-/// In the order in which scans are dropped.
+/// The use of a scan. The variants are in eviction order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum ScanUse {
     Idle,
-    /// It can hold the rows of the scan that it repeats.
+    /// A waiting scan can still hold the rows of the scan that it repeats.
     Waiting,
     Shown,
-    /// It counts with its limit, and is never dropped.
+    /// A running scan is counted at its limit, and is never dropped.
     Reading,
 }
 
-/// The limit of a new scan, and the positions of the scans to drop for it. `others` have their sizes in bytes, and
-/// the most recently used is the first.
+/// Returns the memory limit of a new scan, and the positions of the scans to drop for it. `others` has sizes in bytes,
+/// most recently used first.
 pub(super) fn allot(total: usize, others: &[(ScanUse, usize)]) -> (usize, Vec<usize>) {
     let in_use = || others.iter().filter(|(usage, _)| *usage != ScanUse::Idle);
     let share = total / (in_use().count() + 1);

@@ -1,4 +1,4 @@
-//! The proof that a user may read a queue. Only a grant opens the console's Secrets and finds a cached read.
+//! The proof that a user may read a queue. The console's Secrets and cached reads are accessible only with a grant.
 
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -115,7 +115,7 @@ impl QueueAccess {
         read.iter().find_map(why_hidden).map_or(Ok(()), |why| Err(ActionError::Forbidden(why)))
     }
 
-    /// Logs who reads. It omits the filter, which can quote a body.
+    /// Logs which user reads which queue. It omits the filter, which can quote a body.
     pub(in crate::console) fn log_read(&self, view: &'static str, fingerprint: Option<Fingerprint>) {
         let Self::Granted(grant) = self else { return };
         let ReadGrant { team, user, namespace, pipeline, scope, .. } = &**grant;

@@ -11,7 +11,7 @@ use crate::api::OidcAccount;
 use crate::console::login::Person;
 use crate::console::settings::ApprovalNames;
 
-/// Keeps the provider's groups apart from the groups of existing bindings.
+/// Keeps the provider's groups from matching the groups in existing role bindings.
 const GROUP_PREFIX: &str = "redrive:";
 
 tokio::task_local! {
@@ -22,7 +22,7 @@ tokio::task_local! {
 pub(in crate::console) struct TeamUser {
     pub(in crate::console) account: OidcAccount,
     pub(in crate::console) name: String,
-    /// As role bindings name them.
+    /// The groups with `GROUP_PREFIX`, as role bindings name them.
     pub(in crate::console) groups: Vec<String>,
     pub(in crate::console) client: Client,
 }

@@ -1,4 +1,4 @@
-//! The rule that keeps hidden data hidden: the result of a request may depend only on data that its user may see.
+//! The rule that protects hidden data: the result of a request may depend only on data that its user may see.
 //!
 //! A count of matches confirms a guess as well as a page would. Each input is therefore destructured without `..`, so
 //! that a new field does not compile until it is listed with the data that it reads.
@@ -211,7 +211,7 @@ fn read_by_expression(source: &str) -> Vec<MessageData> {
 fn read_by_edit(edit: &ReplayEdit) -> Option<MessageData> {
     let ReplayEdit {
         patch,
-        // Their result depends on whether a header exists and on its type, but never on its value.
+        // Setting and removing a header depend on its existence and type, but never on its value.
         set_headers: _,
         remove_headers: _,
         target: _,

@@ -1,4 +1,4 @@
-//! What stands in the chart and somewhere else as well.
+//! Files and values that the chart duplicates from the rest of the repository.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::chart::{check_fresh, folder};
 use crate::helm::{CHART, HELMS, Helm, objects};
 
-/// A chart can't read what is outside of it, so it has copies.
+/// The directories that the chart has copies of, because a chart can't read files outside its directory.
 const COPIES: [&str; 2] = ["crds", "admission"];
 
 fn names(below: &str) -> BTreeSet<String> {
@@ -19,7 +19,7 @@ fn names(below: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn the_chart_has_fresh_copies_of_the_definitions_and_of_the_policies() {
+fn chart_has_current_copies_of_the_crds_and_admission_policies() {
     for directory in COPIES {
         for name in names(directory) {
             let wanted = fs::read_to_string(folder(directory).join(&name)).unwrap();
@@ -29,9 +29,9 @@ fn the_chart_has_fresh_copies_of_the_definitions_and_of_the_policies() {
     }
 }
 
-/// The specifications that Helm renders are those of the files, to the last number.
+/// Helm must render exactly the specs of the source files, including every number.
 #[test]
-fn definitions_and_policies_are_rendered_as_they_are() {
+fn crds_and_admission_policies_are_rendered_unchanged() {
     let mut wanted = Vec::new();
     for directory in COPIES {
         for name in names(directory) {
@@ -59,7 +59,7 @@ fn chart() -> Value {
 }
 
 #[test]
-fn the_chart_is_for_the_version_and_the_image_of_this_operator() {
+fn chart_has_the_version_and_image_of_this_operator() {
     let chart = chart();
     assert_eq!(chart["appVersion"], env!("CARGO_PKG_VERSION"));
     let image = ReplaySettings::default().image;
@@ -73,7 +73,7 @@ fn the_chart_is_for_the_version_and_the_image_of_this_operator() {
 }
 
 #[test]
-fn artifact_hub_is_told_of_every_kind_with_an_example_that_is_one() {
+fn artifact_hub_annotations_list_every_kind_with_valid_examples() {
     let chart = chart();
     let listed = |key: &str| -> Vec<Value> {
         let text = chart["annotations"][format!("artifacthub.io/{key}")].as_str().unwrap();

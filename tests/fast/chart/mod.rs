@@ -1,8 +1,8 @@
 //! The Helm chart, without a cluster.
 //!
-//! `UPDATE_CHART=1 cargo test --test fast chart::` writes what is generated: the copies in `files/`, and
-//! the table of values in the README. `UPDATE_GOLDEN=1` writes what the files in `ci/` render to
-//! below `tests/golden/chart`; read the difference before you commit it.
+//! `UPDATE_CHART=1 cargo test --test fast chart::` rewrites the generated copies in `files/` and the table of values in
+//! the README. `UPDATE_GOLDEN=1` rewrites the rendered output of the files in `ci/`, which is in `tests/golden/chart`.
+//! Review the diff before you commit it.
 
 mod generated;
 mod packaged;
@@ -19,7 +19,7 @@ fn folder(below: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(below)
 }
 
-/// Compares a file with what it shall hold, or writes it where the environment says so.
+/// Compares a file with its expected content. If the environment variable `variable` is set, it writes the file first.
 fn check_fresh(path: &str, wanted: &str, variable: &str) {
     let path = folder(path);
     if std::env::var_os(variable).is_some() {

@@ -74,7 +74,7 @@ fn placeholder_is_pulled_only_if_its_owner_releases_it(#[case] workflow: &str, #
 #[case("acme/retries", "fork/retries", "write https://github.com/fork/retries")]
 #[case("redrive/redrive", "", "write https://github.com/OWNER/NAME")]
 #[case("acme/retries.git", "", "write https://github.com/OWNER/NAME")]
-fn publishing_needs_the_own_repository(
+fn publishing_needs_the_repository_of_the_workflow(
     #[case] repository: &str,
     #[case] workflow: &str,
     #[case] error: &str,

@@ -1,4 +1,4 @@
-//! The chart's README: its table of values is written from the comments of `values.yaml`.
+//! The chart's README, whose table of values is generated from the comments in `values.yaml`.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::chart::{check_fresh, folder};
 use crate::helm::CHART;
 
-/// What stands before it in the README is written by hand.
+/// The README's text before this mark is not generated.
 const MARK: &str =
     "<!-- From here on generated from values.yaml: UPDATE_CHART=1 cargo test --test fast chart:: -->\n";
 
@@ -31,7 +31,7 @@ fn table(values: &str) -> (String, Vec<String>) {
     let (mut text, mut silent) = (String::new(), Vec::new());
     let mut path: Vec<&str> = Vec::new();
     let mut comment = Vec::new();
-    // What is below a value that is described as a whole.
+    // The depth of a value whose comment also covers its children.
     let mut described: Option<usize> = None;
     for line in values.lines().skip_while(|line| !line.starts_with("## ")) {
         if let Some(heading) = line.strip_prefix("## ") {

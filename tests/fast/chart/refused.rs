@@ -1,10 +1,10 @@
-//! Values that are refused, with words that help.
+//! Invalid values, and the errors that Helm reports for them.
 
 use std::fs;
 
 use crate::helm::{CHART, HELMS, text};
 
-/// Values, and words that each Helm says about them.
+/// Invalid values, and words that the error of each Helm version must contain.
 const CASES: &[(&str, &[&str])] = &[
     ("replicass: 3", &["replicass"]),
     ("image: {tagg: x}", &["image", "tagg"]),
@@ -51,7 +51,7 @@ const CASES: &[(&str, &[&str])] = &[
 ];
 
 #[test]
-fn each_is_told_with_its_name() {
+fn invalid_values_are_refused_with_their_name() {
     let path = std::env::temp_dir().join(format!("redrive-values-{}.yaml", std::process::id()));
     let mut wrong = Vec::new();
     for (values, words) in CASES {

@@ -1,4 +1,4 @@
-//! What the chart renders to with each file of values.
+//! The chart's rendered output for each values file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -12,23 +12,23 @@ use crate::command::tool;
 use crate::full::sample;
 use crate::helm::{CHART, HELMS, Helm, name_of, objects, text, value_files};
 
-/// The oldest Kubernetes that the chart is for, and a recent one.
+/// The oldest supported Kubernetes version, and a recent one.
 const VERSIONS: [&str; 2] = ["1.33", "1.36"];
 
-/// Kinds that only some clusters know, so that their schema is in no version of Kubernetes.
+/// Custom resource kinds, whose schemas are not part of any Kubernetes version.
 const ELSEWHERE: [&str; 2] = ["PrometheusRule", "ServiceMonitor"];
 
-/// Kinds that are younger than the oldest Kubernetes.
+/// Kinds that the oldest supported Kubernetes version lacks.
 const YOUNGER: [&str; 2] = ["MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding"];
 
-/// What every file of values renders to.
+/// The rendered output of each values file, by its name.
 fn rendered() -> BTreeMap<String, String> {
     let render = |(name, file): (String, String)| (name, Helm::Four.template(&["--values", &file]));
     value_files().into_iter().map(render).collect()
 }
 
 #[test]
-fn both_helms_accept_the_chart_and_render_the_same() {
+fn helm_3_and_4_accept_the_chart_and_render_the_same() {
     for (name, file) in sample("files of values for both versions of Helm", value_files(), 5) {
         for helm in HELMS {
             let output = helm.run(&["lint", "--strict", CHART, "--values", &file]);
@@ -39,7 +39,7 @@ fn both_helms_accept_the_chart_and_render_the_same() {
     }
 }
 
-/// The documents by their objects' names, each as it was printed.
+/// The rendered YAML documents, by object name.
 fn documents(rendered: &str) -> BTreeMap<String, &str> {
     let documents = rendered.split("\n---\n").map(str::trim_end).filter(|document| !document.is_empty());
     let named = documents.map(|document| {
@@ -49,10 +49,10 @@ fn documents(rendered: &str) -> BTreeMap<String, &str> {
     named.collect()
 }
 
-/// As `defaults.yaml` it is whole, but for what is a copy of another file; the others hold what
-/// they change.
+/// The golden file `defaults.yaml` has the whole output, except for copies of other files. The other golden files have
+/// only the documents that differ from it.
 #[test]
-fn each_file_of_values_gives_what_it_gave_before() {
+fn each_values_file_renders_its_golden_file() {
     let files = &rendered();
     assert!(files.len() >= 15, "{:?}", files.keys());
     let by_default = documents(&files["defaults"]);
@@ -73,7 +73,7 @@ fn each_file_of_values_gives_what_it_gave_before() {
     }
 }
 
-/// Without a dashboard or specification that is a copy of another file, or that is the same by default.
+/// The document without a dashboard or spec that is a copy of another file, or that equals the default.
 fn without_copy(document: &str, by_default: Option<String>) -> String {
     if let Some((head, data)) =
         document.split_once("\ndata:\n").filter(|(head, _)| head.contains("-dashboard-"))
@@ -97,16 +97,16 @@ fn without_copy(document: &str, by_default: Option<String>) -> String {
     }
 }
 
-/// Without the comment that says where it came from, which stands at the first of several only.
+/// The document without its `# Source` comment, which only the first document of a template has.
 fn without_source(document: &str) -> String {
     document.lines().filter(|line| !line.starts_with("# Source")).collect::<Vec<_>>().join("\n")
 }
 
 #[test]
-fn all_of_it_is_valid_by_the_schemas_of_kubernetes() {
+fn rendered_objects_match_the_kubernetes_schemas() {
     let directory = std::env::temp_dir().join(format!("redrive-rendered-{}", std::process::id()));
     fs::create_dir_all(&directory).unwrap();
-    // Most files of values change little, so each document is judged where it is seen first.
+    // Most values files change little, so each distinct document is validated only once.
     let mut seen = BTreeSet::new();
     for (name, text) in &rendered() {
         let fresh = documents(text).into_values().filter(|document| seen.insert(without_source(document)));
@@ -134,9 +134,9 @@ fn all_of_it_is_valid_by_the_schemas_of_kubernetes() {
     fs::remove_dir_all(directory).unwrap();
 }
 
-/// What the API server of a namespace with the level `restricted` asks for, and more.
+/// The requirements of the `restricted` Pod Security level, and a read-only root filesystem.
 #[test]
-fn the_pod_may_do_nothing_on_its_node() {
+fn operator_pod_has_a_restricted_security_context() {
     let rendered = objects(&Helm::Four.template(&[]));
     let deployment = rendered.iter().find(|object| object["kind"] == "Deployment").unwrap();
     let pod = &deployment["spec"]["template"]["spec"];
@@ -149,7 +149,7 @@ fn the_pod_may_do_nothing_on_its_node() {
 }
 
 #[test]
-fn every_setting_is_one_that_the_operator_knows() {
+fn operator_accepts_every_rendered_environment_variable() {
     let output = Command::new(env!("CARGO_BIN_EXE_redrive")).args(["controller", "--help"]).output().unwrap();
     // A line may end within `[env: NAME=]`.
     let help = text(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
@@ -168,9 +168,9 @@ fn every_setting_is_one_that_the_operator_knows() {
     assert!(unknown.is_empty(), "{unknown:?}");
 }
 
-/// With a condition in its own values, which the schema has to know, and with values for all.
+/// The schema must accept the parent chart's condition `enabled` and any `global` values.
 #[test]
-fn a_parent_chart_may_switch_it_on_and_share_what_it_likes() {
+fn parent_chart_can_enable_the_chart_and_set_any_global_values() {
     let parent = std::env::temp_dir().join(format!("redrive-parent-{}", std::process::id()));
     fs::create_dir_all(&parent).unwrap();
     let dependency = "{name: redrive, version: '*', repository: '', condition: redrive.enabled}";

@@ -1,4 +1,4 @@
-//! The rights that the chart gives, against those in `admission/roles.yaml`.
+//! The RBAC permissions that the chart grants, compared with those in `admission/roles.yaml`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,7 +9,7 @@ use crate::chart::folder;
 use crate::granted::{Rights, granted, rights};
 use crate::helm::{CHART, HELMS, Helm, name_of, objects};
 
-/// The rights of some roles of `admission/roles.yaml`, and only those that `wanted` names.
+/// The permissions of the named roles in `admission/roles.yaml`, filtered by `wanted`.
 fn of_roles(names: &[&str], wanted: impl Fn(&str) -> bool) -> Rights {
     let roles = objects(&fs::read_to_string(folder("admission/roles.yaml")).unwrap());
     let ours = roles.iter().filter(|role| names.contains(&role["metadata"]["name"].as_str().unwrap()));
@@ -38,7 +38,7 @@ fn by_default_both_accounts_have_the_rights_of_their_roles_and_no_others() {
     }
 }
 
-/// Then the operator makes no Jobs and no Secrets, and nobody is a worker.
+/// The operator then creates no Jobs or Secrets, and no service account has a worker's permissions.
 #[test]
 fn with_replays_inside_the_operator_there_are_no_rights_for_workers() {
     let granted = granted(&with("development"));
@@ -54,7 +54,7 @@ fn with(file: &str) -> Vec<Value> {
 }
 
 #[test]
-fn with_a_list_of_namespaces_the_same_rights_hold_there_alone() {
+fn watch_namespaces_limit_the_rights_to_those_namespaces() {
     let granted = granted(&with("scoped"));
     for namespace in ["shop", "billing"] {
         let pipelines = of_roles(&["redrive-operator"], |right| !is_for_some(right));
@@ -64,7 +64,7 @@ fn with_a_list_of_namespaces_the_same_rights_hold_there_alone() {
             of_roles(&["redrive-replay-worker"], |_| true)
         );
     }
-    // Together all that the operator may read by name, each where it is.
+    // Together these grant everything that the operator may read by name, each in its own namespace.
     let elsewhere: Rights = ["kube-system", "default", ""]
         .iter()
         .flat_map(|namespace| granted[&(OPERATOR.to_owned(), (*namespace).to_owned())].clone())
@@ -74,7 +74,7 @@ fn with_a_list_of_namespaces_the_same_rights_hold_there_alone() {
     assert!(own.contains("/secrets/audit-connection get"), "{own:?}");
     let messaging = &granted[&(OPERATOR.to_owned(), "messaging".to_owned())];
     assert!(messaging.contains("/secrets/events-b get"), "{messaging:?}");
-    // By name: a watch would be one of the whole cluster.
+    // Only `get`, because a watch would be cluster-wide.
     assert!(
         messaging.is_superset(&of_roles(&["redrive-operator-clusters"], |right| right.ends_with(" get")))
     );
@@ -103,9 +103,9 @@ fn with_a_list_of_namespaces_only_users_have_cluster_roles() {
     assert!(roles.iter().all(|role| of_kind("Role").contains(role)), "bindings to the Roles are kept");
 }
 
-/// Nobody gets to approve or to weaken guardrails by a built-in role, nor to write a status.
+/// No built-in role may approve, weaken guardrails or write a status.
 #[test]
-fn what_is_aggregated_holds_no_right_that_counts() {
+fn aggregated_roles_grant_no_sensitive_rights() {
     let rendered = objects(&Helm::Four.template(&[]));
     let mut aggregated = Vec::new();
     for role in rendered.iter().filter(|one| one["kind"] == "ClusterRole") {

@@ -1,4 +1,4 @@
-//! The schema of the values: strict, and about the values that there are.
+//! The values schema is strict, and describes only values that exist.
 
 use std::fs;
 
@@ -26,7 +26,7 @@ fn walk(part: &Value, path: &str, see: &mut impl FnMut(&str, &Value)) {
 }
 
 #[test]
-fn only_global_may_hold_what_nobody_knows() {
+fn only_global_allows_additional_properties() {
     let schema = schema();
     assert_eq!(schema["$schema"], "http://json-schema.org/draft-07/schema#");
     let mut open = Vec::new();
@@ -39,7 +39,7 @@ fn only_global_may_hold_what_nobody_knows() {
 }
 
 #[test]
-fn every_value_of_the_schema_is_one() {
+fn every_schema_property_has_a_default_value() {
     fn missing(schema: &Value, values: &Value, path: &str, found: &mut Vec<String>) {
         for (name, part) in schema["properties"].as_object().into_iter().flatten() {
             let path = format!("{path}.{name}");

@@ -31,7 +31,7 @@ fn the_chart_renders_the_same_without_the_consoles_defaults() {
     fs::remove_dir_all(copy).unwrap();
 }
 
-/// That operator requires its own variables and rules, and is still the leader when Helm changes the policy.
+/// The released operator requires its own variables and rules, and is still the leader when Helm changes the policy.
 #[rstest]
 #[case::f263f3a(include_str!("../../released/f263f3a/replay-identity.yaml"), false)]
 #[case::with_team_console(include_str!("../../released/8379fc7/replay-identity.yaml"), true)]

@@ -1,4 +1,4 @@
-//! The work queue of a message in a shared dead-letter queue.
+//! Determining the work queue of a message in a shared dead-letter queue.
 
 use std::sync::Arc;
 
@@ -151,7 +151,7 @@ fn cause_without_an_error_selects_no_message_with_an_error() {
     };
     let answer = |of| CompiledSelection::new(criteria(of), false).unwrap().answer(&raised, FENCE);
     assert_eq!(answer(&rejected), SelectionAnswer::No);
-    // A message without headers still has the id that all three had.
+    // A message without headers keeps the released cause id, which all three messages shared.
     let plain = Message::default();
     assert_eq!(answer(&plain), SelectionAnswer::Yes);
     assert_ne!(decide(&mut discarding(criteria(&plain)), raised.clone()), MessageDecision::Discard);
@@ -167,7 +167,7 @@ fn a_message_whose_origin_excludes_the_work_queue_stays_even_without_other_known
 }
 
 #[test]
-fn a_delayed_message_has_the_same_id_without_a_pipeline_and_returns_with_the_key_of_its_delivery() {
+fn delayed_message_has_the_same_cause_id_without_a_pipeline_and_keeps_its_delivery_key() {
     let cause =
         Cause::of(&message(&delayed()), &PipelineQueues { routes: routes(), ..PipelineQueues::default() });
     assert_eq!(cause.summary(), "published by a client");
@@ -185,7 +185,7 @@ fn a_delayed_message_has_the_same_id_without_a_pipeline_and_returns_with_the_key
     json!({"headers": {"x-death": [{"queue": "orders", "reason": "expired", "exchange": "shop", "routing-keys": ["orders"]}]}}),
     Some("shop orders"),
 )]
-fn a_delay_queue_is_no_origin_before_or_after_a_replay(
+fn delay_queue_is_not_the_origin_before_or_after_a_replay(
     #[case] dead_letter: Value,
     #[case] expected: Option<&str>,
 ) {

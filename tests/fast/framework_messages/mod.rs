@@ -1,5 +1,5 @@
-//! The dead letters of frameworks. Real frameworks have written those in `recorded/`; only their paths are replaced.
-//! The other messages imitate the frameworks' sources.
+//! The dead letters of frameworks. Those in `recorded/` were written by the real frameworks, with only their paths
+//! replaced. The other messages are modelled on the frameworks' source code.
 
 mod attribution;
 mod header_types;

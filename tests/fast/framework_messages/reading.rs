@@ -59,6 +59,6 @@ fn symfony_records_the_time_of_the_failure_in_its_body() {
 }
 
 #[test]
-fn the_header_of_sneakers_is_never_recorded_and_exported_only_if_it_is_listed() {
+fn sneakers_retry_info_is_error_text_and_not_a_failure_header() {
     assert!(is_error_text("retry_info") && !is_failure_header("retry_info"));
 }

@@ -1,4 +1,4 @@
-//! What a replay resets, and which messages stay.
+//! The retry state that a replay resets, and the messages that it leaves in the queue.
 
 use redrive::replay::compatibility::Incompatibility;
 use redrive::replay::plan::counts::SelectionCounter;
@@ -18,7 +18,7 @@ fn body(message: &Outgoing) -> &str {
     str::from_utf8(&message.body).unwrap()
 }
 
-/// PHP has written both lines of each pair.
+/// A line of `references.txt`. PHP has written both lines of each pair.
 fn php(line: usize) -> &'static str {
     include_str!("recorded/references.txt").lines().nth(line).unwrap()
 }
@@ -68,7 +68,7 @@ fn a_header_is_removed_only_from_the_messages_of_its_framework(
 }
 
 #[test]
-fn an_edit_of_json_keeps_all_other_bytes_and_the_bodies_of_applications() {
+fn retry_count_reset_keeps_all_other_json_bytes_and_application_bodies() {
     let text = |count: u8| {
         format!(
             r#"{{ "message": {{"z": 1.10, "a": "\u00fc", "headers": {{"MT-Redelivery-Count": 7}}}}, "headers" : {{"MT-Redelivery-Count":  {count} }} }}"#
@@ -94,7 +94,7 @@ fn a_symfony_body_becomes_what_php_writes_without_the_stamps(#[case] line: usize
 #[case::system_text_json(json!("YWNtZSBzaG9w"))]
 #[case::json_net(json!({"$type": "System.Byte[], mscorlib", "$value": "YWNtZSBzaG9w"}))]
 #[case::typed(json!({"Type": 14, "Value": "YWNtZSBzaG9w"}))]
-fn an_easynetq_envelope_becomes_its_message(#[case] tenant: Value) {
+fn easynetq_error_envelope_is_unwrapped(#[case] tenant: Value) {
     let message = replayed(&easynetq(r#"{"id": 1}"#, &json!({"tenant": tenant})));
     let Properties { kind, correlation_id, priority, .. } = &message.properties;
     assert_eq!((body(&message), message.routing_key.as_str()), (r#"{"id": 1}"#, "order.placed"));
@@ -106,7 +106,7 @@ fn an_easynetq_envelope_becomes_its_message(#[case] tenant: Value) {
 }
 
 #[test]
-fn sneakers_gets_back_what_its_handler_has_wrapped() {
+fn sneakers_replay_restores_the_wrapped_properties_and_body() {
     let properties = json!({"content_type": "application/json", "timestamp": "2026-01-02 01:00:00 +0100", "headers": {"tenant": 7}});
     let info = json!([{"num_attempts": 3, "properties": properties}, ["error", "earlier"]]);
     let Outgoing { properties, .. } = replayed(&json!({"headers": {"retry_info": info.to_string()}}));
@@ -177,7 +177,7 @@ fn a_signed_body_is_never_edited() {
 }
 
 #[test]
-fn the_hashed_spec_has_the_permission_only_if_it_is_set() {
+fn hashed_spec_includes_allow_incompatible_only_if_it_is_set() {
     for allow_incompatible in [false, true] {
         let hashed = DlqReplaySpec { allow_incompatible, ..DlqReplaySpec::default() }.immutable();
         assert_eq!(hashed.contains("allowIncompatible"), allow_incompatible);

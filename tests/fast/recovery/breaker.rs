@@ -12,11 +12,12 @@ const RETRIES: u64 = 4;
 #[derive(Clone, Copy, PartialEq)]
 enum Consumer {
     Rejects,
-    /// After the last attempt it publishes a copy to the DLQ, and acknowledges the original.
+    /// A consumer that publishes a copy to the DLQ after the last attempt, and acknowledges the original.
     ReportsErrors,
 }
 
-/// The seconds at which the breaker opens and closes. `traffic` gives the good and the failing messages of a second.
+/// The seconds at which the breaker opens and closes. `traffic` returns the good and the failing messages of each
+/// second.
 fn switches(consumer: Consumer, seconds: u64, traffic: impl Fn(u64) -> (u64, u64)) -> Vec<u64> {
     let thresholds = CircuitBreakerSpec::default().thresholds(RETRIES as usize);
     let (mut breaker, mut history) = (RetryBreaker::new(START), TrafficHistory::default());
@@ -24,7 +25,7 @@ fn switches(consumer: Consumer, seconds: u64, traffic: impl Fn(u64) -> (u64, u64
         (TrafficSample::default(), TrafficSample::default(), Vec::new());
     for second in 0..seconds {
         let is_open = switches.len() % 2 == 1;
-        // The depth is updated at another moment than the counters.
+        // The broker updates the depth at a different time than the counters.
         match second % 5 {
             0 => shown = TrafficSample { dead_letters: shown.dead_letters, ..real },
             2 => shown.dead_letters = real.dead_letters,
@@ -47,7 +48,7 @@ fn switches(consumer: Consumer, seconds: u64, traffic: impl Fn(u64) -> (u64, u64
 }
 
 #[rstest]
-fn it_opens_during_an_outage_and_closes_after_it(
+fn breaker_opens_during_an_outage_and_closes_after_it(
     #[values(Consumer::Rejects, Consumer::ReportsErrors)] consumer: Consumer,
 ) {
     let found =
@@ -56,25 +57,25 @@ fn it_opens_during_an_outage_and_closes_after_it(
 }
 
 #[rstest]
-fn one_tenant_of_five_does_not_open_it(
+fn breaker_stays_closed_if_a_fifth_of_the_messages_fail(
     #[values(Consumer::Rejects, Consumer::ReportsErrors)] consumer: Consumer,
 ) {
     assert_eq!(switches(consumer, 3_600, |_| (16, 4)), [0; 0]);
 }
 
 #[test]
-fn it_opens_if_nothing_has_ever_succeeded() {
+fn breaker_opens_if_no_message_has_ever_succeeded() {
     let found = switches(Consumer::Rejects, 3_600, |_| (0, 1));
     assert!(matches!(found[..], [20..=25]), "{found:?}");
 }
 
 #[test]
-fn a_few_failures_without_other_traffic_dont_open_it() {
+fn breaker_stays_closed_after_rare_failures_without_other_traffic() {
     assert_eq!(switches(Consumer::Rejects, 3_600, |second| (0, u64::from(second % 120 == 0))), [0; 0]);
 }
 
 #[rstest]
-fn no_steady_share_of_failures_makes_it_flap(
+fn breaker_does_not_flap_at_any_steady_failure_rate(
     #[values(Consumer::Rejects, Consumer::ReportsErrors)] consumer: Consumer,
 ) {
     for failing in 0..=20 {
@@ -113,19 +114,19 @@ fn breaker_counts_unacknowledged_deliveries_as_failed_only_if_retry_queues_grow(
 }
 
 #[test]
-fn a_dependency_that_flaps_keeps_it_open() {
+fn breaker_stays_open_while_a_dependency_flaps() {
     let found = switches(Consumer::Rejects, 3_600, |second| if second % 40 < 15 { (0, 20) } else { (20, 0) });
     assert_eq!(found.len(), 1, "{found:?}");
 }
 
 #[test]
-fn it_closes_five_minutes_after_the_last_delivery() {
+fn breaker_closes_five_minutes_after_the_last_delivery() {
     let found = switches(Consumer::Rejects, 3_600, |second| (0, if second < 60 { 20 } else { 0 }));
     assert!(matches!(found[..], [5, 360..=380]), "{found:?}");
 }
 
 #[test]
-fn failures_from_before_it_closed_dont_open_it_again() {
+fn breaker_does_not_reopen_for_failures_from_before_it_closed() {
     let found =
         switches(
             Consumer::Rejects,
@@ -136,7 +137,7 @@ fn failures_from_before_it_closed_dont_open_it_again() {
 }
 
 #[test]
-fn counters_that_start_again_show_no_failures() {
+fn counter_reset_does_not_open_the_breaker() {
     let (mut history, thresholds) = (TrafficHistory::default(), CircuitBreakerSpec::default().thresholds(4));
     for (second, count) in [(0, 9_000), (5, 100), (10, 200)] {
         history.add(TrafficSample {

@@ -51,7 +51,7 @@ fn count<'a>(
     count
 }
 
-/// A replay that began at some time, with the classifier of its worker.
+/// A replay's classifier and fence.
 struct Replay(ReplayClassifier, RunFence);
 
 impl Replay {

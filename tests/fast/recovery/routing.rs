@@ -20,7 +20,7 @@ fn switched(closed: &Pipeline, pauses_retries: bool) -> Pipeline {
 #[case::plain(json!({}))]
 #[case::with_quarantine(with_quarantine())]
 #[case::with_jitter(json!({"retry": {"jitter": {"percent": 10, "shards": 2}}}))]
-fn each_message_has_one_route_after_every_write_and_nothing_is_drift(#[case] spec: Value) {
+fn breaker_switch_keeps_one_route_per_message_and_reports_no_drift(#[case] spec: Value) {
     let closed = checked(&pipeline(&spec).to_topology());
     let deaths = deaths(&[&closed], &closed.tiers.iter().map(|tier| tier.number).collect());
     let mut lab = Lab::with((4, 3, 6), &closed);
@@ -45,7 +45,7 @@ fn each_message_has_one_route_after_every_write_and_nothing_is_drift(#[case] spe
 }
 
 #[test]
-fn rules_that_are_missing_without_a_switch_are_drift() {
+fn missing_retry_routing_without_a_breaker_switch_is_drift() {
     let closed = checked(&pipeline(&json!({})).to_topology());
     let mut lab = Lab::with((4, 3, 6), &closed);
     lab.settle(&switched(&closed, true));

@@ -55,7 +55,7 @@ fn after(errors: &[&str], others_succeed: bool) -> (Message, u64) {
 #[case::replayed_and_selected_no_more(after(&["Other"], false).0, json!({"headers": {"x-error-type": "Timeout"}}), 30, (0, 1))]
 #[case::unmovable(asks_for_a_direct_reply(), json!({}), 0, (0, 1))]
 #[case::absurd_count(with_header("x-redrive-recovery-count", HeaderValue::I64(i64::MAX)), json!({}), 0, (0, 1))]
-fn the_count_and_the_replay_agree_on_what_is_due(
+fn count_and_replay_agree_on_which_messages_are_due(
     #[case] message: Message,
     #[case] select: Value,
     #[case] hours: u64,
@@ -87,7 +87,7 @@ fn message_that_a_released_version_has_marked_as_poison_stays_given_up() {
 }
 
 #[test]
-fn a_message_that_is_too_young_for_the_selection_is_not_forgotten() {
+fn message_that_is_too_young_for_the_selection_becomes_due_later() {
     let spec = pipeline(&json!({"recovery": {"select": {"olderThan": "10m"}}}));
     let due = count(&spec, [&dead_letter()], START).next_due.unwrap();
     assert_eq!(due, START + 10 * MINUTE + 1);
@@ -99,7 +99,7 @@ fn a_message_that_is_too_young_for_the_selection_is_not_forgotten() {
 #[case::with_a_delay_left(&["Timeout"; 5], true, false)]
 #[case::during_an_outage(&["Timeout"; 6], false, false)]
 #[case::with_another_cause(&["Timeout", "Timeout", "Timeout", "Timeout", "Invalid", "Invalid"], true, false)]
-fn poison_fails_with_one_cause_while_others_succeed(
+fn message_is_poison_only_if_it_repeats_one_cause_while_others_succeed(
     #[case] errors: &[&str],
     #[case] others_succeed: bool,
     #[case] is_poison: bool,
@@ -129,7 +129,7 @@ fn a_message_that_a_user_has_replayed_waits_for_the_first_delay() {
 }
 
 #[test]
-fn excused_return_is_due_immediately_and_uses_no_attempt_twenty_times() {
+fn excused_return_is_due_immediately_and_costs_no_attempt_up_to_twenty_times() {
     let (spec, (mut message, since)) = (pipeline(&json!({})), after(&["Timeout"], true));
     assert!(Replay::excusing(&spec, since + 1, since + MINUTE).take(&message).is_none());
     let mut now = since;

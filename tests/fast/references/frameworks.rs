@@ -44,7 +44,7 @@ fn table<const N: usize>(head: [&str; N], cells: fn(&FrameworkFormat) -> [String
 }
 
 #[test]
-fn the_framework_table_is_documented_as_it_is() {
+fn framework_reference_matches_the_framework_table() {
     let recognition = table(["recognised by", "work queue", "origin", "message type"], |row| {
         [
             row.markers.iter().map(marker).collect::<Vec<_>>().join(" or "),

@@ -1,4 +1,4 @@
-//! Where nearly all stays, credit grows by bytes, so that memory does not grow with the queue.
+//! If nearly all messages stay in the queue, credit is limited by bytes, so that memory does not grow with the queue.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use redrive::replay::run::{KeptReason, Limits, ReadResources};
 use crate::replay_engine::properties::{controls, unlimited};
 
 const WINDOW: u32 = 10;
-/// What may be on its way at once, as the engine has it.
+/// The engine's limit on the bytes in flight.
 const UNDER_WAY: u64 = 4 * 1024 * 1024;
 
-/// The credit of each consumer while so many messages of this size are read and stay.
+/// The credit of each consumer while `messages` messages of `bytes` bytes each are read and stay in the queue.
 fn credits(messages: u64, bytes: u64) -> Vec<u64> {
     credits_within(ReadResources::default(), messages, bytes)
 }
@@ -50,7 +50,7 @@ fn credit_is_twice_the_window_at_first() {
 }
 
 #[test]
-fn credit_grows_to_what_may_be_on_its_way_and_no_further() {
+fn credit_grows_only_up_to_the_limit_of_bytes_in_flight() {
     let small = credits(200_000, 1_000);
     let many = small.iter().max().copied().unwrap();
     assert_eq!(many, UNDER_WAY / 1_000, "{small:?}");
@@ -69,7 +69,7 @@ fn large_messages_take_no_more_channels_than_a_broker_has() {
 }
 
 #[test]
-fn credit_follows_the_size_that_the_plan_has_found() {
+fn first_credit_depends_on_the_planned_mean_message_size() {
     let first = |mean_size| {
         credits_within(ReadResources { mean_size, ..ReadResources::default() }, 100, mean_size)[0]
     };

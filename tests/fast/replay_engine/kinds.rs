@@ -1,20 +1,20 @@
-//! What the messages of the model are like.
+//! The kinds of messages in the model.
 
 use redrive::replay::engine::MessageAction;
 use redrive::replay::run::KeptReason;
 
 use super::model::LATER;
 
-/// What a message is like, by its id.
+/// Assigns each message a kind by its id. Each field means "one in N messages", and 0 means none.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Kinds {
-    /// One in so many is not selected.
+    /// Not selected.
     pub(crate) unselected: u32,
-    /// One in so many is deleted.
+    /// Deleted.
     pub(crate) discarded: u32,
-    /// One in so many goes to the quarantine.
+    /// Moved to the quarantine queue.
     pub(crate) over_limit: u32,
-    /// One in so many finds no queue.
+    /// Routed to no queue.
     pub(crate) unroutable: u32,
 }
 
@@ -25,7 +25,7 @@ fn one_in(id: u32, many: u32, rest: u32) -> bool {
 impl Kinds {
     pub(crate) fn decision(&self, id: u32) -> MessageAction {
         if id >= LATER && id.is_multiple_of(2) {
-            // The other later ones were published to the queue, and have no time.
+            // The other later messages were published directly to the queue, and have no failure time.
             MessageAction::Leave { why: KeptReason::BehindFence, name: None }
         } else if self.is_unselected(id) {
             MessageAction::Leave { why: KeptReason::NotSelected, name: None }

@@ -1,4 +1,4 @@
-//! The replay's engine against a model of a broker, through whatever order of events.
+//! The replay engine against a model of a broker, with events in any order.
 
 mod credit;
 mod kinds;

@@ -10,10 +10,10 @@ use redrive::replay::outcome::{Checkpoint, RunEnd};
 
 use super::kinds::Kinds;
 
-/// Messages that die after the fence have ids from here on.
+/// The first id of the messages that are dead-lettered after the fence.
 pub(crate) const LATER: u32 = 100_000;
 
-/// As many as every message takes.
+/// The size of every message.
 pub(crate) const BYTES: u64 = 1_300;
 
 struct Consumer {
@@ -23,10 +23,10 @@ struct Consumer {
     cancelling: bool,
 }
 
-/// What the broker and the journal hold.
+/// The state of the broker and of the journal.
 pub(crate) struct Broker {
     pub(crate) kinds: Kinds,
-    /// Returned messages are served before all others, in the order of their return.
+    /// Requeued messages. They are delivered before all others, in the order in which they were requeued.
     returned: VecDeque<u32>,
     ready: VecDeque<u32>,
     unacked: BTreeMap<(u16, u64), u32>,
@@ -35,7 +35,7 @@ pub(crate) struct Broker {
     /// Acknowledgements that may still be lost with the connection.
     acks: VecDeque<(u16, u64)>,
     flying: Vec<(Tag, u32)>,
-    /// Nobody waits for their confirms any more.
+    /// Publishes whose confirms the engine no longer waits for.
     given_up: BTreeSet<Tag>,
     pub(crate) target: BTreeMap<u32, u32>,
     confirmed: BTreeSet<u32>,
@@ -48,17 +48,17 @@ pub(crate) struct Broker {
     pub(crate) ended: Option<RunEnd>,
     pub(crate) most_flying: u64,
     pub(crate) later: u32,
-    /// When those of them were moved that have failed again.
+    /// The times at which the messages that have failed again were moved.
     pub(crate) failed_again: Vec<Duration>,
     opened: bool,
-    /// Whether a connection was lost: how much came back then, the next worker can't know.
+    /// Whether a connection was lost. The next worker can't know how many messages were requeued then.
     lost: bool,
-    /// Whether something was returned behind what was returned before.
+    /// Whether messages were requeued behind earlier requeued ones, which changes their order.
     pub(crate) disordered: bool,
     returning: bool,
-    /// Messages of the opening that are not delivered yet.
+    /// The messages that were ready when the queue was opened, and are not delivered yet.
     unread: usize,
-    /// Whether a check showed nothing ready although there was something.
+    /// Whether a check has reported no ready messages although there were some.
     misled: bool,
 }
 
@@ -101,13 +101,12 @@ impl Broker {
         self.returned.iter().copied().chain(held).chain(self.ready.iter().copied()).collect()
     }
 
-    /// What is unacknowledged, by channel and delivery.
+    /// The unacknowledged deliveries, by channel and delivery tag.
     pub(crate) fn held(&self) -> BTreeSet<(u16, u64)> {
         self.unacked.keys().copied().collect()
     }
 
-    /// Whether a message is where it may be: in the replayed queue, in the target, or recorded
-    /// as deleted.
+    /// Whether a message is accounted for: in the replayed queue, in the target, or recorded as deleted.
     pub(crate) fn has(&self, id: u32, origin: &BTreeSet<u32>) -> bool {
         let deleted = self.kinds.decision(id) == MessageAction::Discard && self.recorded.contains(&id);
         origin.contains(&id) || self.target.contains_key(&id) || deleted
@@ -129,8 +128,8 @@ impl Broker {
         u32::try_from((0..self.later).filter(|later| !origin.contains(&(LATER + later))).count()).unwrap()
     }
 
-    /// A message dies behind the fence, once there is one that outlives a crash: before that
-    /// nothing has moved, and a new fence is as good.
+    /// Dead-letters a message behind the fence. Does nothing until the fence is durable, because before that no message
+    /// has moved and a new fence is equally valid.
     pub(crate) fn another_dies(&mut self) {
         if self.durable.is_none() {
             return;
@@ -144,7 +143,7 @@ impl Broker {
         self.answers.push_back(EngineEvent::ReturnsCounted(number, ReturnCount::Returned(count as u64)));
     }
 
-    /// Does what the engine says, and checks what must hold at that moment.
+    /// Executes the engine's commands, and checks the invariants at each one.
     pub(crate) fn obey(&mut self, commands: Vec<EngineCommand>) {
         for command in commands {
             self.check_returns(&command);
@@ -214,14 +213,14 @@ impl Broker {
     fn open(&mut self) {
         assert!(self.unacked.is_empty(), "opened with messages unacknowledged");
         self.opened = true;
-        // It takes the place of an opening under way.
+        // Replaces the answer to any pending `Open`.
         self.answers.retain(|answer| !matches!(answer, EngineEvent::Opened { .. }));
         self.unread = self.returned.len() + self.ready.len();
         self.answers.push_back(EngineEvent::Opened { ready: self.unread as u64 });
     }
 
-    /// What is on its way to a consumer when it is cancelled goes to the end of the queue.
-    /// What died after the opening is behind everything anyhow.
+    /// Asserts that no delivery is in flight when a consumer is cancelled, because it would be requeued at the end of
+    /// the queue. Messages that were dead-lettered after the opening are at the end anyway.
     fn check_nothing_comes(&self) {
         let Some(consumer) = &self.consumer else { return };
         let channel = consumer.channel;
@@ -273,7 +272,7 @@ impl Broker {
         }
     }
 
-    /// The connections are gone; so many of the last acknowledgements never arrived.
+    /// Drops the connections. The last `unarrived` acknowledgements never reach the broker.
     pub(crate) fn lose(&mut self, unarrived: usize) {
         self.lost = true;
         self.disordered |= !self.returned.is_empty();
@@ -285,7 +284,7 @@ impl Broker {
         for id in std::mem::take(&mut self.unacked).into_values() {
             self.returned.push_back(id);
         }
-        // Publishes that nobody hears of any more may have arrived all the same.
+        // Unconfirmed publishes may still have arrived.
         for (index, (_, id)) in std::mem::take(&mut self.flying).into_iter().enumerate() {
             if index % 2 == 0 && !self.kinds.is_unroutable(id) {
                 *self.target.entry(id).or_default() += 1;
@@ -298,7 +297,7 @@ impl Broker {
         self.opened = false;
     }
 
-    /// The worker is gone, and what it wrote last with it.
+    /// Crashes the worker, which loses its unsaved checkpoints.
     pub(crate) fn crash(&mut self, unarrived: usize) {
         self.checkpoints.clear();
         self.ended = None;
@@ -322,7 +321,7 @@ impl Broker {
         Some(EngineEvent::Read { tag, bytes: BYTES, decision: self.kinds.decision(id) })
     }
 
-    /// The checks under way find nothing ready: the rest is on its way to the consumer.
+    /// Makes the pending checks report no ready messages, as if the rest were in flight to the consumer.
     pub(crate) fn shows_nothing_ready(&mut self) {
         for answer in &mut self.answers {
             if let EngineEvent::QueuesChecked { ready, .. } = answer {
@@ -332,14 +331,14 @@ impl Broker {
         }
     }
 
-    /// Somebody else moves what nobody has read.
+    /// Another client moves all undelivered messages to the target.
     pub(crate) fn is_emptied(&mut self) {
         let taken = self.returned.drain(..).chain(self.ready.drain(..));
         self.unread = 0;
         self.target.extend(taken.map(|id| (id, 1)));
     }
 
-    /// What becomes of the n-th publish under way.
+    /// Ends the n-th publish in flight, as refused, unroutable or confirmed.
     pub(crate) fn publish_ends(&mut self, n: usize, refuse: bool) -> Option<EngineEvent> {
         if self.flying.is_empty() {
             return None;
@@ -370,7 +369,7 @@ impl Broker {
         !self.answers.is_empty()
     }
 
-    /// Whether the next answer is one to a check.
+    /// Whether the next answer is the result of a queue check.
     pub(crate) fn next_is_check(&self) -> bool {
         matches!(self.answers.front(), Some(EngineEvent::QueuesChecked { .. }))
     }

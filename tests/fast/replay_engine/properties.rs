@@ -1,5 +1,5 @@
-//! Random interleavings of deliveries, confirms, nacks, returns, timeouts, disconnects,
-//! suspends, edits and crashes; what must hold at every moment, and at the end.
+//! Random interleavings of deliveries, confirms, nacks, returns, timeouts, disconnects, suspends, edits and crashes,
+//! with the invariants for every step and for the end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -87,24 +87,24 @@ pub(crate) fn controls(per_second: u32, batch: u32, window: u32) -> ReplayContro
     }
 }
 
-/// A run, its broker, and what was seen of it so far.
+/// An engine, its model broker, and the observations so far.
 pub(crate) struct Run {
     pub(crate) broker: Broker,
     pub(crate) engine: Engine,
     pub(crate) now: Duration,
     pub(crate) controls: ReplayControls,
     count: u32,
-    /// The widest window, and the most that one crash may leave uncounted.
+    /// The largest window so far, which bounds the duplicates of one crash.
     widest: u32,
     batch: u32,
     losses: u32,
     limits: Limits,
     held: BTreeMap<(u16, u64), Duration>,
-    /// The longest time that one was.
+    /// The longest time that any message was held.
     pub(crate) longest: Duration,
 }
 
-/// No limit but how long the broker lets a message be held.
+/// No limits except the broker's consumer timeout.
 pub(crate) fn unlimited(hold: Option<Duration>) -> Limits {
     Limits {
         messages: None,
@@ -229,7 +229,7 @@ impl Run {
         self.check_doubled(before);
         self.losses += 1;
         self.tell(EngineEvent::Lost);
-        // Whether publishers are blocked shows again.
+        // A new connection starts unblocked.
         self.tell(EngineEvent::Unblocked);
     }
 
@@ -243,15 +243,15 @@ impl Run {
         self.tell(EngineEvent::Tick);
     }
 
-    /// What a crash leaves in both queues is what it doubles: at most a window, and those
-    /// whose confirms never came.
+    /// A crash duplicates the messages that are in both queues: at most one window, plus those whose confirms timed
+    /// out.
     fn check_doubled(&self, _before: u32) {
         let timed_out = self.engine.counts().duplicates_possible;
         let doubled = self.broker.doubled() as u64;
         assert!(doubled <= u64::from(self.widest) + timed_out, "{doubled} would be doubled by a crash");
     }
 
-    /// Everything goes well from here on, until the run is over.
+    /// Runs to the end without further faults.
     pub(crate) fn finish(&mut self) -> ReplayOutcome {
         self.tell(EngineEvent::Unblocked);
         self.change(|controls| controls.pause = None);
@@ -285,8 +285,8 @@ fn cases() -> u32 {
     u32::try_from(crate::full::size("random runs of the replay engine", 400, 30_000)).unwrap()
 }
 
-/// What is recorded behind a refused message takes up the window: if it waited for that one, and
-/// the window shrank meanwhile, both would wait for ever.
+/// Messages recorded behind a refused one occupy the window. If they waited for it while the window shrank, both would
+/// wait forever.
 #[test]
 fn a_refused_message_is_tried_again_in_a_smaller_window() {
     let kinds = Kinds { unselected: 0, discarded: 2, over_limit: 0, unroutable: 0 };

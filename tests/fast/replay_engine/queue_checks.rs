@@ -1,4 +1,4 @@
-//! What is seen of a batch is known before the next begins.
+//! A batch waits for the queue check of the previous batch.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::replay_engine::properties::{Run, Step, controls, unlimited};
 const ALL: Kinds = Kinds { unselected: 0, discarded: 0, over_limit: 0, unroutable: 0 };
 const BATCH: u32 = 50;
 
-/// Lets so many milliseconds pass in which everybody answers, aside from checks.
+/// Advances by `millis` milliseconds, in which every request except the queue checks is answered.
 fn without_checks(run: &mut Run, millis: u32) {
     for _ in 0..millis {
         run.wait(Duration::from_millis(1));
@@ -24,7 +24,7 @@ fn without_checks(run: &mut Run, millis: u32) {
 }
 
 #[test]
-fn a_batch_waits_for_the_check_of_the_one_before() {
+fn batch_waits_for_the_queue_check_of_the_previous_batch() {
     let mut run = Run::new(200, ALL, controls(500, BATCH, 100), unlimited(None));
     let mut sent = Vec::new();
     for _ in 0..4 {
@@ -32,13 +32,13 @@ fn a_batch_waits_for_the_check_of_the_one_before() {
         sent.push(run.broker.published());
         run.take(Step::Answer);
     }
-    // Nothing before the first check, and a batch for each that is answered.
+    // No message before the first check, and then one batch for each answered check.
     assert_eq!(sent, [0, 50, 100, 150]);
     assert_eq!(run.finish(), ReplayOutcome::Completed);
 }
 
 #[test]
-fn a_batch_that_is_shorter_than_a_check_waits_for_none() {
+fn batch_that_is_shorter_than_a_queue_check_starts_while_its_check_is_pending() {
     let mut run = Run::new(200, ALL, controls(100_000, BATCH, 100), unlimited(None));
     let mut sent = Vec::new();
     for _ in 0..3 {

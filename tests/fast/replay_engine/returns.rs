@@ -19,7 +19,8 @@ fn pause(run: &Run) -> Option<String> {
     }
 }
 
-/// For each moved message `own` messages of the run come back and `others` die, until the run ends or pauses.
+/// Runs until the replay ends or pauses. For each moved message, `own` messages of the run and `others` unrelated
+/// messages are dead-lettered.
 fn run_while_messages_die(own: u32, others: u32) -> Run {
     let mut controls = controls(100, BATCH, 20);
     (controls.guard.stop_on_return_percent, controls.guard.sample, controls.guard.min_returns) =
@@ -63,7 +64,7 @@ fn test_messages_fail_although_another_replay_has_taken_the_earlier_failures() {
 }
 
 #[test]
-fn messages_that_fail_again_pause_it() {
+fn messages_that_fail_again_pause_the_replay() {
     for others in 0..5 {
         let run = run_while_messages_die(1, others);
         assert!(pause(&run).is_some(), "beside {others} others each");
@@ -73,7 +74,7 @@ fn messages_that_fail_again_pause_it() {
 }
 
 #[test]
-fn other_messages_that_fail_do_not_pause_it() {
+fn unrelated_failures_do_not_pause_the_replay() {
     let run = run_while_messages_die(0, 1);
     assert_eq!(run.broker.ended, Some(RunEnd::Finished(ReplayOutcome::Completed)));
     assert_eq!(run.engine.counts().replayed, u64::from(MESSAGES));

@@ -1,4 +1,4 @@
-//! When reading is over though less came than the fence said.
+//! The end of a read that has received fewer messages than the fence counted.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ fn half_read() -> Run {
     run
 }
 
-/// A look that finds nothing ready, so much later.
+/// Waits for `after`, and then answers a queue check with no ready messages.
 fn look_in_vain(run: &mut Run, after: Duration) {
     run.wait(after);
     run.broker.shows_nothing_ready();
@@ -25,7 +25,7 @@ fn look_in_vain(run: &mut Run, after: Duration) {
 }
 
 #[test]
-fn messages_that_are_long_on_their_way_are_waited_for() {
+fn replay_waits_for_slow_deliveries() {
     let mut run = half_read();
     for _ in 0..8 {
         look_in_vain(&mut run, Duration::from_secs(1));
@@ -36,7 +36,7 @@ fn messages_that_are_long_on_their_way_are_waited_for() {
 }
 
 #[test]
-fn messages_that_another_client_took_are_not_waited_for_and_make_it_no_success() {
+fn replay_completes_with_failures_if_another_client_took_its_messages() {
     let mut run = half_read();
     run.broker.is_emptied();
     assert_eq!(run.finish(), ReplayOutcome::CompletedWithFailures);

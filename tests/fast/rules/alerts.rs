@@ -1,4 +1,4 @@
-//! Alerts are complete: tested both ways, with a severity, a duration, and a next step.
+//! Every alert is tested firing and not firing, and has a severity, a duration and a next step.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use crate::promtool;
 use crate::rules::expression::series;
 use crate::rules::{array, path, rules, text, yaml};
 
-/// Files of alerts; each has its tests in a file of the same name here.
+/// The alert files. Each has its tests in a file of the same name in this directory.
 const FILES: [&str; 2] = ["alerts.yaml", "broker-alerts.yaml"];
 
 pub(super) fn alerts() -> impl Iterator<Item = Value> {
@@ -20,7 +20,7 @@ fn name(alert: &Value) -> String {
     text(&alert["alert"]).to_owned()
 }
 
-/// What the tests expect of each alert: the labels each time that it fires, and how often it does not.
+/// What the tests expect of an alert: its labels for each firing case, and the number of silent cases.
 #[derive(Default)]
 struct Expected {
     firing: Vec<BTreeSet<String>>,
@@ -97,7 +97,7 @@ fn alerts_fire_when_they_should_and_only_then() {
 }
 
 #[test]
-fn every_alert_is_tested_both_ways() {
+fn every_alert_is_tested_firing_and_silent() {
     let expected = expected();
     for alert in alerts() {
         let name = name(&alert);
@@ -112,8 +112,8 @@ fn every_alert_is_tested_both_ways() {
 }
 
 #[test]
-fn every_alert_says_how_bad_it_is_and_what_to_do() {
-    // The arguments of `or` may be missing.
+fn every_alert_has_a_severity_a_duration_and_a_next_step() {
+    // Skips labels that are arguments of `or`, because they may be missing.
     let label = Regex::new(r"\{\{ \$labels\.(\w+)").unwrap();
     let expected = expected();
     for alert in alerts() {

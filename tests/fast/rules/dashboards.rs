@@ -10,7 +10,7 @@ use crate::rules::{array, path, read, text, yaml};
 
 const NAMES: [&str; 3] = ["fleet", "pipeline", "replay"];
 
-/// What the variables stand for in `series.yaml`, the longer names first.
+/// The values of the dashboard variables in `series.yaml`, longer names first.
 const VARIABLES: [(&str, &str); 7] = [
     ("$__rate_interval", "5m"),
     ("$resource_namespace", "shop"),
@@ -29,7 +29,7 @@ fn targets(dashboard: &Value) -> Vec<Value> {
     array(&dashboard["panels"]).flat_map(|panel| array(&panel["targets"])).cloned().collect()
 }
 
-/// All queries, as they are.
+/// All queries, with their variables unexpanded.
 pub(crate) fn expressions() -> impl Iterator<Item = String> {
     let all = NAMES.into_iter().map(dashboard).flat_map(|one| targets(&one));
     all.map(|target| text(&target["expr"]).to_owned())
@@ -39,7 +39,7 @@ pub(crate) fn expressions() -> impl Iterator<Item = String> {
 fn every_query_returns_data() {
     let mut tests = Vec::new();
     for expression in expressions() {
-        // A number for "none" would hide that a query finds nothing.
+        // The fallback to 0 would hide that a query returns nothing.
         let mut query = expression.replace(" or vector(0)", "");
         for (variable, value) in VARIABLES {
             query = query.replace(variable, value);
@@ -85,7 +85,7 @@ fn every_panel_takes_the_data_source_from_the_variable() {
 }
 
 #[test]
-fn a_dashboard_keeps_its_address_and_uses_the_variables_that_it_has() {
+fn dashboard_has_a_stable_uid_and_uses_exactly_its_variables() {
     let used = Regex::new(r"\$\{?(\w+)").unwrap();
     for name in NAMES {
         let dashboard = dashboard(name);

@@ -1,4 +1,4 @@
-//! `docs/reference/metrics.md` is the contract between what the operator serves and what looks at it.
+//! `docs/reference/metrics.md` is the contract between the operator's metrics and the rules and dashboards.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,19 +20,19 @@ fn shorthand(word: &str) -> Option<&'static [&'static str]> {
     }
 }
 
-/// The cells of every row of every table, heads included.
+/// The cells of every row of every table, including the header rows.
 fn rows() -> Vec<Vec<String>> {
     let page = read("docs/reference/metrics.md");
     let rows = page.lines().filter(|line| line.starts_with('|'));
     rows.map(|row| row.trim_matches('|').split('|').map(|cell| cell.trim().to_owned()).collect()).collect()
 }
 
-/// What is in backticks.
+/// The code spans in a cell.
 fn quoted(cell: &str) -> Vec<String> {
     cell.split('`').skip(1).step_by(2).map(str::to_owned).collect()
 }
 
-/// Our series and their labels.
+/// Redrive's series and their labels.
 fn ours() -> BTreeMap<String, BTreeSet<String>> {
     let mut found = BTreeMap::new();
     for row in rows().iter().filter(|row| row.len() == 4) {
@@ -87,7 +87,7 @@ fn every_metric_in_rules_and_dashboards_is_documented() {
 }
 
 #[test]
-fn every_metric_of_ours_is_used_where_it_can_be_seen() {
+fn every_redrive_metric_is_used_by_an_alert_or_a_dashboard() {
     let used: BTreeSet<String> = dashboards::expressions().flat_map(|one| metrics(&one)).collect();
     let alerts = rules("alerts.yaml");
     let used: BTreeSet<String> =
@@ -96,7 +96,7 @@ fn every_metric_of_ours_is_used_where_it_can_be_seen() {
         let base = HISTOGRAM.iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name);
         used.contains(name) || used.contains(&format!("{base}_bucket"))
     };
-    // Of generic dashboards for controllers.
+    // These metrics exist for generic controller dashboards.
     let generic = |name: &str| name.starts_with("controller_runtime_");
     let unseen: Vec<_> = ours().into_keys().filter(|name| !seen(name) && !generic(name)).collect();
     assert!(unseen.is_empty(), "neither alert nor dashboard shows {unseen:?}");
@@ -133,7 +133,7 @@ fn the_series_of_these_tests_have_the_documented_labels() {
 }
 
 #[test]
-fn what_is_recorded_is_documented() {
+fn every_recording_rule_is_documented() {
     let page = read("docs/reference/metrics.md");
     for name in recorded() {
         let (_, last) = name.rsplit_once(':').unwrap();

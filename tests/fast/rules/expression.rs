@@ -1,16 +1,16 @@
-//! What an expression of Prometheus names, as far as these tests need it.
+//! Extracts metric and label names from PromQL, as far as these tests need it.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use fancy_regex::Regex;
 
-/// Words that are no metric. Functions and aggregations are known by the bracket behind them.
+/// Keywords that look like metric names. Functions and aggregations are recognised by the parenthesis after them.
 const KEYWORDS: [&str; 4] = ["and", "or", "unless", "bool"];
 
 /// The metrics in an expression.
 pub(crate) fn metrics(expression: &str) -> BTreeSet<String> {
-    // Texts first, since they may hold brackets; then matchers and ranges, lists of labels, offsets.
+    // Strings are removed first, since they may contain brackets. Then matchers, ranges, label lists and offsets.
     static IGNORED: LazyLock<[Regex; 5]> = LazyLock::new(|| {
         let labels = r"\b(by|on|ignoring|without|group_left|group_right)\s*\([^)]*\)";
         [r#""[^"]*""#, r"\{[^}]*\}", r"\[[^\]]*\]", labels, r"\boffset\s+\w+"]
@@ -33,7 +33,7 @@ pub(crate) fn series(notation: &str) -> (String, BTreeSet<String>) {
 }
 
 #[test]
-fn metrics_are_told_from_functions_labels_and_words() {
+fn metrics_are_distinguished_from_functions_labels_and_keywords() {
     let expression = r#"sum by (a, b) (rate(x_total{c="up(d)",e=~"f"}[5m] offset 1h)) / on (g) group_left ()
         max_over_time(job:y:rate5m[1h:1m]) > bool 1e3 and absent(z) unless w == 0.5"#;
     assert_eq!(metrics(expression), ["job:y:rate5m", "w", "x_total", "z"].map(str::to_owned).into());

@@ -65,7 +65,7 @@ impl Incident<'_> {
         let test = json!({
             "rule_files": [file("rules")],
             "evaluation_interval": "1m",
-            // Alerts come before the series that they read, which is the order with the longest delays.
+            // Alerts are evaluated before the recording rules that they read, which gives the longest delays.
             "group_eval_order": array(&rules["groups"]).map(|group| &group["name"]).collect::<Vec<_>>(),
             "tests": [{
                 "interval": "1m",
@@ -84,7 +84,7 @@ fn owned_by(owner: &'static str, recovery: Recovery, outage: Range<usize>) -> Pi
     Pipeline { owner, ..Pipeline::new(owner, recovery, outage) }
 }
 
-/// The page of the team checkout at this minute, whose worst pipeline is `p0`.
+/// The expected page for the team `checkout` at this minute, whose worst pipeline is `p0`.
 fn page(minute: usize, pipelines: &str, error_type: &str, cause: &str) -> Value {
     json!({"alertname": "RedriveOutage", "eval_time": format!("{minute}m"), "exp_alerts": [{
         "exp_labels": {"owner": "checkout", "severity": "critical"},

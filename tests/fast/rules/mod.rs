@@ -1,7 +1,7 @@
-//! Alerts, recording rules and dashboards, judged by promtool and held against the docs.
+//! Alerts, recording rules and dashboards, tested with promtool and compared with the docs.
 //!
-//! `alerts.yaml` and `broker-alerts.yaml` say when each alert fires and when it does not;
-//! `series.yaml` has the series on which the dashboards' queries are run.
+//! `alerts.yaml` and `broker-alerts.yaml` specify when each alert fires and when it does not. `series.yaml` has the
+//! series on which the dashboards' queries run.
 
 mod alerts;
 mod dashboards;
@@ -29,7 +29,7 @@ fn yaml(relative: &str) -> Value {
     serde_yaml::from_str(&read(relative)).unwrap_or_else(|error| panic!("{relative}: {error}"))
 }
 
-/// The elements of an array; none where there is nothing.
+/// The elements of an array. Empty for any other value.
 fn array(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }

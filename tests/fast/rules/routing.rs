@@ -29,7 +29,7 @@ impl Drop for Alertmanager {
     }
 }
 
-/// The example's receivers stay under unused names, so that Alertmanager validates them and never calls them.
+/// The example's receivers are kept under unused names, so that Alertmanager validates them but never calls them.
 fn configuration(webhook: &str) -> Value {
     let mut config = yaml("examples/alertmanager/alertmanager.yaml");
     config["route"]["routes"][0]["group_wait"] = json!("0s");

@@ -28,15 +28,15 @@ fn assert_answers(file: &str, answers: &[(String, f64)]) {
 }
 
 #[test]
-fn neither_retries_nor_dead_letters_are_taken_for_work() {
+fn keda_triggers_count_neither_waiting_retries_nor_dead_letters_as_backlog() {
     let object = yaml("examples/keda-scaledobject.yaml");
     let triggers = &object["spec"]["triggers"];
     let query = |name: &str| {
         let found = array(triggers).find(|trigger| trigger["name"] == name).unwrap();
         text(&found["metadata"]["query"]).to_owned()
     };
-    // Of the work queue 30 are ready and 10 are held; 200 wait for a retry, and hundreds are dead. Four,
-    // two and one a second enter the retry queues.
+    // The work queue has 30 ready and 10 unacknowledged messages, the retry queues have 200, and the DLQ has hundreds.
+    // The retry queues receive four, two and one messages per second.
     assert_answers("keda.yaml", &[(query("waiting"), 30.0), (query("retries"), 7.0)]);
     let formula = text(&object["spec"]["advanced"]["scalingModifiers"]["formula"]);
     for trigger in array(triggers) {

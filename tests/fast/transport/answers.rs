@@ -1,4 +1,4 @@
-//! Foreign, odd and broken answers.
+//! Responses from servers other than RabbitMQ, and unusual or malformed responses.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -27,7 +27,7 @@ fn queue() -> Queue {
 #[case::a_login_page(Answer::Body(401, "text/html", FOREIGN.to_owned()))]
 #[case::a_teapot(Answer::json(418, &format!(r#"{{"error":"{FOREIGN}","reason":"{FOREIGN}"}}"#)))]
 #[tokio::test]
-async fn a_foreign_server_is_called_so_in_our_words(#[case] answer: Answer) {
+async fn server_that_is_not_rabbitmq_is_reported_without_its_response_text(#[case] answer: Answer) {
     let fake = Fake::http(move |_, _| answer.clone());
     let error = client(fake.address).overview().await.unwrap_err();
     assert!(matches!(error, BrokerError::NotRabbit { .. }), "{error:?}");
@@ -36,7 +36,7 @@ async fn a_foreign_server_is_called_so_in_our_words(#[case] answer: Answer) {
 }
 
 #[tokio::test]
-async fn a_refusal_before_the_proof_is_told_without_its_words() {
+async fn refused_probe_is_reported_without_the_response_text() {
     let body = format!(r#"{{"error":"not_authorised","reason":"{FOREIGN}"}}"#);
     let fake = Fake::http(move |_, _| Answer::json(401, &body));
     let error = client(fake.address).overview().await.unwrap_err();
@@ -45,7 +45,7 @@ async fn a_refusal_before_the_proof_is_told_without_its_words() {
 }
 
 #[tokio::test]
-async fn nothing_but_a_probe_is_sent_before_the_proof() {
+async fn only_the_probe_is_sent_until_the_server_is_verified_as_rabbitmq() {
     let fake = Fake::http(|_, _| Answer::json(200, "{}"));
     let management = client(fake.address);
     assert!(management.put_queue("/", &queue()).await.is_err());
@@ -53,7 +53,7 @@ async fn nothing_but_a_probe_is_sent_before_the_proof() {
     assert_eq!(fake.requests(), ["GET /api/overview", "GET /api/overview"]);
 }
 
-/// As 4.3.6 answered where a queue was deleted while a binding to it was made.
+/// The response of 4.3.6 when a queue was deleted while a binding to it was being created.
 const CRASH: &str = r#"{"error":"bad_request","reason":"Request to node rabbit@a failed with {'EXIT',\n {{badmatch,\n {error,\n {khepri,\n keep_while_conditions_not_met"}"#;
 
 #[rstest]
@@ -61,10 +61,7 @@ const CRASH: &str = r#"{"error":"bad_request","reason":"Request to node rabbit@a
 #[case::a_refusal(r#"{"error":"bad_request","reason":"Request to node rabbit@a failed with {'EXIT',\n {amqp_error,not_allowed"}"#, false)]
 #[case::a_refusal_in_words(r#"{"error":"bad_request","reason":"invalid name"}"#, false)]
 #[tokio::test]
-async fn a_call_that_crashed_inside_the_broker_is_tried_again(
-    #[case] body: &'static str,
-    #[case] again: bool,
-) {
+async fn crash_inside_the_broker_is_a_transient_error(#[case] body: &'static str, #[case] again: bool) {
     let fake = Fake::rabbit(move |_, _| Answer::json(400, body));
     let error = client(fake.address).put_queue("/", &queue()).await.unwrap_err();
     assert_eq!(matches!(error, BrokerError::ServerError { status: 400, .. }), again, "{error:?}");
@@ -72,7 +69,7 @@ async fn a_call_that_crashed_inside_the_broker_is_tried_again(
 }
 
 #[tokio::test]
-async fn the_proof_is_asked_for_once() {
+async fn probe_is_sent_only_once() {
     let fake = Fake::rabbit(|_, _| Answer::json(204, ""));
     let management = client(fake.address);
     for _ in 0..3 {
@@ -113,7 +110,7 @@ async fn a_path_prefix_precedes_every_path() {
 
 /// An ingress whose broker is down answers 404 as well.
 #[tokio::test]
-async fn a_404_that_is_not_the_brokers_is_no_absence() {
+async fn proxy_404_is_a_transient_error_and_not_a_missing_object() {
     for body in ["default backend - 404", r#"{"error":"no route"}"#, ""] {
         let fake = Fake::rabbit(move |_, _| Answer::json(404, body));
         let management = client(fake.address);
@@ -132,7 +129,7 @@ async fn a_404_that_is_not_the_brokers_is_no_absence() {
 #[case(r#"{"error":"not_found","reason":"vhost_not_found"}"#)]
 #[case(r#"{"error":"not_found","reason":"vhost_or_user_not_found"}"#)]
 #[tokio::test]
-async fn the_brokers_ways_to_say_absent_are_known(#[case] body: &'static str) {
+async fn every_not_found_response_of_the_broker_means_absent(#[case] body: &'static str) {
     let fake = Fake::rabbit(move |_, _| Answer::json(404, body));
     assert_eq!(client(fake.address).delete_queue("/", "q").await.unwrap(), Removed::Absent);
 }
@@ -144,7 +141,7 @@ async fn the_brokers_ways_to_say_absent_are_known(#[case] body: &'static str) {
 #[case(503)]
 #[case(504)]
 #[tokio::test]
-async fn a_failing_server_is_worth_a_retry_and_gets_none_from_us(#[case] status: u16) {
+async fn server_error_is_transient_and_not_retried_by_the_client(#[case] status: u16) {
     let fake = Fake::rabbit(move |_, _| Answer::Body(status, "text/html", FOREIGN.to_owned()));
     let error = client(fake.address).delete_queue("/", "q").await.unwrap_err();
     assert!(matches!(error, BrokerError::ServerError { .. }) && error.is_transient(), "{error:?}");
@@ -166,7 +163,7 @@ async fn an_alarm_is_named() {
 #[case::cut_off(r#"[{"name":"q"}"#)]
 #[case::rows_that_are_no_objects("[1,2]")]
 #[tokio::test]
-async fn a_list_of_another_shape_is_an_error_and_no_empty_vhost(#[case] body: &'static str) {
+async fn malformed_list_is_an_error_and_not_an_empty_vhost(#[case] body: &'static str) {
     let fake = Fake::rabbit(move |_, path| match path {
         "/api/queues/%2F" => Answer::json(200, body),
         _ => Answer::json(200, "[]"),
@@ -190,7 +187,7 @@ async fn operator_policies_that_may_not_be_read_are_unknown() {
 
 /// QQ-07: what 4.0.5 and 4.3.6 answer while a queue has lost too many of its nodes.
 #[tokio::test]
-async fn a_queue_that_the_list_with_counts_leaves_out_is_there_and_unknown() {
+async fn queue_missing_from_the_list_with_counts_exists_and_is_unavailable() {
     let row = |state: &str| {
         let counts = r#""messages":0,"messages_ready":0,"messages_unacknowledged":0"#;
         format!(r#"{{"name":"q","type":"quorum","durable":true,"state":"{state}",{counts}}}"#)
@@ -216,7 +213,7 @@ async fn a_queue_that_the_list_with_counts_leaves_out_is_there_and_unknown() {
 }
 
 #[tokio::test]
-async fn a_broker_without_basic_authentication_is_no_wrong_password() {
+async fn disabled_basic_auth_is_not_reported_as_a_wrong_password() {
     let body = r#"{"error":"not_authorised","reason":"HTTP access denied: basic auth disabled"}"#;
     let fake = Fake::http(move |_, _| Answer::json(401, body));
     let error = client(fake.address).overview().await.unwrap_err();

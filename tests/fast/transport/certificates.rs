@@ -1,4 +1,4 @@
-//! Whom TLS trusts, for HTTP and for AMQP.
+//! TLS certificate verification, for HTTP and for AMQP.
 
 use redrive::broker::connection::EndpointParts;
 use redrive::broker::{BrokerError, Endpoint, Management, amqp};
@@ -7,8 +7,7 @@ use super::local;
 use crate::authority::{Authority, server_config};
 use crate::fake::{Answer, Fake, OVERVIEW};
 
-/// A server that shows an overview behind a certificate, and with `clients`
-/// wants one of them.
+/// An HTTPS server that returns an overview. With `clients`, it requires a client certificate from that CA.
 fn server(identity: &(String, String), clients: Option<&Authority>) -> Fake {
     Fake::https(server_config(identity, clients), |_, _| Answer::json(200, OVERVIEW))
 }
@@ -46,7 +45,7 @@ async fn a_private_authority_is_trusted_when_it_is_given_and_only_then() {
         let error = amqp::connect(&endpoint, &local(), "/", "t").await.unwrap_err();
         assert!(matches!(error, BrokerError::Tls { .. }), "{error:?}");
     }
-    // Trusted, and no AMQP: the handshake succeeds, what follows does not.
+    // The server is trusted but does not speak AMQP, so the TLS handshake succeeds and the AMQP handshake fails.
     let error = amqp::connect(&with_ca, &local(), "/", "t").await.unwrap_err();
     assert!(!matches!(error, BrokerError::Tls { .. } | BrokerError::Setup { .. }), "{error:?}");
 }
@@ -72,7 +71,7 @@ async fn a_certificate_that_has_expired_is_refused_with_its_date() {
 }
 
 #[tokio::test]
-async fn a_client_certificate_is_shown_where_it_is_wanted() {
+async fn client_certificate_is_presented_if_the_server_requires_one() {
     let authority = Authority::new();
     let fake = server(&authority.sign("localhost"), Some(&authority));
     let client = authority.sign("client");
@@ -82,14 +81,14 @@ async fn a_client_certificate_is_shown_where_it_is_wanted() {
 }
 
 #[tokio::test]
-async fn a_plain_port_is_told_from_a_bad_certificate() {
+async fn plaintext_port_is_not_reported_as_a_certificate_error() {
     let fake = Fake::rabbit(|_, _| Answer::json(200, "[]"));
     let error = overview(&endpoint(&fake, None, None)).await.unwrap_err();
     assert!(!error.to_string().contains("certificate"), "{error}");
 }
 
 #[tokio::test]
-async fn a_certificate_and_a_key_that_do_not_belong_together_make_no_client() {
+async fn mismatched_client_certificate_and_key_are_a_setup_error() {
     let authority = Authority::new();
     let fake = server(&authority.sign("localhost"), None);
     let mixed = (authority.sign("client").0, authority.sign("client").1);

@@ -1,4 +1,4 @@
-//! Limits of time, place and size, and addresses that are refused.
+//! Limits on time, concurrency and size, and addresses that are refused.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -16,7 +16,7 @@ const LIMIT: Duration = Duration::from_millis(500);
 #[case::silence(Answer::Silence)]
 #[case::half_a_body(Answer::Half(OVERVIEW.to_owned()))]
 #[tokio::test]
-async fn a_server_that_does_not_finish_is_left_in_time(#[case] answer: Answer) {
+async fn unfinished_response_times_out(#[case] answer: Answer) {
     let fake = Fake::http(move |_, _| answer.clone());
     let start = Instant::now();
     let error = client_within(fake.address, LIMIT).overview().await.unwrap_err();
@@ -26,7 +26,7 @@ async fn a_server_that_does_not_finish_is_left_in_time(#[case] answer: Answer) {
 }
 
 #[tokio::test]
-async fn a_list_that_does_not_finish_is_left_in_time() {
+async fn unfinished_list_times_out() {
     let fake = Fake::rabbit(|_, _| Answer::Half(format!("[{}]", r#"{"name":"q"},"#.repeat(99))));
     let error = client_within(fake.address, 4 * LIMIT).snapshot("/").await.unwrap_err();
     assert!(error.to_string().contains("did not answer in time to the request to "), "{error}");
@@ -44,7 +44,7 @@ async fn a_port_that_does_not_speak_http_is_unreachable(#[case] bytes: &'static 
     assert!(!format!("{error}").contains("OpenSSH"));
 }
 
-/// As a broker does with an idle connection in the moment in which it is used again.
+/// A broker can close an idle connection just as the client reuses it.
 #[rstest]
 #[case::once(1, true)]
 #[case::always(usize::MAX, false)]
@@ -73,7 +73,7 @@ async fn a_closed_port_and_an_unknown_name_are_unreachable() {
 }
 
 #[tokio::test]
-async fn an_endless_answer_is_not_read_to_its_end() {
+async fn oversized_response_is_refused() {
     let fake = Fake::http(|_, _| Answer::json(200, &format!("[{}]", "0,".repeat(4 << 20))));
     let error = client(fake.address).overview().await.unwrap_err();
     assert!(matches!(error, BrokerError::NotRabbit { .. }), "{error:?}");
@@ -83,12 +83,12 @@ async fn an_endless_answer_is_not_read_to_its_end() {
 }
 
 #[tokio::test]
-async fn no_more_calls_than_allowed_are_under_way() {
+async fn concurrent_calls_do_not_exceed_the_limit() {
     let (now, most) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
     let seen = Arc::clone(&most);
     let fake = Fake::rabbit(move |_, _| {
         seen.fetch_max(now.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
-        // Until all places are taken, and then for one that is too many.
+        // Waits until all three slots are in use, and then long enough for a fourth call to arrive.
         while seen.load(Ordering::SeqCst) < 3 {
             std::thread::sleep(Duration::from_millis(1));
         }
@@ -104,7 +104,7 @@ async fn no_more_calls_than_allowed_are_under_way() {
     assert_eq!(most.load(Ordering::SeqCst), 3);
 }
 
-/// Both the literal address and the name that leads to it, for HTTP and AMQP.
+/// Covers literal addresses and a host name that resolves to one, for HTTP and AMQP.
 #[tokio::test]
 async fn a_refused_address_is_never_connected_to() {
     let fake = Fake::rabbit(|_, _| Answer::json(200, "[]"));

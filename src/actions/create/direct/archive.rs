@@ -1,4 +1,5 @@
-//! Reduces the archive of an ended replay or discard to the messages that have left the queue, so that a restore duplicates no others.
+//! Reduces the archive of an ended replay or discard to the messages that have left the queue, so that a restore does
+//! not duplicate the others.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs::{self, File};

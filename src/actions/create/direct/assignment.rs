@@ -20,27 +20,27 @@ use crate::replay::plan::preflight::SUPERSEDED_ADVICE;
 use crate::replay::run::RunFence;
 use crate::replay::selection::{CompiledSelection, SelectionAnswer};
 
-/// The work queues that a finding names.
+/// The maximum number of work queues that a finding names.
 const MAX_NAMED_QUEUES: usize = 5;
 
 /// Messages that the user may expect to move, and that no plan covers.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct UnplannedMessages {
-    /// Their work queue is unknown, or no longer exists.
+    /// Messages whose work queue is unknown or no longer exists.
     pub(crate) without_queue: u64,
-    /// The selection can't be applied to them.
+    /// Messages to which the selection can't be applied.
     pub(crate) unjudged: u64,
-    /// They exceed the largest exact plan.
+    /// Messages beyond `MAX_EXACT_PLAN`.
     pub(crate) too_many: u64,
-    /// They are behind the scan limit.
+    /// Messages beyond the scan limit.
     pub(crate) unread: u64,
-    /// Other clients hold them unacknowledged.
+    /// Messages that other clients hold unacknowledged.
     held: u64,
-    /// They have left the queue during the read.
+    /// Messages that left the queue during the read.
     gone: u64,
     pub(crate) missing_fingerprints: u64,
     superseded: u64,
-    /// The edit does not apply to them, with the reason for the first.
+    /// The number of messages to which the edit does not apply, and the reason for the first one.
     uneditable: Option<(u64, EditFailure)>,
 }
 
@@ -81,7 +81,7 @@ impl UnplannedMessages {
 #[derive(Default)]
 pub(super) struct AssignedMessages {
     pub(super) fingerprints: Vec<Fingerprint>,
-    /// The share of this target in the limit of the whole replay.
+    /// This target's share of the replay's message limit.
     pub(super) within_limit: usize,
     causes: CauseStatistics,
     by_work_queue: BTreeMap<Option<String>, u64>,
@@ -126,7 +126,7 @@ impl AssignedMessages {
 }
 
 pub(super) struct TargetAssignment {
-    /// The target of a discard has an empty name.
+    /// The messages by target queue. A discard uses the empty name.
     pub(super) targets: BTreeMap<String, AssignedMessages>,
     /// The queues in which selected messages have failed; `None` for an unknown one.
     pub(super) work_queues: BTreeSet<Option<String>>,
@@ -207,7 +207,7 @@ impl TargetAssignment {
             return;
         }
         self.assigned += 1;
-        // The plan of a discard names no message that it would leave.
+        // The plan of a discard lists no messages beyond its limit.
         let is_surplus = self.assigned > self.limit && matches!(self.to, ReplayTo::Discard {});
         if self.assigned <= MAX_EXACT_PLAN as u64 && !is_surplus {
             let messages = self.targets.entry(target).or_default();

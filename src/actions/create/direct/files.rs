@@ -23,12 +23,13 @@ use crate::replay::fingerprint::Fingerprint;
 pub(super) struct WrittenArchive {
     pub(super) path: PathBuf,
     pub(super) messages: u64,
-    /// How many planned messages with each fingerprint it lacks. Another reader may hold them, and they must not move.
+    /// The number of planned messages that the archive lacks, by fingerprint. Another reader may hold them, and they
+    /// must not be moved.
     missing: HashMap<Fingerprint, u64>,
 }
 
 impl WrittenArchive {
-    /// The selected messages without those that are missing here.
+    /// The selected messages, except those that the archive lacks.
     pub(super) fn restrict(&self, selected: &[Fingerprint]) -> Vec<Fingerprint> {
         let mut missing = self.missing.clone();
         let is_archived = |fingerprint: &Fingerprint| match missing.get_mut(fingerprint) {
@@ -69,7 +70,7 @@ impl DirectReplay {
         format!("{}.audit.jsonl", self.name).into()
     }
 
-    /// A name that is not taken. Replays of the same second have the same name.
+    /// An archive path that does not exist yet. Replays that start in the same second have the same name.
     pub(crate) fn default_archive(&self, directory: &Path) -> PathBuf {
         let mut path = directory.join(format!("{}.archive.jsonl", self.name));
         let mut number = 1;

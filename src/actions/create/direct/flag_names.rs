@@ -1,5 +1,5 @@
-//! The plan and the worker name the fields of a `DlqReplay`. A user without a cluster has only flags, or the
-//! form of the console.
+//! Replaces the `DlqReplay` field names in the texts of the plan and the worker. A user without a cluster knows only
+//! the flags or the console's form.
 
 use std::sync::LazyLock;
 
@@ -57,7 +57,8 @@ pub(crate) const REPLACEMENTS: &[(&str, &str)] = &[
     ("olderThan", "--older-than"),
 ];
 
-/// Matches quoted names too, so that they stay unchanged. A field that is an ordinary word needs its prefix.
+/// Matches the field names, and also quoted names so that they stay unchanged. A field whose name is an ordinary word
+/// matches only with the prefix `spec.`.
 static FIELDS: LazyLock<Regex> = LazyLock::new(|| {
     let patterns = REPLACEMENTS.iter().map(|(field, _)| {
         let is_word = field.bytes().all(|letter| letter.is_ascii_lowercase());
@@ -70,7 +71,7 @@ pub(crate) fn name_flags(text: &str) -> String {
     replace_fields(text, str::to_owned)
 }
 
-/// A setting that the console's form lacks is named as a flag of the command.
+/// Replaces field names with the labels of the console's form, or with the flag if the form lacks the setting.
 pub(crate) fn name_form_fields(text: &str) -> String {
     replace_fields(text, |flag| match flag {
         "--to" | "--to queue:NAME" => "the field \"Target queue\"".to_owned(),

@@ -35,7 +35,8 @@ pub(crate) struct PipelineRefusal {
 }
 
 impl PipelineRefusal {
-    /// `flags` repeat the refused request, each after a space. Without them no command is suggested.
+    /// The refusal with its remedy. `flags` repeats the refused request, with a space before each flag. If it is
+    /// `None`, no command is suggested.
     pub(crate) fn with_advice(&self, spec: &DlqReplaySpec, flags: Option<&str>) -> String {
         let Self { reason, command, if_deleted } = self;
         let advice = match flags {
@@ -70,7 +71,8 @@ pub(super) fn refuse_managed_queue(observed: &Observed, dlq: &str) -> Result<(),
     }))
 }
 
-/// A pipeline with an External DLQ has no ownership markers. Only the binding of its replay exchange shows it.
+/// Refuses the External DLQ of a pipeline. It has no ownership markers, so only the binding of the pipeline's replay
+/// exchange identifies it.
 pub(super) fn refuse_external_queue(
     observed: &Observed,
     dlq: &str,
@@ -117,7 +119,7 @@ pub(super) fn has_replay_exchange(observed: &Observed, queue: &str) -> bool {
 }
 
 impl DirectReplay {
-    /// The exchanges are never deleted, because some consumers retry a message through the exchange that has delivered it.
+    /// The exchanges are never deleted, because some consumers retry a message through the exchange that delivered it.
     pub(crate) async fn declare_exchanges(&self) -> Result<(), DirectReplayError> {
         for part in &self.parts {
             let (Some(exchange), queue) = (part.new_exchange(), &part.run.rewriting.work_queue) else {

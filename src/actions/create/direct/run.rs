@@ -66,7 +66,8 @@ impl ReplayStore for MemoryStore {
 }
 
 impl DirectReplay {
-    /// Runs a part to its end, and reports to `state`, which begins as the part's replay. `cancel` ends it once the messages in flight are settled.
+    /// Runs a part to its end and reports progress to `state`, whose initial value is the part's replay. `cancel` stops
+    /// the run once the messages in flight are settled.
     pub(crate) async fn run(
         &self,
         part: &DirectReplayPart,
@@ -139,7 +140,7 @@ impl DirectReplayPart {
         self.archive.get().map(|archive| archive.path.as_path()).filter(|path| path.exists())
     }
 
-    /// For a part that is never started.
+    /// Deletes the archive of a part that was never started.
     pub(crate) fn remove_unused_archive(&self) {
         if let Some(Err(error)) = self.kept_archive().map(fs::remove_file) {
             tracing::warn!(%error, "the unused archive can't be deleted");
@@ -147,7 +148,7 @@ impl DirectReplayPart {
     }
 }
 
-/// Reduces an archive to the messages that have left the queue, and returns the clause that the result needs for it.
+/// Reduces an archive to the messages that have left the queue. Returns a clause to append to the result message.
 async fn finish_archive(
     archive: &WrittenArchive,
     recorded: HashMap<String, u64>,

@@ -76,7 +76,7 @@ fn error_queues_of_frameworks_are_found() {
 }
 
 #[test]
-fn a_queue_with_consumers_is_no_error_queue_by_its_name_alone() {
+fn queue_with_consumers_is_not_an_error_queue_despite_its_name() {
     let mut vhost = queues(&["payment", "payment.failed"]);
     vhost.clients.consumers.insert("payment.failed".to_owned(), 1);
     let (found, report) = pipelines(vhost, &[]);
@@ -98,7 +98,7 @@ fn an_error_queue_of_unknown_work_queues_is_reported_with_the_flag_that_imports_
 }
 
 #[test]
-fn a_pair_that_no_pipeline_can_use_is_reported() {
+fn invalid_work_queue_and_dlq_pair_is_reported() {
     for text in ["jobs", "jobs=", "=failed", "jobs=jobs"] {
         assert!(queue_pair(text).is_err(), "{text}");
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// What is printed, on both streams.
+/// Returns standard output, standard error and the outcome.
 fn imported(vhost: TestVhost, work_queue: Option<&str>) -> (String, String, CommandOutcome) {
     let work_queues = work_queue.into_iter().map(str::to_owned).collect();
     vhost.import(&ImportRequest { work_queues, ..all() })
@@ -15,7 +15,7 @@ fn jobs(arguments: &[(&str, crate::topology::model::Arg)]) -> TestVhost {
 }
 
 #[test]
-fn a_retry_queue_whose_messages_bring_their_own_time_is_no_work_queue() {
+fn retry_queue_without_a_queue_ttl_is_not_a_work_queue() {
     let (out, err, _) = imported(jobs(&[]).leading("jobs.retry", "jobs").classic("jobs.dlq"), None);
     assert!(out.contains("# jobs and its dead-letter queue jobs.dlq, as they are.\n"), "{out}{err}");
     assert!(out.contains("jobs: its retry queues (jobs.retry) have no\n# x-message-ttl"), "{out}");
@@ -23,7 +23,7 @@ fn a_retry_queue_whose_messages_bring_their_own_time_is_no_work_queue() {
 }
 
 #[test]
-fn a_work_queue_may_limit_the_time_of_its_messages() {
+fn work_queue_may_have_a_message_ttl() {
     let way = [
         ("x-dead-letter-exchange", "".into()),
         ("x-dead-letter-routing-key", "dead_letter_queue".into()),
@@ -38,7 +38,7 @@ fn a_work_queue_may_limit_the_time_of_its_messages() {
 }
 
 #[test]
-fn a_queue_whose_time_a_policy_sets_only_holds_messages() {
+fn queue_with_a_ttl_from_a_policy_is_a_retry_queue() {
     let vhost = TestVhost::default()
         .classic("jobs")
         .classic("jobs_wait")
@@ -64,7 +64,7 @@ fn a_queue_whose_time_a_policy_sets_only_holds_messages() {
 }
 
 #[test]
-fn a_queue_that_returns_messages_by_their_own_key_is_explained() {
+fn delay_queue_without_a_dead_letter_routing_key_is_explained() {
     let vhost = TestVhost::default().classic("jobs").classic("mails").classic("dead").queue(
         QueueType::Classic,
         "wait.10s",
@@ -77,7 +77,7 @@ fn a_queue_that_returns_messages_by_their_own_key_is_explained() {
     assert!(err.contains("Keep it while applications publish to it"), "{err}");
 }
 
-/// Levels as NServiceBus and Celery declare them: each delays by twice the time of the next.
+/// Delay levels as NServiceBus and Celery declare them: each level's TTL is twice that of the level below.
 fn levels(name: &dyn Fn(usize) -> String, delivery: &str) -> TestVhost {
     let vhost = TestVhost::default()
         .queue(QueueType::Quorum, "jobs", &[])
@@ -101,7 +101,7 @@ fn levels(name: &dyn Fn(usize) -> String, delivery: &str) -> TestVhost {
 }
 
 #[test]
-fn the_delay_queues_of_a_library_take_one_entry() {
+fn delay_queues_of_a_library_are_reported_as_one_entry() {
     for (name, delivery, library) in [
         ("nsb.v2.delay-level-", "nsb.v2.delay-delivery", "NServiceBus delays messages in it"),
         ("celery_delayed_", "celery_delayed_delivery", "Celery delays messages in it"),
@@ -121,7 +121,7 @@ fn the_delay_queues_of_a_library_take_one_entry() {
 }
 
 #[test]
-fn dramatiqs_queues_are_told_apart() {
+fn dramatiq_delay_queue_and_dlq_are_recognised() {
     let vhost = TestVhost::default().leading("emails", "emails.XQ").leading("emails.DQ", "emails.XQ").queue(
         QueueType::Classic,
         "emails.XQ",
@@ -167,7 +167,7 @@ fn the_error_queue_of_masstransit_becomes_the_dead_letter_queue() {
 
 /// As `Sneakers::Handlers::Maxretry` declares them.
 #[test]
-fn the_queues_of_sneakers_take_one_entry() {
+fn sneakers_queues_are_imported_as_one_pipeline() {
     let by_exchange = |exchange: &str| [("x-dead-letter-exchange", exchange.into())];
     let retry = [("x-dead-letter-exchange", "jobs-retry-requeue".into()), ("x-message-ttl", 60_000.into())];
     let vhost = TestVhost::default()
@@ -191,7 +191,7 @@ fn the_queues_of_sneakers_take_one_entry() {
 }
 
 #[test]
-fn what_a_limit_deletes_today_is_named() {
+fn import_warns_about_drop_head() {
     let vhost = TestVhost::default()
         .classic("jobs")
         .classic("jobs.dlq")
@@ -202,7 +202,7 @@ fn what_a_limit_deletes_today_is_named() {
 }
 
 #[test]
-fn what_nothing_tells_is_asked() {
+fn ambiguous_work_queue_needs_the_work_queue_flag() {
     let vhost = || TestVhost::default().leading("a", "b").classic("b");
     let (out, err, outcome) = imported(vhost(), None);
     assert_eq!((out.as_str(), outcome), ("", CommandOutcome::Changes));
@@ -218,7 +218,7 @@ fn what_nothing_tells_is_asked() {
 }
 
 #[test]
-fn consumers_and_names_that_disagree_are_asked_about() {
+fn consumer_on_a_queue_named_dlq_needs_the_work_queue_flag() {
     let mut vhost = TestVhost::default().leading("orders", "orders.dlq").classic("orders.dlq");
     vhost.clients.consumers.insert("orders.dlq".to_owned(), 1);
     let (out, err, _) = imported(vhost, None);
@@ -227,7 +227,7 @@ fn consumers_and_names_that_disagree_are_asked_about() {
 }
 
 #[test]
-fn a_retry_queue_behind_an_exchange_needs_no_time_of_its_own() {
+fn retry_queue_behind_an_exchange_is_recognised_without_a_ttl() {
     let by_exchange = |exchange: &str| [("x-dead-letter-exchange", exchange.into())];
     let vhost = TestVhost::default()
         .queue(QueueType::Classic, "jobs", &by_exchange("retry_dlx"))
@@ -251,7 +251,7 @@ fn queues_with_consumers_are_never_taken_for_retry_queues() {
 }
 
 #[test]
-fn a_policy_for_all_queues_makes_none_a_delay_queue() {
+fn ttl_policy_for_all_queues_does_not_imply_delay_queues() {
     let vhost = TestVhost::default()
         .classic("jobs")
         .classic("mails")
@@ -270,14 +270,14 @@ fn a_policy_for_all_queues_makes_none_a_delay_queue() {
 }
 
 #[test]
-fn the_word_of_the_user_counts_in_a_loop_too() {
+fn work_queue_flag_applies_in_a_dead_letter_loop() {
     let vhost = TestVhost::default().delay("jobs", "later", 3_600_000).leading("later", "jobs");
     let (_, err, _) = imported(vhost, Some("jobs"));
     assert!(err.contains("  jobs (with later): "), "{err}");
 }
 
 #[test]
-fn arguments_that_change_nothing_about_messages_do_not_keep_a_queue_from_being_adopted() {
+fn harmless_queue_arguments_do_not_prevent_adoption() {
     let way = |more: &str| {
         jobs(&[
             ("x-dead-letter-exchange", "".into()),
@@ -301,7 +301,7 @@ fn arguments_that_change_nothing_about_messages_do_not_keep_a_queue_from_being_a
 }
 
 #[test]
-fn the_queues_of_dapr_and_symfony_are_named() {
+fn dapr_and_symfony_queues_are_recognised() {
     let delayed = [
         ("x-dead-letter-exchange", "".into()),
         ("x-dead-letter-routing-key", "jobs".into()),
@@ -321,7 +321,7 @@ fn the_queues_of_dapr_and_symfony_are_named() {
 }
 
 #[test]
-fn the_place_of_a_leader_does_not_keep_a_queue_from_being_adopted() {
+fn leader_locator_does_not_prevent_adoption() {
     let placed = [("x-queue-leader-locator", "balanced".into())];
     let vhost =
         TestVhost::default().leading("jobs", "jobs.dlq").queue(QueueType::Classic, "jobs.dlq", &placed);
@@ -341,7 +341,7 @@ fn a_retry_queue_that_returns_messages_through_an_exchange_is_no_work_queue() {
 }
 
 #[test]
-fn a_named_work_queue_is_no_delay_queue_of_a_library() {
+fn work_queue_flag_overrides_a_library_delay_queue_name() {
     let (out, err, _) =
         imported(TestVhost::default().leading("jobs.DQ", "failed").classic("failed"), Some("jobs.DQ"));
     assert!(out.contains("# jobs.DQ with no retry queue"), "{out}{err}");

@@ -1,4 +1,4 @@
-//! What the traffic of two queues shows, where one dead-letters to the other.
+//! How traffic statistics identify the work queue when one queue dead-letters to another.
 
 use rstest::rstest;
 
@@ -30,14 +30,16 @@ fn traffic_alone_decides_only_clear_cases(#[case] a: (u64, u64), #[case] b: (u64
 }
 
 #[rstest]
-fn a_processed_queue_is_no_retry_queue_whatever_its_name(#[values((0, 0), (500, 500))] orders: (u64, u64)) {
+fn queue_with_consumed_messages_is_not_a_retry_queue_despite_its_name(
+    #[values((0, 0), (500, 500))] orders: (u64, u64),
+) {
     let vhost = TestVhost::default().delay("orders.wait", "orders", 30_000).classic("orders");
     let text = imported(vhost, [("orders.wait", (500, 500)), ("orders", orders)]);
     assert!(text.contains(ASKS), "{text}");
 }
 
 #[test]
-fn consumers_count_before_traffic() {
+fn consumers_take_precedence_over_traffic() {
     let mut vhost = TestVhost::default().leading("orders", "orders.dlq").classic("orders.dlq");
     vhost.clients.consumers.insert("orders".to_owned(), 1);
     let text = imported(vhost, [("orders", (500, 0)), ("orders.dlq", (50, 50))]);

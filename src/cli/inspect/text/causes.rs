@@ -10,14 +10,14 @@ use crate::cli::suggested_command::TERMINAL_COLUMNS;
 use crate::replay::header_spread::{HeaderSpread, HeaderValueCount};
 use crate::topology::names::shell_word;
 
-/// The rows of causes, and the items of each list under a cause.
+/// The maximum number of cause rows, and of items in each list under a cause.
 const MAX_ROWS: usize = 10;
 const MAX_ITEMS: usize = 20;
-/// The same in the short output.
+/// The same limits for the short output.
 const MAX_SHORT_ROWS: usize = 6;
 const MAX_SHORT_ITEMS: usize = 4;
 
-/// The blocks of lines under a cause, in the order in which they get room on a screen.
+/// The blocks of lines under a cause, in the order in which they are kept if the screen is too small.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum BlockPriority {
     Faults,
@@ -25,7 +25,7 @@ enum BlockPriority {
     Rest,
 }
 
-/// `max_lines` is the room in the short output.
+/// `max_lines` is the height limit of the short output, or `None` for the full output.
 pub(super) fn describe(report: &InspectReport, max_lines: Option<usize>) -> String {
     let is_short = max_lines.is_some();
     let rows = &report.rows[..report.rows.len().min(if is_short { MAX_SHORT_ROWS } else { MAX_ROWS })];
@@ -146,7 +146,7 @@ fn header_lines(header: &HeaderSpread, max_items: usize) -> Vec<String> {
     values.chain((!rest.is_empty()).then(|| rest.join(", "))).collect()
 }
 
-/// A link or a flag is useless if it is shortened.
+/// Replaces a link or a flag that does not fit with a hint, because it is useless if truncated.
 fn whole_or_hint(text: &str, is_short: bool) -> String {
     if is_short && !fits(text) { "(see --details)" } else { text }.to_owned()
 }

@@ -15,7 +15,7 @@ const OBJECTIVE: i64 = 30 * 60_000;
 const GOAL: &str = "the recommended objective of handling 99.9 % of valid messages within 30m";
 
 impl Notes<'_> {
-    /// The delays against the objective of 30 minutes.
+    /// Compares the sum of the retry delays with the objective of 30 minutes.
     pub(super) fn delays(&mut self) {
         let pipeline = self.pipeline();
         let total = match pipeline.spec.mode {
@@ -54,7 +54,7 @@ impl Notes<'_> {
         }
     }
 
-    /// The warnings that the status has as well, and the vhost's queue limit.
+    /// Adds the warnings that the status also reports, and a warning about the vhost's queue limit.
     pub(super) fn warnings(&mut self) {
         let NoteContext { warnings, plan, observed, .. } = *self.circumstances;
         for warning in warnings {

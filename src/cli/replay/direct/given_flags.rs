@@ -1,4 +1,4 @@
-//! Repeats the user's flags in a suggested command, so that it selects the same messages and does the same to them.
+//! Repeats the user's flags in a suggested command, so that it has the same selection and the same effect.
 
 use std::ffi::OsString;
 
@@ -8,7 +8,8 @@ use clap::parser::ValueSource;
 use crate::cli::replay::ReplayArguments;
 use crate::topology::names::shell_word;
 
-/// The flags for a pipeline, each after a space. `words` begin with `replay`. `--yes` has confirmed another command.
+/// The given flags that also apply to a pipeline, each after a space. `words` starts with `replay`. Omits `--yes`,
+/// which has confirmed a different command.
 pub(super) fn for_pipeline(words: impl IntoIterator<Item = OsString>) -> Option<String> {
     let command = ReplayArguments::augment_args(clap::Command::new("replay"));
     let matches = command.clone().try_get_matches_from(words).ok()?;

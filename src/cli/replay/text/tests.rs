@@ -91,7 +91,7 @@ fn routes_beyond_the_named_ones_are_counted() {
 }
 
 #[test]
-fn an_end_shows_what_became_of_the_messages() {
+fn summary_accounts_for_moved_and_remaining_messages() {
     let status = json!({
         "progress": {
             "examined": 12, "matched": 9, "replayed": 5, "failed": 3, "unroutable": 0, "nacked": 0,
@@ -125,7 +125,7 @@ fn progress_is_one_line_with_rate_and_time_left() {
 }
 
 #[test]
-fn what_moved_past_the_fence_is_told_while_it_runs_and_at_its_end() {
+fn messages_beyond_the_fence_are_reported_in_progress_and_summary() {
     let status = json!({
         "progress": {
             "examined": 20, "matched": 20, "replayed": 20, "failed": 0, "unroutable": 0, "nacked": 0,
@@ -145,7 +145,7 @@ fn what_moved_past_the_fence_is_told_while_it_runs_and_at_its_end() {
 }
 
 #[test]
-fn an_approval_limits_what_moves() {
+fn approval_limits_the_number_of_moved_messages() {
     let approval =
         json!({"approvedBy": "approver@example.com", "maxMessages": 300, "planHash": "5f0c1d0e9a"});
     let approved = replay(json!({"approval": approval, "select": {"limit": 500}}), json!({"plan": made()}));
@@ -153,13 +153,13 @@ fn an_approval_limits_what_moves() {
 }
 
 #[test]
-fn nothing_from_a_producer_reaches_the_terminal_as_a_command() {
+fn control_characters_from_a_producer_are_escaped() {
     assert_eq!(clean("a\u{1b}[2J\r\nb\u{202e}c"), "a\\u{1b}[2J\\r\\nb\\u{202e}c");
     assert_eq!(clean("Müller 東京"), "Müller 東京");
 }
 
 #[test]
-fn the_phase_says_why() {
+fn phase_includes_the_condition_message() {
     assert_eq!(phase(&replay(json!({}), json!({}))), "waiting for the operator");
     let condition = json!([{
         "type": "Succeeded", "status": "Unknown", "reason": "Paused", "message": "12 of the last 50 came back",
@@ -170,7 +170,7 @@ fn the_phase_says_why() {
 }
 
 #[test]
-fn a_place_in_an_expression_is_shown_below_it_at_the_end_alone() {
+fn expression_error_marker_is_shown_only_in_the_summary() {
     let why = "the expression is not valid CEL (line 1, column 3)\n  a b\n    ^";
     let status = json!({
         "conditions": [{
@@ -204,7 +204,7 @@ fn a_replay_that_was_refused_shows_its_reason_and_no_counts() {
 #[rstest::rstest]
 #[case("discard.txt", json!({"discard": {}}), "exact", json!({"messages": 7, "digest": "d"}))]
 #[case("set-aside.txt", json!({"parkingLot": {}}), "cutOff", json!("2026-11-29T22:00:00Z"))]
-fn operation_has_its_own_words_from_plan_to_summary(
+fn discard_and_set_aside_use_their_own_terms_from_plan_to_summary(
     #[case] golden: &str,
     #[case] to: Value,
     #[case] scope: &str,

@@ -34,7 +34,10 @@ fn assert_refusal(read: &[MessageData], bodies: BodyVisibility, is_shared: bool,
 #[case::one_message(json!({"expression": "headers.token == 'a'", "fingerprints": ["b"]}), "hidden headers")]
 #[case::selector(json!({"headers": {"tenant": "acme", "token": "a"}}), "the header token")]
 #[case::invalid(json!({"expression": "headers.token ==", "fingerprints": ["b"]}), "not valid CEL")]
-fn hidden_header_decides_no_plan_export_or_example(#[case] select: Value, #[case] expected: &str) {
+fn selection_by_a_hidden_header_is_refused_for_plans_exports_and_examples(
+    #[case] select: Value,
+    #[case] expected: &str,
+) {
     let spec = spec(json!({"select": select}));
     let reads = [
         MessageData::read_by_plan(&spec),
@@ -49,7 +52,7 @@ fn hidden_header_decides_no_plan_export_or_example(#[case] select: Value, #[case
 }
 
 #[test]
-fn hidden_header_is_no_idempotency_header() {
+fn hidden_header_is_refused_as_idempotency_header() {
     let read = MessageData::read_by_plan(&spec(json!({"idempotency": {"header": "token"}})));
     assert_refusal(&read, BodyVisibility::Shown, OWN_QUEUE, Some("the header token"));
 }
@@ -58,7 +61,10 @@ fn hidden_header_is_no_idempotency_header() {
 #[case(BodyVisibility::Shown, None)]
 #[case(BodyVisibility::HiddenByPipeline, Some("allowBody"))]
 #[case(BodyVisibility::HiddenFromUser, Some("read-bodies"))]
-fn only_shown_bodies_decide_a_result(#[case] bodies: BodyVisibility, #[case] expected: Option<&str>) {
+fn request_that_reads_bodies_needs_visible_bodies(
+    #[case] bodies: BodyVisibility,
+    #[case] expected: Option<&str>,
+) {
     let inputs = [
         json!({"select": {"expression": "size(body) > 1"}}),
         json!({"select": {"expression": "bodyType('/card') == 'string'"}}),
@@ -78,7 +84,7 @@ fn only_shown_bodies_decide_a_result(#[case] bodies: BodyVisibility, #[case] exp
 #[case(json!({"expression": "size(body) > 1"}), SHARED_QUEUE)]
 #[case(json!({"routingKeys": ["#"]}), OWN_QUEUE)]
 #[case(json!({"firstDeathQueues": ["bills"], "fingerprints": ["b"]}), OWN_QUEUE)]
-fn plan_does_not_probe_other_pipelines_whose_messages_a_scan_withholds(
+fn selection_that_reads_other_pipelines_is_refused_for_plans_but_not_examples(
     #[case] select: Value,
     #[case] is_shared: bool,
 ) {

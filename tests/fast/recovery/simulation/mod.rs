@@ -28,7 +28,7 @@ enum Mode {
     Broker,
     /// Mode Broker with a consumer that publishes its last failure to the DLQ, with the error.
     ReportsErrors,
-    /// The same, but the consumer rejects a message whose retries the circuit breaker skips.
+    /// Like `ReportsErrors`, but the consumer rejects a message whose retries the circuit breaker skips.
     ReportsLastAttempt,
     Native,
     Application,
@@ -46,7 +46,7 @@ impl Mode {
 enum Consumer {
     Subscribed,
     Polls(u64),
-    /// It is scaled to zero whenever the queue is empty.
+    /// The consumer is scaled to zero whenever the queue is empty, and takes this many seconds to start.
     StartsAfter(u64),
     Slow(usize),
 }
@@ -63,10 +63,10 @@ struct Scenario {
     poison_percent: u64,
     /// Dead letters that appear when the outage begins, and the percentage of poison among them.
     backlog: (u64, u64),
-    /// Messages that appear in the work queue at the same time.
+    /// Messages that appear in the work queue when the outage begins.
     burst: u64,
     outage: Range<u64>,
-    /// The dependency is down for so long, then up for as long, throughout the outage.
+    /// During the outage, the dependency alternates between down and up with this interval, in seconds.
     flaps_every: u64,
     affected_percent: u64,
     /// Random failures after the outage.
@@ -75,7 +75,7 @@ struct Scenario {
     capacity: u64,
     collapses_above: u64,
     restarts_every: u64,
-    /// The time after the outage.
+    /// How long the simulation continues after the outage, in seconds.
     runs_on: u64,
 }
 
@@ -104,7 +104,7 @@ const PLAIN: Scenario = Scenario {
 
 #[derive(Debug, Default)]
 struct Outcome {
-    /// From the end of the outage until its last good dead letter is handled. The maximum if one is left.
+    /// The time from the end of the outage until its last good dead letter is handled. `u64::MAX` if one is left.
     recovery_time: u64,
     /// The dead letters at the end of the outage.
     backlog: u64,
@@ -119,7 +119,7 @@ struct Outcome {
     moved: u64,
     counts: u64,
     openings: u64,
-    /// From the end of the outage until the circuit breaker has closed for good.
+    /// The time from the end of the outage until the circuit breaker closes for the last time.
     closing_time: u64,
 }
 

@@ -139,11 +139,11 @@ struct Worker {
     pace: AdaptivePace,
     limit: RunPace,
     rule: AttemptRule<'static>,
-    /// So many messages at the head of the DLQ were there for the plan.
+    /// The number of messages at the head of the DLQ that the plan covers.
     planned: usize,
     began: u64,
     next_read: u64,
-    /// With its moved messages and its start.
+    /// The current round, the number of messages that it has moved, and its start time.
     round: Option<(ReplayRound, usize, u64)>,
     moved: u64,
 }

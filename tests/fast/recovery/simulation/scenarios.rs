@@ -46,7 +46,7 @@ fn limited_dependency_is_drained_at_half_of_its_spare_capacity_or_better() {
 }
 
 #[test]
-fn returns_of_an_overload_are_found_among_poison() {
+fn messages_that_fail_from_overload_are_recovered_despite_poison() {
     // The backlog includes the retry queues: it is 45 seconds of traffic, or of spare capacity.
     Scenario { capacity: 40, ..PLAIN }.assert(|run| run.recovery_time <= 30 + 2 * 45);
 }
@@ -76,7 +76,7 @@ fn dependency_that_is_down_gets_only_test_messages_in_every_mode() {
 }
 
 #[test]
-fn test_messages_that_wait_behind_a_shrinking_backlog_are_no_success() {
+fn test_messages_queued_behind_a_shrinking_backlog_do_not_count_as_succeeded() {
     let busy = Scenario { consumer: Consumer::Slow(5), retries: &[], burst: 400, backlog: (300, 0), ..SMALL };
     Scenario { outage: 30..5 * MINUTE, runs_on: 0, ..busy.clone() }
         .assert(|run| run.moved <= 15 * run.replays);
@@ -116,7 +116,7 @@ fn slow_failures_are_recovered() {
 }
 
 #[test]
-fn poison_holds_up_no_good_message() {
+fn poison_does_not_block_good_messages() {
     for mode in [Mode::Broker, Mode::ReportsErrors] {
         Scenario { mode, backlog: (1_000, 100), ..SMALL }.assert(|run| run.recovery_time <= 6 * MINUTE);
         Scenario { mode, backlog: (1_000, 95), ..SMALL }.assert(|run| run.recovery_time <= 10 * MINUTE);
@@ -162,7 +162,7 @@ fn breaker_saves_half_of_the_failed_calls_in_a_plain_outage() {
 fn acknowledged_copies_of_test_messages_do_not_close_the_breaker() {
     for mode in [Mode::ReportsErrors, Mode::ReportsLastAttempt] {
         for (per_hour, close_after) in [(2 * HOUR, 5), (20 * HOUR, 5), (4 * HOUR, 30)] {
-            // A replay that has begun with the outage moves more than test messages, and can close it once.
+            // A replay that started with the outage moves more than test messages, and can close the breaker once.
             Scenario { mode, per_hour, close_after, has_breaker: true, outage: 30..5 * MINUTE, ..PLAIN }
                 .assert(|run| run.openings <= 2 && (1..=close_after + 30).contains(&run.closing_time));
         }
@@ -204,7 +204,7 @@ fn outage_of_34_hours_is_survived_even_with_restarts_and_a_limited_dependency() 
 }
 
 #[test]
-fn longer_outage_ends_the_replays() {
+fn outage_of_72_hours_ends_with_messages_given_up() {
     Scenario { per_hour: 0, backlog: (5, 0), outage: 30..72 * HOUR, ..SMALL }
         .assert(|run| run.good_given_up > 0 && run.replays <= 15 && run.counts <= 40);
 }

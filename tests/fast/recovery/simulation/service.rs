@@ -59,7 +59,7 @@ impl Dependency {
     }
 }
 
-/// What the management API reports. Each figure has its own phase.
+/// The statistics that the management API reports. Each figure is updated at its own offset.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Statistics {
     pub counters: TrafficSample,
@@ -71,7 +71,7 @@ pub(super) struct Statistics {
 #[derive(Default)]
 pub(super) struct Queues {
     work: VecDeque<Item>,
-    /// By the time at which the consumer settles them, with their success.
+    /// Unacknowledged messages by the time at which the consumer settles them, and whether each succeeds.
     held: BTreeMap<(u64, u64), (Item, bool)>,
     retrying: BTreeMap<(u64, u64), Item>,
     pub dlq: Vec<Item>,

@@ -1,8 +1,8 @@
-//! The messaging-topology-operator, with the same queues as our mode Application: a
+//! The reference for comparison: the messaging-topology-operator, with the same queues as Redrive's mode Application. A
 //! chain is an exchange, five queues, a policy for each queue, and a binding.
 //!
-//! `benches/anchor/build` makes it from its Go module; it runs here, outside the
-//! cluster, with its webhooks off, and reaches the broker through a Secret.
+//! `benches/anchor/build` builds it from its Go module. It runs locally, outside the cluster, with its webhooks off,
+//! and reaches the broker through a Secret.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ use crate::broker::Broker;
 use crate::cluster::{Cluster, PARALLEL};
 use crate::process::resident;
 
-/// The kinds of a chain, each with how many a chain has.
+/// The kinds of resources in a chain, each with its plural and its number per chain.
 const KINDS: [(&str, &str, usize); 4] = [
     ("Policy", "policies", 5),
     ("Exchange", "exchanges", 1),
@@ -30,18 +30,18 @@ const KINDS: [(&str, &str, usize); 4] = [
     ("Binding", "bindings", 1),
 ];
 
-/// Longer than it ever took.
+/// The timeout, longer than any measured run.
 const PATIENCE: Duration = Duration::from_secs(1_200);
 
-/// What was measured.
+/// The measurements of the topology operator.
 pub(crate) struct Anchor {
     pub(crate) ready: Duration,
     pub(crate) deleted: Duration,
-    /// In KiB.
+    /// Resident memory, in KiB.
     pub(crate) resident: f64,
 }
 
-/// Applies chains in a vhost that is there and empty, and deletes them.
+/// Applies chains in an existing, empty vhost, and deletes them.
 pub(crate) async fn measure(
     chains: usize,
     vhost: &str,
@@ -110,7 +110,7 @@ async fn define(client: &Client, directory: &Path) -> Result<()> {
         let params = PatchParams::apply("redrive-bench").force();
         definitions.patch(&definition.name_any(), &params, &Patch::Apply(&definition)).await?;
     }
-    // Served a moment later.
+    // The API server serves new CRDs with a short delay.
     tokio::time::sleep(Duration::from_secs(3)).await;
     Ok(())
 }
@@ -194,7 +194,7 @@ fn resource(kind: usize, name: &str, vhost: &str, mut spec: Value) -> (usize, Va
     (kind, object)
 }
 
-/// The running process, which ends with this.
+/// The topology operator's process, which is killed on drop.
 struct Running(Child);
 
 impl Running {
@@ -212,7 +212,7 @@ impl Running {
         Ok(Self(child))
     }
 
-    /// Waits until it ends by itself, which it should not.
+    /// Returns an error when the process exits unexpectedly.
     async fn ended(&mut self) -> crate::Error {
         loop {
             match self.0.try_wait() {

@@ -1,9 +1,8 @@
-//! The broker under test: vhosts that come and go, and the bare script.
+//! The broker under test: temporary vhosts, and the bare script that serves as the baseline.
 //!
-//! The script writes exactly what the plans hold, markers included, with nothing
-//! around it: policies first, then what is declared, then what is bound, over eight
-//! connections that stay open. No program that writes one object per request can
-//! do it much faster.
+//! The script writes exactly the steps of the plans, including markers, and nothing else: policies first, then
+//! declarations, then bindings, over eight persistent connections. No client that writes one object per request can be
+//! much faster.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -24,7 +23,7 @@ use crate::proxy::Proxy;
 /// How many connections the script has.
 const CONNECTIONS: usize = 8;
 
-/// Where the broker is, and who we are there.
+/// The broker's addresses and credentials.
 #[derive(Clone)]
 pub(crate) struct Broker {
     base: String,
@@ -64,7 +63,7 @@ impl Broker {
         })
     }
 
-    /// What a Secret must say for the operator to come through the proxy.
+    /// The data of a connection Secret that leads through the proxy.
     pub(crate) fn secret(&self) -> Value {
         json!({
             "uri": format!("http://{}", self.proxy.address), "amqpUri": self.amqp,
@@ -72,29 +71,29 @@ impl Broker {
         })
     }
 
-    /// What a Secret must say for an operator that knows the broker's own address.
+    /// The data of a connection Secret that leads directly to the broker.
     pub(crate) fn plain_secret(&self) -> Value {
         json!({"uri": self.base, "username": self.user, "password": self.password})
     }
 
-    /// The AMQP listener with user and vhost, as a client takes it.
+    /// The AMQP URI with user and vhost.
     pub(crate) fn amqp_uri(&self, vhost: &str) -> String {
         let listener = self.amqp.trim_start_matches("amqp://");
         let (user, password) = (encoded(&self.user), encoded(&self.password));
         format!("amqp://{user}:{password}@{listener}/{}", encoded(vhost))
     }
 
-    /// Reads something past the proxy, as people do.
+    /// Sends a GET request that bypasses the proxy, as another client would.
     pub(crate) async fn get(&self, path: &str) -> Result<Value> {
         self.call(Method::GET, &format!("{path}?disable_stats=true"), None).await
     }
 
-    /// Writes something past the proxy.
+    /// Sends a PUT request that bypasses the proxy.
     pub(crate) async fn put(&self, path: &str, body: Value) -> Result<()> {
         self.call(Method::PUT, path, Some(body)).await.map(|_| ())
     }
 
-    /// Deletes something past the proxy.
+    /// Sends a DELETE request that bypasses the proxy.
     pub(crate) async fn delete(&self, path: &str) -> Result<()> {
         self.call(Method::DELETE, path, None).await.map(|_| ())
     }
@@ -109,7 +108,6 @@ impl Broker {
         Ok(if text.is_empty() { Value::Null } else { serde_json::from_str(&text)? })
     }
 
-    /// What the broker says about itself.
     pub(crate) async fn overview(&self) -> Result<Value> {
         self.call(Method::GET, "overview", None).await
     }
@@ -124,9 +122,8 @@ impl Broker {
         Ok(())
     }
 
-    /// Empties the broker, so that no figure pays for the one before. A broker of
-    /// `hack/dev` is reset, since the deletion of thousands of quorum queues takes
-    /// minutes; of any other the vhosts are deleted.
+    /// Empties the broker, so that no figure is affected by the previous one. A broker of `hack/dev` is reset, because
+    /// deleting thousands of quorum queues takes minutes. On any other broker the vhosts are deleted.
     pub(crate) async fn clear(&self, vhosts: &[String]) -> Result<()> {
         let ours = std::env::var("REDRIVE_DEV_OURS").unwrap_or_default();
         if let (true, Ok(dev)) =
@@ -142,7 +139,7 @@ impl Broker {
         for vhost in vhosts {
             self.drop_vhost(vhost).await?;
         }
-        // The next figure must not pay for it.
+        // Lets the broker finish its cleanup before the next figure.
         tokio::time::sleep(Duration::from_secs(3)).await;
         Ok(())
     }
@@ -154,7 +151,7 @@ impl Broker {
             match self.call(Method::DELETE, &path, None).await {
                 Ok(_) => return Ok(()),
                 Err(error) if error.to_string().contains("404") => return Ok(()),
-                // With thousands of queues the broker goes on after the connection's end.
+                // With thousands of queues, the broker continues the deletion after the connection has closed.
                 Err(error) if began.elapsed() > Duration::from_secs(600) => return Err(error),
                 Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
             }
@@ -182,18 +179,18 @@ impl Broker {
         Ok(self.call(Method::GET, &path, None).await?.as_array().map_or(0, Vec::len))
     }
 
-    /// Writes plans into their vhosts and says how long it took.
+    /// Writes plans into their vhosts. Returns the duration and the number of requests.
     pub(crate) async fn script(&self, plans: &[(String, Plan)]) -> Result<(Duration, usize)> {
         let mut requests: Vec<Request> =
             plans.iter().flat_map(|(vhost, plan)| written(vhost, plan)).collect();
         requests.sort_by_key(|request| request.phase);
-        // Each plan brings the owner exchange: a script writes it once a vhost.
+        // Every plan declares the owner exchange; the script declares it once per vhost.
         let mut owners = BTreeSet::new();
         requests.retain(|request| request.phase > 0 || owners.insert(request.path.clone()));
         Ok((self.send(&requests).await?, requests.len()))
     }
 
-    /// Deletes what plans declare, queues first and policies last, and says how long it took.
+    /// Deletes the objects of plans, queues first and policies last, and returns the duration.
     pub(crate) async fn deletion_script(&self, plans: &[(String, Plan)]) -> Result<Duration> {
         let written = plans.iter().flat_map(|(vhost, plan)| written(vhost, plan));
         let own = written.filter(|request| request.method == Method::PUT && request.phase > 0);

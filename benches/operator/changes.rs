@@ -1,6 +1,6 @@
-//! What others change by hand: how soon it is repaired, and what a storm of it costs.
+//! Manual changes on the broker: the time until their repair, and the cost of a storm of them.
 //!
-//! Here the operator polls once an hour, so that whatever is repaired, the broker has told of.
+//! The operator polls only once an hour here, so every repair is triggered by a broker event.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -27,7 +27,7 @@ use crate::proxy;
 use crate::shapes::Shape;
 use crate::table::Figure;
 
-/// How much is done; a small run only shows that it works.
+/// The size of the benchmark. A small run only shows that it works.
 struct Size {
     pipelines: usize,
     vhosts: usize,
@@ -44,32 +44,32 @@ impl Size {
     }
 }
 
-/// Whether the figures are only to be tried.
+/// Whether to run the figures at a reduced size, as a smoke test.
 pub(crate) fn is_small() -> bool {
     std::env::var("REDRIVE_BENCH_SMALL").is_ok_and(|value| value == "1")
 }
 
-/// How many people change things at the same time.
+/// The number of simulated users who make changes in parallel.
 const PEOPLE: usize = 4;
 
-/// How long they wait between two changes, at the most, in milliseconds.
+/// The maximum pause between two changes of one user, in milliseconds.
 const THINKING: usize = 1_000;
 
-/// A repair that takes longer never comes.
+/// The timeout for a repair.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// A change by hand: what is deleted, or written, and where to see that it was put right.
+/// A manual change: the object that is deleted or written, and the API path that shows its repair.
 struct Change {
     pipeline: String,
     what: &'static str,
     path: String,
-    /// Nothing: it is deleted.
+    /// The body to write; `None` deletes the object.
     written: Option<Value>,
     seen_at: String,
 }
 
 impl Bench {
-    /// A thousand pipelines over twenty vhosts, of which the broker tells.
+    /// Measures the figures with broker events, on a thousand pipelines in twenty vhosts.
     pub(crate) async fn told(&mut self, wants: &impl Fn(&str) -> bool) -> Result<()> {
         let size = Size::wanted();
         let vhosts: Vec<String> = (0..size.vhosts).map(|number| format!("redrive-told-{number}")).collect();
@@ -105,7 +105,7 @@ impl Bench {
         let mut times = futures::stream::iter(0..size.changes)
             .map(async |number| {
                 tokio::time::sleep(Duration::from_millis(below(THINKING) as u64)).await;
-                // Each meets a pipeline of its own, so that each is a finding of its own.
+                // Each change affects another pipeline, so that each is a separate finding.
                 let pipeline = number * size.pipelines / size.changes;
                 let change = change(broker, pipeline, &vhosts[pipeline % vhosts.len()]).await?;
                 repaired(broker, told, &change).await
@@ -161,7 +161,7 @@ impl Bench {
     }
 }
 
-/// Whoever is not told of changes would measure nothing.
+/// Verifies that all pipelines detect drift by broker events; otherwise the figures would measure nothing.
 async fn check_told(cluster: &Cluster) -> Result<()> {
     let pipelines = cluster.pipelines.list(&ListParams::default()).await?;
     let is_told = |mode: DetectionMode| mode == DetectionMode::Events;
@@ -175,7 +175,7 @@ async fn check_told(cluster: &Cluster) -> Result<()> {
     }
 }
 
-/// Something to change in a pipeline, chosen by chance.
+/// A random change to one of a pipeline's objects.
 async fn change(broker: &Broker, number: usize, vhost: &str) -> Result<Change> {
     let pipeline = format!("work-{number:04}");
     let (place, queue) = (encoded(vhost), format!("{pipeline}.queue"));
@@ -188,7 +188,7 @@ async fn change(broker: &Broker, number: usize, vhost: &str) -> Result<Change> {
             _ => format!("{queue}.retry.{}", below(4)),
         };
         let path = object("queues", &name);
-        // With its bindings it is whole again.
+        // The queue is repaired once it has its bindings again.
         let seen_at = format!("{path}/bindings");
         return Ok(Change { pipeline, what: "a queue is deleted", path, written: None, seen_at });
     }
@@ -213,8 +213,8 @@ async fn change(broker: &Broker, number: usize, vhost: &str) -> Result<Change> {
     Ok(Change { pipeline, what: "a policy is edited", path, written: Some(edited), seen_at })
 }
 
-/// How many findings each pipeline has told of so far. Whoever asks the broker all the time whether
-/// something is repaired keeps it from that: one question after bindings scans them all.
+/// The drift count of each pipeline, from a watch of the statuses. Polling the broker instead would delay the repairs:
+/// each query for bindings scans all of them.
 struct Told {
     counts: watch::Receiver<BTreeMap<String, i64>>,
     watching: AbortHandle,
@@ -245,7 +245,7 @@ impl Told {
         self.counts.borrow().get(pipeline).copied().unwrap_or_default()
     }
 
-    /// Waits until a pipeline has told of more.
+    /// Waits until a pipeline's drift count exceeds `than`.
     async fn more(&self, pipeline: &str, than: i64) -> Result<()> {
         let mut counts = self.counts.clone();
         let more = counts.wait_for(|counts| counts.get(pipeline).is_some_and(|count| *count > than));
@@ -255,7 +255,7 @@ impl Told {
     }
 }
 
-/// Makes a change, and says how long it takes until that was found, put right and told.
+/// Makes a change, and returns the time until it is detected, repaired and reported.
 async fn repaired(broker: &Broker, told: &Told, change: &Change) -> Result<Duration> {
     let before = sorted(broker.get(&change.seen_at).await?);
     let count = told.count(&change.pipeline);
@@ -274,7 +274,7 @@ async fn repaired(broker: &Broker, told: &Told, change: &Change) -> Result<Durat
     }
 }
 
-/// Lists have no order.
+/// Sorts a list, because the management API returns it in no fixed order.
 fn sorted(mut answer: Value) -> Value {
     if let Value::Array(rows) = &mut answer {
         rows.sort_by_key(ToString::to_string);
@@ -282,7 +282,7 @@ fn sorted(mut answer: Value) -> Value {
     answer
 }
 
-/// Binds what is bound already, which the broker tells each time: half of it to pipelines' queues.
+/// Repeats existing bindings, each of which causes a broker event. Half of them are on the pipelines' queues.
 async fn storm(broker: &Broker, vhost: &str, size: &Size) -> Result<()> {
     let connection = Connection::connect(&broker.amqp_uri(vhost), ConnectionProperties::default()).await?;
     let others = "somebody.elses";
@@ -310,8 +310,8 @@ async fn storm(broker: &Broker, vhost: &str, size: &Size) -> Result<()> {
     Ok(())
 }
 
-/// A number below this one that nobody foresees.
+/// A random number below `end`.
 fn below(end: usize) -> usize {
-    // Each RandomState has keys of its own, which is all the chance that this needs.
+    // Each RandomState has random keys, which is enough randomness here.
     usize::try_from(RandomState::new().hash_one(0) % end as u64).unwrap_or_default()
 }

@@ -1,5 +1,4 @@
-//! The API server under test: pipelines that are created and awaited, and what the
-//! operator writes, as the audit log tells.
+//! The API server under test: creates and awaits pipelines, and counts the operator's requests in the audit log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Seek, SeekFrom};
@@ -16,10 +15,10 @@ use serde_json::{Value, json};
 
 use crate::Result;
 
-/// How many requests of ours are under way at the same time.
+/// The number of concurrent requests of the benchmark.
 pub(crate) const PARALLEL: usize = 8;
 
-/// Longer than any figure takes.
+/// The timeout, longer than any figure takes.
 const PATIENCE: Duration = Duration::from_secs(1_800);
 
 /// A namespace of one figure.
@@ -30,7 +29,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// A fresh namespace with the definitions and the Secret `rabbit` in place.
+    /// Creates a namespace with the Secret `rabbit`, and applies the CRDs.
     pub(crate) async fn fresh(figure: &str, secret: Value) -> Result<Self> {
         let client = Client::try_default().await?;
         let definitions: Api<CustomResourceDefinition> = Api::all(client.clone());
@@ -49,7 +48,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Waits until the definitions are served.
+    /// Waits until the CRDs are served.
     async fn served(&self) -> Result<()> {
         let began = Instant::now();
         while let Err(error) = self.pipelines.list(&ListParams::default().limit(1)).await {
@@ -61,7 +60,6 @@ impl Cluster {
         Ok(())
     }
 
-    /// Writes a Secret.
     pub(crate) async fn set_secret(&self, name: &str, data: Value, labels: Value) -> Result<()> {
         let secrets: Api<Secret> = Api::namespaced(self.client.clone(), &self.namespace);
         let metadata = json!({"name": name, "labels": labels});
@@ -81,8 +79,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Creates pipelines and says how long it takes until all are Ready, and until
-    /// all are created.
+    /// Creates pipelines. Returns the time until all are Ready, and the time until all are created.
     pub(crate) async fn apply(&self, objects: &[RetryPipeline]) -> Result<(Duration, Duration)> {
         let began = Instant::now();
         let create = async { self.create(objects).await.map(|()| began.elapsed()) };
@@ -91,7 +88,7 @@ impl Cluster {
         Ok((began.elapsed(), created?))
     }
 
-    /// Waits until so many pipelines are Ready in their current generation.
+    /// Waits until `wanted` pipelines are Ready in their current generation.
     pub(crate) async fn all_ready(&self, wanted: usize) -> Result<()> {
         let mut ready = BTreeSet::new();
         let mut reasons = BTreeMap::new();
@@ -119,8 +116,7 @@ impl Cluster {
         }
     }
 
-    /// Changes a pipeline's specification and says how long it takes until that is
-    /// applied and Ready.
+    /// Changes a pipeline's spec, and returns the time until it is applied and Ready.
     pub(crate) async fn edit(&self, name: &str, spec: Value) -> Result<Duration> {
         let only = watcher::Config::default().fields(&format!("metadata.name={name}"));
         let changes = watcher(self.pipelines.clone(), only).applied_objects();
@@ -143,7 +139,7 @@ impl Cluster {
         Ok(began.elapsed())
     }
 
-    /// Deletes all pipelines and says how long it takes until they are gone.
+    /// Deletes all pipelines, and returns the time until they are gone.
     pub(crate) async fn delete_all(&self) -> Result<Duration> {
         let began = Instant::now();
         self.pipelines.delete_collection(&DeleteParams::default(), &ListParams::default()).await?;
@@ -187,21 +183,21 @@ fn reason(object: &RetryPipeline) -> String {
 /// Requests to the API server by verb and resource, such as `patch retrypipelines/status`.
 pub(crate) type Calls = BTreeMap<String, u64>;
 
-/// A place in the audit log.
+/// A position in the API server's audit log.
 pub(crate) struct Audit {
     path: String,
     from: u64,
 }
 
 impl Audit {
-    /// The end of the log as it is now.
+    /// The current end of the log.
     pub(crate) fn now() -> Result<Self> {
         let path = std::env::var("REDRIVE_AUDIT_LOG").map_err(|_| "REDRIVE_AUDIT_LOG names no audit log")?;
         let from = std::fs::metadata(&path)?.len();
         Ok(Self { path, from })
     }
 
-    /// What was asked of the API server since, about one namespace, without watches.
+    /// The requests for one namespace since this position, without watches.
     pub(crate) fn since(&self, namespace: &str) -> Result<Calls> {
         let mut file = std::fs::File::open(&self.path)?;
         file.seek(SeekFrom::Start(self.from))?;

@@ -8,11 +8,11 @@ use crate::process::Operator;
 use crate::shapes::{self, Shape};
 use crate::table::Figure;
 
-/// How many.
+/// The number of pipelines to delete.
 const DELETED: usize = 300;
 
 impl Bench {
-    /// Deletes them all at once, beside a script that deletes the same.
+    /// Deletes all pipelines together, and compares the time with a script that deletes the same objects.
     pub(crate) async fn delete(&mut self, shape: Shape, mode: &str, policy: &str) -> Result<()> {
         let vhosts = [VHOST.to_owned()];
         let script = self.deletion_script(shape, &vhosts).await?;
@@ -24,7 +24,7 @@ impl Bench {
         // Twice ten seconds for the proofs, and the longest delay with its margin.
         let waits = if policy == "Delete" { 0.0 } else { 10.0 + 4.0 + 10.0 };
         let took = cluster.delete_all().await?;
-        // The limit is for chains as the anchor has them; those of mode Broker are larger.
+        // The limit applies to chains like those of the topology operator; the pipelines of mode Broker are larger.
         let limit = matches!(shape, Shape::ShortApplication).then_some(15.0 + waits);
         let figure = Figure::time(format!("{DELETED} deleted, mode {mode}, {policy}"), took, limit);
         let reference = format!("script {:.2} s", script.as_secs_f64());
@@ -35,7 +35,7 @@ impl Bench {
         self.clean(operator, cluster, &vhosts).await
     }
 
-    /// The script's time to delete what as many pipelines declare.
+    /// The script's time to delete the objects of `DELETED` pipelines.
     async fn deletion_script(&self, shape: Shape, vhosts: &[String]) -> Result<Duration> {
         let plans = shapes::plans(&shapes::pipelines(shape, DELETED, vhosts, "Retain")?, &self.overview)?;
         for vhost in vhosts {

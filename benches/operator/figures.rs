@@ -1,4 +1,4 @@
-//! The figures, each with what it needs.
+//! The benchmark's figures, each with its setup.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,7 @@ pub(crate) const VHOST: &str = "redrive-bench";
 /// How many vhosts the figure `vhosts` spreads over.
 const VHOSTS: usize = 20;
 
-/// How often 100 pipelines are applied.
+/// The number of rounds in which 100 pipelines are applied.
 const APPLIED: usize = 3;
 
 /// How long the idle operator is watched.
@@ -32,7 +32,7 @@ pub(crate) struct Bench {
     pub(crate) figures: Vec<Figure>,
     /// Resident memory in KiB with 100 pipelines.
     resident_100: Option<f64>,
-    /// How long our 100 pipelines took.
+    /// The time that Redrive took to apply 100 pipelines.
     applied_100: Option<Duration>,
 }
 
@@ -104,7 +104,7 @@ impl Bench {
         Ok(cluster)
     }
 
-    /// Applies pipelines and says how long it takes until all are Ready.
+    /// Applies pipelines, and returns the time until all are Ready.
     pub(crate) async fn apply(
         &self,
         cluster: &Cluster,
@@ -129,7 +129,7 @@ impl Bench {
         Ok(())
     }
 
-    /// Several times, since each takes only seconds: the round with the middle ratio counts.
+    /// Runs several rounds, because each takes only seconds. The round with the median ratio counts.
     async fn apply_100(&mut self) -> Result<()> {
         let mut rounds = Vec::new();
         for round in 1..=APPLIED {
@@ -143,7 +143,7 @@ impl Bench {
         Ok(())
     }
 
-    /// How long it takes, and how long the script.
+    /// Returns the operator's time and the script's time.
     async fn apply_100_once(&mut self, round: usize) -> Result<(Duration, Duration)> {
         let vhosts = [VHOST.to_owned()];
         let (script, requests) = self.script(Shape::Application, 100, &vhosts).await?;
@@ -166,7 +166,7 @@ impl Bench {
         Ok((took, script))
     }
 
-    /// The messaging-topology-operator with as many chains of the same queues.
+    /// Measures the messaging-topology-operator with 100 chains of the same queues.
     async fn anchor(&mut self) -> Result<()> {
         if self.applied_100.is_none() {
             self.apply_100().await?;
@@ -176,7 +176,7 @@ impl Bench {
         let measured = crate::anchor::measure(100, VHOST, &self.broker, &cluster).await;
         let anchor = match measured {
             Ok(anchor) => anchor,
-            // Its module, or one that it needs, can't be had everywhere.
+            // Its Go module or a dependency may be unavailable.
             Err(error) => {
                 eprintln!("  anchor: {error}");
                 let figure = Figure::time("100 chains of the topology operator", Duration::ZERO, None);
@@ -209,7 +209,7 @@ impl Bench {
         self.add(Figure { reference: format!("script {script}"), ..figure });
     }
 
-    /// A thousand pipelines in one vhost, and what is measured on them.
+    /// Applies a thousand pipelines in one vhost, and measures restart, idle and edit on them.
     async fn thousand(&mut self, wants: &impl Fn(&str) -> bool) -> Result<()> {
         let vhosts = [VHOST.to_owned()];
         let script = match wants("apply1000") {
@@ -260,7 +260,7 @@ impl Bench {
         Ok(())
     }
 
-    /// Starts the operator over pipelines that are settled.
+    /// Measures a start of the operator with pipelines that are already applied.
     async fn restart(&mut self, cluster: &Cluster) -> Result<Operator> {
         let read = self.broker.read(VHOST).await?;
         let (operator, took, counts, calls) = self.start_again(cluster).await?;
@@ -278,13 +278,13 @@ impl Bench {
         Ok(operator)
     }
 
-    /// Starts the operator, and says after how long it came to rest and what it asked for until then.
+    /// Starts the operator. Returns the time until it is idle, and its requests until then.
     async fn start_again(&self, cluster: &Cluster) -> Result<(Operator, Duration, Counts, Calls)> {
         self.broker.proxy.take();
         let audit = Audit::now()?;
         let began = Instant::now();
         let operator = Operator::start(&cluster.namespace)?;
-        // Done when nothing is asked and no CPU time is used any more.
+        // The operator is idle when it sends no requests to the broker and uses no CPU time.
         let mut last = (Instant::now(), operator.cpu()?);
         let mut counts = Counts::new();
         while last.0.elapsed() < Duration::from_secs(4) {
@@ -304,7 +304,7 @@ impl Bench {
         Ok((operator, took, counts, calls))
     }
 
-    /// Nothing may be written.
+    /// Adds the figures which verify that the operator has written nothing, and read little.
     fn quiet(&mut self, when: &str, counts: &Counts, calls: &Calls) {
         let writes = proxy::writes(counts);
         self.add(Figure::count(format!("{when}: broker writes"), writes, "0", writes == 0));
@@ -372,12 +372,12 @@ impl Bench {
     }
 }
 
-/// Time for the operator to start, or to come to rest.
+/// Waits for the operator to start, or to become idle.
 pub(crate) async fn settle() {
     tokio::time::sleep(Duration::from_secs(5)).await;
 }
 
-/// Time for the allocator to give back what was needed for a moment.
+/// Waits for the allocator to return freed memory.
 pub(crate) async fn rest() {
     tokio::time::sleep(Duration::from_secs(25)).await;
 }

@@ -1,9 +1,9 @@
-//! What the operator costs, side by side with a bare script and, on request, with
-//! the messaging-topology-operator, in one run on one machine.
+//! Benchmarks the operator against a bare script and, on request, against the messaging-topology-operator, in one run
+//! on one machine.
 //!
-//! `make bench` measures everything; `cargo bench --bench operator -- apply100 edit`
-//! only that. Needs the cluster and the broker of `hack/dev`, or others named by the
-//! same variables. Times on a busy machine mean little alone: read the ratios.
+//! `make bench` measures everything; `cargo bench --bench operator -- apply100 edit` only the named figures. Needs the
+//! cluster and the broker of `hack/dev`, or others named by the same variables. Absolute times on a busy machine mean
+//! little: read the ratios.
 
 mod anchor;
 mod broker;
@@ -22,7 +22,7 @@ use std::process::ExitCode;
 
 use table::{Figure, Verdict};
 
-/// Whatever goes wrong ends the run with its text.
+/// Any error ends the run with its message.
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
@@ -48,7 +48,7 @@ async fn main() -> ExitCode {
     })
 }
 
-/// Measures what is asked for and prints it.
+/// Measures the requested figures and prints them.
 async fn measure(wanted: &[String]) -> Result<ExitCode> {
     const KNOWN: [&str; 11] = [
         "apply100",
@@ -69,7 +69,7 @@ async fn measure(wanted: &[String]) -> Result<ExitCode> {
     let wants = |figure: &str| wanted.is_empty() || wanted.iter().any(|name| name == figure);
     let mut bench = figures::Bench::start().await?;
     let result = bench.run(wants).await;
-    // What was measured before a failure is shown all the same.
+    // The figures from before a failure are printed too.
     table::print(&bench.figures);
     result?;
     let broken = bench.figures.iter().any(|figure: &Figure| figure.verdict == Verdict::Broken);

@@ -1,15 +1,14 @@
-//! Processor time of everything that takes part, which a busy machine distorts less
-//! than the clock.
+//! CPU time of all involved processes, which a busy machine distorts less than wall-clock time.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::process::{cpu, cpu_of};
 
-/// Who takes part, besides the operator.
+/// The measured processes in addition to the operator.
 const PARTS: [&str; 3] = ["broker-43", "kube-apiserver", "etcd"];
 
-/// Processor seconds by who used them.
+/// CPU time by process, in seconds.
 pub(crate) type Used = BTreeMap<&'static str, f64>;
 
 /// A reading to compare with a later one.
@@ -20,7 +19,7 @@ pub(crate) struct Meter {
 }
 
 impl Meter {
-    /// Reads the processes of `hack/dev`, ourselves, and the operator.
+    /// Reads the CPU time of the processes of `hack/dev`, the benchmark and the operator.
     pub(crate) fn start(operator: Option<u32>) -> Self {
         let named = |key| std::env::var(key).unwrap_or_default();
         let directory = Path::new(&named("REDRIVE_DEV_STATE")).join(named("REDRIVE_DEV_NAME")).join("run");
@@ -28,7 +27,7 @@ impl Meter {
         Self { directory, before, operator }
     }
 
-    /// What was used since.
+    /// The CPU time since the start.
     pub(crate) fn used(&self) -> Used {
         let after = read(&self.directory, self.operator);
         after.into_iter().map(|(name, now)| (name, now - self.before.get(name).unwrap_or(&0.0))).collect()
@@ -46,7 +45,7 @@ fn read(directory: &Path, operator: Option<u32>) -> Used {
     parts.chain(operator).chain(us).collect()
 }
 
-/// One line.
+/// Formats the CPU times as one line.
 pub(crate) fn text(used: &Used) -> String {
     let parts = used.iter().map(|(name, seconds)| format!("{name} {seconds:.1}"));
     format!("CPU seconds: {}", parts.collect::<Vec<_>>().join(", "))

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::Result;
 
-/// Clock ticks per second in `/proc/PID/stat`; the kernel shows it so to everybody.
+/// Clock ticks per second in `/proc/PID/stat`; the kernel always reports in this unit.
 const TICKS: f64 = 100.0;
 
 /// A running operator.
@@ -15,19 +15,19 @@ pub(crate) struct Operator {
 }
 
 impl Operator {
-    /// Starts one that watches one namespace.
+    /// Starts an operator that watches one namespace.
     pub(crate) fn start(namespace: &str) -> Result<Self> {
         Self::start_with(namespace, &[])
     }
 
-    /// Starts one with more arguments.
+    /// Like [`Self::start`], with additional arguments.
     pub(crate) fn start_with(namespace: &str, more: &[&str]) -> Result<Self> {
         let log = std::env::temp_dir().join(format!("redrive-bench-{}.log", std::process::id()));
         let file = File::options().create(true).append(true).open(&log)?;
         let child = Command::new(binary())
             .args(["controller", "--allow-local-brokers", "--watch-namespace", namespace])
             .args(more)
-            // Unless the environment asks for more, it says what is wrong and no more.
+            // Logs only warnings and errors, unless the environment sets a level.
             .env("REDRIVE_LOG", std::env::var("REDRIVE_LOG").unwrap_or_else(|_| "warn".to_owned()))
             .stdin(Stdio::null())
             .stdout(file.try_clone()?)
@@ -36,12 +36,11 @@ impl Operator {
         Ok(Self { child })
     }
 
-    /// Its process id.
     pub(crate) fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// Processor time used so far, in seconds.
+    /// CPU time used so far, in seconds.
     pub(crate) fn cpu(&self) -> Result<f64> {
         cpu_of(self.pid())
     }
@@ -56,7 +55,7 @@ impl Operator {
         peak(self.pid())
     }
 
-    /// Asks it to stop and waits.
+    /// Sends SIGTERM and waits for the exit.
     pub(crate) async fn stop(mut self) -> Result<()> {
         self.terminate()?;
         let asked = Instant::now();
@@ -110,15 +109,15 @@ pub(crate) fn resident(pid: u32) -> Result<f64> {
     Ok(line.trim().trim_end_matches(" kB").parse()?)
 }
 
-/// Processor time of a process so far, in seconds.
+/// CPU time of a process so far, in seconds.
 pub(crate) fn cpu_of(pid: u32) -> Result<f64> {
     cpu(&pid.to_string())
 }
 
-/// The same of an entry below `/proc`, such as `self`.
+/// CPU time of an entry in `/proc`, such as `self`, in seconds.
 pub(crate) fn cpu(process: &str) -> Result<f64> {
     let stat = std::fs::read_to_string(format!("/proc/{process}/stat"))?;
-    // The name in parentheses may hold blanks.
+    // The name in parentheses may contain spaces.
     let fields: Vec<&str> = stat.rsplit_once(") ").ok_or("no name in stat")?.1.split_whitespace().collect();
     let ticks = |index: usize| fields.get(index).and_then(|field| field.parse::<f64>().ok());
     Ok((ticks(11).ok_or("no utime")? + ticks(12).ok_or("no stime")?) / TICKS)

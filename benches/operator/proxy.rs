@@ -1,8 +1,7 @@
-//! Counts what passes to the broker's management API.
+//! A proxy that counts the requests to the broker's management API.
 //!
-//! Bytes are handed on as they come; only the first line and the length of each
-//! request are read. The operator and the bare script both go through it, so that
-//! what it costs is on both sides of a ratio.
+//! Bytes are forwarded as they arrive; only the first line and the length of each request are parsed. The operator and
+//! the bare script both use it, so that its cost is on both sides of a ratio.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -33,7 +32,7 @@ impl Proxy {
             while let Ok((client, _)) = listener.accept().await {
                 let (broker, counts) = (broker.clone(), counts.clone());
                 tokio::spawn(async move {
-                    // A broken connection shows on both sides; there is nothing to add.
+                    // A broken connection shows on both sides, so its error is not needed.
                     let _ = pass(client, &broker, &counts).await;
                 });
             }
@@ -47,23 +46,23 @@ impl Proxy {
     }
 }
 
-/// How many of these requests change something. Only the proof that a new queue works posts to a queue, and reads it.
+/// The number of write requests. `POST queues` is a read: only the check that a new queue works sends it.
 pub(crate) fn writes(counts: &Counts) -> u64 {
     let changes = |what: &str| !what.starts_with("GET ") && what != "POST queues";
     counts.iter().filter(|(what, _)| changes(what)).map(|(_, count)| count).sum()
 }
 
-/// How many only read.
+/// The number of read requests.
 pub(crate) fn reads(counts: &Counts) -> u64 {
     counts.values().sum::<u64>() - writes(counts)
 }
 
-/// How often a vhost was looked at, whole or in part: each time its operator policies are listed once.
+/// The number of whole or partial reads of a vhost. Each read lists the operator policies once.
 pub(crate) fn rounds(counts: &Counts) -> u64 {
     counts.get("GET operator-policies").copied().unwrap_or_default()
 }
 
-/// How many of them are about what is in a vhost, and not about who the broker is.
+/// The number of read requests for a vhost's objects, without those that identify the broker.
 pub(crate) fn lists(counts: &Counts) -> u64 {
     let about_broker = ["GET overview", "GET global-parameters", "GET whoami"];
     reads(counts) - about_broker.iter().filter_map(|what| counts.get(*what)).sum::<u64>()

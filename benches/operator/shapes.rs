@@ -14,21 +14,21 @@ use serde_json::{Value, json};
 
 use crate::Result;
 
-/// What a pipeline looks like.
+/// The configuration of the measured pipelines.
 #[derive(Clone, Copy)]
 pub(crate) enum Shape {
     /// As the topology operator's chain: five queues, three of them with delays, an
     /// exchange and a binding.
     Application,
-    /// The same with classic queues and without policies, which a broker creates much faster.
+    /// Like `Application`, with classic queues and without policies, which a broker creates much faster.
     ClassicApplication,
-    /// The default ladder of four, all numbers in arguments.
+    /// The four default delays, with all settings in queue arguments.
     BrokerArguments,
-    /// The default ladder of four, numbers in policies.
+    /// The four default delays, with the settings in policies.
     BrokerPolicies,
     /// As `Application`, with short delays: a deletion waits for the longest.
     ShortApplication,
-    /// A ladder of four short delays.
+    /// Mode Broker with four short delays.
     ShortBroker,
 }
 

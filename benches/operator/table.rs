@@ -6,23 +6,23 @@ use std::time::Duration;
 pub(crate) struct Figure {
     pub(crate) what: String,
     pub(crate) ours: String,
-    /// What it is compared with, in the same run.
+    /// The reference value from the same run.
     pub(crate) reference: String,
     pub(crate) ratio: Option<f64>,
     pub(crate) limit: String,
     pub(crate) verdict: Verdict,
 }
 
-/// How a figure stands to its limit.
+/// How a figure compares with its limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// There is no limit.
     Shown,
-    /// Within.
+    /// Within the limit.
     Kept,
-    /// Beyond, but not by more than a busy machine explains.
+    /// Beyond the limit, but by no more than a busy machine explains.
     Missed,
-    /// So far beyond that something must be wrong.
+    /// Too far beyond the limit to be noise.
     Broken,
 }
 
@@ -71,7 +71,7 @@ impl Figure {
         }
     }
 
-    /// A count that must hold exactly.
+    /// A count whose limit allows no noise.
     pub(crate) fn count(what: impl Into<String>, count: impl ToString, limit: &str, holds: bool) -> Self {
         Self {
             what: what.into(),
@@ -96,7 +96,7 @@ impl Figure {
     }
 }
 
-/// Prints all rows, columns in line.
+/// Prints all rows with aligned columns.
 pub(crate) fn print(figures: &[Figure]) {
     let heads = ["figure", "ours", "against", "ratio", "limit", ""].map(str::to_owned);
     let rows = figures.iter().map(|figure| {

@@ -25,7 +25,7 @@ pub(crate) const WORK_QUEUE: &str = "work";
 const BODY: usize = 1_024;
 /// Publishes whose confirms are awaited together.
 const PORTION: usize = 1_000;
-/// One message in so many has the header that a selection may ask for.
+/// One in this number of messages has the header that a selection can match.
 pub(crate) const ONE_IN: u64 = 10;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -44,7 +44,7 @@ pub(crate) struct Lab {
 /// How a shovel reaches its two queues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Link {
-    /// Inside the broker, without a connection: only the broker itself can.
+    /// Inside the broker, without a connection, which no client can do.
     Inside,
     /// Over two connections, as every other client.
     Network,
@@ -161,7 +161,7 @@ impl Lab {
             Link::Inside => format!("amqp:///{vhost}"),
             Link::Network => format!("{}/{vhost}", std::env::var(AMQP_URI)?),
         };
-        // A broker starts no second shovel of a name that has ended.
+        // The broker does not start a shovel with the name of one that has ended.
         let number = self.shovels.fetch_add(1, Ordering::Relaxed);
         let name = format!("bench-{}-{number}", std::process::id());
         let path = format!("/api/parameters/shovel/{vhost}/{name}");
@@ -193,7 +193,7 @@ fn encoded(segment: &str) -> String {
     utf8_percent_encode(segment, NON_ALPHANUMERIC).to_string()
 }
 
-/// What the broker makes of a message that was rejected once.
+/// The properties of a message that the broker has dead-lettered after one rejection.
 fn dead_letter(number: u64) -> BasicProperties {
     let text = |text: &str| AMQPValue::LongString(text.into());
     let mut death = FieldTable::default();

@@ -1,7 +1,7 @@
-//! What a replay costs, side by side with the broker's own shovel in one run on one machine.
+//! Benchmarks a replay against the broker's own shovel, in one run on one machine.
 //!
-//! Needs the cluster and the broker of `hack/dev`, with the CRDs installed. Times on a busy machine
-//! mean little alone: read the ratios.
+//! Needs the cluster and the broker of `hack/dev`, with the CRDs installed. Absolute times on a busy machine mean
+//! little: read the ratios.
 
 mod lab;
 #[path = "../operator/meter.rs"]
@@ -27,7 +27,7 @@ use serde_json::{Value, json};
 use table::{Figure, Verdict};
 use worker::{MeasuredReplay, run_replay};
 
-/// Whatever goes wrong ends the run with its text.
+/// Any error ends the run with its message.
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
@@ -36,7 +36,7 @@ const USAGE: &str = "figures: shovel memory sizes rate; none means all";
 /// The size of the largest exact plan.
 const MANY: u64 = 100_000;
 const A_MILLION: u64 = MANY * lab::ONE_IN;
-/// Rounds, alternating; the one with the middle ratio counts.
+/// The number of rounds, each with shovels and a replay. The round with the median ratio counts.
 const ROUNDS: usize = 3;
 /// The duration of a rate measurement. At the highest rate it gives the largest exact plan.
 const RATE_SECONDS: u64 = 50;
@@ -69,7 +69,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Measures what is asked for, prints it, and says whether nothing is broken.
+/// Measures and prints the requested figures. Returns whether none is broken.
 async fn measure(wanted: &[String]) -> Result<bool> {
     if let Some(unknown) =
         wanted.iter().find(|figure| !["shovel", "memory", "sizes", "rate"].contains(&figure.as_str()))

@@ -111,7 +111,7 @@ impl LabNamespace {
         poll("the summary", POLL_INTERVAL, async || Ok(replays.get(name).await?.summary().cloned())).await
     }
 
-    /// Needs no operator.
+    /// Deletes the namespace. It removes the finalizers first, so it needs no operator.
     pub(crate) async fn delete(&self) -> Result<()> {
         let no_finalizers = Patch::Merge(json!({"metadata": {"finalizers": null}}));
         let (replays, pipelines) = (self.api::<DlqReplay>(), self.api::<RetryPipeline>());

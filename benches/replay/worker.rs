@@ -26,7 +26,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
 pub(crate) struct MeasuredReplay {
     pub(crate) plan: ReplayPlan,
     pub(crate) plan_time: Duration,
-    /// Until the Job exists, in MiB.
+    /// The operator's peak memory until the Job exists, in MiB.
     pub(crate) operator_peak: f64,
     pub(crate) worker: WorkerUsage,
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::{Time, schema};
 
 pub(crate) const MAX_NOTES: usize = 50;
-/// In characters, like the next two.
+/// The maximum lengths of a note's fields, in characters.
 pub(crate) const MAX_NOTE_TEXT: usize = 2_000;
 pub(crate) const MAX_NOTE_OWNER: usize = 100;
 pub(crate) const MAX_NOTE_SUMMARY: usize = 160;

@@ -1,4 +1,4 @@
-//! Condition types and reasons: the words that status, events and metrics share.
+//! Condition types and reasons: the names that status, events and metrics share.
 //!
 //! Reasons are an enum so that no controller can invent one, and so that the documentation can
 //! list them all. Conditions themselves are Kubernetes' own type.
@@ -10,7 +10,7 @@ pub use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use k8s_openapi::jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Builds an enum of words with its texts, the list of all of them, and `Display`.
+/// Defines an enum whose variants convert to and from their names, with a list of all variants and `Display`.
 macro_rules! words {
     ($(#[$doc:meta])* $name:ident { $($(#[$word_doc:meta])* $word:ident,)+ }) => {
         $(#[$doc])*
@@ -20,7 +20,7 @@ macro_rules! words {
         }
 
         impl $name {
-            /// All of them, in the order of the documentation.
+            /// All variants, in the order of the documentation.
             pub const ALL: &'static [Self] = &[$(Self::$word,)+];
 
             /// The name as it appears in status, events and metrics.
@@ -53,9 +53,9 @@ words! {
         AtLeastOnce,
         /// True while the broker differs from the pipeline's spec.
         Drifted,
-        /// True while `suspend` keeps the operator from acting; Ready stays as it was.
+        /// True while `suspend` keeps the operator from acting; Ready is unchanged.
         Suspended,
-        /// True for what retrying can't cure.
+        /// True for a failure that no retry can fix.
         Stalled,
         /// True while the operator still works towards the current generation.
         Reconciling,
@@ -70,15 +70,15 @@ words! {
     PipelineReason {
         /// All objects on the broker match the spec.
         Reconciled,
-        /// Work is under way; no result yet.
+        /// The reconciliation is in progress and has no result yet.
         Progressing,
         /// No connection to the broker could be made, or it was lost.
         BrokerUnreachable,
-        /// The broker took the connection but didn't answer in time.
+        /// The broker accepted the connection but didn't answer in time.
         Timeout,
         /// The broker refused user name or password.
         Unauthorized,
-        /// The broker knows the user, who lacks the rights for this.
+        /// The broker accepts the user's login, but the user lacks a permission.
         Forbidden,
         /// The broker's certificate isn't trusted or doesn't fit its name.
         TLSVerifyFailed,
@@ -90,11 +90,11 @@ words! {
         ClusterScaledToZero,
         /// The cluster's owner hasn't granted this namespace what the resource uses.
         NamespaceNotAllowed,
-        /// The same reference suddenly leads to another broker; nothing is written.
+        /// The same reference now leads to another broker; nothing is written.
         BrokerChanged,
         /// The vhost doesn't exist.
         VhostNotFound,
-        /// The broker is older than RabbitMQ 4.0, or than what the mode needs.
+        /// The broker is older than RabbitMQ 4.0, or than the version that the mode needs.
         UnsupportedBroker,
         /// A plugin that the pipeline needs isn't enabled.
         PluginMissing,
@@ -112,7 +112,7 @@ words! {
         Migrating,
         /// A repair without loss isn't possible.
         Blocked,
-        /// Dead letters are held, since the queue that they lead to doesn't take them.
+        /// Dead letters are held, because their target queue doesn't accept them.
         DeadLettersStuck,
         /// A queue that the user chose to be classic is at-most-once.
         ClassicQueue,
@@ -120,11 +120,11 @@ words! {
         InSync,
         /// A difference was found.
         DriftFound,
-        /// This version of the operator can't do it yet.
+        /// This version of the operator doesn't support the request yet.
         NotSupportedYet,
         /// The resource is suspended.
         Suspended,
-        /// The spec contradicts itself, or expands to something the broker can't hold.
+        /// The spec contradicts itself, or expands to a topology that exceeds the broker's limits.
         InvalidSpec,
         /// Consumers take messages without acknowledgement: those that fail are lost.
         AutoAcknowledging,
@@ -136,7 +136,7 @@ words! {
         NotSettling,
         /// The broker's statistics can't show whether the consumers make a mistake.
         Inconclusive,
-        /// No mistake of the consumers can be seen.
+        /// No consumer mistake was detected.
         Healthy,
     }
 }
@@ -144,17 +144,17 @@ words! {
 words! {
     /// The types of conditions of a DlqReplay.
     ReplayCondition {
-        /// The summary: Unknown while it runs.
+        /// The summary: Unknown until the replay has ended.
         Succeeded,
         /// True once a valid approval exists, or none is needed.
         Approved,
         /// True while messages move.
         Running,
-        /// True while `suspend` holds it.
+        /// True while `suspend` pauses the replay.
         Suspended,
-        /// True for what retrying can't cure.
+        /// True for a failure that no retry can fix.
         Stalled,
-        /// True while the operator still works on it.
+        /// True until the replay has ended.
         Reconciling,
         /// False once a message has moved without a record in the audit stream.
         Audited,
@@ -170,7 +170,7 @@ words! {
         AwaitingApproval,
         /// Another user has approved the plan.
         Approved,
-        /// It fits into what may move without approval.
+        /// The replay is within the number of messages that may move without approval.
         WithinBudget,
         /// The pipeline asks for no approval.
         ApprovalNotRequired,
@@ -178,37 +178,37 @@ words! {
         ApprovalExpired,
         /// The approval is for another plan than the one that was made.
         ApprovalMismatch,
-        /// It waits for its time or for another replay of the same pipeline.
+        /// The replay waits for its start time or for another replay of the same pipeline.
         Scheduled,
         /// Messages move.
         Running,
-        /// The replay guard holds it, or `suspend` does.
+        /// The replay is paused, for example by the replay guard or by `suspend`.
         Paused,
         /// A few messages test whether failures are over.
         Canary,
-        /// The replay guard ended it permanently.
+        /// The replay guard or a withdrawn permission has ended the replay permanently.
         Stopped,
-        /// A user ended it.
+        /// The replay was cancelled or deleted.
         Cancelled,
         /// Every selected message was moved.
         Completed,
-        /// It reached the end, but some messages were left in the queue.
+        /// The replay has finished, but some messages were left in the queue.
         CompletedWithFailures,
         /// Every selected message was moved, and some of them are dead letters again.
         MessagesReturned,
-        /// It couldn't be done.
+        /// An error has ended the replay.
         Failed,
         /// A replay of the same name and spec ran before.
         AlreadyRun,
-        /// Nothing in this cluster makes sure who approved.
+        /// The operator can't verify the approver.
         ApprovalUnverifiable,
         /// `select.scanLimit` messages were read.
         ScanLimitReached,
         /// `deadline` has passed.
         DeadlineExceeded,
-        /// The target takes no messages.
+        /// The target accepts no messages.
         Unroutable,
-        /// The audit stream takes no records.
+        /// The audit stream accepts no records.
         AuditStreamUnavailable,
         /// A check before the start found a danger.
         PreflightFailed,
@@ -219,7 +219,7 @@ words! {
     }
 }
 
-/// As the text that status, events and metrics have.
+/// Serializes as the name in status, events and metrics.
 impl Serialize for ReplayReason {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(self.as_str())
@@ -234,7 +234,7 @@ impl<'de> Deserialize<'de> for ReplayReason {
     }
 }
 
-/// The longest message of a condition that we write, in bytes.
+/// The maximum length of a condition's message, in bytes.
 pub(crate) const MAX_MESSAGE: usize = 1_024;
 
 /// Replaces a condition; its transition time moves only with its status.
@@ -268,7 +268,7 @@ pub(crate) fn now() -> Time {
     Time(Timestamp::from_second(now.as_second()).unwrap_or(now))
 }
 
-/// A text that fits into a condition's message, with a sign if it was cut.
+/// Truncates a string to `MAX_MESSAGE` bytes, with an ellipsis if it was longer.
 pub(crate) fn shortened(text: impl Into<String>) -> String {
     let text = text.into();
     if text.len() <= MAX_MESSAGE {
@@ -277,7 +277,7 @@ pub(crate) fn shortened(text: impl Into<String>) -> String {
     cut(&text, MAX_MESSAGE - '…'.len_utf8()) + "…"
 }
 
-/// The beginning of a text, of at most so many bytes, cut at a character's end.
+/// Truncates a string to at most `most` bytes, at a character boundary.
 pub(crate) fn cut(text: &str, most: usize) -> String {
     text[..text.floor_char_boundary(most)].to_owned()
 }
@@ -287,7 +287,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_cut_at_a_characters_end() {
+    fn string_is_cut_at_a_character_boundary() {
         assert_eq!(cut("éé", 3), "é");
         assert_eq!(cut("short", 9), "short");
         let text = shortened("é".repeat(MAX_MESSAGE));

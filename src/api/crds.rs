@@ -6,7 +6,7 @@ use kube::CustomResourceExt;
 use super::cause_notes::CauseNoteSet;
 use super::{DlqReplay, RetryPipeline};
 
-/// What stands at the top of each generated file.
+/// The first line of each generated file.
 const HEADER: &str = "# Generated from the types in src/api: UPDATE_CRDS=1 cargo test --test fast crds::\n";
 
 /// The definitions of all kinds.

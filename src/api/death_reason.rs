@@ -18,7 +18,7 @@ pub enum DeathReason {
 }
 
 impl DeathReason {
-    /// The broker's word for it.
+    /// The reason as it appears in `x-death`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Rejected => "rejected",

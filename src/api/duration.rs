@@ -1,25 +1,24 @@
-//! A span of time as it is written in a manifest.
+//! A duration as it is written in a manifest.
 //!
-//! What it guarantees: two spellings of the same span (`90s`, `1m30s`) are equal, and what is
-//! printed is the largest unit that divides the span exactly (`336h` prints as `14d`), unless
-//! that takes more digits than the pattern allows. What it leaves out: fractions (`1.5s`), signs, weeks
-//! and months.
+//! Guarantees: two spellings of the same duration (`90s`, `1m30s`) are equal. A duration prints in the largest unit
+//! that divides it exactly (`336h` prints as `14d`), unless that takes more digits than the pattern allows. Not
+//! supported: fractions (`1.5s`), signs, weeks and months.
 
 use std::{borrow::Cow, fmt, str::FromStr};
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-/// Each unit with its length in milliseconds and the most digits that may stand before it, from
-/// the longest to the shortest. The digits are those of ten years, the broker's own limit, and
-/// keep every sum inside what the API server's nanoseconds can hold.
+/// Each unit with its length in milliseconds and its maximum number of digits, from the longest to the shortest. The
+/// digits are enough for ten years, the broker's own limit, and keep every sum within the range of the API server's
+/// nanoseconds.
 const UNITS: [(&str, i64, usize); 5] =
     [("d", 86_400_000, 4), ("h", 3_600_000, 5), ("m", 60_000, 7), ("s", 1_000, 9), ("ms", 1, 12)];
 
 /// The pattern a duration has to match: each unit at most once, the longest first.
 ///
 /// The empty string matches as well; the schema refuses it by `minLength`. The first group matches nothing: the API
-/// server prints the pattern when a text doesn't match, and so tells what to write.
+/// server prints the pattern when a string doesn't match, and the group then shows what to write.
 pub const PATTERN: &str = "^(a duration such as 5s, 1h30m or 14d){0}([0-9]{1,4}d)?([0-9]{1,5}h)?([0-9]{1,7}m)?([0-9]{1,9}s)?([0-9]{1,12}ms)?$";
 
 /// A span of time in whole milliseconds, never negative, such as `500ms`, `5s`, `1h30m` or `14d`.
@@ -44,13 +43,13 @@ impl Duration {
         self.0
     }
 
-    /// The span for the clocks of the standard library.
+    /// Converts to the standard library's duration.
     pub const fn to_std(self) -> std::time::Duration {
         std::time::Duration::from_millis(self.0.unsigned_abs())
     }
 }
 
-/// Why a text is no duration.
+/// The error for a string that is not a duration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is not a duration: write whole numbers with d, h, m, s or ms, such as 5s, 1h30m or 14d")]
 pub struct NotADuration(String);
@@ -63,7 +62,7 @@ impl FromStr for Duration {
     }
 }
 
-/// The milliseconds of a text that matches [`PATTERN`] and isn't empty.
+/// The milliseconds of a non-empty string that matches [`PATTERN`].
 fn parse(text: &str) -> Option<i64> {
     let mut rest = text;
     let mut millis = 0_i64;
@@ -130,8 +129,8 @@ impl JsonSchema for Duration {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        // `format: duration` makes CEL see a duration instead of a text, so that rules compare by
-        // value. The API server's parser of it knows days, other than Go's own.
+        // `format: duration` makes CEL see a duration instead of a string, so that rules compare by value. The API
+        // server's parser supports days, unlike Go's own.
         json_schema!({
             "type": "string",
             "format": "duration",
@@ -173,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn it_prints_in_the_largest_exact_unit() {
+    fn duration_prints_in_the_largest_exact_unit() {
         for (text, printed) in [
             ("336h", "14d"),
             ("90s", "90s"),
@@ -187,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_printed_reads_back_as_the_same_span() {
+    fn printed_duration_parses_to_the_same_value() {
         for millis in [0, 1, 999, 1_000, 61_000, 3_600_000, 315_360_000_000] {
             let span = Duration::from_millis(millis);
             assert_eq!(parsed(&span.to_string()), span);
@@ -203,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn anything_else_is_refused() {
+    fn malformed_durations_are_refused() {
         for text in ["", "5", "s", "1.5s", "-5s", "5 s", "30m1h", "5s5s", "2w", "1y", "99999d", "5S"] {
             assert!(text.parse::<Duration>().is_err(), "{text}");
         }

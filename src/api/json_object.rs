@@ -7,13 +7,13 @@ use serde_json::Value;
 
 use crate::topology::model::Args;
 
-/// An object with any fields, kept as text. The operator holds the status of every pipeline, and the fields would take
-/// twenty times the memory.
+/// An object with arbitrary fields, stored as a JSON string. The operator keeps the status of every pipeline in memory,
+/// and parsed fields would take twenty times as much.
 #[derive(Clone, Debug)]
 pub struct JsonObject(Box<str>);
 
 impl JsonObject {
-    /// Its fields.
+    /// Parses the fields.
     #[must_use]
     pub fn fields(&self) -> BTreeMap<String, Value> {
         serde_json::from_str(&self.0).unwrap_or_default()

@@ -1,14 +1,12 @@
 //! The resources `RetryPipeline`, `DlqReplay` and `CauseNoteSet`, group `redrive.dev`, version `v1alpha1`.
 //!
-//! What it is: the types behind the manifests, their schema with the rules that the API server
-//! checks at admission, their printer columns, and the vocabulary of conditions and reasons.
+//! This module has the types behind the manifests, their schema with the rules that the API server checks at admission,
+//! their printer columns, and the condition types and reasons.
 //!
-//! What it guarantees: every text, list and map a user writes is bounded; no schema default
-//! exists, so that the API server never adds to what a user wrote; a duration is compared by
-//! value.
+//! Guarantees: every string, list and map that a user writes is bounded; no schema default exists, so that the API
+//! server never adds to a user's manifest; durations are compared by value.
 //!
-//! What it leaves out: any client, any clock, and everything that needs the broker or what
-//! templates expand to; the controller checks that.
+//! It uses no client. The controller performs the checks that need the broker or expanded templates.
 
 pub mod annotations;
 pub(crate) mod cause_notes;

@@ -1,8 +1,8 @@
-//! The rules that the API server checks at admission, and what it says when one is broken.
+//! The CEL rules that the API server checks at admission, with their messages.
 //!
-//! Each message says what to write instead. A rule stands on the object that holds all the fields
-//! it compares, so that adding or removing an optional field is seen as well. What needs the
-//! broker, or what templates and backoffs expand to, is checked by the controller.
+//! Each message says what to write instead. A rule is attached to the object that contains all the fields it compares,
+//! so that it also applies when an optional field is added or removed. The controller performs the checks that need the
+//! broker, or expanded templates and backoffs.
 
 use serde_json::{Value, json};
 
@@ -10,7 +10,7 @@ use super::schema;
 use crate::replay::cause::ID_PATTERN;
 use crate::replay::fingerprint::{FINGERPRINT_PATTERN, InvalidFingerprint};
 
-/// Pipelines and replays: names end up in names on the broker and of worker Jobs.
+/// The rule for the names of pipelines and replays, which become part of names on the broker and of worker Jobs.
 pub(super) const OBJECT_NAME: (&str, &str) =
     ("self.metadata.name.size() <= 63", "metadata.name is longer than 63 characters: shorten it");
 
@@ -21,7 +21,7 @@ macro_rules! classic {
     };
 }
 
-/// CEL for "this optional field is what it was", where leaving it out means the default.
+/// CEL for "this optional field is unchanged", where an omitted field has its default.
 macro_rules! unchanged {
     ($path:literal, $default:literal) => {
         concat!(
@@ -84,8 +84,8 @@ pub(crate) const EXTERNAL_DLQ: [(&str, &str); 5] = [
     ),
 ];
 
-// The Secret may change: the operator knows the broker by its id, and writes nothing to another one. A cluster it
-// knows by the UID of the resource, which says nothing where the resource is another one.
+// The Secret may change: the operator identifies the broker by its id, and writes nothing to another one. `clusterRef`
+// may not: the operator identifies a cluster by its UID, which can't tell a recreated cluster from a different one.
 const PIPELINE_IMMUTABLE: [(&str, &str); 6] = [
     (
         "has(self.broker.clusterRef) == has(oldSelf.broker.clusterRef) && (!has(self.broker.clusterRef) || \
@@ -204,7 +204,7 @@ const PIPELINE: [(&str, &str); 16] = [
         "in mode Native retry.native.attempts sets the delivery limit: leave out source.deliveryLimit",
     ),
     (
-        // The controller compares the names themselves; this is the slip that is easily made.
+        // The controller compares the expanded names; this rule catches the most likely mistake.
         concat!(
             unset!("deadLetter", "name"),
             " || self.deadLetter.name != '{queue}' && self.deadLetter.name != self.source.queue.name"
@@ -309,7 +309,7 @@ pub(super) fn quarantine_entry() -> Value {
     ])
 }
 
-/// Rules over `spec.source.bindings`. CEL can't read arguments, so that the controller compares those.
+/// Rules over `spec.source.bindings`. CEL can't read arguments, so the controller compares those.
 pub(super) fn bindings() -> Value {
     schema::rules(&[
         (

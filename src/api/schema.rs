@@ -23,7 +23,7 @@ const NAME_RULES: [(&str, &str); 4] = [
     ("self != '.' && self != '..'", "the management API can't address . and ..: choose another name"),
 ];
 
-/// The rule for names of what we declare ourselves.
+/// The rule for the names of objects that Redrive declares.
 const OWN_NAME_RULE: (&str, &str) = (
     "!self.startsWith('amq.') && !self.startsWith('redrive.')",
     "names that start with amq. or redrive. are reserved: choose another name",
@@ -58,7 +58,7 @@ pub(super) fn binding_exchange(_: &mut SchemaGenerator) -> Schema {
     ])
 }
 
-/// The name of a broker object that we declare or write to.
+/// The name of a broker object that Redrive declares or publishes to.
 pub(super) fn own_name(_: &mut SchemaGenerator) -> Schema {
     name_with(&[OWN_NAME_RULE])
 }
@@ -126,7 +126,7 @@ pub(super) fn category(_: &mut SchemaGenerator) -> Schema {
     })
 }
 
-/// Headers with the exact text each must have.
+/// Headers with the exact string that each must have.
 pub(super) fn headers(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "type": "object",
@@ -150,7 +150,7 @@ pub(super) fn object_name(_: &mut SchemaGenerator) -> Schema {
     json_schema!({"type": "string", "minLength": 1, "maxLength": 253})
 }
 
-/// A moment, in RFC 3339.
+/// A timestamp in RFC 3339.
 pub(super) fn moment(_: &mut SchemaGenerator) -> Schema {
     json_schema!({"type": "string", "format": "date-time", "maxLength": 64})
 }
@@ -167,12 +167,12 @@ pub(super) fn conditions(generator: &mut SchemaGenerator) -> Schema {
     })
 }
 
-/// Arguments of a queue: integers, texts and booleans by name.
+/// Arguments of a queue: integers, strings and booleans by name.
 pub(super) fn arguments(_: &mut SchemaGenerator) -> Schema {
     json_schema!({"type": "object", "x-kubernetes-preserve-unknown-fields": true})
 }
 
-/// Arguments of a binding. A schema can't say "string, integer or boolean", so that the controller checks the values.
+/// Arguments of a binding. A schema can't express "string, integer or boolean", so the controller checks the values.
 pub(super) fn binding_arguments(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "type": "object",
@@ -232,13 +232,13 @@ pub(super) fn keep_nulls(schema: &mut Schema) {
     }
 }
 
-/// What the whole of a spec needs: plain descriptions, no `null`, and no duration of zero.
+/// The transform for a whole spec: single-line descriptions, no `null`, and no duration of zero.
 pub(super) fn spec(schema: &mut Schema) {
     status(schema);
     positive_durations(schema);
 }
 
-/// What the whole of a status needs: plain descriptions, and no `null`.
+/// The transform for a whole status: single-line descriptions, and no `null`.
 pub(super) fn status(schema: &mut Schema) {
     without_null(schema);
     unwrapped(schema);
@@ -253,7 +253,7 @@ fn unwrapped(schema: &mut Schema) {
     }
 }
 
-/// Refuses durations of zero, except where a field has rules of its own. In a status one may well be zero.
+/// Refuses durations of zero, unless a field has its own rules. Not for a status, where zero is valid.
 fn positive_durations(schema: &mut Schema) {
     transform_subschemas(&mut positive_durations, schema);
     if schema.get("format") == Some(&json!("duration")) && schema.get("x-kubernetes-validations").is_none() {

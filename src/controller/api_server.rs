@@ -9,8 +9,8 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use tokio::sync::Semaphore;
 
-/// How many writes may be under way at the same time. More would not be faster, and
-/// a thousand pipelines that become ready together would all hold their requests.
+/// The maximum number of concurrent writes. More would not be faster, and a thousand pipelines that become ready
+/// together would all keep their requests in memory.
 pub(crate) const IN_FLIGHT: usize = 16;
 
 static PLACES: Semaphore = Semaphore::const_new(IN_FLIGHT);
@@ -21,7 +21,7 @@ pub(crate) enum WriteError {
     /// Another client has written in between: read the resource again.
     #[error("another client has changed the resource in the meantime")]
     Conflict,
-    /// The resource is gone.
+    /// The resource was deleted.
     #[error("the resource was deleted")]
     Gone,
     /// The API server refused or failed.
@@ -36,7 +36,7 @@ impl WriteError {
     }
 }
 
-/// Waits for its turn, and for a write.
+/// Runs a write within the concurrency limit, and classifies its error.
 pub(crate) async fn written<T>(write: impl Future<Output = Result<T, kube::Error>>) -> Result<T, WriteError> {
     // The semaphore is never closed. Without a permit the call is still correct.
     let _place = PLACES.acquire().await;
@@ -64,8 +64,8 @@ where
     written(api.patch(&object.name_any(), &PatchParams::default(), &Patch::Merge(&patch))).await
 }
 
-/// Whether the resource is not as the write expects it. For a JSON patch whose test fails the API server returns
-/// 422 without a cause; for an invalid resource it lists causes.
+/// Whether a precondition of the write has failed. For a JSON patch whose test fails the API server returns 422 without
+/// a cause; for an invalid resource it lists causes.
 fn is_conflict(status: &Status) -> bool {
     let has_causes = status.details.as_ref().is_some_and(|details| !details.causes.is_empty());
     status.code == 409 || (status.code == 422 && !has_causes)

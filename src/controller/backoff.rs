@@ -1,7 +1,6 @@
-//! How long to wait after a failure: per resource, growing, with jitter.
+//! Exponential backoff with jitter, per resource.
 //!
-//! The delays are kept by UID, so that a recreated resource starts without one, and
-//! are forgotten at the first success.
+//! The delays are kept by UID, so that a recreated resource starts without one. The first success resets them.
 
 use std::collections::HashMap;
 use std::collections::hash_map::RandomState;
@@ -12,7 +11,7 @@ use std::time::Duration;
 const FIRST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(120);
 
-/// The time between two checks of a failure that no retry can cure.
+/// The interval between checks of a failure that no retry can fix.
 pub(crate) const SLOW_RECHECK: Duration = Duration::from_secs(300);
 
 /// Failures in a row, by UID.
@@ -20,7 +19,7 @@ pub(crate) const SLOW_RECHECK: Duration = Duration::from_secs(300);
 pub(crate) struct ReconcileBackoff(Mutex<HashMap<String, u32>>);
 
 impl ReconcileBackoff {
-    /// The wait after one more failure.
+    /// Counts a failure and returns the delay before the next attempt.
     pub(crate) fn next(&self, uid: &str) -> Duration {
         let mut failures = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let count = failures.entry(uid.to_owned()).or_default();
@@ -28,7 +27,7 @@ impl ReconcileBackoff {
         jittered(delay(*count))
     }
 
-    /// Forgets the failures of a resource that works or is gone.
+    /// Resets the backoff of a resource that was reconciled or deleted.
     pub(crate) fn reset(&self, uid: &str) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(uid);
     }
@@ -51,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_grow_to_a_limit_and_start_again_after_a_success() {
+    fn backoff_grows_to_a_limit_and_resets_after_a_success() {
         assert_eq!(delay(1), FIRST);
         assert_eq!(delay(4), Duration::from_secs(8));
         assert_eq!(delay(u32::MAX), LONGEST);

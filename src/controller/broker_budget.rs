@@ -10,9 +10,9 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout};
 
-/// Unused time is saved for so long, so that occasional reads need no pause.
+/// The period for which unused budget accumulates, so that occasional reads need no pause.
 const SAVINGS: Duration = Duration::from_secs(60);
-/// A poll that hangs, or a vhost worker that is busy, delays the next poll for at most so long.
+/// The maximum time for which a hanging poll or a busy vhost worker delays the next poll.
 const LONGEST_TURN: Duration = Duration::from_secs(30);
 
 /// The budget of one broker.
@@ -20,7 +20,7 @@ const LONGEST_TURN: Duration = Duration::from_secs(30);
 pub(crate) struct BrokerBudget {
     line: tokio::sync::Mutex<()>,
     began: Instant,
-    /// Whether the last poll got no response. Polls then run in parallel, so that all vhosts report that in time.
+    /// Whether the last poll got no response. Polls then run in parallel, so that all vhosts report the outage in time.
     is_silent: AtomicBool,
     account: Mutex<BudgetAccount>,
 }
@@ -104,7 +104,7 @@ impl BrokerBudget {
         self.account().stretched
     }
 
-    /// Starts at [`SAVINGS`], so that a new budget has them.
+    /// The budget's clock. It starts at [`SAVINGS`], so that a new budget has full savings.
     fn now(&self) -> Duration {
         self.began.elapsed() + SAVINGS
     }
@@ -160,7 +160,8 @@ impl BudgetAccount {
         next.max(now.saturating_sub(SAVINGS + took)) + took * 100 / self.percent
     }
 
-    /// A change of the reported interval writes the status of all pipelines, so it takes a factor of two.
+    /// The reported interval changes only by a factor of two or more, because each change writes the status of all
+    /// pipelines.
     fn record_wait(&mut self, waited: Duration) {
         self.interval = self.configured + waited;
         let reported = self.stretched.unwrap_or(self.configured);
@@ -184,7 +185,7 @@ mod tests {
     #[case::polls(5, None, (5.0, 0.0))]
     #[case::more_time(20, None, (20.0, 0.0))]
     #[case::with_surveys(5, Some(3 * SECOND), (2.5, 2.5))]
-    fn endless_demand_gets_the_share(
+    fn continuous_reads_use_exactly_the_configured_share(
         #[case] percent: u32,
         #[case] survey: Option<Duration>,
         #[case] shares: (f64, f64),
@@ -224,7 +225,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn polls_of_a_silent_broker_dont_wait_for_each_other() {
+    async fn polls_of_an_unresponsive_broker_run_in_parallel() {
         let budget = Arc::new(BrokerBudget::new(5, 60 * SECOND));
         let first = budget.request_turn().await.unwrap();
         let (mut second, third) = (budget.request_turn(), budget.request_turn());

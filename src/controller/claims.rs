@@ -1,7 +1,7 @@
-//! Claims of pipelines on queues, so that two pipelines never manage the same one.
+//! Claims of pipelines on queues, so that two pipelines never manage the same queue.
 //!
-//! A marker on the broker decides once there is one. Before, among claims on an
-//! unowned name, the older resource wins, then the smaller UID.
+//! An ownership marker on the broker takes precedence. For a queue without one, the older resource wins, then the
+//! smaller UID.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -34,7 +34,7 @@ struct Claimed {
 }
 
 impl QueueClaims {
-    /// Replaces what a pipeline claims.
+    /// Replaces a pipeline's claims.
     pub(crate) fn set(
         &self,
         claim: &QueueClaim,
@@ -59,13 +59,13 @@ impl QueueClaims {
         index.by_uid.insert(claim.uid.clone(), Claimed { claim, place, queues });
     }
 
-    /// Forgets a pipeline that is gone.
+    /// Removes the claims of a deleted pipeline.
     pub(crate) fn remove(&self, uid: &str) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).drop_claims(uid);
     }
 
-    /// The names that a pipeline claims, does not have yet, and that an older
-    /// claim takes; with whose it is.
+    /// The queues that a pipeline claims, does not own yet, and loses to an older claim, each with the winning
+    /// pipeline.
     pub(crate) fn contested(&self, uid: &str, inventory: &Inventory) -> BTreeMap<ObjectKey, String> {
         let index = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(claimed) = index.by_uid.get(uid) else { return BTreeMap::new() };
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn the_older_claim_wins_until_the_other_has_the_queue() {
+    fn older_claim_wins_unless_the_newer_pipeline_owns_the_queue() {
         let claims = QueueClaims::default();
         let queue = || ["orders".to_owned()];
         claims.set(&claim(2, "b"), "broker", "/", queue());

@@ -1,9 +1,8 @@
 //! Triggers the pipelines of a RabbitmqCluster when one of its relevant fields changes.
 //!
-//! Only [`ClusterFacts`] are compared; conditions and other fields that the cluster operator
-//! writes trigger nothing. The watch is only a trigger: a cluster is read again before anything is
-//! written. If the kind or the right to watch it is missing, pipelines are reconciled after their
-//! wait, and the watch starts automatically once it can.
+//! Only [`ClusterFacts`] are compared; conditions and other fields that the cluster operator writes trigger nothing.
+//! The watch is only a trigger: a cluster is read again before anything is written. If the CRD or the permission to
+//! watch is missing, pipelines check their cluster at each poll, and the watch starts automatically once it can.
 
 use std::collections::BTreeSet;
 use std::pin::pin;
@@ -35,11 +34,11 @@ pub(crate) struct ClusterWatch {
     pub(crate) triggers: mpsc::Sender<PipelineName>,
 }
 
-/// The wait before the watch is tried again; it doubles up to the longest.
+/// The delay before the watch is retried; it doubles up to `LONGEST`.
 const FIRST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(30);
 
-/// Watches all clusters until the shutdown, or those of some namespaces where it may see no others.
+/// Watches all clusters until the shutdown. Without cluster-wide permission it watches only `namespaces`.
 pub(crate) async fn run(
     client: Client,
     namespaces: &[String],
@@ -60,14 +59,14 @@ pub(crate) async fn run(
     }
 }
 
-/// Whether the clusters of all namespaces may not be listed.
+/// Whether listing the clusters of all namespaces is forbidden.
 async fn is_forbidden(client: &Client) -> bool {
     let api: Api<DynamicObject> = Api::all_with(client.clone(), &facts::resource());
     let asked = api.list_metadata(&ListParams::default().limit(1)).await;
     matches!(asked, Err(kube::Error::Api(status)) if status.code == 403)
 }
 
-/// Watches the clusters of a namespace, or all.
+/// Watches the clusters of one namespace, or of all namespaces.
 async fn watch(client: &Client, namespace: Option<String>, wake: &ClusterWatch) {
     let api: Api<DynamicObject> = match &namespace {
         None => Api::all_with(client.clone(), &facts::resource()),
@@ -81,8 +80,7 @@ async fn watch(client: &Client, namespace: Option<String>, wake: &ClusterWatch) 
     }
 }
 
-/// Waits until the kind is served and may be listed. A watch would find that out as well, and warn
-/// about it each time.
+/// Waits until the kind is served and may be listed. A watch would log a warning at each attempt.
 async fn possible(api: &Api<DynamicObject>) {
     let (mut wait, mut is_told) = (FIRST, false);
     loop {
@@ -104,7 +102,7 @@ async fn possible(api: &Api<DynamicObject>) {
     }
 }
 
-/// Passes on what is watched, until the kind is gone or may no longer be watched.
+/// Handles watch events until the CRD or the permission to watch is removed.
 async fn follow(
     events: impl Stream<Item = Result<Event<DynamicObject>, watcher::Error>>,
     namespace: Option<&str>,
@@ -125,7 +123,7 @@ async fn follow(
     }
 }
 
-/// Whether a watch fails because the kind or the right is missing.
+/// Whether a watch fails because the CRD or the permission is missing.
 fn is_impossible(error: &watcher::Error) -> bool {
     use watcher::Error::{InitialListFailed, WatchError, WatchFailed, WatchStartFailed};
     let code = match error {
@@ -139,7 +137,7 @@ fn is_impossible(error: &watcher::Error) -> bool {
 }
 
 impl ClusterWatch {
-    /// The clusters that a watch event changes. `listed` is what a list has returned so far.
+    /// The clusters that a watch event changes. `listed` collects the clusters of the current list request.
     fn changed_clusters(
         &self,
         event: Event<DynamicObject>,

@@ -21,13 +21,13 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 const RECHECK: Duration = Duration::from_secs(1);
 
-/// How many missing fields a message names.
+/// The maximum number of missing fields that a message names.
 const NAMED: usize = 5;
 
 /// Waits up to half a minute for the CRDs of this version, or of a later one.
 ///
 /// # Errors
-/// Where the API server still serves none, or older ones, or can't be asked.
+/// If the CRDs are still missing or outdated, or the API server can't be reached.
 pub async fn check(client: &Client) -> Result<(), ControllerError> {
     let end = Instant::now() + PATIENCE;
     let mut is_logged = false;
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_older_definition_lacks_is_named() {
+    fn fields_missing_from_an_older_crd_are_listed() {
         let text = json!({"type": "string"});
         let old = json!({"queue": text, "tiers": {"items": {"properties": {"delay": text}}}});
         let new = json!({
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_is_found_by_what_it_is() {
+    fn schema_is_found_by_group_and_kind() {
         let of = |group: &str, kind: &str| json!({"x-kubernetes-group-version-kind": [{"group": group, "kind": kind}]});
         let document = json!({"components": {"schemas": {
             "a": of("", "RetryPipeline"), "b": of(GROUP, "RetryPipelineList"), "c": of(GROUP, "RetryPipeline"),
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn only_who_may_not_ask_works_without_an_answer() {
+    fn crd_check_is_skipped_only_if_it_is_forbidden() {
         let answer = |code: u16| {
             let status = Status { code, ..Status::default() };
             unanswered(kube::Error::Api(Box::new(status)), "the CRDs")

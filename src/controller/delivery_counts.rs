@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 
 use crate::api::RetryPipeline;
 
-/// After this time one read checks whether the message with that count has left the queue.
+/// The time after which one read checks whether the message with the highest count has left the queue.
 const RETENTION: Duration = Duration::from_secs(7 * 24 * 3_600);
 
-/// By the pipeline's UID.
+/// The highest count and its time, by the pipeline's UID.
 type CountsByPipeline = HashMap<Option<String>, (i64, Instant)>;
 
 #[derive(Debug, Default)]

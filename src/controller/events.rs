@@ -1,8 +1,7 @@
-//! Kubernetes Events: one per transition or finding, never one per pass.
+//! Kubernetes events: one per transition or finding, never one per reconciliation.
 //!
-//! They are written directly and not through kube's recorder, which merges events
-//! that differ in their text alone and keeps the first one's: each drift finding
-//! must show its own object.
+//! They are written directly. kube's recorder merges events that differ only in their message and keeps the first
+//! message, but each drift finding must name its own object.
 
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
@@ -14,7 +13,7 @@ use tokio::sync::Semaphore;
 use super::api_server::written;
 use crate::api::conditions::cut;
 
-/// The longest note that the API server takes.
+/// The maximum length of a note that the API server accepts.
 const MAX_NOTE: usize = 1_000;
 
 /// Only one event is written at a time, so that events of some resources don't delay the status of others.
@@ -30,7 +29,6 @@ pub(crate) enum EventKind {
     Warning,
 }
 
-/// Writes events.
 pub(crate) struct EventPublisher {
     client: Client,
     instance: String,

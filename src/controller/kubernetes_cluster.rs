@@ -1,4 +1,4 @@
-//! The Kubernetes cluster that the operator works in.
+//! The identity and addresses of the Kubernetes cluster in which the operator runs.
 
 use std::net::IpAddr;
 
@@ -17,7 +17,7 @@ pub(super) async fn id(client: &Client) -> Result<String, ControllerError> {
     Ok(system.uid().unwrap_or_default())
 }
 
-/// Where the API server is, so that no Secret can point us at it.
+/// The API server's addresses, which no Secret may use as a broker's address.
 pub(crate) async fn api_server_addresses(client: &Client) -> Vec<IpAddr> {
     let services: Api<Service> = Api::namespaced(client.clone(), "default");
     let Ok(Some(service)) = services.get_opt("kubernetes").await else { return Vec::new() };

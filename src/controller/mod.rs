@@ -67,12 +67,11 @@ pub use replay_settings::{AuditStream, ReplaySettings, WorkerMode};
 pub use settings::OperatorSettings;
 pub(crate) use settings::{BROKER_TIME_PERCENT, PROOF_INTERVAL};
 
-/// A pipeline as it is watched: one that can't be read does not stop the others.
+/// A pipeline as the watch delivers it. One that can't be decoded does not stop the others.
 type GuardedPipeline = DeserializeGuard<SharedPipeline>;
 
-/// How many pipelines may be reconciled at the same time. Most of them only wait for their vhost worker, which writes
-/// the policies of all of them before it declares a queue. Each of them takes memory
-/// meanwhile.
+/// The maximum number of concurrent reconciliations of pipelines. Most of them only wait for their vhost worker, which
+/// writes the policies of all of them before it declares a queue. Each one uses memory while it waits.
 const CONCURRENCY: u16 = 1_024;
 
 /// The name of this controller in metrics.
@@ -81,16 +80,16 @@ const KIND: &str = "retrypipeline";
 /// Handles shared by every controller of this process.
 #[derive(Clone)]
 pub struct OperatorProcess {
-    /// To the API server.
+    /// The client for the API server.
     pub client: Client,
-    /// For how long this process may write.
+    /// The leadership term, during which this process may write.
     pub term: Term,
-    /// Its numbers.
+    /// The metrics of this process.
     pub metrics: Metrics,
 }
 
 impl OperatorProcess {
-    /// The only one there is.
+    /// A process without leader election.
     #[must_use]
     pub fn alone(client: Client) -> Self {
         Self { client, term: Term::unlimited(), metrics: Metrics::default() }
@@ -125,12 +124,12 @@ pub(crate) struct Context {
 /// Why the operator can't start or continue.
 #[derive(Debug, thiserror::Error)]
 pub enum ControllerError {
-    /// The API server does not answer as it should.
+    /// A request to the API server failed.
     #[error("can't read {what}")]
     Kubernetes {
-        /// What was asked for.
+        /// The requested resource.
         what: &'static str,
-        /// What went wrong.
+        /// The client's error.
         #[source]
         source: kube::Error,
     },
@@ -143,7 +142,7 @@ pub enum ControllerError {
          CRDs of this version first: the files in crds/, or the chart with crds.enabled=true"
     )]
     Outdated {
-        /// Some of the fields that they lack.
+        /// Some of the fields that the CRDs lack.
         lacking: String,
     },
 }
@@ -151,9 +150,9 @@ pub enum ControllerError {
 /// How an operator has stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ShutdownResult {
-    /// Everything under way was finished.
+    /// All running reconciliations have finished.
     Complete,
-    /// Something took too long, and the next start continues it.
+    /// The shutdown deadline has passed. The next start continues the unfinished work.
     Interrupted,
 }
 
@@ -162,7 +161,7 @@ pub enum ShutdownResult {
 ///
 /// # Errors
 ///
-/// Where the API server can't be asked who it is, or does not serve the resources.
+/// If the cluster's id can't be read, or the API server does not serve the resources.
 pub async fn run(
     process: OperatorProcess,
     settings: OperatorSettings,
@@ -250,7 +249,7 @@ fn listeners(broker_events: Arc<BrokerEvents>, guard: AddressGuard, context: &Co
     }
 }
 
-/// At the shutdown, has the workers of this process leave nothing unacknowledged.
+/// Stops the plans and workers of this process at the shutdown, so that no message stays unacknowledged.
 async fn finish_replays(shutdown: &CancellationToken, context: &Context) {
     shutdown.cancelled().await;
     context.replays.finish().await;
@@ -373,8 +372,8 @@ fn is_referred_to(key: &rabbitmq_cluster::ClusterName, store: &Store<GuardedPipe
     store.state().iter().any(|object| object.0.as_ref().is_ok_and(|pipeline| refers(pipeline)))
 }
 
-/// How long the operator continues with what is under way once it is to stop. Less
-/// than the 30 seconds after which Kubernetes kills a pod.
+/// The time that running reconciliations get to finish at the shutdown. Less than the 30 seconds after which Kubernetes
+/// kills a pod.
 const STOP_WITHIN: Duration = Duration::from_secs(20);
 
 async fn wait_for_deadline(shutdown: &CancellationToken) {

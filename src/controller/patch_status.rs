@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 
 use super::api_server::{WriteError, written};
 
-/// The steps from one status to another, by top-level keys; the keys in `others` are not changed.
+/// The JSON patch operations from one status to another, by top-level keys; the keys in `others` are not changed.
 pub(super) fn steps(before: &impl Serialize, after: &impl Serialize, others: &[&str]) -> Vec<Value> {
     let (before, after) = (as_map(before), as_map(after));
     let ours = |key: &&String| !others.contains(&key.as_str());
@@ -28,12 +28,12 @@ pub(super) fn set(key: &str, value: &Value) -> Value {
     json!({"op": "add", "path": format!("/status/{key}"), "value": value})
 }
 
-/// Carries out the steps of a JSON patch below the status of this resource and of no other.
-/// `seen` is whether the resource was seen with a status; where it was not, `exists` is a
-/// guess whether it has one by now.
+/// Applies JSON patch operations to the status of the resource with this UID. `seen` is whether the resource was seen
+/// with a status; if it was not, `exists` is a guess whether it has one by now.
 ///
 /// # Errors
-/// [`WriteError::Conflict`] where another resource has the name by now.
+///
+/// [`WriteError::Conflict`] if the resource was recreated under the same name.
 pub(super) async fn patch_status<K>(
     client: &Client,
     object: &K,
@@ -55,8 +55,8 @@ where
     K: Resource<Scope = NamespaceResourceScope, DynamicType = ()> + Clone + DeserializeOwned + Debug,
 {
     let test = |path: &str, value: Value| json!({"op": "test", "path": path, "value": value});
-    // So that a recreated resource never gets the old one's status. In a merge patch of a
-    // status the API server passes over the UID.
+    // The test keeps a recreated resource from getting the old one's status. In a merge patch of a status, the API
+    // server ignores the UID.
     let mut patch = vec![test("/metadata/uid", json!(object.meta().uid))];
     if !exists {
         patch.extend([test("/status", Value::Null), json!({"op": "add", "path": "/status", "value": {}})]);

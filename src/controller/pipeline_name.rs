@@ -18,7 +18,7 @@ impl PipelineName {
         Self { namespace: object.namespace().unwrap_or_default(), name: object.name_any() }
     }
 
-    /// The pipeline in a store.
+    /// The pipeline's key in a store.
     pub(crate) fn reference(&self) -> ObjectRef<GuardedPipeline> {
         ObjectRef::new(&self.name).within(&self.namespace)
     }

@@ -14,17 +14,17 @@ use crate::topology::validate::Pipeline;
 pub(crate) struct QueueNumbers {
     pub(crate) name: String,
     pub(crate) role: QueuePurpose,
-    /// Of a retry queue.
+    /// The delay of a retry queue.
     pub(crate) delay: Option<Duration>,
     pub(crate) max_length: Option<i64>,
     pub(crate) totals: Totals,
-    /// Dead letters on their way out.
+    /// Dead letters that the queue has not handed to the next queue yet.
     pub(crate) dead_lettering: i64,
     /// `None` if the broker does not report it.
     pub(crate) consumers: Option<u64>,
     /// Deliveries to consumers; `None` without statistics.
     pub(crate) deliveries: Option<i64>,
-    /// The first of the latest reads in a row that have all found messages.
+    /// The time since which every read has found messages.
     pub(crate) filled: Option<SystemTime>,
 }
 
@@ -37,7 +37,7 @@ impl QueueMetrics {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes over what a read has shown of a pipeline's queues.
+    /// Records the figures of a pipeline's queues from one read.
     pub(crate) fn record(
         &self,
         pipeline: &Pipeline,
@@ -70,7 +70,6 @@ impl QueueMetrics {
         all.insert(pipeline.identity.uid.clone(), numbers);
     }
 
-    /// Forgets a pipeline.
     pub(crate) fn forget(&self, uid: &str) {
         self.lock().remove(uid);
     }

@@ -1,4 +1,4 @@
-//! How replays are run.
+//! The operator's settings for replays.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ pub enum WorkerMode {
     InProcess,
 }
 
-/// Where the durable audit trail is.
+/// The location of the audit stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuditStream {
     /// The vhost of the stream `redrive.audit`; it must exist.
@@ -24,7 +24,7 @@ pub struct AuditStream {
     pub secret: String,
 }
 
-/// How replays are run.
+/// The operator's settings for replays.
 #[derive(Clone, Debug)]
 pub struct ReplaySettings {
     /// Where workers run.
@@ -39,7 +39,7 @@ pub struct ReplaySettings {
     pub memory: u32,
     /// Whether workers use the node's network.
     pub host_network: bool,
-    /// What is merged into the pods of workers.
+    /// The template that is merged into the pods of workers.
     pub pod_template: WorkerPodTemplate,
     /// The durable audit trail.
     pub audit: Option<AuditStream>,
@@ -48,7 +48,7 @@ pub struct ReplaySettings {
     pub print_records: bool,
     /// Whether an approval counts although no admission policy verifies the approver.
     pub allow_unverified_approval: bool,
-    /// How long an approval counts.
+    /// The time after which an approval expires.
     pub approval_lasts: Duration,
     /// How long a new replay waits for a pipeline that is missing, suspended or not Ready.
     pub patience: Duration,

@@ -1,7 +1,7 @@
 //! Connection Secrets, read by name and never listed or watched.
 //!
-//! A Secret is read once per poll, however many pipelines share it, once more where a
-//! connection fails, and before the first write of a pipeline: it may have changed a moment ago.
+//! A Secret is read once per poll, however many pipelines share it. It is read again after a connection failure, and
+//! before the first write of a pipeline, because it may just have changed.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,18 +23,18 @@ pub(crate) enum SecretError {
     /// A key is missing or malformed.
     #[error("the Secret {name:?} can't be used: {source}")]
     Invalid {
-        /// Its name.
+        /// The Secret's name.
         name: String,
-        /// Which key, and what to write.
+        /// The invalid key and the expected value.
         source: EndpointError,
     },
-    /// The operator lacks the right.
+    /// The operator lacks the permission to read the Secret.
     #[error("the operator may not read the Secret {0:?}: bind the role redrive-operator to its account")]
     Forbidden(String),
-    /// The API server fails.
+    /// The request to the API server failed.
     #[error("the Secret {name:?} can't be read")]
     Unreadable {
-        /// Its name.
+        /// The Secret's name.
         name: String,
         /// The API server's error.
         #[source]
@@ -51,15 +51,14 @@ struct Cached {
     read: Instant,
 }
 
-/// Reads and remembers endpoints.
+/// A cache of the endpoints in connection Secrets.
 pub(crate) struct Secrets {
     client: Client,
     fresh_for: Duration,
     cache: Mutex<HashMap<SecretKey, Cached>>,
     /// The last endpoint of each name, for pipelines that are deleted after their Secret.
     last: Mutex<HashMap<SecretKey, Arc<Endpoint>>>,
-    /// One reading at a time for each name, so that a thousand pipelines at the
-    /// start cause one request.
+    /// A lock for each Secret, so that a thousand pipelines at startup cause one request.
     reading: Mutex<HashMap<SecretKey, Arc<tokio::sync::Mutex<()>>>>,
 }
 
@@ -68,8 +67,7 @@ impl Secrets {
         Self { client, fresh_for, cache: Mutex::default(), last: Mutex::default(), reading: Mutex::default() }
     }
 
-    /// The endpoint of a Secret, at most half a poll interval old. Failures are not
-    /// remembered.
+    /// The endpoint of a Secret, at most half a poll interval old. Failures are not cached.
     pub(crate) async fn endpoint(&self, key: &SecretKey) -> Result<Arc<Endpoint>, SecretError> {
         let is_fresh = |read: Instant| read.elapsed() < self.fresh_for;
         match self.cached(key, is_fresh) {
@@ -78,7 +76,7 @@ impl Secrets {
         }
     }
 
-    /// The endpoint of a Secret as it is at present. Callers that wait for their turn share a read.
+    /// The endpoint from a read that started after this call. Concurrent callers share one read.
     pub(crate) async fn current_endpoint(&self, key: &SecretKey) -> Result<Arc<Endpoint>, SecretError> {
         let asked = Instant::now();
         self.read_in_turn(key, |read| read >= asked).await

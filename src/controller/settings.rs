@@ -23,7 +23,7 @@ pub struct OperatorSettings {
     /// Whether a namespace that may refer to a RabbitmqCluster may use all of it, whatever its
     /// owner grants.
     pub cluster_wide_rights: bool,
-    /// How often a vhost is compared with what its pipelines want.
+    /// The interval at which a vhost is compared with the specs of its pipelines.
     pub poll_interval: Duration,
     /// The share of each broker's time that polls and surveys may take; 100 is no limit.
     pub broker_time_percent: u32,
@@ -32,8 +32,8 @@ pub struct OperatorSettings {
     pub proof_interval: Duration,
     /// How long a deletion waits for a broker or Secret that can't be reached.
     pub release_after: Duration,
-    /// How long dead letters may be held in a queue, none of them leaving, before that is a
-    /// finding.
+    /// The time for which a queue may hold pending dead letters, without any leaving, before they are reported as
+    /// stuck.
     pub stuck_after: Duration,
     /// The minimum time between two surveys of a DLQ; zero switches all surveys off.
     pub survey_interval: Duration,

@@ -9,13 +9,13 @@ const STATISTICS_DELAY: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug)]
 struct SurveyTime {
-    /// `None` while it runs.
+    /// `None` while the survey runs.
     ended: Option<Instant>,
     /// The time until the next survey.
     pause: Duration,
 }
 
-/// By the pipeline's UID.
+/// The last survey of each pipeline, by UID.
 #[derive(Debug, Default)]
 pub(crate) struct SurveyTimes(Mutex<HashMap<String, SurveyTime>>);
 

@@ -14,8 +14,8 @@ use kube::runtime::watcher::{self, Event, watcher};
 use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 
-/// The namespaces whose objects the operator has listed once. One without the permission to watch it is missing, so that
-/// its objects are unknown.
+/// The namespaces whose objects the operator has listed at least once. A namespace that may not be watched is missing,
+/// so its objects count as unknown.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ListedNamespaces(Arc<Mutex<BTreeSet<String>>>);
 
@@ -29,7 +29,7 @@ impl ListedNamespaces {
     }
 }
 
-/// Where a kind is watched: one API for each namespace, or one for all where none is named.
+/// The APIs to watch: one for each namespace, or one for all namespaces if none is named.
 pub(super) fn apis<K>(client: &Client, namespaces: &[String]) -> Vec<Api<K>>
 where
     K: Resource<Scope = NamespaceResourceScope, DynamicType: Default>,
@@ -40,8 +40,8 @@ where
     namespaces.iter().map(|namespace| Api::namespaced(client.clone(), namespace)).collect()
 }
 
-/// Watches all of these, each with a backoff of its own. `store` is what the stream fills, and `listed` gets the
-/// namespaces.
+/// Watches these APIs, each with its own backoff. `store` is the store that the stream fills, and `listed` receives the
+/// listed namespaces.
 pub(super) fn watch<K>(
     mut apis: Vec<Api<K>>,
     store: Store<K>,
@@ -93,25 +93,25 @@ where
 /// Namespace and name.
 type ObjectName = (String, String);
 
-/// Makes the events of several watches those of one.
+/// Merges the events of several watches into those of one watch.
 ///
-/// A store that restarts its list forgets everything. So only the first lists become the list of
-/// the store, which is complete once every watch has had one, or has failed: a namespace that may not be
-/// watched delays no other. A later list turns into changes.
+/// A new list replaces the whole content of a store. So only the first list of each watch becomes part of the store's
+/// list, which is complete once every watch has listed or failed: a namespace that may not be watched delays no other.
+/// A later list is converted into `Apply` and `Delete` events.
 struct MergedWatch<K> {
     watches: Vec<WatchedNamespace>,
     is_listed: bool,
-    /// What was deleted while the list was not complete.
+    /// The objects that were deleted before the first list was complete.
     deleted: Vec<K>,
 }
 
 #[derive(Clone, Default)]
 struct WatchedNamespace {
-    /// What there is.
+    /// The existing objects.
     known: BTreeSet<ObjectName>,
-    /// What the list under way has shown so far.
+    /// The objects that the current list has returned so far.
     listed: BTreeSet<ObjectName>,
-    /// Whether it was listed once, or failed to be.
+    /// Whether the first list has completed or failed.
     is_over: bool,
 }
 
@@ -120,7 +120,7 @@ impl<K: ResourceExt + Clone> MergedWatch<K> {
         Self { watches: vec![WatchedNamespace::default(); watches], is_listed: false, deleted: Vec::new() }
     }
 
-    /// What an event of one watch is for all; `find` looks up what the store holds.
+    /// Converts an event of one watch into events of the merged watch. `find` looks up an object in the store.
     fn take(
         &mut self,
         number: usize,
@@ -160,7 +160,7 @@ impl<K: ResourceExt + Clone> MergedWatch<K> {
         }
     }
 
-    /// A watch that has had its list, or its first failure.
+    /// Records that a watch has completed a list or has failed. Emits `InitDone` once all watches have.
     fn failed(&mut self, number: usize) -> Vec<Event<K>> {
         self.watches[number].is_over = true;
         if self.is_listed || !self.watches.iter().all(|watched| watched.is_over) {
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_list_of_one_namespace_forgets_nothing_of_another() {
+    fn relist_of_one_namespace_keeps_the_objects_of_another() {
         let mut filled = FilledStore::new();
         filled.list(0, "a", &["one", "two"]).list(1, "b", &["three"]);
         filled.list(0, "a", &["two", "four"]);
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changes_before_all_were_listed_is_not_lost() {
+    fn changes_during_the_first_list_are_kept() {
         let mut filled = FilledStore::new();
         filled.list(0, "a", &["one", "two"]);
         filled.take(0, Event::Apply(object("a", "three"))).take(0, Event::Delete(object("a", "one")));
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_namespace_that_may_not_be_watched_holds_up_nobody() {
+    fn failed_watch_of_one_namespace_delays_no_other() {
         let mut filled = FilledStore::new();
         filled.list(0, "a", &["one"]);
         for event in filled.merge.failed(1) {

@@ -1,4 +1,4 @@
-//! Answers to probes and scrapes.
+//! HTTP endpoints for probes and scrapes.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use super::metrics::{Metrics, MetricsFormat};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum ProcessStage {
-    /// The API server has not answered yet, or not as it should.
+    /// The API server has not answered successfully yet.
     Starting,
     /// Standby: this process takes over if the leader ends.
     Follows,

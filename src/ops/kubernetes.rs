@@ -1,4 +1,4 @@
-//! Clients of the API server with a time limit. The operator's writes only during its process's term, and counts its
+//! Clients of the API server with timeouts. The operator's client writes only during the leader's term, and counts its
 //! requests.
 
 use std::future::poll_fn;
@@ -26,8 +26,8 @@ pub async fn infer_config() -> Result<Config, InferConfigError> {
     Config::infer().await.map(apply_no_proxy)
 }
 
-/// Drops the proxy of `HTTPS_PROXY` where `NO_PROXY` names the API server: kube 5.0 searches that list for the
-/// proxy's own name. A proxy of the kubeconfig is kept.
+/// Drops the proxy from `HTTPS_PROXY` if `NO_PROXY` names the API server: kube 5.0 searches that list for the proxy's
+/// own name. A proxy from the kubeconfig is kept.
 #[must_use]
 pub fn apply_no_proxy(mut config: Config) -> Config {
     let variable = |name| std::env::var(name).ok().filter(|text| !text.is_empty());
@@ -35,18 +35,18 @@ pub fn apply_no_proxy(mut config: Config) -> Config {
     if config.proxy_url != text.parse().ok() {
         return config;
     }
-    // Many write no scheme.
+    // The variable often has no scheme.
     let with_scheme = if text.contains("://") { text } else { format!("http://{text}") };
     let is_needed = Matcher::from_env().intercept(&config.cluster_url).is_some();
     config.proxy_url = with_scheme.parse().ok().filter(|_| is_needed);
     config
 }
 
-/// How long the API server may be silent, before its response and within it. kube alone retries a call for minutes,
-/// and has no read timeout.
+/// The timeout for the API server's response, and for each part of its body. By default kube retries a call for
+/// minutes, and has no read timeout.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The same within a watch, which the API server ends after at most 295 seconds.
+/// The read timeout within a watch, which the API server ends after at most 295 seconds.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(330);
 
 /// The API server did not answer.
@@ -54,7 +54,7 @@ const WATCH_TIMEOUT: Duration = Duration::from_secs(330);
 #[error("the API server did not answer within {ANSWER_TIMEOUT:?}")]
 pub struct AnswerTimeout;
 
-/// Another process may have taken over, so nothing is written any more.
+/// The error of a write after the leader's term, when another process may have taken over.
 #[derive(Debug, thiserror::Error)]
 #[error("this process is no longer the leader, so it writes nothing")]
 pub struct TermOver;
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_call_that_would_be_repeated_after_the_term_is_not() {
+    async fn call_is_not_retried_after_the_term() {
         let term = Term::until(Instant::now() + Duration::from_millis(50));
         let mut repeated = false;
         let call = async {

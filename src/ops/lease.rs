@@ -1,10 +1,9 @@
 //! Leader election: of several processes, the one that holds a Lease is the leader.
 //!
-//! Guarantees: a Lease is taken and renewed by an update of the version that was read, so of two
-//! only one wins. It counts as free once this process has seen no renewal for [`FREE_AFTER`]: clocks of
-//! other machines are not used. The holder's own [`Term`] ends 4 seconds before that,
-//! counted from when its last renewal was sent. Calls of the API server have a time limit; if it does
-//! not answer, the term ends.
+//! Guarantees: a Lease is taken and renewed by an update of the version that was read, so only one of two concurrent
+//! updates succeeds. It counts as free once this process has seen no renewal for [`FREE_AFTER`]: clocks of other
+//! machines are not used. The holder's own [`Term`] ends 4 seconds before that, counted from when its last renewal was
+//! sent. Calls of the API server have a time limit; if it does not answer, the term ends.
 //!
 //! Limits: a machine that is stopped together with its clock, such as a paused virtual machine, does
 //! not notice the delay. If the Lease of a leader is deleted, a process that starts then leads as well,
@@ -55,7 +54,7 @@ struct ObservedLease {
 }
 
 impl Candidate {
-    /// For the Lease of this name. `identity` must be of this process alone.
+    /// Creates a candidate for the Lease of this name. `identity` must be unique to this process.
     #[must_use]
     pub fn new(client: Client, namespace: &str, name: &str, identity: String) -> Self {
         Self { api: Api::namespaced(client, namespace), name: name.to_owned(), identity }
@@ -63,7 +62,7 @@ impl Candidate {
 
     /// Waits until this process leads. `asked` is called once the API server has answered.
     pub async fn elected(&self, asked: impl Fn()) -> Leader<'_> {
-        // Of another holder, what stood there and since when.
+        // The Lease of another holder, and since when it has been unchanged.
         let mut watched: Option<(ObservedLease, Instant)> = None;
         loop {
             let sent = Instant::now();
@@ -104,7 +103,7 @@ impl Candidate {
         self.write(&seen, Some(&self.identity)).await.map(AcquireAttempt::Taken)
     }
 
-    /// Writes over what was seen, and over nothing else.
+    /// Writes the Lease, unless it has changed since `seen` was read.
     async fn write(&self, seen: &ObservedLease, holder: Option<&str>) -> Result<ObservedLease, String> {
         let now = MicroTime(Timestamp::now());
         let begins = holder.is_some() && seen.holder.as_deref() != holder;
@@ -119,7 +118,7 @@ impl Candidate {
             lease_duration_seconds: i32::try_from(LASTS.as_secs()).ok(),
             acquire_time: if begins { Some(now.clone()) } else { seen.acquired.clone() },
             renew_time: Some(now),
-            // Counts those that followed another, and so not the very first.
+            // The first holder does not count as a transition.
             lease_transitions: Some(seen.transitions + i32::from(begins && seen.version.is_some())),
             ..LeaseSpec::default()
         };
@@ -159,7 +158,7 @@ pub struct Leader<'a> {
 }
 
 impl Leader<'_> {
-    /// For how long this process may write.
+    /// The term during which this process may write.
     #[must_use]
     pub fn term(&self) -> Term {
         self.term.clone()

@@ -1,8 +1,8 @@
 //! Metrics for Prometheus: the registry of all layers, the text formats, and the metrics of the
 //! process itself. docs/reference/metrics.md lists all.
 //!
-//! Guarantees: no label holds anything of a message. Metrics of a resource are computed at each scrape, so
-//! that they disappear with the resource.
+//! Guarantees: no label contains data from a message. Metrics of a resource are computed at each scrape, so that they
+//! disappear with the resource.
 
 use std::fmt;
 use std::sync::{Arc, PoisonError, RwLock};
@@ -51,7 +51,7 @@ impl Default for Metrics {
     }
 }
 
-/// How numbers are written out.
+/// The text format of a scrape.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetricsFormat {
     /// OpenMetrics 1.0.
@@ -61,7 +61,7 @@ pub enum MetricsFormat {
 }
 
 impl MetricsFormat {
-    /// What answers a request with this `Accept`.
+    /// The format for a request with this `Accept` header.
     #[must_use]
     pub fn asked(accept: Option<&str>) -> Self {
         match accept {
@@ -81,7 +81,7 @@ impl MetricsFormat {
 }
 
 impl Metrics {
-    /// Adds the numbers of a layer.
+    /// Registers the metrics of a layer.
     pub fn register(&self, add: impl FnOnce(&mut Registry)) {
         add(&mut self.registry.write().unwrap_or_else(PoisonError::into_inner));
     }
@@ -91,10 +91,10 @@ impl Metrics {
         self.leads.get_or_create(&[("name", lease.to_owned())]).set(leads.into());
     }
 
-    /// All numbers as they are now.
+    /// Encodes the current values of all metrics.
     ///
     /// # Errors
-    /// Where a collector fails, which none does.
+    /// If a collector fails, which no current collector does.
     pub fn written(&self, format: MetricsFormat) -> Result<String, fmt::Error> {
         let registry = self.registry.read().unwrap_or_else(PoisonError::into_inner);
         let mut out = String::new();
@@ -121,7 +121,7 @@ impl Calls {
 /// The kind that is reconciled, as controller-runtime labels it.
 type ControllerLabel = [(&'static str, &'static str); 1];
 
-/// Reconciliations under the names of controller-runtime, so that its dashboards fit.
+/// Metrics of reconciliations, with the names of controller-runtime so that its dashboards work.
 #[derive(Clone, Debug)]
 pub struct Reconciles {
     total: Family<[(&'static str, &'static str); 2], Counter>,
@@ -143,7 +143,7 @@ impl Default for Reconciles {
     }
 }
 
-/// From a reconciliation that changes nothing to a deletion that waits for empty queues.
+/// Buckets in seconds: from a reconciliation that changes nothing to a deletion that waits for empty queues.
 const SECONDS: [f64; 12] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 5.0, 10.0, 30.0, 60.0];
 
 /// How a reconciliation ended.
@@ -174,11 +174,11 @@ impl Reconciles {
     /// Records the concurrency limit.
     pub(crate) fn limit(&self, kind: &'static str, most: u16) {
         self.most.get_or_create(&[("controller", kind)]).set(most.into());
-        // A counter that begins with its first error has no increase then.
+        // Creates the series at 0: a counter that first appears with its first error shows no increase.
         drop(self.errors.get_or_create(&[("controller", kind)]));
     }
 
-    /// Counts one; `ended` derives the outcome from its result.
+    /// Runs and measures one reconciliation; `ended` derives the outcome from its result.
     pub(crate) async fn count<T>(
         &self,
         kind: &'static str,
@@ -205,7 +205,7 @@ impl Reconciles {
     }
 }
 
-/// Counts down also where what is under way is dropped.
+/// Decrements the gauge on drop, even if the reconciliation is cancelled.
 struct RunningReconciles(Gauge);
 
 impl RunningReconciles {
@@ -221,7 +221,7 @@ impl Drop for RunningReconciles {
     }
 }
 
-/// Writes a family of numbers that are known at the moment of a scrape only.
+/// Encodes a metric family whose values are computed at each scrape.
 pub(crate) fn family<L: EncodeLabelSet>(
     encoder: &mut DescriptorEncoder,
     kind: MetricType,

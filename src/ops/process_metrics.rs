@@ -8,7 +8,7 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 
-/// The process as the system sees it, under the names of Prometheus' own clients.
+/// The operating system's metrics of this process, with the names of Prometheus' own clients.
 #[derive(Debug)]
 pub(super) struct ProcessMetrics;
 
@@ -21,7 +21,7 @@ impl Collector for ProcessMetrics {
             let booted = procfs::boot_time_secs()? as f64;
             Ok((stat.rss_bytes().get(), stat.utime + stat.stime, booted + began, process.fd_count()?))
         };
-        // Not there where /proc is not.
+        // Without /proc, these metrics are omitted.
         let Ok((resident, ticks, began, descriptors)) = read() else { return Ok(()) };
         let cpu = ticks as f64 / procfs::ticks_per_second() as f64;
         one(&mut encoder, "process_cpu_seconds", "CPU time of the process", &ConstCounter::new(cpu))?;
@@ -32,7 +32,7 @@ impl Collector for ProcessMetrics {
     }
 }
 
-/// Writes one number without labels.
+/// Encodes one metric without labels.
 fn one(encoder: &mut DescriptorEncoder, name: &str, help: &str, metric: &impl EncodeMetric) -> fmt::Result {
     metric.encode(encoder.encode_descriptor(name, help, None, metric.metric_type())?)
 }

@@ -1,13 +1,12 @@
-//! For how long this process may write.
+//! The leader's term: the time during which this process may write.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// A leader's term: as long as it holds, no other process has taken over. Clones share it.
+/// A leader's term: until it ends, no other process has taken over. Clones share it.
 ///
-/// It is checked before each write: a process that was stopped continues where it was, before any of its
-/// timers fire.
+/// It is checked before each write, because a suspended process resumes before any of its timers fire.
 #[derive(Clone, Debug)]
 pub struct Term {
     began: Instant,
@@ -16,13 +15,13 @@ pub struct Term {
 }
 
 impl Term {
-    /// Never ends: of a process that is the only one.
+    /// A term that never ends, for a process without leader election.
     #[must_use]
     pub fn unlimited() -> Self {
         Self { began: Instant::now(), until: Arc::new(AtomicU64::new(u64::MAX)) }
     }
 
-    /// Holds until a moment, unless it is prolonged.
+    /// A term that ends at `end`, unless it is extended.
     #[must_use]
     pub fn until(end: Instant) -> Self {
         let began = Instant::now();
@@ -66,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn a_term_that_has_ended_stays_so() {
+    fn ended_term_cannot_be_prolonged() {
         let later = Instant::now() + Duration::from_secs(60);
         let late = Term::until(Instant::now());
         late.prolong(later);
@@ -86,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_shares_a_term_sees_its_end() {
+    fn end_of_a_term_applies_to_its_clones() {
         let term = Term::unlimited();
         let shared = term.clone();
         assert!(shared.holds());

@@ -1,8 +1,8 @@
-//! Traces by OTLP over HTTP: the steps of each reconciliation, and the duration of each call to a broker
-//! or to the API server.
+//! Traces by OTLP over HTTP: the steps of each reconciliation, and the duration of each call to a broker or to the API
+//! server.
 //!
-//! Spans alone are sent, never log lines. A span holds names of objects, methods, addresses, codes and
-//! times; neither credentials nor anything of a message.
+//! Only spans are sent, never log lines. A span contains names of objects, methods, addresses, codes and times, but no
+//! credentials and no data from a message.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::filter::dynamic_filter_fn;
 use tracing_subscriber::registry::LookupSpan;
 
-/// Whose spans are sent.
+/// The crates whose spans are sent.
 const TRACED: [&str; 3] = ["redrive", "kube_runtime", KUBE_CLIENT];
 
 /// A crate whose calls are sent only as part of another span: the rest are watches, and reads of a Lease
@@ -34,7 +34,7 @@ const FINEST: LevelFilter = LevelFilter::DEBUG;
 /// How long the collector may take for one answer.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long it may take for the last spans: what is left of the time that a pod has for its end.
+/// The timeout for the last spans: the rest of the pod's termination grace period.
 const LAST: Duration = Duration::from_secs(2);
 
 /// Why traces can't be set up.
@@ -43,7 +43,7 @@ pub enum TracesError {
     /// The HTTP client can't be created.
     #[error("can't create the HTTP client for traces")]
     Client(#[from] reqwest::Error),
-    /// The address is none.
+    /// The exporter can't be built, for example because the address is invalid.
     #[error(transparent)]
     Exporter(#[from] ExporterBuildError),
 }
@@ -53,13 +53,13 @@ pub enum TracesError {
 pub struct Traces(SdkTracerProvider);
 
 impl Traces {
-    /// Sends to a collector, by the base URL of its OTLP over HTTP, such as `http://collector:4318`.
-    /// Headers, sampling and the attributes of the resource are read from the environment, from
-    /// OpenTelemetry's own variables. Not for an asynchronous context, where its client would block.
+    /// Exports to a collector at the base URL of its OTLP/HTTP endpoint, such as `http://collector:4318`. Headers,
+    /// sampling and resource attributes are read from OpenTelemetry's environment variables. Don't call it in an
+    /// asynchronous context, where its client would block.
     ///
     /// # Errors
-    /// If the address is invalid, or the client can't be created. An unreachable collector is not an error: its
-    /// spans are lost, which is logged.
+    /// If the address is invalid, or the client can't be created. An unreachable collector is not an error: its spans
+    /// are lost, which is logged.
     pub fn to(endpoint: &str) -> Result<Self, TracesError> {
         let url = format!("{}/v1/traces", endpoint.trim_end_matches('/'));
         let mut client = reqwest::blocking::Client::builder().timeout(TIMEOUT).no_proxy();
@@ -73,7 +73,7 @@ impl Traces {
         Ok(Self(provider.build()))
     }
 
-    /// What takes the spans of the process.
+    /// The `tracing` layer that exports the spans of the process.
     pub fn layer<S: Subscriber + for<'span> LookupSpan<'span>>(&self) -> impl Layer<S> + use<S> {
         let traced = dynamic_filter_fn(|metadata, context| {
             is_traced(metadata) && (module(metadata) != KUBE_CLIENT || context.lookup_current().is_some())
@@ -85,7 +85,7 @@ impl Traces {
         tracing_opentelemetry::layer().with_tracer(tracer).with_threads(false).with_filter(traced)
     }
 
-    /// Sends what is left, for two seconds at most.
+    /// Sends the remaining spans, for at most two seconds.
     pub fn finish(self) {
         if let Err(error) = self.0.shutdown_with_timeout(LAST) {
             tracing::warn!(%error, "the last spans could not be sent");
@@ -112,7 +112,7 @@ fn is_traced(metadata: &Metadata<'_>) -> bool {
     metadata.is_span() && *metadata.level() <= FINEST && TRACED.contains(&module(metadata))
 }
 
-/// The crate that a span is of.
+/// The crate that a span belongs to.
 fn module<'a>(metadata: &Metadata<'a>) -> &'a str {
     metadata.target().split("::").next().unwrap_or_default()
 }

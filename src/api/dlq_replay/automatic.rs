@@ -17,7 +17,8 @@ impl RetryPipelineSpec {
         self.replay_of_rule(name, ReplayRecovery { others_succeed, ..ReplayRecovery::default() }, None)
     }
 
-    /// The same with all that the operator has `observed`. A rule without a rate gets `rate_limit`.
+    /// Like [`Self::automatic_replay`], with all values that the operator has `observed`. A rule without a rate gets
+    /// `rate_limit`.
     pub(crate) fn replay_of_rule(
         &self,
         name: &str,
@@ -45,10 +46,10 @@ impl RetryPipelineSpec {
         })
     }
 
-    /// The run of that replay.
+    /// The run of the recovery rule's replay, if there is a rule.
     ///
     /// # Errors
-    /// Everything that is wrong with the rule, by its field in the pipeline.
+    /// All problems of the rule, each with its field in the pipeline.
     pub fn recovery_run(&self, pipeline: &Pipeline) -> Result<Option<ReplayRun>, Vec<Problem>> {
         let Some(replay) = self.automatic_replay("", false) else { return Ok(None) };
         let problem =

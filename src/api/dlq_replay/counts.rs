@@ -36,7 +36,7 @@ impl ReplayPlan {
 }
 
 impl DlqReplay {
-    /// The most messages that it may move, by its own limit, its approval and its admission.
+    /// The maximum number of messages to move: the lowest of `select.limit`, the approval and the admission.
     #[must_use]
     pub fn message_limit(&self) -> Option<i64> {
         let own = self.spec.select.as_ref().and_then(|select| select.limit);
@@ -63,7 +63,7 @@ impl DlqReplay {
         self.plan().map_or(0, ReplayPlan::unselected)
     }
 
-    /// The summary if it ends now.
+    /// The summary of the replay if it ends now.
     pub(crate) fn to_summary(&self, result: ReplayReason, message: &str) -> ReplaySummary {
         let mut progress = self.progress().cloned().unwrap_or_default();
         let mut stayed = self.stayed(result);
@@ -100,7 +100,8 @@ impl DlqReplay {
         }
     }
 
-    /// Selected messages that are still in the queue if it ends with this result; `None` if it never began to read.
+    /// Selected messages that are still in the queue if the replay ends with this result; `None` if it never began to
+    /// read.
     #[must_use]
     pub fn stayed(&self, result: ReplayReason) -> Option<i64> {
         let progress = self.status.as_ref()?.progress.as_ref()?;

@@ -266,7 +266,7 @@ impl DlqReplaySpec {
         self.from.clone().unwrap_or(ReplayFrom::DeadLetter {})
     }
 
-    /// What the pipeline's records show of the queue to read from.
+    /// The hash of `spec.from` for the pipeline's records; `None` for the dead-letter queue.
     pub fn queue_hash(&self) -> Option<String> {
         use sha2::{Digest, Sha256};
         let from = self.from.as_ref().filter(|from| !matches!(from, ReplayFrom::DeadLetter {}))?;

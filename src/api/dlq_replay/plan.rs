@@ -18,7 +18,7 @@ use crate::replay::sketch::TopValues;
 /// The maximum number of findings, and of routes, in a status.
 pub(crate) const MAX_PLAN_ITEMS: usize = 64;
 
-/// The longest value in a histogram and name of a route, in bytes.
+/// The maximum length of a histogram value and of a route's name, in bytes.
 pub(crate) const MAX_PLAN_VALUE: usize = 255;
 
 /// The longest summary of a cause, in bytes.
@@ -49,7 +49,7 @@ impl From<PlannedReplay> for ReplayPlan {
             histogram: (summary.matching > 0).then(|| histogram(&summary)),
             findings: plan.findings.iter().take(MAX_PLAN_ITEMS).map(finding).collect(),
             expected_duration: plan.expected.map(|time| {
-                // In whole seconds, and never nothing.
+                // In whole seconds, at least one.
                 Duration::from_secs(i64::try_from(time.as_secs().max(1)).unwrap_or(i64::MAX))
             }),
         }
@@ -126,7 +126,7 @@ impl VariantCount {
     }
 }
 
-/// A time in seconds since 1970.
+/// Converts seconds since 1970 to a timestamp.
 pub(crate) fn timestamp(seconds: u64) -> Option<Timestamp> {
     Timestamp::from_second(i64::try_from(seconds).ok()?).ok()
 }
@@ -156,7 +156,7 @@ fn histogram(summary: &SelectionCounts) -> Histogram {
     }
 }
 
-/// The values with their counts, and the rest as one.
+/// The values with their counts, and one bucket for all other values.
 pub(crate) fn buckets(top: &TopValues) -> Vec<Bucket> {
     let bucket = |value: &str, count: u64| Bucket {
         value: cut(value, MAX_PLAN_VALUE),

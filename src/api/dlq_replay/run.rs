@@ -1,5 +1,4 @@
-//! A specification in the replay's own terms: checked against its pipeline, every documented
-//! default filled in.
+//! Converts a replay's spec to a run: checked against its pipeline, with every documented default filled in.
 
 pub(super) mod numbers;
 pub(super) mod originals;
@@ -26,67 +25,66 @@ use super::{DlqReplay, DlqReplaySpec, Expiration, OnFailure, Selection};
 use crate::api::{Duration, ReplayOperation, ReplayPolicy, RetryPipeline, rules};
 use crate::replay::cause;
 
-/// Messages that a replay reads at most where the user names no number.
+/// The default of `select.scanLimit`.
 const DEFAULT_SCAN: i64 = 1_000_000;
 
-/// How many times a message may be replayed where the user names no number.
+/// The default of `maxReplaysPerMessage`.
 const DEFAULT_REPLAYS: i32 = 3;
 
-/// The longest time from the first message on where the user names none.
+/// The default of `deadline`, counted from the first message.
 const DEFAULT_DEADLINE: Duration = Duration::from_secs(3_600);
 
-/// Which resource a run belongs to.
+/// The resource that a run belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RunName<'a> {
-    /// Its namespace.
+    /// The replay's namespace.
     pub namespace: &'a str,
-    /// Its name.
+    /// The replay's name.
     pub name: &'a str,
-    /// Its UID.
+    /// The replay's UID.
     pub uid: &'a str,
 }
 
 /// A run as its resource describes it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReplayRun {
-    /// The queue it reads.
+    /// The queue to read from.
     pub from: String,
-    /// The queues in which messages end that fail again.
+    /// The queues that receive the messages that fail again.
     pub failure_queues: Vec<String>,
     /// The DLQ, if an application routes to it. The plan verifies that route.
     pub external_dlq: Option<String>,
-    /// Where it publishes to.
+    /// The target to publish to.
     pub target: replay::ReplayTarget,
     /// The exchange that leads to the target queue and lets messages keep their routing key.
     pub replay_exchange: Option<String>,
-    /// Which messages it moves; [`CompiledSelection::new`] takes them, as it took them when they were
-    /// checked.
+    /// The selection. [`CompiledSelection::new`] has already accepted these criteria.
     pub criteria: Criteria,
     /// Whether the expression may read bodies.
     pub allow_body: bool,
     /// Headers that a plan and the audit trail may show.
     pub audit_headers: Vec<String>,
-    /// How it rewrites messages.
+    /// The rules for rewriting messages.
     pub rewriting: replay::Rewriting,
     /// The user's changes to each message, and the settings for string headers and originals.
     pub edit: Option<MessageEdit>,
-    /// How it treats the formats of frameworks.
+    /// The rules for the message formats of frameworks.
     pub compatibility: CompatibilityRules,
-    /// How fast it goes.
+    /// The rate, batch size and window.
     pub pace: replay::RunPace,
-    /// Whether it moves in rounds, with `pace` as the upper limit.
+    /// Whether the run moves messages in rounds, with `pace` as the upper limit.
     pub is_adaptive: bool,
-    /// When it pauses or stops by itself.
+    /// The settings of the replay guard.
     pub guard: replay::RunGuard,
-    /// How far it may go.
+    /// The limits on messages, time and resources.
     pub limits: replay::Limits,
-    /// What bears on the findings of its plan.
+    /// The settings that affect the findings of the plan.
     pub asked: RequestedRun,
-    /// What never changes of its specification, in one fixed form.
+    /// The immutable fields of the spec, in canonical form.
     pub immutable: String,
 }
 
-/// Why a replay and its pipeline describe no run.
+/// Why no run can be built from a replay and its pipeline.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum InvalidRun {
     #[error("in the pipeline, {}", joined(.0))]
@@ -120,11 +118,11 @@ impl ReplayRun {
 }
 
 impl DlqReplaySpec {
-    /// The specification in the replay's terms, for a pipeline and what it asks of replays. `listed` are the queues
-    /// of dead letters in its status.
+    /// Converts the spec to a run, for a pipeline and its replay policy. `listed` are the queues of dead letters in the
+    /// pipeline's status.
     ///
     /// # Errors
-    /// Everything that can't be used, at once, each with what to write instead.
+    /// All problems of the spec, each with what to write instead.
     pub fn to_run(
         &self,
         name: RunName<'_>,
@@ -202,14 +200,14 @@ impl DlqReplaySpec {
         })
     }
 
-    /// What never changes of this specification, in one fixed form: everything but suspend,
-    /// cancel, pace, guard and approval.
+    /// The immutable fields of this spec, in canonical form: everything except suspend, cancel, pace, guard and
+    /// approval.
     pub fn immutable(&self) -> String {
         let immutable =
             Self { suspend: false, cancel: false, pace: None, guard: None, approval: None, ..self.clone() };
         // Earlier versions don't know the account, and have to compute the same hashes after a rollback.
         let immutable = Self { requester_account: None, ..immutable };
-        // A struct of texts and numbers always has a JSON form.
+        // A struct of strings and numbers always serializes to JSON.
         serde_json::to_string(&immutable).unwrap_or_default()
     }
 
@@ -231,7 +229,7 @@ impl DlqReplaySpec {
         pipeline: &Pipeline,
         problems: &mut Vec<Problem>,
     ) -> replay::Rewriting {
-        // From that queue itself they would go round in circles: there they stay.
+        // A replay from the quarantine queue replay-limit leaves such messages there; otherwise they would loop.
         let limit_queue = pipeline
             .quarantine_categories()
             .find(|category| *category == REPLAY_LIMIT_CATEGORY)
@@ -298,7 +296,7 @@ impl DlqReplaySpec {
             messages: limit.into_iter().chain(approved).min(),
             scan: numbers::positive(problems, "select.scanLimit", scan),
             deadline,
-            // The broker's, known after the preflight.
+            // The broker's setting, which is known after the preflight.
             consumer_timeout: None,
             unselected: 0,
             resources: replay::ReadResources::default(),
@@ -307,7 +305,7 @@ impl DlqReplaySpec {
 }
 
 impl Selection {
-    /// The criteria for the queues of a pipeline. Adds what is wrong with them to `problems`.
+    /// The criteria for the queues of a pipeline. Adds their errors to `problems`.
     pub(crate) fn to_criteria(
         &self,
         queues: PipelineQueues,
@@ -364,7 +362,7 @@ fn add(problems: &mut Vec<Problem>, field: &str, message: impl Into<String>) {
     problems.push(Problem { field: field.to_owned(), message: message.into() });
 }
 
-/// The value, or nothing and its problems among the others.
+/// The value, or `None` after adding its errors to `problems`.
 fn collected<T>(result: Result<T, Vec<Problem>>, problems: &mut Vec<Problem>) -> Option<T> {
     result.map_err(|found| problems.extend(found)).ok()
 }

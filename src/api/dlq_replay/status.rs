@@ -1,4 +1,4 @@
-//! What is reported about a replay: the controller owns all but `progress`, the worker owns that.
+//! The status of a replay. The replay worker owns `progress`, and the controller owns all other fields.
 
 use k8s_openapi::ByteString;
 use schemars::JsonSchema;
@@ -260,7 +260,7 @@ pub struct Bucket {
 impl Bucket {
     /// In a plan, the value that stands for all less frequent ones.
     pub const OTHER: &str = "other";
-    /// The same in an inspection.
+    /// In an inspection, the value that stands for all less frequent ones.
     pub const ALL_OTHERS: &str = "all others";
     /// In an inspection, the value of messages that have none.
     pub const NONE: &str = "(none)";

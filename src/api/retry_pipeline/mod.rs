@@ -138,7 +138,7 @@ impl RetryPipeline {
             && self.metadata.deletion_timestamp.is_none()
     }
 
-    /// Why its dead letters can't be replayed, or read in the team console, at present.
+    /// Why the pipeline's dead letters currently can't be replayed, or read in the team console.
     pub(crate) fn why_unusable(&self) -> Option<String> {
         let name = kube::ResourceExt::name_any(self);
         if self.metadata.deletion_timestamp.is_some() {
@@ -184,7 +184,7 @@ impl RetryPipeline {
             }
     }
 
-    /// Whether they do, by the status.
+    /// Whether the status reports that rejected messages skip the retry queues.
     #[must_use]
     pub fn has_paused_retries(&self) -> bool {
         self.status.as_ref().is_some_and(|status| status.retries_paused)
@@ -285,7 +285,7 @@ pub enum Broker {
 }
 
 impl Broker {
-    /// Where a user corrects address and credentials, for a message.
+    /// The source of the address and credentials, for error messages.
     pub fn connection_source(&self) -> String {
         match self {
             Self::SecretRef(SecretRef { name }) => {

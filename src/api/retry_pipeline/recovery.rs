@@ -7,7 +7,7 @@ use super::super::selection::{Selection, deserialize_selection};
 use super::super::{Duration, Pace, Time, schema};
 use crate::replay::recovery::retry_breaker::BreakerThresholds;
 
-/// The delays of a rule that names none, in minutes.
+/// The default of `recovery.delays`, in minutes.
 const DEFAULT_DELAYS: [i64; 5] = [5, 30, 120, 480, 1_440];
 
 /// Replays that the operator creates by itself.
@@ -175,7 +175,7 @@ pub enum BreakerState {
 }
 
 impl CircuitBreakerSpec {
-    /// The thresholds with their defaults, for a pipeline with so many retries.
+    /// The thresholds with their defaults, for a pipeline with this number of retries.
     #[must_use]
     pub fn thresholds(&self, retries: usize) -> BreakerThresholds {
         BreakerThresholds {

@@ -7,13 +7,13 @@ use super::super::{is_false, schema};
 use super::{EffectiveReplayPolicy, SecretRef};
 use crate::replay::error_text::is_error_text;
 
-/// Messages per 24 hours that need no approval where approval is required.
+/// The default of `messagesWithoutApproval` with `requireApproval`, per 24 hours.
 const DEFAULT_BUDGET: i64 = 50;
 
-/// The maximum number of messages per second.
+/// The default of `maxRate`, in messages per second.
 const DEFAULT_MAX_RATE: i32 = 100;
 
-/// The targets to which a replay may move messages.
+/// The default of `allowedTargets`.
 const DEFAULT_TARGETS: [TargetKind; 3] =
     [TargetKind::WorkQueue, TargetKind::Quarantine, TargetKind::ParkingLot];
 

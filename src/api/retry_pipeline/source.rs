@@ -166,7 +166,7 @@ pub enum ExchangeType {
 }
 
 impl ExchangeType {
-    /// The broker's word for it.
+    /// The exchange type as RabbitMQ names it.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Direct => "direct",

@@ -1,8 +1,7 @@
 //! The status of a pipeline.
 //!
-//! Bounded everywhere: the largest allowed pipeline has a status below 72 KiB, a change under way
-//! included, and its replays add up to 30 kB more; etcd takes 1.5 MiB. The checks of the
-//! specification see to that: `topology::budget`.
+//! Every field is bounded: the largest allowed pipeline has a status below 72 KiB, even during a migration, and its
+//! replays add up to 30 kB; etcd accepts 1.5 MiB. The validation of the spec ensures that: see `topology::budget`.
 
 use k8s_openapi::ByteString;
 use schemars::JsonSchema;
@@ -349,7 +348,7 @@ pub struct QueueDepth {
 }
 
 impl QueueDepth {
-    /// Earlier operators report only the ready messages.
+    /// All messages of the queue, or the ready ones in the status of an earlier operator version.
     pub(crate) fn total(&self) -> i64 {
         self.messages.unwrap_or(self.ready)
     }

@@ -1,4 +1,4 @@
-//! A specification in the topology's own terms, with the documented defaults applied.
+//! Converts a pipeline's spec to the topology's model, with the documented defaults.
 
 use kube::ResourceExt;
 
@@ -12,13 +12,13 @@ use super::{
 };
 use crate::api::Duration;
 
-/// The delays of a pipeline that names none, in milliseconds.
+/// The default of `retry.delays`, in milliseconds.
 const DEFAULT_DELAYS: [i64; 4] = [5_000, 30_000, 120_000, 600_000];
 
-/// The priority of our policies where the user names none.
+/// The default priority of Redrive's policies.
 const DEFAULT_PRIORITY: i32 = 10;
 
-/// What mode Native waits where the user gives no numbers; the schema asks for them.
+/// The fallback for mode Native without `retry.native`, which the schema requires.
 const NO_NATIVE: NativeRetry =
     NativeRetry { min: Duration::from_millis(0), max: Duration::from_millis(0), attempts: 0 };
 
@@ -39,7 +39,7 @@ impl RetryPipeline {
 }
 
 impl RetryPipelineSpec {
-    /// The specification in the topology's terms. Nothing is checked here.
+    /// Converts the spec to the topology's model, without validating it.
     pub fn to_topology(&self) -> topology::PipelineSpec {
         let no_retry = Retry::default();
         let retry = self.retry.as_ref().unwrap_or(&no_retry);
@@ -59,7 +59,7 @@ impl RetryPipelineSpec {
         }
     }
 
-    /// Where numbers that may change later go.
+    /// Whether changeable settings are stored in policies or in queue arguments.
     fn topology_settings(&self) -> topology::SettingsSpec {
         let priority = match &self.settings {
             Some(Settings::Arguments {}) => return topology::SettingsSpec::Arguments,

@@ -1,4 +1,4 @@
-//! The changes on a broker that a vhost worker gets: which pipelines to reconcile, and who made the change.
+//! The feed of broker changes for one vhost worker: which pipelines to reconcile, and which user made each change.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,13 +12,13 @@ use crate::topology::changes::{
 };
 use crate::topology::plan::Step;
 
-/// How long more changes are awaited after the first: they often come together.
+/// The debounce delay after the first change: changes often come in bursts.
 const GATHERING: Duration = Duration::from_millis(100);
 
 /// The changes that one vhost worker gets.
 #[derive(Debug)]
 pub(crate) struct ChangeFeed {
-    /// What the workers of this vhost write.
+    /// The expected writes of this vhost's workers.
     own: Arc<Mutex<OwnWrites>>,
     began: std::time::Instant,
     state: Mutex<ChangeFeedState>,
@@ -28,7 +28,7 @@ pub(crate) struct ChangeFeed {
 /// Pipelines to reconcile because of changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ChangedPipelines {
-    /// Those with these UIDs.
+    /// The pipelines with these UIDs.
     Some(BTreeSet<String>),
     /// Every pipeline of the vhost: a policy has changed, or changes were missed.
     All,
@@ -42,12 +42,12 @@ impl Default for ChangedPipelines {
 
 #[derive(Debug, Default)]
 struct ChangeFeedState {
-    /// Since when changes wait.
+    /// The time of the oldest pending change.
     since: Option<Instant>,
     changed: ChangedPipelines,
     /// Whether events are currently received.
     is_open: bool,
-    /// What concerns each pipeline, by UID.
+    /// The broker objects of each pipeline, by UID.
     known: HashMap<String, PipelineObjects>,
     authors: ChangeAuthors,
 }
@@ -98,7 +98,7 @@ impl ChangeFeed {
         self.state().authors.forget(change);
     }
 
-    /// Has all pipelines of the vhost reconciled.
+    /// Triggers all pipelines of the vhost.
     pub(crate) fn mark_all_changed(&self) {
         let mut state = self.state();
         state.changed = ChangedPipelines::All;
@@ -119,12 +119,13 @@ impl ChangeFeed {
         self.state().is_open = false;
     }
 
-    /// Changes may have been missed, so that the last known author may be the wrong one.
+    /// Clears the authors after missed events, because the last known author may be wrong.
     pub(super) fn forget_authors(&self) {
         self.state().authors.clear();
     }
 
-    /// Returns when changes are ready to be handled, and not before this time. Dropping the future loses no change.
+    /// Returns when changes are ready to be handled, at `not_before` at the earliest. Dropping the future loses no
+    /// change.
     pub(crate) async fn wait_for_changes(&self, not_before: Instant) {
         loop {
             let since = self.state().since;
@@ -135,15 +136,15 @@ impl ChangeFeed {
         }
     }
 
-    /// The pipelines that changes concern; later changes concern them again.
+    /// Returns the pipelines with pending changes, and clears them.
     pub(crate) fn take_changed(&self) -> ChangedPipelines {
         let mut state = self.state();
         state.since = None;
         std::mem::take(&mut state.changed)
     }
 
-    /// Records a pipeline's objects, before its vhost is read. They are kept while no events arrive, so that the first
-    /// change after a gap is known to concern it.
+    /// Records a pipeline's objects before its vhost is read. They are kept while no events arrive, so that the first
+    /// change after a gap is matched to the pipeline.
     pub(crate) fn set_pipeline_objects(&self, uid: &str, known: PipelineObjects) {
         self.state().known.insert(uid.to_owned(), known);
     }
@@ -154,17 +155,17 @@ impl ChangeFeed {
         state.known.get(uid).is_none_or(|known| queues.iter().any(|queue| known.has_queue(queue)))
     }
 
-    /// Forgets all pipelines but these.
+    /// Removes all pipelines except these.
     pub(crate) fn keep_pipelines(&self, uids: &HashSet<String>) {
         self.state().known.retain(|uid, _| uids.contains(uid));
     }
 
-    /// Notes a step that is about to be written.
+    /// Registers a step before it is written, so that its event triggers nothing.
     pub(crate) fn expect_write(&self, step: &Step) {
         self.expect_change(&BrokerChange::of(step));
     }
 
-    /// Notes a change that is about to be written.
+    /// Registers a change before it is written, so that its event triggers nothing.
     pub(crate) fn expect_change(&self, change: &BrokerChange) {
         if self.state().is_open {
             self.own().expect(change, self.began.elapsed());
@@ -212,7 +213,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_storm_makes_one_look_at_a_time_and_a_last_one_after_it() {
+    async fn event_burst_triggers_one_read_and_a_later_event_another() {
         let feed = feed();
         let storm = |numbers: std::ops::Range<u32>| {
             numbers.for_each(|n| feed.record_change(&of_policy(&n.to_string())))
@@ -229,7 +230,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_look_that_is_put_off_stays_due() {
+    async fn pending_changes_survive_a_cancelled_wait() {
         let feed = feed();
         feed.mark_all_changed();
         let later = Instant::now() + 3 * GATHERING;

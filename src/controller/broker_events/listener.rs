@@ -11,11 +11,11 @@ use crate::broker::AddressGuard;
 use crate::broker::events::{EventConsumer, EventsError};
 use crate::controller::backoff::jittered;
 
-/// The wait before the first reconnect; it doubles up to the longest.
+/// The delay before the first reconnect; it doubles up to `LONGEST`.
 const FIRST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(60);
 
-/// A connection that is lost for less than this is not reported.
+/// The duration of a connection loss from which it is reported.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// The time between two checks that events still arrive.
@@ -53,7 +53,7 @@ pub(super) async fn run(wanted: EventSource, place: Arc<ListenedBroker>, guard: 
     }
 }
 
-/// The text for a status. It holds no error of a connection, because these texts change from one attempt to the next.
+/// The message for the status. It omits connection errors, because their text changes from one attempt to the next.
 fn explained(why: &EventsError, address: &str) -> String {
     match why {
         EventsError::NoExchange { .. } | EventsError::Forbidden { .. } | EventsError::NotPublished => {

@@ -1,19 +1,19 @@
-//! Broker events: who reads them where, and which vhost workers get them.
+//! Broker events: one listener for each broker, and the feeds of the vhost workers.
 //!
 //! ```text
 //!   broker ──events──► listener ──► BrokerEvents ──► ChangeFeed of each worker of that broker and vhost
-//!                    (one a broker)                  not our own write, and concerns a pipeline?
+//!                    (one per broker)                not Redrive's write, and concerns a pipeline?
 //!                                                    then the worker triggers it, at most once a second
 //!   sources: clusters in use, and the operator's own Secrets
 //! ```
 //!
 //! Guarantees: events are never read with a tenant's credentials, since they show all vhosts: only with those of a
-//! RabbitmqCluster, while a pipeline is at work there, or of a Secret that the operator's settings name. A worker only
+//! RabbitmqCluster, while a pipeline uses the cluster, or of a Secret that the operator's settings name. A worker only
 //! learns which of its pipelines to reconcile, and the names of users who changed their objects, and only if its own
 //! credentials lead to the same management API.
 //!
-//! After each gap all pipelines of the broker are compared, so that events are the fast way to what polls find as well,
-//! and never the only one.
+//! After each gap all pipelines of the broker are compared, so events only speed up the detection of drift that polls
+//! find too.
 
 mod change_feed;
 mod listener;
@@ -38,10 +38,10 @@ use crate::broker::{AddressGuard, Endpoint};
 /// How broker events are read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventSettings {
-    /// Secrets of the operator's own, by namespace and name, each with the credentials for the
-    /// events of one broker. None of a tenant belongs here.
+    /// The operator's own Secrets, by namespace and name, each with the credentials for the events of one broker. Never
+    /// a tenant's Secret.
     pub secrets: Vec<(String, String)>,
-    /// The vhost with the exchange of events of those brokers.
+    /// The vhost of the event exchange on those brokers.
     pub vhost: String,
 }
 
@@ -67,11 +67,11 @@ pub(crate) struct Listeners {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct EventSource {
     pub(crate) endpoint: Arc<Endpoint>,
-    /// The vhost with the exchange of events.
+    /// The vhost of the event exchange.
     pub(crate) vhost: String,
 }
 
-/// A listener that runs, and what it was started for.
+/// A running listener and its event source.
 struct RunningListener {
     wanted: EventSource,
     task: AbortHandle,
@@ -111,7 +111,8 @@ impl Listeners {
         wanted
     }
 
-    /// The broker that a Secret leads to. A running listener continues if the API server does not answer.
+    /// The broker endpoint in a Secret. If the API server does not answer, the last known endpoint is used, so that a
+    /// running listener continues.
     async fn endpoint_of(&self, secret: &SecretKey) -> Option<Arc<Endpoint>> {
         let error = match self.secrets.read(secret).await {
             Ok(endpoint) => return Some(endpoint),

@@ -16,10 +16,10 @@ pub(crate) enum Detection {
     Polling(String),
 }
 
-/// Why the events of a broker are not read.
+/// The reason for polling if the operator has no credentials for a broker's events.
 const NOT_READ: &str = "the operator has no credentials for this broker's events, and never uses a pipeline's Secret for them: name a Secret in its setting --events-secret, or refer to a RabbitmqCluster";
 
-/// All brokers on which vhost workers are at work, by the address of their management API.
+/// All brokers that have vhost workers, by the address of their management API.
 #[derive(Debug, Default)]
 pub(crate) struct BrokerEvents(Mutex<ListenedBrokers>);
 
@@ -35,7 +35,7 @@ impl BrokerEvents {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The feed of a vhost worker, which gets changes as long as it is kept.
+    /// Creates the feed of a vhost worker. The feed receives changes until it is dropped.
     pub(crate) fn change_feed(&self, address: &str, vhost: &str) -> Arc<ChangeFeed> {
         let mut brokers = self.lock();
         brokers.by_address.retain(|_, broker| broker.is_in_use());
@@ -43,8 +43,8 @@ impl BrokerEvents {
         brokers.by_address.entry(address.to_owned()).or_default().change_feed(vhost)
     }
 
-    /// How drift is detected on a broker, once that is known. `may_listen` is whether the calling pipeline may
-    /// cause the broker's events to be read.
+    /// The detection method for a broker, or `None` while it is undecided. `may_listen` is whether the calling pipeline
+    /// may cause a listener to start.
     pub(crate) fn detection(&self, address: &str, may_listen: bool) -> Option<Detection> {
         let brokers = self.lock();
         let broker = brokers.by_address.get(address).map(|broker| broker.state().listening.clone());
@@ -56,7 +56,7 @@ impl BrokerEvents {
         }
     }
 
-    /// Whether the events of each broker are read, where they should be.
+    /// The brokers that have a listener, each with whether its events are received.
     pub(crate) fn listening(&self) -> Vec<(String, bool)> {
         let brokers = self.lock();
         let heard = |broker: &ListenedBroker| match broker.state().listening {
@@ -71,7 +71,7 @@ impl BrokerEvents {
             .collect()
     }
 
-    /// A listener is about to start.
+    /// Records that a listener is about to start.
     pub(super) fn expect_listener(&self, address: &str) -> Arc<ListenedBroker> {
         let mut brokers = self.lock();
         let broker = brokers.by_address.entry(address.to_owned()).or_default().clone();
@@ -79,13 +79,13 @@ impl BrokerEvents {
         broker
     }
 
-    /// The listener of a broker has ended.
+    /// Records that a broker's listener has ended.
     pub(super) fn listener_ended(&self, address: &str) {
         let broker = self.lock().by_address.get(address).cloned();
         broker.iter().for_each(|broker| broker.set(Listening::Off));
     }
 
-    /// The sources of events are known, so that pipelines can report how drift is detected.
+    /// Records that the event sources were read, so that pipelines can report how drift is detected.
     pub(super) fn sources_are_known(&self) {
         let mut brokers = self.lock();
         if std::mem::replace(&mut brokers.is_settled, true) {
@@ -97,7 +97,7 @@ impl BrokerEvents {
     }
 }
 
-/// One broker.
+/// The listener state and the change feeds of one broker.
 #[derive(Debug, Default)]
 pub(super) struct ListenedBroker(Mutex<ListenedBrokerState>);
 
@@ -112,17 +112,17 @@ struct ListenedBrokerState {
 enum Listening {
     #[default]
     Off,
-    /// A listener starts, or has lost its connection a moment ago.
+    /// A listener is starting and has not connected yet.
     Expected,
     Known(Detection),
 }
 
 #[derive(Debug)]
 struct ListenedVhost {
-    /// What the workers of this vhost write, whatever their credentials.
+    /// The expected writes of this vhost's workers, whatever their credentials.
     own: Arc<Mutex<OwnWrites>>,
     feeds: Vec<Weak<ChangeFeed>>,
-    /// When the times in `own` began.
+    /// The origin of the times in `own`.
     began: Instant,
 }
 
@@ -153,15 +153,15 @@ impl ListenedBroker {
         feed
     }
 
-    /// Every change is reported from now on; earlier ones show when all pipelines are compared.
+    /// Opens the feeds and triggers all pipelines, which detects the changes from before the connection.
     pub(super) fn connected(&self) {
-        // First, so that a feed that is created meanwhile is open as well.
+        // Set first, so that a feed that is created meanwhile is open as well.
         self.state().listening = Listening::Known(Detection::Events);
         self.for_each_feed(ChangeFeed::open);
         self.mark_all_changed();
     }
 
-    /// Changes may have been missed.
+    /// Triggers all pipelines and clears the known authors.
     pub(super) fn events_were_missed(&self) {
         self.for_each_feed(ChangeFeed::forget_authors);
         self.mark_all_changed();
@@ -172,13 +172,13 @@ impl ListenedBroker {
         self.for_each_feed(ChangeFeed::close);
     }
 
-    /// Events can't be received until a user changes something.
+    /// Falls back to polling: the events can't be read until a user fixes the cause.
     pub(super) fn can_not_listen(&self, why: String) {
         self.for_each_feed(ChangeFeed::close);
         self.set(Listening::Known(Detection::Polling(why)));
     }
 
-    /// Has all pipelines compared if their reports change, or if changes may have been missed.
+    /// Triggers all pipelines if the reported detection method changes, or if changes may have been missed.
     fn set(&self, listening: Listening) {
         let is_news = std::mem::replace(&mut self.state().listening, listening.clone()) != listening;
         if listening == Listening::Off {
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lane_hears_of_its_own_broker_and_vhost_alone() {
+    fn feed_receives_only_events_of_its_broker_and_vhost() {
         let broker_events = BrokerEvents::default();
         let (here, other_vhost) =
             (broker_events.change_feed("a", "/"), broker_events.change_feed("a", "/shop"));
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_lane_writes_is_news_to_no_lane_of_its_vhost() {
+    fn own_write_triggers_no_feed_of_the_vhost() {
         let broker_events = BrokerEvents::default();
         broker_events.expect_listener("a").connected();
         let (one, another) = (broker_events.change_feed("a", "/"), broker_events.change_feed("a", "/"));
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn what_concerns_no_pipeline_is_passed_over() {
+    fn unrelated_event_is_ignored() {
         let broker_events = BrokerEvents::default();
         broker_events.expect_listener("a").connected();
         let feed = broker_events.change_feed("a", "/");
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn how_drift_is_noticed_is_said_once_it_is_known() {
+    fn detection_method_is_reported_once_it_is_known() {
         let broker_events = BrokerEvents::default();
         let feed = broker_events.change_feed("a", "/");
         assert_eq!(broker_events.detection("a", false), None, "nothing is decided yet");
@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lane_that_has_ended_leaves_nothing_behind() {
+    fn broker_is_removed_after_its_last_feed_is_dropped() {
         let broker_events = BrokerEvents::default();
         drop(broker_events.change_feed("a", "/"));
         let _kept = broker_events.change_feed("b", "/");

@@ -1,4 +1,4 @@
-//! The RabbitmqClusters on which pipelines are at work, and whose events are read with the clusters' credentials.
+//! The RabbitmqClusters that pipelines use. Their events are read with the clusters' own credentials.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -28,7 +28,7 @@ impl EventSources {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes the cluster of a pipeline, with the endpoint that the cluster's own Secret leads to.
+    /// Records the cluster of a pipeline, with the endpoint from the cluster's own Secret.
     pub(crate) fn add(
         &self,
         uid: &str,
@@ -46,7 +46,7 @@ impl EventSources {
         }
     }
 
-    /// Forgets a pipeline, and its cluster if it was the last one there.
+    /// Removes a pipeline, and its cluster if no other pipeline uses it.
     pub(crate) fn forget(&self, uid: &str) {
         let mut state = self.state();
         let Some(cluster) = state.cluster_of.remove(uid) else { return };
@@ -56,12 +56,12 @@ impl EventSources {
         }
     }
 
-    /// All of them, in a fixed order.
+    /// The event sources of all clusters, in a fixed order.
     pub(super) fn clusters(&self) -> Vec<EventSource> {
         self.state().clusters.values().cloned().collect()
     }
 
-    /// Waits until one is added, forgotten, or has another endpoint.
+    /// Waits until a cluster is added or removed, or its endpoint changes.
     pub(super) async fn changed(&self) {
         self.changed.notified().await;
     }

@@ -14,7 +14,7 @@ use crate::api::{AdmittedBy, DlqReplay, ReplayPlan, ReplayTo, RetryPipeline, Tim
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum ApprovalState {
     Given(Allowance),
-    /// Another user has to approve; the text says why and how.
+    /// Another user has to approve; the string gives the reason and the command.
     Missing(String),
     Expired,
     /// The approval is for another plan.
@@ -68,7 +68,7 @@ pub(super) fn state(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Replay
     if replay.is_automatic() {
         return given(AdmittedBy::Recovery, None);
     }
-    // An approval binds even if none was needed, as its author expects.
+    // An approval applies even if none was required, as the approver expects.
     if let Some(approval) = &replay.spec.approval {
         if replay.spec.is_requested_by(approval.approver_account.as_ref()) {
             return ApprovalState::OwnRequest;

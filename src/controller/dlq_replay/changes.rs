@@ -11,10 +11,10 @@ use crate::api::{DlqReplay, DlqReplaySpec, DlqReplayStatus, ReplayChange};
 /// Changes that the status keeps. The first entry, the creation, is always kept.
 const MAX_CHANGES: usize = 20;
 
-/// The fields that may change while a replay runs, but for its approval, which has a record of its own.
+/// The fields that may change while a replay runs, except the approval, which has its own record.
 const FIELDS: [&str; 4] = ["suspend", "cancel", "pace", "guard"];
 
-/// Adds what was changed since the status was written last.
+/// Records the changes since the last status write.
 pub(super) fn record(object: &DlqReplay, status: &mut DlqReplayStatus, now: &Time) {
     let (settings, changes) = (settings(&object.spec), &mut status.changes);
     if changes.last().is_some_and(|last| last.settings == settings) {
@@ -23,7 +23,7 @@ pub(super) fn record(object: &DlqReplay, status: &mut DlqReplayStatus, now: &Tim
     let generation = object.metadata.generation.unwrap_or(1);
     let by = match generation {
         1 => object.spec.requested_by.clone(),
-        // Of several changes at once only the last one's user is known.
+        // The annotation names only the last user if several changes happened between two reconciliations.
         _ if status.observed_generation != Some(generation - 1) => None,
         _ => changed_by(object, generation),
     };
@@ -33,7 +33,7 @@ pub(super) fn record(object: &DlqReplay, status: &mut DlqReplayStatus, now: &Tim
     changes.push(ReplayChange { generation, time: now.clone(), by, settings });
 }
 
-/// The user who made this generation; nothing if the annotation stands for an earlier one.
+/// The user who wrote this generation; `None` if the annotation belongs to another generation or replay.
 fn changed_by(object: &DlqReplay, generation: i64) -> Option<String> {
     let (of, user) = object.annotations().get(CHANGED_BY)?.split_once(' ')?;
     (of == format!("{}/{generation}", object.uid()?)).then(|| user.to_owned())
@@ -78,7 +78,7 @@ mod tests {
         for replay in [
             replay(1, json!({})),
             replay(1, json!({})),
-            // Not a change of how it runs.
+            // An approval is not recorded as a change.
             by(replay(2, approval), "u/2 bob"),
             by(replay(3, json!({"suspend": true})), "u/3 bob smith"),
             // Another user, whose client doesn't set the annotation.

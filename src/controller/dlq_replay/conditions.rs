@@ -6,7 +6,7 @@ use crate::api::{Condition, DlqReplay, DlqReplayStatus, ReplayProgress};
 /// The phase of a replay, from which its conditions follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum ReplayPhase {
-    /// No messages have moved: the replay is planned, or waits for an approval, a time or another replay.
+    /// No messages have moved: the replay is being planned, or waits for an approval, its start time or another replay.
     Waiting,
     /// A replay worker moves messages.
     Moving,
@@ -121,7 +121,7 @@ fn audited(progress: Option<&ReplayProgress>, reason: ReplayReason) -> (&'static
     }
 }
 
-/// A problem with the audit stream that has no event yet.
+/// The message of an audit stream failure for which no Kubernetes event was published yet.
 pub(super) fn new_audit_trouble<'a>(object: &DlqReplay, next: &'a DlqReplayStatus) -> Option<&'a str> {
     let is_trouble =
         |one: &&Condition| one.type_ == ReplayCondition::Audited.as_str() && one.status == "False";
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn every_condition_is_there_in_every_phase() {
+    fn every_condition_is_set_in_every_phase() {
         for phase in [ReplayPhase::Waiting, ReplayPhase::Moving, ReplayPhase::Paused, ReplayPhase::Ended] {
             let update = ReplayConditionUpdate::new(phase, ReplayReason::Planning, "text");
             assert_eq!(texts(&replay(false), &update).len(), ReplayCondition::ALL.len());
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_end_is_stalled_and_a_good_one_is_not() {
+    fn stopped_replay_is_stalled_and_completed_replay_is_not() {
         let good = texts(&replay(false), &ReplayConditionUpdate::ended(ReplayReason::Completed, "done"));
         assert!(good.contains(&"Succeeded True Completed".to_owned()), "{good:?}");
         assert!(good.contains(&"Stalled False Completed".to_owned()), "{good:?}");

@@ -18,13 +18,13 @@ use crate::controller::api_server::WriteError;
 use crate::kubernetes::replay::WorkerInput;
 use crate::replay_worker::plan::NewPlan;
 
-/// When to decide again; `None` waits for a change.
+/// The delay before the next decision; `None` waits for a change.
 pub(super) type Recheck = Option<Duration>;
 
 const AT_ONCE: Recheck = Some(Duration::ZERO);
 const WHILE_STOPPING: Recheck = Some(Duration::from_secs(1));
 const WHILE_WORKING: Recheck = Some(Duration::from_secs(5));
-/// The end of a plan triggers a reconciliation earlier.
+/// A fallback: a finished plan triggers a reconciliation itself.
 const WHILE_PLANNING: Recheck = Some(Duration::from_secs(30));
 
 pub(super) async fn execute(
@@ -105,7 +105,7 @@ async fn save_plan(
     Ok(())
 }
 
-/// Without a running worker, a failure to start one is shown in the conditions.
+/// Ensures that a worker runs. A failure is shown in the conditions only if no worker is running.
 async fn run_worker(
     update: &ReplayConditionUpdate,
     facts: &ReplayFacts<'_>,

@@ -1,4 +1,4 @@
-//! All that the decision about a replay depends on.
+//! The inputs of the decision about a replay.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::api::{DlqReplay, RetryPipeline, Time};
 use crate::controller::ReplaySettings;
 use crate::kubernetes::replay::WorkerState;
 
-/// The facts of one reconciliation. Those that cost a request are read only in the stage that uses them.
+/// The facts of one reconciliation. Facts that cost a request are read only in the stage that uses them.
 #[derive(Clone, Debug)]
 pub(super) struct ReplayFacts<'a> {
     pub(super) replay: DlqReplay,
@@ -21,7 +21,7 @@ pub(super) struct ReplayFacts<'a> {
     pub(super) pipeline: Option<RetryPipeline>,
     /// Why the grants of the RabbitmqCluster forbid the replay's target.
     pub(super) beyond_grants: Option<String>,
-    /// The replays that have run, beyond those in the pipeline's status.
+    /// The replays that have run, in addition to those in the pipeline's status.
     pub(super) finished: FinishedReplays,
     pub(super) turn: Turn,
     /// Differs from `turn` while an adaptive replay runs.

@@ -1,5 +1,5 @@
-//! The operator's part of a replay's metadata: the finalizer, which stays until the pipeline has recorded the
-//! run and the worker has ended, and the mark of a replay that has run.
+//! The metadata that the operator sets on a replay: the annotation of a replay that has run, and the finalizer, which
+//! is kept until the pipeline has recorded the run and the worker has ended.
 
 use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
 use kube::{Api, Client, ResourceExt};
@@ -13,7 +13,6 @@ pub(super) fn has(object: &DlqReplay) -> bool {
     object.finalizers().iter().any(|finalizer| finalizer == REPLAY_FINALIZER)
 }
 
-/// Adds it.
 pub(super) async fn add(client: &Client, object: &DlqReplay) -> Result<DlqReplay, WriteError> {
     let mut finalizers = object.finalizers().to_vec();
     finalizers.push(REPLAY_FINALIZER.to_owned());
@@ -39,7 +38,7 @@ pub(super) async fn remove(client: &Client, object: &DlqReplay) -> Result<(), Wr
     }
 }
 
-/// Deletes a replay whose time after its end is over.
+/// Deletes a replay whose `spec.ttlAfterFinished` has passed.
 pub(super) async fn delete(client: &Client, object: &DlqReplay) -> Result<(), WriteError> {
     let only_this = Preconditions { uid: object.uid(), resource_version: None };
     let params = DeleteParams { preconditions: Some(only_this), ..DeleteParams::default() };

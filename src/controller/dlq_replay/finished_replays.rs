@@ -1,5 +1,5 @@
-//! Finished replays, remembered in a ConfigMap of the operator's namespace: they outlive their pipelines, which
-//! remember them as well.
+//! Finished replays, recorded in a ConfigMap in the operator's namespace. A pipeline's status records them too, but is
+//! lost when the pipeline is deleted.
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -14,23 +14,23 @@ use crate::api::{DlqReplay, Finding, RetryPipeline, Severity};
 use crate::controller::Context;
 use crate::controller::api_server::{WriteError, written};
 
-/// The ConfigMap, and its key with one hash after the other, oldest first.
+/// The ConfigMap, and its key for the concatenated hashes, oldest first.
 const NAME: &str = "redrive-finished-replays";
 const KEY: &str = "hashes";
 
 /// The length of a hash in bytes.
 const LENGTH: usize = 8;
 
-/// Hashes that are kept, one for each replay and one for each pipeline: 160 KB.
+/// The maximum number of hashes, one for each replay and one for each pipeline: 160 KB.
 const MAX_HASHES: usize = 20_000;
 
 /// Immediate attempts to write a record, before the usual backoff.
 const ATTEMPTS: usize = 10;
 
-/// The finding of a replay that may have run where this cluster has no record.
+/// The finding for a replay that may have run without a record in this cluster.
 pub(super) const MAY_HAVE_RUN: &str = "MayHaveRun";
 
-/// A GitOps tool applies old replays within this time after their pipeline.
+/// The time after a pipeline within which a GitOps tool is expected to apply its old replays.
 const APPLIED_TOGETHER: SignedDuration = SignedDuration::from_mins(5);
 
 fn hash(replay: &DlqReplay) -> [u8; LENGTH] {
@@ -94,7 +94,8 @@ impl FinishedReplays {
         self.0.drain(..self.0.len().saturating_sub(MAX_HASHES * LENGTH));
     }
 
-    /// A finding for a replay that came together with a pipeline whose earlier replays this cluster can't know.
+    /// A finding for a replay that was created together with a pipeline whose earlier replays this cluster has not
+    /// recorded.
     pub(super) fn takeover_finding(&self, replay: &DlqReplay, pipeline: &RetryPipeline) -> Option<Finding> {
         let until = self.unknown_takeover(pipeline)?.checked_add(APPLIED_TOGETHER).unwrap_or(Timestamp::MAX);
         (replay.creation_timestamp()?.0 <= until).then(|| Finding {
@@ -115,7 +116,7 @@ impl FinishedReplays {
     }
 }
 
-/// Remembers a replay that has run, once.
+/// Records a replay that has run. Idempotent.
 pub(super) async fn remember(
     replay: &DlqReplay,
     pipeline: Option<&RetryPipeline>,
@@ -129,7 +130,7 @@ pub(super) async fn remember(
     update(context, add).await
 }
 
-/// Remembers that a deleted pipeline has run no replay, so that the replays of its successor need not wait.
+/// Records that a deleted pipeline has run no replay, so that the replays of its successor need not wait.
 pub(in crate::controller) async fn remember_unused(pipeline: &RetryPipeline, context: &Context) {
     if let Err(error) = update(context, |finished| finished.add_unused(pipeline)).await {
         tracing::warn!(%error, "the operator can't record that a deleted pipeline has run no replay");

@@ -38,7 +38,8 @@ async fn before_start(facts: &mut ReplayFacts<'_>, context: &Context) -> Result<
     let stored = replays.all();
     let all = decoded(&stored);
     facts.planning = replays.plans.state(&uid(replay));
-    // The turn is read first. If it is ours, the pipeline has the record of the previous replay, and the budget is exact.
+    // The turn is read first. If this replay has it, the pipeline has the record of the previous replay, and the budget
+    // is exact.
     facts.turn = replays.claims.turn(replay, &all);
     facts.plan_turn = replays.claims.plan_turn(replay, &all);
     facts.pipeline = resolve::pipeline(replay, context).await?;

@@ -1,8 +1,8 @@
-//! The finished replays of a pipeline, recorded in its status, so that a replay that is deleted and created again
-//! never runs twice.
+//! The finished replays of a pipeline, recorded in its status, so that a replay that is deleted and created again never
+//! runs twice.
 //!
-//! The status holds the last 50 as full records, and 1,000 more as hashes of eight bytes each. What those have moved
-//! without approval is kept as sums for each hour, so that the budget stays exact.
+//! The status keeps the last 50 as full records, and 1,000 more as hashes of eight bytes each. The messages that the
+//! hashed replays have moved without approval are kept as hourly sums, so that the budget stays exact.
 
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Api, Client, ResourceExt};
@@ -28,7 +28,7 @@ const HASH_LENGTH: usize = 8;
 /// The period of the budget for replays without approval.
 const BUDGET_WINDOW: SignedDuration = SignedDuration::from_hours(24);
 
-/// The hours that a window of the budget can touch.
+/// The maximum number of clock hours that the budget window overlaps.
 const MAX_HOURS: usize = 25;
 
 /// Immediate attempts to write a record, before the usual backoff.
@@ -38,7 +38,7 @@ const ATTEMPTS: usize = 10;
 pub(super) const HAS_RUN_BEFORE: &str =
     "a replay of this name and spec has run before: use another name for a new replay";
 
-/// A SHA-256 in hex over all of a spec that never changes.
+/// The SHA-256 of the spec's immutable fields, in hex.
 pub(super) fn spec_hash(spec: &DlqReplaySpec) -> String {
     Sha256::digest(spec.immutable()).iter().map(|byte| format!("{byte:02x}")).collect()
 }
@@ -74,7 +74,7 @@ pub(super) fn run_mark(object: &DlqReplay) -> String {
     format!("{}/{hash}", object.uid().unwrap_or_default())
 }
 
-/// Whether a replay carries a mark of a run.
+/// Whether a replay has the annotation from [`run_mark`].
 pub(super) fn is_marked(object: &DlqReplay) -> bool {
     object.annotations().contains_key(HAS_RUN)
 }
@@ -87,8 +87,8 @@ pub(super) fn is_copy_of_run(object: &DlqReplay) -> bool {
         .is_some_and(|((uid, hash), (own_uid, own_hash))| hash == own_hash && uid != own_uid)
 }
 
-/// The pipeline's record of an ended replay, or `None` for one that could not move a message and may be created
-/// again. Automatic replays have none: they would displace the others, and only the operator can start them.
+/// The pipeline's record of an ended replay, or `None` for one that could not move a message and may be created again.
+/// Automatic replays have no record: they would displace the other records, and only the operator can start them.
 pub(super) fn record(object: &DlqReplay) -> Option<ReplayRecord> {
     let status = object.status.as_ref()?;
     let summary = status.summary.as_ref()?;
@@ -175,7 +175,7 @@ pub(super) async fn remember(
         if !add(&mut status, record.clone()) {
             return Ok(());
         }
-        // The version makes a concurrent write a conflict, so that no record is lost.
+        // The resource version makes a concurrent write a conflict, so that no record is lost.
         let version = json!({
             "op": "test", "path": "/metadata/resourceVersion", "value": pipeline.metadata.resource_version,
         });
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_spec_is_the_same_whatever_may_change_in_it() {
+    fn spec_hash_ignores_mutable_fields() {
         let plain = spec_hash(&spec(json!({})));
         let changed = spec(json!({
             "pace": {"messagesPerSecond": 5}, "guard": {"sample": 9}, "suspend": true, "cancel": true,
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_from_a_backup_is_known_unless_its_name_or_spec_is_new() {
+    fn copy_from_a_backup_is_detected_unless_its_name_or_spec_is_new() {
         let mut replay = DlqReplay::new("r", spec(json!({})));
         replay.metadata.uid = Some("first".to_owned());
         assert!(!is_copy_of_run(&replay));
@@ -250,7 +250,7 @@ mod tests {
         Timestamp::from_second(1_800_000_000 + second).unwrap()
     }
 
-    /// The status after replays with their end, their messages, and whether they were approved.
+    /// The status after these replays, given as (end time, moved messages, approved).
     fn after(replays: impl IntoIterator<Item = (i64, i64, bool)>) -> RetryPipelineStatus {
         let mut status = RetryPipelineStatus::default();
         for (number, (finished, moved, approved)) in replays.into_iter().enumerate() {
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_fifty_stay_whole_and_a_thousand_more_are_known() {
+    fn history_keeps_50_full_records_and_1000_hashes() {
         let mut status = RetryPipelineStatus::default();
         for number in 0..1_200 {
             assert!(add(&mut status, record(number)));

@@ -1,7 +1,7 @@
-//! The line of a pipeline's replays: one at a time is planned or moves messages.
+//! The order of a pipeline's replays: only the replay that has the turn is planned or moves messages.
 //!
-//! A replay that is admitted has the turn by its status, also after a restart of the operator. Before the watch shows
-//! that status, and while it is planned, it has the turn by a claim in this process.
+//! An admitted replay has the turn through its status, even after a restart of the operator. While a replay is planned,
+//! and until the watch shows its admission, it has the turn through a claim in this process.
 //!
 //! An adaptive replay releases its queue between rounds, so one other replay at a time is planned while it runs.
 
@@ -22,9 +22,9 @@ type ReplayedPipeline = (String, String);
 pub(super) enum Turn {
     /// The replay has claimed the turn.
     Ours,
-    /// No replay has it.
+    /// No replay has the turn.
     Free,
-    /// Another replay has it, and `ahead` more wait in front of this one.
+    /// Another replay has the turn, and `ahead` more wait in front of this one.
     Taken { by: String, ahead: usize },
 }
 
@@ -94,8 +94,7 @@ pub(super) fn next<'a>(replay: &'a DlqReplay, all: &'a [&DlqReplay]) -> Option<&
     waiting(replay, all).min_by_key(|other| place(other))
 }
 
-/// Messages that the other replays of a pipeline, which its status doesn't record yet, may still move without
-/// approval.
+/// Messages that the pipeline's other replays may move without approval, and that its status doesn't record yet.
 pub(super) fn reserved_budget(replay: &DlqReplay, all: &[&DlqReplay], status: &RetryPipelineStatus) -> i64 {
     let has_record = |other: &DlqReplay| {
         history::has_run(status, &other.name_any(), &history::spec_hash(&other.spec)).is_some()
@@ -117,18 +116,18 @@ fn waiting<'a>(replay: &'a DlqReplay, all: &'a [&DlqReplay]) -> impl Iterator<It
     others(replay, all).filter(|other| other.phase() == Some(ReplayReason::Scheduled))
 }
 
-/// The sort key of waiting replays. One with a start time may wait for that instead.
+/// The sort key of waiting replays. A replay with `spec.notBefore` sorts last, because it may be waiting for that time.
 fn place(replay: &DlqReplay) -> impl Ord + use<> {
     (replay.spec.not_before.is_some(), replay.creation_timestamp(), replay.name_any())
 }
 
-/// Whether the pipeline may lack the record of a replay, and so its messages in the budget.
+/// Whether the pipeline may lack the record of a replay, so that the budget does not count its messages yet.
 fn is_unrecorded(replay: &DlqReplay) -> bool {
     replay.summary().is_none() || finalizer::has(replay)
 }
 
-/// Whether a replay is paused and reads nothing. One that deletes messages keeps its turn: newer messages could take the
-/// place of those that another replay moves.
+/// Whether a replay is paused and reads nothing. A discard keeps its turn: newer messages could take the place of those
+/// that another replay moves.
 fn has_released_queue(replay: &DlqReplay) -> bool {
     let is_paused = |status: &DlqReplayStatus| {
         status.killed_generation.is_some() || status.progress.as_ref().is_some_and(|last| last.queue_released)
@@ -171,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_holds_for_its_pipeline_until_it_is_released() {
+    fn claim_blocks_only_its_pipeline_until_it_is_released() {
         let claims = TurnClaims::default();
         let (a, b, c) = (new("a"), new("b"), replay("c", "carts", json!({})));
         let all = [&a, &b, &c];

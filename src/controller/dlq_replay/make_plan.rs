@@ -37,7 +37,7 @@ pub(super) async fn lock_between_rounds(
     Scanner::open_within(&from, "redrive plan of a replay", LockPolicy::Required, ROUND_TIMEOUT).await.ok()
 }
 
-/// If an attempt has `failed_before`, the credentials are read again.
+/// Makes the plan. With `failed_before`, the credentials are read again.
 pub(super) async fn make_plan(
     replay: &DlqReplay,
     pipeline: &RetryPipeline,
@@ -71,7 +71,7 @@ pub(super) async fn make_plan(
     Ok(plan)
 }
 
-/// A finding if the audit stream takes no records. The plan's hash leaves it out, because it can pass.
+/// A finding if the audit stream accepts no records. It is not part of the plan's hash, because it can be transient.
 async fn check_audit(context: &Context) -> Option<Finding> {
     let why = match resolve::stream(context).await {
         Ok(stream) => stream?.check(&context.replays.guard).await.err()?.to_string(),
@@ -85,7 +85,7 @@ async fn check_audit(context: &Context) -> Option<Finding> {
     Some(Finding { severity: Severity::Warning, check, message: cut(&message, MAX_FINDING) })
 }
 
-/// A finding if the pipeline lists headers that plans and audit records leave out. The plan's hash leaves it out.
+/// A finding if the pipeline lists headers that plans and audit records omit. It is not part of the plan's hash.
 fn check_headers(pipeline: &RetryPipeline) -> Option<Finding> {
     let listed = &pipeline.spec.replay_policy.as_ref()?.audit_headers;
     let header = listed.iter().find(|name| is_error_text(name))?;

@@ -1,9 +1,9 @@
 //! Reconciles a `DlqReplay`: [`gather`] reads the facts, [`decision::decide`] chooses one step, and [`execute`] carries
 //! it out.
 //!
-//! The status holds each decision before it is acted on: `plan` before an approval is requested, `admission` before a
-//! worker starts, `summary` before the pipeline records the run, and that record before the worker's Job is deleted. So
-//! an operator that was killed continues where it stopped, and a run that has ended never starts again.
+//! Each decision is written to the status before it is acted on: `plan` before an approval is requested, `admission`
+//! before a worker starts, `summary` before the pipeline records the run, and that record before the worker's Job is
+//! deleted. So an operator that was killed continues where it stopped, and a run that has ended never starts again.
 
 mod approval;
 mod changes;
@@ -51,16 +51,17 @@ pub(crate) use wiring::{parts, work};
 #[doc(hidden)]
 pub use super::{AuditStream, ReplaySettings, WorkerMode};
 
-/// For how long after its end a replay triggers the next one. After that a periodic check has done it.
+/// The time after its end in which a replay triggers the next one. After that, a periodic check has started the next
+/// one.
 const JUST_ENDED: Duration = Duration::from_secs(60);
 
 /// A replay as the watch delivers it. One that can't be decoded does not stop the others.
 pub(crate) type GuardedReplay = kube::core::DeserializeGuard<DlqReplay>;
 
-/// What every reconciliation of a replay needs.
+/// Dependencies of every reconciliation of a replay.
 pub(crate) struct Replays {
     settings: ReplaySettings,
-    /// Where Jobs and the audit trail's Secret are.
+    /// The namespace of the workers' Jobs and of the audit stream's Secret.
     namespace: String,
     guard: AddressGuard,
     workers: workers::ReplayWorkers,
@@ -77,7 +78,7 @@ impl Replays {
         self.store.state()
     }
 
-    /// Whether the store has all replays.
+    /// Whether the store has received the initial list of replays.
     pub(crate) fn is_listed(&self) -> bool {
         self.store.wait_until_ready().now_or_never().is_some_and(|listed| listed.is_ok())
     }
@@ -92,7 +93,7 @@ impl Replays {
         tokio::join!(self.plans.finish(), workers);
     }
 
-    /// Triggers a reconciliation of the replay.
+    /// Returns a callback that triggers a reconciliation of the replay.
     fn wake(&self, object: &DlqReplay) -> impl FnOnce() + Send + 'static {
         let (due, reference) = (self.due.clone(), reference(object));
         // If the channel is full, the next recheck reconciles the replay.
@@ -179,7 +180,7 @@ pub(crate) fn on_error(_: Arc<GuardedReplay>, error: &Infallible, _: Arc<Context
 
 async fn pass(seen: &DlqReplay, context: &Arc<Context>) -> Result<Action, ReplayError> {
     let facts = gather::gather(seen, context).await?;
-    // Once the store shows a replay as over, the next one finds the turn free.
+    // The next replay is triggered only when the store shows this one as ended, so that it finds the turn free.
     let has_just_ended = seen.summary().is_some_and(|summary| facts.since(&summary.finished) < JUST_ENDED);
     if has_just_ended && !finalizer::has(seen) {
         let stored = context.replays.all();
@@ -192,7 +193,7 @@ async fn pass(seen: &DlqReplay, context: &Arc<Context>) -> Result<Action, Replay
     Ok(recheck.map_or_else(Action::await_change, Action::requeue))
 }
 
-/// Drops the memory of a deleted replay.
+/// Drops the in-memory state of a deleted replay.
 fn forget(object: &DlqReplay, context: &Context) -> Action {
     context.replays.plans.forget(&uid(object));
     context.replays.stored_plans.forget(object);

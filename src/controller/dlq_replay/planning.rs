@@ -13,10 +13,10 @@ use crate::api::Time;
 use crate::api::conditions::{ReplayReason, now};
 use crate::replay_worker::plan::NewPlan;
 
-/// Plans that may be made at the same time.
+/// The maximum number of concurrent plans.
 const CONCURRENCY: u32 = 2;
 
-/// Failures with a longer interval do not count as one series.
+/// The longest interval between two failures that count as one series.
 const FAILURE_MEMORY: SignedDuration = SignedDuration::from_mins(1);
 
 /// Why there is no plan, as the conditions show it.
@@ -34,7 +34,7 @@ impl PlanFailure {
     }
 }
 
-/// What the status does not show of a replay's plan.
+/// The state of a replay's planning that exists only in memory.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Planning {
     pub(super) is_running: bool,
@@ -146,7 +146,7 @@ impl Plans {
         }
     }
 
-    /// Cancels all plans, and waits until they have put their messages back.
+    /// Cancels all plans, and waits until they have requeued their messages.
     pub(super) async fn finish(&self) {
         self.shutdown.cancel();
         let _ = self.permits.acquire_many(CONCURRENCY).await;
@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_panic_is_a_failure_and_frees_its_place() {
+    async fn panic_fails_the_plan_and_releases_its_permit() {
         let plans = Plans::default();
         for uid in ["a", "b", "c"] {
             let (ended, has_ended) = oneshot::channel();

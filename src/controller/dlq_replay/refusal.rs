@@ -1,14 +1,14 @@
-//! Why a replay can't begin. Pure. Each message says what to do.
+//! The reasons why a replay can't start, each with a message that names the fix. Pure.
 
 use kube::ResourceExt;
 
 use crate::api::conditions::{PipelineCondition, PipelineReason, ReplayReason};
 use crate::api::{AuditLevel, DlqReplay, Finding, RecoveryState, ReplayPlan, RetryPipeline, Severity};
 
-/// How many findings one message names.
+/// The maximum number of findings that one message names.
 const MAX_NAMED_FINDINGS: usize = 4;
 
-/// A reason and a sentence.
+/// The reason and message of the condition.
 pub(in crate::controller) type ReplayRefusal = (ReplayReason, String);
 
 /// The pipeline, or why it can't be replayed at present. The cause may be temporary.
@@ -28,7 +28,8 @@ pub(super) fn usable_pipeline<'a>(
     pipeline.why_unusable().map_or(Ok(pipeline), |text| Err((ReplayReason::PreflightFailed, text)))
 }
 
-/// Whether a pipeline is not Ready because its broker is down or has just come back, or its credentials are late.
+/// Whether a pipeline is not Ready because its broker is down or has just recovered, or its credentials are not valid
+/// yet.
 pub(super) fn waits_for_broker(pipeline: &RetryPipeline) -> bool {
     use PipelineReason::{BrokerUnreachable, Progressing, Timeout, Unauthorized};
     let mut conditions = pipeline.status.iter().flat_map(|status| &status.conditions);
@@ -62,7 +63,7 @@ pub(super) fn policy(
     Some((ReplayReason::InvalidSpec, replay.to_run(pipeline).err()?.to_string()))
 }
 
-/// The dangers that a plan found.
+/// The refusal for a plan with findings of severity `Error`.
 pub(super) fn dangers(plan: &ReplayPlan) -> Option<ReplayRefusal> {
     let is_error = |finding: &&Finding| finding.severity == Severity::Error;
     let texts: Vec<&str> =

@@ -31,8 +31,8 @@ pub(super) async fn pipeline(
     written(api.get_opt(&object.spec.pipeline_ref.name)).await
 }
 
-/// The endpoint for a replay of this pipeline: with the user for replays, where there is one. After a failure
-/// the Secret is read again: it may have been corrected.
+/// The endpoint for a replay of this pipeline, with the credentials of `replayPolicy.secretRef` if that is set. After a
+/// failure the Secret is read again, because it may have been corrected.
 pub(in crate::controller) async fn endpoint(
     pipeline: &RetryPipeline,
     context: &Context,
@@ -107,7 +107,7 @@ pub(super) async fn beyond_grants(
     }
 }
 
-/// The audit stream, where the operator has one.
+/// The audit stream, if the operator has one.
 pub(super) async fn stream(context: &Context) -> Result<Option<Stream>, ReplayError> {
     let replays = &context.replays;
     let Some(audit) = &replays.settings.audit else { return Ok(None) };

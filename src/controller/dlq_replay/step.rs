@@ -25,7 +25,7 @@ pub(super) enum ReplayStep {
     Wait(ReplayConditionUpdate, Option<Duration>),
     /// Lets the replay move messages.
     Admit(Allowance),
-    /// Sets the annotation by which a copy from a backup is recognised.
+    /// Sets the annotation by which a copy from a backup is detected.
     MarkAsRun,
     /// Starts a worker if there is none, and sets the conditions.
     RunWorker(ReplayConditionUpdate),
@@ -33,7 +33,7 @@ pub(super) enum ReplayStep {
     AdoptRun(i64),
     /// Pauses the replay until its spec changes.
     PauseUntilEdit(ReplayConditionUpdate),
-    /// Ends that pause.
+    /// Ends the pause of `PauseUntilEdit`.
     Resume,
     StopWorker,
     /// Writes the summary.
@@ -51,7 +51,7 @@ pub(super) enum ReplayStep {
 /// The result of a check: `Break` with the step to take, or `Continue` with a value for later checks.
 pub(super) type Decision<T = ()> = ControlFlow<ReplayStep, T>;
 
-/// Breaks with the step if the condition holds.
+/// Breaks with the step if the condition is true.
 pub(super) fn step_if(condition: bool, step: ReplayStep) -> Decision {
     if condition { ControlFlow::Break(step) } else { ControlFlow::Continue(()) }
 }

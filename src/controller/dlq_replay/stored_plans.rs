@@ -17,7 +17,7 @@ use crate::replay::plan::messages::PlannedMessages;
 
 const KEY: &str = "fingerprints";
 
-/// With so many fingerprints in memory (16 MB), a plan that can't be stored is refused.
+/// The number of fingerprints in memory (16 MB) from which a plan that can't be stored is refused.
 const MAX_IN_MEMORY: u64 = 2_000_000;
 
 const NOT_STORED_CHECK: &str = "PlanNotStored";
@@ -25,7 +25,7 @@ const NOT_STORED: &str = "the operator can't create the ConfigMap for the plan's
 
 pub(super) struct StoredPlans {
     api: Api<ConfigMap>,
-    /// By UID: the plans of running replays, and those that could not be stored.
+    /// The plans of running replays and the plans that could not be stored, by UID.
     in_memory: Mutex<HashMap<String, Arc<PlannedMessages>>>,
 }
 
@@ -34,8 +34,8 @@ impl StoredPlans {
         Self { api: Api::namespaced(client, namespace), in_memory: Mutex::default() }
     }
 
-    /// Stores the messages of a plan. Some released roles don't permit that. The plan then gets a cut-off, which
-    /// survives a restart, or stays in memory if it has to be exact.
+    /// Stores the fingerprints of a plan. The RBAC roles of some released versions don't permit that. The plan then
+    /// gets a cut-off, which survives a restart, or is kept in memory if it has to be exact.
     pub(super) async fn save(
         &self,
         replay: &DlqReplay,
@@ -89,7 +89,7 @@ impl StoredPlans {
         Ok(messages)
     }
 
-    /// Deletes the ConfigMap, or empties it if the operator's role permits no more.
+    /// Deletes the ConfigMap, or empties it if the operator's role permits no deletion.
     pub(super) async fn delete(&self, replay: &DlqReplay) -> Result<(), WriteError> {
         self.forget(replay);
         let result = match written(self.api.delete(&name(replay), &DeleteParams::default())).await {

@@ -1,5 +1,4 @@
-//! The controller's part of a replay's status, written only where it differs, with an event
-//! where the phase has changed.
+//! Writes the controller's fields of a replay's status if they differ, and publishes an event if the phase has changed.
 
 use kube::ResourceExt;
 
@@ -15,7 +14,7 @@ use crate::api::{DlqReplay, DlqReplayStatus};
 /// The fields of the status that the worker writes.
 const WORKER_FIELDS: [&str; 1] = ["progress"];
 
-/// Writes the conditions, and what `change` does to the status.
+/// Applies `change` to the status, sets the conditions, and writes the differences.
 pub(super) async fn save(
     object: &DlqReplay,
     update: &ReplayConditionUpdate,
@@ -48,7 +47,7 @@ pub(super) async fn save(
     Ok(())
 }
 
-/// Ends a replay for good.
+/// Writes the summary, which ends a replay permanently.
 pub(super) async fn conclude(
     object: &DlqReplay,
     update: &ReplayConditionUpdate,

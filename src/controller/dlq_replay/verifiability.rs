@@ -1,17 +1,17 @@
 //! Whether the API server verifies who requests and who approves a replay.
 //!
-//! The names in a `DlqReplay` are text. They prove something only where the policies of
-//! `admission/` are installed, whole and enforcing. [`verify`] compares what the API server holds
-//! with the manifests that this operator was built with.
+//! The user names in a `DlqReplay` are plain strings. They can be trusted only if the policies of `admission/` are
+//! installed, complete and enforced. [`verify`] compares the installed policies with the manifests that this operator
+//! was built with.
 //!
-//! Guarantees: a policy counts only if it matches the same requests, under the same conditions,
-//! with every one of our rules, refuses what it can't evaluate, and is bound everywhere with `Deny`.
-//! Stricter is fine: further rules, and other wording of messages. A policy that takes no names from the team console,
-//! or has no rule about accounts, counts too, so that the operator can be upgraded before the policies and rolled back
-//! after them. The CRD also compares the accounts, and keeps them from changing.
+//! Guarantees: a policy counts only if it matches the same requests under the same conditions, has every rule of the
+//! manifest, denies requests that it can't evaluate, and is bound everywhere with `Deny`. Additional rules and reworded
+//! messages are accepted. A policy that takes no names from the team console, or has no rule about accounts, counts
+//! too, so that the operator can be upgraded before the policies and rolled back after them. The CRD also compares the
+//! accounts, and makes them immutable.
 //!
-//! Limits: a user who may change these policies can weaken and restore them unnoticed, and cluster administrators
-//! can bypass them. The policy that fills in the requester is for convenience, and is not checked.
+//! Limits: a user who may change these policies can weaken and restore them unnoticed, and cluster administrators can
+//! bypass them. The policy that fills in the requester is for convenience, and is not checked.
 
 use std::fmt;
 
@@ -35,7 +35,7 @@ const MANIFESTS: [&str; 4] = [
 
 const RECOVERY_MANIFEST: &str = include_str!("../../../admission/pipeline-recovery.yaml");
 
-/// The one variable that a cluster may set to a text of its own.
+/// The only variable that a cluster may set to its own string.
 const CLUSTER_FLOOR: &str = "clusterFloor";
 
 /// The variable with the user's name, and its expression in a cluster without the team console.
@@ -48,10 +48,10 @@ const TEAM_CONSOLE_RULES: usize = 4;
 /// The fields by which a rule about accounts is recognised.
 const ACCOUNT_FIELDS: [&str; 2] = ["requesterAccount", "approverAccount"];
 
-/// How long API servers may take until a new policy is in effect. They need about one second.
+/// The time that API servers get to put a new policy into effect. They need about one second.
 const SETTLING: SignedDuration = SignedDuration::from_secs(5);
 
-/// What the API server holds under the name of one policy.
+/// The installed policy and binding of one name.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Installed {
     /// The policy, if there is one.
@@ -63,22 +63,22 @@ pub struct Installed {
 /// Whether approvals are verified.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Verifiability {
-    /// All policies are enforced. What is older than they are may not have been checked:
-    /// see [`Verifiability::was_enforced_at`].
+    /// All policies are enforced. Replays that are older than the policies may not have been checked: see
+    /// [`Verifiability::was_enforced_at`].
     Verified {
-        /// The creation of the youngest policy or binding; none where the server gave no times.
+        /// The creation time of the newest policy or binding; `None` if the API server reported no times.
         since: Option<Time>,
     },
-    /// At least one is not. Never empty.
+    /// At least one policy is not enforced. Never empty.
     Unverified(Vec<PolicyProblem>),
 }
 
-/// What is wrong with a policy.
+/// A policy that is not enforced, with the reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PolicyProblem {
     /// The policy's name.
     pub policy: String,
-    /// What is wrong with it.
+    /// Why the policy is not enforced.
     pub fault: PolicyFault,
 }
 
@@ -97,22 +97,22 @@ pub enum PolicyFault {
     MatchesOthers,
     /// The policy's conditions or variables differ from the manifest.
     Rewritten,
-    /// A rule is missing; its message.
+    /// A rule is missing; the string is the rule's message.
     RuleMissing(String),
     /// The binding is for another policy.
     BindsAnother,
-    /// The binding warns or records, and lets pass.
+    /// The binding only warns or audits, and does not deny.
     NotDenying,
     /// The binding leaves out some namespaces, objects or requests.
     Narrowed,
-    /// The operator may not read it.
+    /// The operator may not read the policy or its binding.
     Unreadable,
 }
 
 /// Why the policies can't be checked.
 #[derive(Debug, thiserror::Error)]
 pub enum VerifiabilityError {
-    /// The API server did not answer as it should; try again.
+    /// A request to the API server failed. A retry may succeed.
     #[error("can't read the admission policies: {0}")]
     Kubernetes(#[source] Box<kube::Error>),
     /// The manifests in this binary can't be read.
@@ -121,12 +121,12 @@ pub enum VerifiabilityError {
 }
 
 impl Verifiability {
-    /// Whether approvals can be believed.
+    /// Whether approvals can be trusted.
     pub fn is_verified(&self) -> bool {
         matches!(self, Self::Verified { .. })
     }
 
-    /// Whether nothing is known, since the caller may not read the policies.
+    /// Whether the result is unknown, because the caller may not read the policies.
     pub fn is_unreadable(&self) -> bool {
         let Self::Unverified(problems) = self else { return false };
         problems.iter().all(|problem| problem.fault == PolicyFault::Unreadable)
@@ -176,18 +176,18 @@ impl fmt::Display for PolicyProblem {
     }
 }
 
-/// Asks the API server for our policies and evaluates them: eight small reads by name, at once.
+/// Reads Redrive's admission policies and their bindings, and evaluates them: eight parallel reads by name.
 ///
-/// What the operator may not read counts as not enforced.
+/// A policy that the operator may not read counts as not enforced.
 ///
 /// # Errors
 ///
-/// Where the API server doesn't answer: nothing is known then, and asking again helps.
+/// If the API server doesn't answer. The result is then unknown, and the caller can retry.
 pub async fn verify(client: &Client) -> Result<Verifiability, VerifiabilityError> {
     verify_against(client, &policies(&MANIFESTS)?).await
 }
 
-/// The same for the policy that protects recovery rules. Approvals don't depend on it.
+/// Like [`verify`], for the policy that protects recovery rules. Approvals don't depend on that policy.
 pub(super) async fn verify_recovery(client: &Client) -> Result<Verifiability, VerifiabilityError> {
     verify_against(client, &policies(&[RECOVERY_MANIFEST])?).await
 }
@@ -209,11 +209,11 @@ pub async fn verify_against(
     }
 }
 
-/// The validating policies that these manifests hold; other kinds are left out.
+/// The validating admission policies in these manifests; other kinds are skipped.
 ///
 /// # Errors
 ///
-/// Where a text isn't YAML, or a policy isn't one.
+/// If a manifest isn't YAML, or a policy can't be deserialized.
 pub fn policies(manifests: &[&str]) -> Result<Vec<ValidatingAdmissionPolicy>, serde_yaml::Error> {
     let mut policies = Vec::new();
     for document in manifests.iter().flat_map(|text| serde_yaml::Deserializer::from_str(text)) {
@@ -225,7 +225,7 @@ pub fn policies(manifests: &[&str]) -> Result<Vec<ValidatingAdmissionPolicy>, se
     Ok(policies)
 }
 
-/// Compares what is wanted with what was found, one by one in the same order.
+/// Compares the wanted policies with the installed ones, pairwise in the same order.
 pub fn check_policies(wanted: &[ValidatingAdmissionPolicy], found: &[Installed]) -> Verifiability {
     let nothing = Installed::default();
     let found: Vec<_> = found.iter().chain(std::iter::repeat(&nothing)).take(wanted.len()).collect();
@@ -313,7 +313,7 @@ fn is_about_accounts(rule: &Validation) -> bool {
 
 fn binding_faults(wanted: &ValidatingAdmissionPolicy, found: &Installed) -> Vec<PolicyFault> {
     if found.policy.is_none() {
-        // Enough is said.
+        // `PolicyMissing` is already reported.
         return Vec::new();
     }
     let Some(found) = found.binding.as_ref().and_then(|binding| binding.spec.as_ref()) else {
@@ -335,8 +335,7 @@ fn binding_faults(wanted: &ValidatingAdmissionPolicy, found: &Installed) -> Vec<
     faults
 }
 
-/// With all that the API server fills in, so that a default that is spelled out makes no
-/// difference.
+/// Fills in the API server's defaults, so that an explicit default equals an omitted one.
 fn explicit(constraints: Option<&MatchResources>) -> MatchResources {
     let mut constraints = constraints.cloned().unwrap_or_default();
     constraints.match_policy.get_or_insert_with(|| "Equivalent".to_owned());
@@ -353,7 +352,7 @@ fn explicit_rules(rules: &mut [NamedRuleWithOperations]) {
     }
 }
 
-/// Whether the variables are ours, apart from the floor of the cluster and the team console.
+/// Whether the variables match the manifest, apart from the cluster's floor and the team console.
 fn same_variables(wanted: &[Variable], found: &[Variable]) -> bool {
     wanted.len() == found.len()
         && wanted.iter().zip(found).all(|(wanted, found)| {
@@ -367,7 +366,7 @@ fn omits_team_console((wanted, found): (&Variable, &Variable)) -> bool {
     wanted != found && wanted.name == CALLER && found.name == CALLER && found.expression == AUTHENTICATED_USER
 }
 
-/// Whether this is one text in quotes, and no expression that could say anything else.
+/// Whether the expression is a single string literal, and so can't compute another value.
 fn is_text(variable: &Variable) -> bool {
     let text = variable.expression.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
     text.is_some_and(|text| !text.contains(['\'', '\\']))

@@ -21,19 +21,19 @@ use crate::broker::AddressGuard;
 use crate::controller::{Context, OperatorSettings, watching};
 use crate::kubernetes::replay::{in_process, job};
 
-/// How many replays may be under way at the same time.
+/// The maximum number of concurrent reconciliations of replays.
 const CONCURRENCY: u16 = 64;
 
 /// The name of this controller in metrics.
 pub(super) const KIND: &str = "dlqreplay";
 
-/// What the watch of replays needs.
+/// The store writer and the trigger channel of the watch of replays.
 pub(crate) struct ReplayWatch {
     writer: Writer<GuardedReplay>,
     due: mpsc::Receiver<ObjectRef<GuardedReplay>>,
 }
 
-/// What reconciliations of replays need, and what their watch needs.
+/// Creates the dependencies of the replay controller and of its watch.
 pub(crate) fn parts(
     client: &Client,
     settings: &OperatorSettings,

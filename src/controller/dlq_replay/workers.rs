@@ -21,7 +21,7 @@ impl ReplayWorkers {
         }
     }
 
-    /// Starts a worker if there is none. `ended` stands in for the watch of Jobs.
+    /// Starts a worker if there is none. An in-process worker calls `ended`; the end of a Job is seen by the watch.
     pub(super) async fn ensure(
         &self,
         replay: &DlqReplay,

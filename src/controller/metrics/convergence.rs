@@ -10,7 +10,7 @@ use prometheus_client::registry::Registry;
 /// Buckets in seconds: from one pipeline on an idle broker to a thousand, or to one that waits for a user.
 const SECONDS: [f64; 12] = [0.1, 0.25, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0, 120.0, 300.0, 900.0];
 
-/// When each pipeline's generation was first seen; none once it was carried out.
+/// Each pipeline's generation and when it was first seen; the time is `None` once the generation is applied.
 pub(crate) struct Convergence {
     seen: Mutex<HashMap<String, (i64, Option<Instant>)>>,
     time: Histogram,
@@ -28,8 +28,8 @@ impl Convergence {
         registry.register("redrive_pipeline_convergence_seconds", help, self.time.clone());
     }
 
-    /// A generation that is at work. One that was carried out before this process began does
-    /// not count.
+    /// Starts the timer for a new generation. A generation that was applied before this process started is not
+    /// measured.
     pub(crate) fn begin(&self, uid: &str, generation: i64, is_done: bool) {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         let known = seen.get(uid).is_some_and(|(known, _)| *known == generation);
@@ -38,7 +38,7 @@ impl Convergence {
         }
     }
 
-    /// It was carried out.
+    /// Records the convergence time once the generation is applied.
     pub(crate) fn end(&self, uid: &str) {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(began) = seen.get_mut(uid).and_then(|(_, began)| began.take()) {

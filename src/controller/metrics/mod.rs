@@ -56,7 +56,7 @@ struct MetricFamily {
     values: Vec<(MetricLabels, f64)>,
 }
 
-/// Families by name; each must be written in one piece, whatever order they come in.
+/// Metric families by name. The text format requires the values of a family to be written together.
 #[derive(Default)]
 struct Families(BTreeMap<&'static str, MetricFamily>);
 
@@ -210,7 +210,7 @@ impl Families {
         let seconds = |time: &Time| time.0.as_second() as f64;
         let mut types = BTreeMap::from([(Bucket::NONE, messages)]);
         for Bucket { value, count } in &survey.error_types {
-            // A consumer's type may have the name of one of the sums.
+            // A consumer's error type may have the same name as one of the summary buckets.
             *types.entry(value).or_default() += count;
             *types.entry(Bucket::NONE).or_default() -= count;
         }

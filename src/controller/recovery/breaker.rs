@@ -18,7 +18,8 @@ pub(super) fn is_tripped(status: Option<&BreakerStatus>) -> bool {
     status.is_some_and(|status| matches!(status.state, BreakerState::Open | BreakerState::WouldOpen))
 }
 
-/// Whether recovery can't drain the DLQ. An edit that is not reconciled yet interrupts it only for a moment.
+/// Whether recovery can't drain the DLQ. An edit that is not reconciled yet does not count, because it blocks recovery
+/// only briefly.
 pub(super) fn prevents_draining(
     pipeline: &RetryPipeline,
     status: &RecoveryStatus,
@@ -34,8 +35,8 @@ pub(super) fn prevents_draining(
         })
 }
 
-/// `None` without a circuit breaker. Without new `traffic` it neither opens nor closes. While recovery `is_blocked` it
-/// is closed, because no replay would make up for the skipped retries.
+/// The breaker's next status; `None` without a circuit breaker. Without new `traffic` it neither opens nor closes.
+/// While recovery `is_blocked` it is closed, because no replay would make up for the skipped retries.
 pub(super) fn next(
     pipeline: &RetryPipeline,
     breaker: &mut RetryBreaker,
@@ -71,7 +72,7 @@ pub(super) fn next(
     Some(BreakerStatus { state, message, since })
 }
 
-/// Why the broker counts no deliveries, by the condition ConsumersHealthy.
+/// Why the broker counts no deliveries, according to the condition ConsumersHealthy.
 fn blind_spot(pipeline: &RetryPipeline) -> Option<&'static str> {
     let conditions = &pipeline.status.as_ref()?.conditions;
     let mut reasons = [BlindSpot::NoStatistics, BlindSpot::Amqp10].map(BlindSpot::reason).into_iter();

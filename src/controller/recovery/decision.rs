@@ -14,18 +14,18 @@ use crate::replay::recovery::signs::UsualTraffic;
 use crate::replay::recovery::timing::{RecoveryAction, RecoveryTiming};
 use crate::topology::pipeline::{Pipeline, REPLAY_LIMIT_CATEGORY};
 
-/// So many automatic replays of a pipeline are kept after their end.
+/// The number of ended automatic replays that are kept for each pipeline.
 const KEPT_REPLAYS: usize = 10;
-/// What the suffix leaves of a name's 63 characters.
+/// The maximum length of a replay name's prefix: 63 characters minus the suffix.
 const MAX_PREFIX: usize = 38;
 
 /// The reason that stays in the status while a count is retried.
 pub(super) const UNREADABLE: &str = "QueueUnreadable";
 
-/// All that the decision depends on.
+/// The inputs of the decision.
 pub(super) struct RecoveryFacts<'a> {
     pub(super) pipeline: &'a RetryPipeline,
-    /// Its replays, and those of users that need a DLQ which it shares.
+    /// The pipeline's replays, and users' replays of other pipelines that need the same DLQ.
     pub(super) replays: &'a [&'a DlqReplay],
     pub(super) timing: &'a RecoveryTiming,
     pub(super) usual: &'a UsualTraffic,
@@ -40,14 +40,14 @@ pub(super) struct RecoveryFacts<'a> {
 pub(super) struct Blockage {
     pub(super) reason: &'static str,
     pub(super) message: String,
-    /// When it tries again, if no change is needed for that.
+    /// The time of the next attempt; `None` if recovery waits for a change.
     pub(super) until: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum RecoveryStep {
     Wait,
-    /// Ends a count, and forgets what is due.
+    /// Cancels a running count, and discards the last one.
     StandBack,
     Count,
     Create(Box<DlqReplay>),
@@ -55,8 +55,8 @@ pub(super) enum RecoveryStep {
     Delete(String),
 }
 
-/// The step, and the status to write before it. That has the previous state of the circuit breaker, and is `None` once
-/// the rule is removed and its replay has ended.
+/// The next step, and the status to write before it. The status keeps the previous state of the circuit breaker, and is
+/// `None` once the rule is removed and its replay has ended.
 pub(super) fn decide(facts: &RecoveryFacts<'_>) -> (RecoveryStep, Option<RecoveryStatus>) {
     let RecoveryFacts { pipeline, replays, .. } = *facts;
     let last = pipeline.recovery_status().cloned().unwrap_or_default();
@@ -97,7 +97,8 @@ fn time(millis: u64) -> Option<Time> {
     timestamp(millis.div_ceil(1_000)).map(Time)
 }
 
-/// Cancels a replay that can't start, or that a user's decision has overtaken. Its worker pauses it while the pipeline is suspended.
+/// Cancels an automatic replay that can't start, no longer follows the rule, or must yield to a user. While the
+/// pipeline is suspended, the replay worker pauses the replay instead.
 fn follow(
     replay: &DlqReplay,
     facts: &RecoveryFacts<'_>,
@@ -111,7 +112,8 @@ fn follow(
     } else {
         RecoveryStep::Wait
     };
-    // The state Replaying admits the named replay, so one that a user has written must not cause it.
+    // The state Replaying admits the replay that the status names, so a replay that a user has created must not set
+    // that state.
     if replay.admission().is_none()
         && (last.state, last.replay.as_ref()) != (RecoveryState::Replaying, Some(&name))
     {
@@ -147,7 +149,8 @@ fn needs_turn(replay: &DlqReplay, now: u64) -> bool {
     replay.admission().is_some() || (replay.plan().is_some() && !is_only_a_plan)
 }
 
-/// Whether a user has asked that messages don't reach the consumers as they are, and only the approval is missing.
+/// Whether a discard, set-aside or edit of dead letters only awaits its approval. Recovery must not replay those
+/// messages unchanged meanwhile.
 fn withholds_messages(replay: &DlqReplay) -> bool {
     let spec = &replay.spec;
     replay.phase() == Some(ReplayReason::AwaitingApproval)
@@ -279,7 +282,7 @@ fn create(
     (RecoveryStep::Create(Box::new(replay)), status)
 }
 
-/// The pipeline's name. A long one is cut, and stays unique by its hash.
+/// The pipeline's name. A long name is truncated, and gets a hash to stay unique.
 fn name_prefix(name: &str) -> String {
     if name.len() <= MAX_PREFIX {
         return name.to_owned();

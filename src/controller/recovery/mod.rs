@@ -1,8 +1,8 @@
 //! Recovery: one task for each pipeline with a rule samples its traffic, switches its circuit breaker, and creates
 //! replays. [`decision::decide`] chooses each step.
 //!
-//! The status holds each decision before it is acted on. The reconciliation of the pipeline changes the routing, and
-//! the replay is an ordinary one. A task that starts again has lost only its samples and its last count.
+//! Each decision is written to the status before it is acted on. The reconciliation of the pipeline changes the
+//! routing, and the replay is an ordinary one. A task that starts again has lost only its samples and its last count.
 
 mod breaker;
 mod count;
@@ -24,7 +24,7 @@ use self::task::{RecoveryLimits, RecoveryTask};
 use super::Context;
 use super::retry_pipeline::uid;
 
-/// The interval between checks for new rules. It takes no call.
+/// The interval between checks for new rules. A check reads only the store.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs the tasks until the shutdown.

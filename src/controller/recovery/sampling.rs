@@ -12,7 +12,7 @@ use crate::replay::recovery::signs::UsualTraffic;
 use crate::replay::recovery::traffic::TrafficSample;
 use crate::replay_worker::plan::clock;
 
-/// The least time between two samples on one broker.
+/// The minimum time between two samples on one broker.
 const SAMPLE_SPACING: Duration = Duration::from_millis(50);
 
 /// The broker updates its counters at this interval.
@@ -58,7 +58,7 @@ pub(super) async fn sample(
 /// The last count of the messages in a pipeline's retry queues.
 #[derive(Debug, Default)]
 pub(super) struct RetryDepth {
-    /// When it was read, and the work queue's deliveries at that time.
+    /// The time of the count, and the work queue's deliveries at that time.
     read: Option<(Instant, u64)>,
     pub(super) messages: Option<u64>,
 }

@@ -33,13 +33,13 @@ use crate::replay::recovery::traffic::{TrafficHistory, TrafficSample};
 use crate::replay::run::to_epoch_millis;
 use crate::replay_worker::plan::clock;
 
-/// With a circuit breaker, and during an outage or its recovery, every second of delay counts.
+/// The interval with a circuit breaker, and during an outage or its recovery, when every second of delay matters.
 const SHORT_INTERVAL: Duration = Duration::from_secs(1);
-/// A replay whose tests fail reads the DLQ so often.
+/// The number of DLQ reads by a replay whose tests fail.
 const READS_PER_TEST: u32 = 5;
 /// How many DLQs are read in parallel.
 const PARALLEL_COUNTS: usize = 2;
-/// For how long a failure that can pass is not reported, and the wait after a reported one, in milliseconds.
+/// The time for which a transient failure is not reported, and the delay after a reported failure, in milliseconds.
 const RETRY_DELAY: u64 = 60_000;
 
 /// Limits that all tasks share.
@@ -69,7 +69,7 @@ pub(super) struct RecoveryTask {
     timing: RecoveryTiming,
     breaker: RetryBreaker,
     failure: Option<Blockage>,
-    /// Since when all samples have failed, and all counts.
+    /// Since when all samples have failed; `unread_since` is the same for counts.
     unsampled_since: Option<u64>,
     unread_since: Option<u64>,
     count: Option<(JoinHandle<CountResult>, CancellationToken)>,
@@ -77,7 +77,7 @@ pub(super) struct RecoveryTask {
     replay: Option<String>,
     /// Whether this task, and not a user, has cancelled that replay.
     has_cancelled: bool,
-    /// Whether it has yet to see the replays of an earlier process.
+    /// Whether the task has not yet read the replays of an earlier operator process.
     is_new: bool,
 }
 
@@ -137,7 +137,7 @@ impl RecoveryTask {
     }
 
     async fn pass(&mut self, seen: Arc<RetryPipeline>) -> Result<(), WriteError> {
-        // The first reconciliation of a pipeline comes first.
+        // Recovery waits for the pipeline's first reconciliation.
         if seen.status.as_ref().is_none_or(|status| status.conditions.is_empty()) {
             return Ok(());
         }
@@ -217,7 +217,8 @@ impl RecoveryTask {
         Ok(sample)
     }
 
-    /// The pipeline's replays that matter. The store may lack one that was just created.
+    /// The pipeline's automatic and open replays, and users' replays of a shared DLQ. A replay that was just created is
+    /// read from the API server, because the store may lack it.
     async fn replays(&self, pipeline: &RetryPipeline) -> Result<Vec<DlqReplay>, WriteError> {
         let is_own = |replay: &&DlqReplay| {
             pipeline.metadata.name.as_ref() == Some(&replay.spec.pipeline_ref.name)
@@ -285,7 +286,7 @@ impl RecoveryTask {
         }
     }
 
-    /// Without a delay, the next pass tries again.
+    /// Records a failure. Without a delay, the next pass retries.
     fn fail(&mut self, reason: &'static str, message: String, delay: Option<u64>) {
         self.failure.get_or_insert(Blockage { reason, message, until: delay.map(|delay| clock() + delay) });
     }
@@ -365,7 +366,7 @@ impl RecoveryTask {
                 self.charge_reads(took);
             }
             Err(ScanError::Cancelled) => {}
-            // Such as a survey, which has the lock for some seconds.
+            // A transient error, such as a survey that holds the lock for some seconds.
             Err(error) if error.can_pass() && !has_lasted(&mut self.unread_since) => {}
             Err(error) => self.fail(UNREADABLE, error.to_string(), Some(RETRY_DELAY)),
         }

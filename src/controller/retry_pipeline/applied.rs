@@ -1,5 +1,4 @@
-//! The specification that Redrive carried out last, as the status stores it. While an edit waits, Redrive
-//! repairs the objects of this specification.
+//! The last applied spec, as the status stores it. While an edit waits, Redrive repairs the objects of this spec.
 
 use serde_json::{Map, Value, json};
 
@@ -10,7 +9,7 @@ use crate::topology::ownership::Inventory;
 /// The fields that determine the objects on the broker.
 const PARTS: [&str; 5] = ["source", "retry", "deadLetter", "settings", "mergePolicy"];
 
-/// These fields, without the bindings, which the inventory lists.
+/// The `PARTS` of a spec, without the bindings, which the inventory lists.
 pub(super) fn write(spec: &RetryPipelineSpec) -> Option<JsonObject> {
     let Value::Object(mut fields) = serde_json::to_value(spec).ok()? else { return None };
     fields.retain(|key, _| PARTS.contains(&key.as_str()));
@@ -18,7 +17,7 @@ pub(super) fn write(spec: &RetryPipelineSpec) -> Option<JsonObject> {
     Some(fields.into_iter().collect())
 }
 
-/// The whole specification, if the status knows it.
+/// The complete applied spec, if the status records it.
 pub(super) fn read(object: &RetryPipeline, inventory: &Inventory) -> Option<RetryPipelineSpec> {
     let parts = object.status.as_ref()?.applied_spec.as_ref()?;
     let Value::Object(mut fields) = serde_json::to_value(&object.spec).ok()? else { return None };
@@ -37,8 +36,7 @@ fn bindings(inventory: &Inventory) -> Value {
     inventory.keys().filter_map(binding).collect()
 }
 
-/// Whether the specification has been carried out before, so that every difference
-/// from now on is drift.
+/// Whether the current generation of the spec was applied, so that every difference from now on is drift.
 pub(super) fn is_settled(object: &RetryPipeline) -> bool {
     let applied = object.status.as_ref().and_then(|status| status.applied_generation);
     applied.is_some() && applied == object.metadata.generation
@@ -49,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_carried_out_is_read_as_it_was() {
+    fn applied_spec_is_restored_from_the_status_after_an_edit() {
         let spec = json!({
             "broker": {"secretRef": {"name": "rabbit"}},
             "source": {

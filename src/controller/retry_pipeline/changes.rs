@@ -1,4 +1,4 @@
-//! The watch of all pipelines: which changes lead to a reconciliation, and what is kept of each resource.
+//! The watch of all pipelines: which changes trigger a reconciliation, and which fields the store keeps.
 
 use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash, Hasher};
@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use crate::controller::GuardedPipeline;
 use crate::controller::watching::{self, ListedNamespaces};
 
-/// The pipelines that have changed in what matters; `gone` gets those that were deleted.
+/// The pipelines whose trigger fields have changed. Deleted pipelines are sent to `gone`.
 pub(crate) fn watch_pipelines(
     apis: Vec<Api<GuardedPipeline>>,
     writer: Writer<GuardedPipeline>,
@@ -22,7 +22,7 @@ pub(crate) fn watch_pipelines(
     watching::watch(apis, writer.as_reader(), &listed)
         .modify(drop_unused_metadata)
         .reflect(writer)
-        // After the store has removed it, so that no reconciliation registers it again.
+        // Runs after the store has removed the pipeline, so that no reconciliation registers it again.
         .inspect_ok(move |event| {
             if let watcher::Event::Delete(object) = event {
                 // Only a trigger: if the queue is full, the next poll removes the pipeline.
@@ -33,7 +33,7 @@ pub(crate) fn watch_pipelines(
         .predicate_filter(hash_trigger_fields, PredicateConfig::default())
 }
 
-/// Drops what the operator never reads and what may be as large as the rest.
+/// Drops metadata that the operator never reads and that can be as large as the rest of the resource.
 fn drop_unused_metadata(object: &mut GuardedPipeline) {
     let metadata = object.meta_mut();
     metadata.managed_fields = None;

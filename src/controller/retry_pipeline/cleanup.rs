@@ -30,7 +30,7 @@ use crate::api::{Cleanup, CleanupStage, DeletionPolicy, RetryPipeline};
 use crate::topology::model::ObjectKey;
 use crate::topology::ownership::RecordState;
 
-/// What to do next with a deletion.
+/// The next action of a deletion.
 enum CleanupNext {
     /// Removes the finalizer.
     Release,
@@ -38,8 +38,8 @@ enum CleanupNext {
     Wait(Duration),
 }
 
-/// Says what stays on the broker of a pipeline that was deleted without cleanup, or
-/// cleans up where there was no time to ask for it.
+/// Handles a deleted pipeline: reports the objects that are kept on the broker, or cleans up if the pipeline was
+/// deleted before it got its finalizer.
 pub(crate) async fn deleted(object: Arc<RetryPipeline>, context: &Context) {
     report::forget(&object, context);
     if object.spec.deletion_policy() == DeletionPolicy::Retain {
@@ -59,7 +59,7 @@ pub(crate) fn has_unused_dlq(object: &RetryPipeline) -> bool {
     }) && inventory::read(object).get(&dlq).is_some_and(|record| record.state == RecordState::Created)
 }
 
-/// Whether the next pass, which is near, may delete queues.
+/// Whether the next pass, which follows shortly, may delete queues.
 pub(super) fn is_about_to_delete(object: &RetryPipeline) -> bool {
     let stage =
         object.status.as_ref().and_then(|status| status.cleanup.as_ref()).map(|cleanup| cleanup.stage);
@@ -76,7 +76,7 @@ pub(super) async fn run(object: Arc<RetryPipeline>, context: &Context) -> Action
     if !finalizer::has(&object) {
         return Action::await_change();
     }
-    // The stage decides, so it must be the one that was recorded last.
+    // The next step depends on the stage, so the resource must include the last status write.
     let object = match freshness::current(object.clone(), context).await {
         Ok(object) => object,
         Err(WriteError::Gone) => return Action::await_change(),
@@ -95,9 +95,8 @@ pub(super) async fn run(object: Arc<RetryPipeline>, context: &Context) -> Action
     }
 }
 
-/// Cleans up after a pipeline that was deleted before its cleanup: the API server
-/// deletes a resource at once if the request came before the finalizer, however
-/// much later it is carried out.
+/// Cleans up after a pipeline that was deleted without its cleanup. The API server ignores a finalizer that was added
+/// after the delete request arrived, however late it executes that request.
 async fn clean_up_after_deletion(object: Arc<RetryPipeline>, context: &Context) {
     let began = Instant::now();
     let why = loop {
@@ -154,7 +153,7 @@ async fn pass(object: &Arc<RetryPipeline>, context: &Context) -> Result<CleanupN
         Ok(endpoint) => endpoint,
         // Nothing is left to clean.
         Err(error) if error.is_broker_gone() => return Ok(CleanupNext::Release),
-        // Only where the credentials are gone for good does the wait end.
+        // The wait has a time limit only if the credentials are permanently gone.
         Err(error) => {
             return give_up_later(object, context, error.reason(), error.to_string(), error.is_gone()).await;
         }
@@ -182,13 +181,12 @@ async fn pass(object: &Arc<RetryPipeline>, context: &Context) -> Result<CleanupN
     }
 }
 
-/// Keeps all objects on the broker, and restores the bindings that the deletion has removed if the
-/// broker can be reached at once.
+/// Keeps all objects on the broker. Makes one attempt to restore the bindings that the deletion has removed.
 async fn release(object: &Arc<RetryPipeline>, context: &Context, why: &str) -> CleanupNext {
     let cleanup = object.status.as_ref().and_then(|status| status.cleanup.as_ref());
     let is_back = match cleanup.map(|cleanup| cleanup.stage) {
         None | Some(CleanupStage::Proving) => true,
-        // What came before the waiting is not known: nothing may have been cut.
+        // The stage before Waiting is unknown: possibly no binding was removed.
         Some(CleanupStage::Waiting) => {
             put_back(object, context).await;
             true
@@ -212,9 +210,8 @@ fn try_again(object: &RetryPipeline, context: &Context, error: &WriteError) -> A
     Action::requeue(context.backoff.next(&deletion_backoff_key(object)))
 }
 
-/// Waits for a broker or Secret that can't be reached, at most for the time in the operator's
-/// settings. It counts from the first failure, however long the deletion has waited for queues to
-/// become empty.
+/// Waits for a broker or Secret that can't be reached; if `bounded`, at most for `release_after`. That time counts from
+/// the first failure, however long the deletion has waited for queues to become empty.
 async fn give_up_later(
     object: &RetryPipeline,
     context: &Context,

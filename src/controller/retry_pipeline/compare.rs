@@ -32,7 +32,7 @@ pub(super) struct Comparison {
     pub(super) state: PipelineState,
     /// Whether the change list is to be written.
     pub(super) writes: bool,
-    /// Drift that can be repaired; what can't is in the state.
+    /// Drift that can be repaired; other drift is in `state`.
     pub(super) drift: Vec<DetectedDrift>,
 }
 
@@ -54,7 +54,7 @@ impl Comparison {
         !self.writes && self.unproven().is_empty()
     }
 
-    /// What to record and to write. Everything else is dropped: a thousand pipelines may wait for their writes.
+    /// Keeps only the inventories and the change list, to save memory: a thousand pipelines may wait for their writes.
     pub(super) fn into_write(mut self, before: &Inventory) -> PlannedWrite {
         let intended = self.diff.intended(before);
         self.diff.plan.steps.shrink_to_fit();
@@ -104,12 +104,12 @@ pub(super) fn compare(
     let mut diff = diff(&context);
     let differences = match context.applied.filter(|_| diff.keeps_applied) {
         Some(applied) => {
-            // The steps that take back an unfinished recreation are no repairs.
+            // Steps that undo an unfinished recreation are not repairs.
             drift::findings(&ComparisonInput { pipeline: applied, edited: diff.recreates, ..context }, &diff)
         }
         None => drift::findings(&context, &diff),
     };
-    // A change of the specification is carried out whatever else differs.
+    // A change of the spec is applied regardless of the drift policy.
     let report_only = (*settled || diff.keeps_applied)
         && object.spec.drift_policy() == DriftPolicy::Report
         && !differences.is_empty();
@@ -122,8 +122,8 @@ pub(super) fn compare(
     Comparison { state, diff, writes, drift }
 }
 
-/// Compares, verifies the queues that the change list relies on, and has queues proven empty if they must be before
-/// the change list continues.
+/// Compares, verifies the leaders of the queues that the change list relies on, and proves queues empty if the change
+/// list requires that.
 pub(super) async fn compare_and_prove(
     pipeline: &PreparedPipeline,
     inventory: &Inventory,
@@ -158,9 +158,8 @@ pub(super) async fn compare_and_prove(
     Ok(comparison)
 }
 
-/// Why the work queue can't be deleted yet. Its consumers subscribe again at once, and while a quorum queue is deleted
-/// that has a node down, which takes seconds, the broker registers them and then neither serves nor cancels them
-/// (4.3.6).
+/// Why the work queue can't be deleted yet. Deleting a quorum queue that has a member down takes seconds. Its consumers
+/// subscribe again immediately, and the broker registers them but then neither serves nor cancels them (4.3.6).
 async fn why_not_yet(work_queue: &str, observation: &Observation) -> Option<String> {
     match observation.members_down(work_queue).await {
         Ok(down) if down.is_empty() => None,
@@ -190,7 +189,7 @@ fn pipeline_state(
         has_paused_retries: diff::has_paused_retries(&pipeline.pipeline, &diff.desired, &vhost.observed),
         broker_id: vhost.broker.id.clone(),
         cluster_uid: None,
-        // With nothing to write, the vhost holds what the comparison lists.
+        // With nothing to write, the comparison's inventory matches the vhost.
         inventory: if settled { diff.inventory.clone() } else { inventory.clone() },
         complete: settled && !diff.recreates,
         has_markers: settled && diff.plan.blocked.iter().all(|blocked| blocked.by != BlockedBy::Conflict),

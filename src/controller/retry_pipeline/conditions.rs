@@ -1,7 +1,7 @@
 //! Conditions of a pipeline, computed from its state.
 //!
-//! Messages name what a user can act on, and hold no times or counts that change
-//! on their own: a condition is written only when it changes.
+//! Messages name what a user can act on. They contain no times or counts that change on their own, because a condition
+//! is written only when it changes.
 
 use super::obstacle::Obstacle;
 use super::state::PipelineState;
@@ -13,7 +13,7 @@ use crate::topology::consumers::{ConsumerMistake, ConsumerVerdict};
 use crate::topology::plan::{Blocked, BlockedBy, Move};
 use crate::topology::validate::Unsupported;
 
-/// Most findings that one message lists.
+/// The maximum number of findings that one message lists.
 const NAMED: usize = 4;
 
 /// A condition without its times.
@@ -78,7 +78,7 @@ fn reason_of_mistake(mistake: ConsumerMistake) -> PipelineReason {
     }
 }
 
-/// The mistake of its consumers that a pipeline's status reports.
+/// The consumer mistake that a pipeline's status reports.
 pub(crate) fn reported_mistake(object: &RetryPipeline) -> Option<ConsumerMistake> {
     let conditions = object.status.iter().flat_map(|status| &status.conditions);
     let is_meant = |found: &&Condition| {
@@ -174,7 +174,7 @@ fn drifted(state: &PipelineState) -> ConditionUpdate {
     let open = open(state);
     let differs = |blocked: &&Blocked| {
         use BlockedBy::{ArgumentMismatch, PolicyConflict, PolicyShadowed};
-        // At first there is no drift yet, but these are differences all the same.
+        // These obstacles count as differences even before the spec was applied, when there is no drift yet.
         matches!(blocked.by, ArgumentMismatch | PolicyShadowed | PolicyConflict)
             || open.contains(&blocked.to_string())
     };
@@ -239,7 +239,7 @@ pub(super) fn of_obstacle(
     ]
 }
 
-/// Conditions of a suspended pipeline. Those other than Suspended are for one that has none yet.
+/// Conditions of a suspended pipeline. All except Suspended are used only if the pipeline doesn't have them yet.
 pub(super) fn of_suspended() -> Vec<ConditionUpdate> {
     use PipelineCondition::{AtLeastOnce, Drifted, Ready, Reconciling, Stalled, Suspended};
     let reason = PipelineReason::Suspended;
@@ -301,7 +301,7 @@ pub(super) fn explain(object: &RetryPipeline, obstacle: &Obstacle) -> (PipelineR
     }
 }
 
-/// An error of the broker, with the place where a user corrects the connection if that could help.
+/// The message of a broker error. For a connection error it names the source of the connection settings.
 pub(super) fn describe_error(object: &RetryPipeline, error: &BrokerError) -> String {
     match error.concerns_connection() {
         true => format!("{error} ({})", object.spec.broker.connection_source()),

@@ -1,5 +1,5 @@
-//! Finds changed connections: neither Secrets nor what a RabbitmqCluster refers to is watched, and the poll of an
-//! unchanged vhost reconciles nothing.
+//! Detects changed connection settings. Secrets and the objects that a RabbitmqCluster refers to are not watched, and
+//! the poll of an unchanged vhost triggers no reconciliation.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use super::resolve::{BrokerReference, source};
 use super::uid;
 use crate::kubernetes::rabbitmq_cluster::{ClusterFacts, ClusterName};
 
-/// Triggers pipelines whose connection has changed, once in a poll interval until the shutdown.
+/// Triggers the pipelines whose connection has changed, once per poll interval until the shutdown.
 pub(crate) async fn run(
     context: Arc<Context>,
     triggers: mpsc::Sender<PipelineName>,
@@ -59,7 +59,7 @@ async fn changed(
     found
 }
 
-/// The current connection; `None` if it can't be read, or if the RabbitmqCluster has changed.
+/// The fingerprint of the current connection; `None` if it can't be read, or if the RabbitmqCluster has changed.
 async fn fingerprint(
     reference: &BrokerReference,
     context: &Context,

@@ -34,9 +34,8 @@ pub(super) fn repairable_drift(
     found.into_iter().map(drift).collect()
 }
 
-/// Drift that Redrive can't repair. Before the specification was applied, an obstacle is no drift but the reason
-/// why it is not applied. The troubles of its queues are reported at any time, except that nodes are down, which is no
-/// drift either.
+/// Drift that Redrive can't repair. An obstacle is drift only after the spec was applied. Problems of the pipeline's
+/// queues are reported at any time, except for nodes that are down.
 pub(super) fn blocked_drift(
     diff: &Diff,
     settled: bool,
@@ -51,7 +50,8 @@ pub(super) fn blocked_drift(
     blocked.chain(troubles).collect()
 }
 
-/// The user who caused an obstacle: who wrote the policy, not who changed the queue that it applies to.
+/// The user who caused an obstacle. For a policy conflict that is the policy's author, not the user who changed the
+/// queue.
 fn author(blocked: &Blocked, changes: &ChangeFeed) -> Option<String> {
     match blocked.by {
         BlockedBy::PolicyShadowed | BlockedBy::PolicyConflict => changes.author_of_policy(&blocked.why),

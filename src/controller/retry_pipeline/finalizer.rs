@@ -1,7 +1,6 @@
-//! The finalizer, present exactly where a deletion has work to do on the broker.
+//! The finalizer, which a pipeline has exactly if its deletion has work to do on the broker.
 //!
-//! It is set before the first write on the broker, so that no object can be
-//! deleted without its cleanup.
+//! It is set before the first write on the broker, so that no pipeline with objects is deleted without its cleanup.
 
 use std::sync::Arc;
 
@@ -13,10 +12,11 @@ use super::freshness;
 use crate::api::RetryPipeline;
 use crate::api::annotations::CLEANUP_FINALIZER;
 
-/// How often a release is tried before it waits like any failure.
+/// Immediate attempts to remove the finalizer, before the usual backoff.
 const ATTEMPTS: usize = 3;
 
-/// Adds or removes the finalizer as the deletion policy wants it. A deletion also resumes paused retries.
+/// Adds or removes the finalizer according to the deletion policy. A pipeline with paused retries needs it too, because
+/// its deletion resumes them.
 pub(super) async fn ensure(
     object: Arc<RetryPipeline>,
     context: &Context,

@@ -13,7 +13,7 @@ use super::super::api_server::{WriteError, written};
 use super::uid;
 use crate::api::RetryPipeline;
 
-/// The version of our last status write, by UID.
+/// The resource version of the operator's last status write, by UID.
 #[derive(Debug, Default)]
 pub(crate) struct LastWritten(Mutex<HashMap<String, u64>>);
 
@@ -39,12 +39,12 @@ impl LastWritten {
     }
 }
 
-/// Resource versions are increasing numbers; one that is none is not compared.
+/// The resource version as an increasing number. A non-numeric version is not compared.
 fn version(object: &RetryPipeline) -> Option<u64> {
     object.metadata.resource_version.as_deref()?.parse().ok()
 }
 
-/// The resource, asked for again where the store has not seen our last write yet.
+/// The resource, read again from the API server if the store lacks the operator's last write.
 pub(crate) async fn current(
     object: Arc<RetryPipeline>,
     context: &Context,

@@ -1,4 +1,4 @@
-//! The inventory as status records it, and as the topology reads it.
+//! Converts the inventory between the entries of the status and the topology's model.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use crate::api::{InventoryEntry, InventoryState, ObjectKind, RetryPipeline};
 use crate::topology::model::{Args, BindingSpec, ObjectKey};
 use crate::topology::ownership::{Inventory, ObjectRecord, RecordState};
 
-/// What a pipeline's status records.
+/// The inventory in a pipeline's status.
 pub(crate) fn read(object: &RetryPipeline) -> Inventory {
     let entries = object.status.iter().flat_map(|status| &status.inventory);
     entries.flat_map(|entry| keys(entry).map(|key| (key, record(entry)))).collect()
@@ -56,7 +56,7 @@ pub(crate) fn write(inventory: &Inventory) -> Vec<InventoryEntry> {
     groups.into_values().collect()
 }
 
-/// What the objects of one entry have in common.
+/// The fields that all objects of one inventory entry share.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Group<'a> {
     kind: ObjectKind,

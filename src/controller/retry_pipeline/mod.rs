@@ -1,6 +1,6 @@
 //! Reconciles a `RetryPipeline`.
 //!
-//! [`reconcile_pipeline`] shows the whole way from an edited resource to its status: bring the resource up to date,
+//! [`reconcile_pipeline`] shows all steps from an edited resource to its status: bring the resource up to date,
 //! [`declare`] its topology (resolve, validate, read the vhost, compare, record, write), and report.
 
 mod applied;
@@ -65,7 +65,7 @@ pub(crate) use resolve::{ResolveError, check_also, find, fresh_endpoint};
 pub(crate) use unlisted_bindings::UnlistedBindings;
 pub(crate) use watched::WatchedPipelines;
 
-/// More writes than any pipeline needs: build, switch over, remove.
+/// The maximum number of write rounds. A pipeline needs fewer: build, switch over, remove.
 const MOST_WRITES: usize = 5;
 
 /// Reconciles one pipeline. Every failure ends in a condition and a later attempt, so there is no error to return.
@@ -75,8 +75,8 @@ pub(crate) async fn reconcile(
 ) -> Result<Action, Infallible> {
     match &object.0 {
         Ok(pipeline) => {
-            // kube polls all reconciliations of a controller whenever one of them continues. With a thousand at once that
-            // is only cheap if each is a task.
+            // kube polls all reconciliations of a controller whenever one of them is woken. With a thousand in
+            // parallel, that is cheap only if each runs in its own task.
             let task = reconcile_and_count(pipeline.0.clone(), context).in_current_span();
             let reconciled = AbortOnDropHandle::new(tokio::spawn(task)).await;
             Ok(reconciled.unwrap_or_else(|panic| {
@@ -100,7 +100,8 @@ async fn reconcile_and_count(pipeline: Arc<RetryPipeline>, context: Arc<Context>
     let reconciled = reconcile_pipeline(pipeline.clone(), &context);
     let reconciled = context.reconciles.count(super::KIND, reconciled, ended).await;
     if is_gone(&pipeline, &context) {
-        // Deleted meanwhile: nothing else would forget what this reconciliation has remembered.
+        // The pipeline was deleted meanwhile, and nothing else would remove the state that this reconciliation has
+        // stored.
         report::forget(&pipeline, &context);
     }
     let (Ok(action) | Err(action)) = reconciled;
@@ -120,7 +121,7 @@ pub(crate) fn on_error(_: Arc<GuardedPipeline>, error: &Infallible, _: Arc<Conte
 /// When to reconcile again; an error if the pipeline is blocked.
 type Reconciled = Result<Action, Action>;
 
-/// How metrics call it.
+/// The result of a reconciliation for metrics.
 fn ended(reconciled: &Reconciled) -> ReconcileResult {
     match reconciled {
         Err(_) => ReconcileResult::Error,
@@ -129,8 +130,8 @@ fn ended(reconciled: &Reconciled) -> ReconcileResult {
     }
 }
 
-/// Each part is boxed: a thousand reconciliations wait for the broker at once, and one that waits has no need for the
-/// memory of the parts that follow.
+/// Each stage is boxed: a thousand reconciliations may wait for the broker in parallel, and a waiting one does not need
+/// the memory of later stages.
 async fn reconcile_pipeline(object: Arc<RetryPipeline>, context: &Context) -> Reconciled {
     if object.metadata.deletion_timestamp.is_some() {
         Box::pin(resume_retries(&object, context)).await;
@@ -167,7 +168,7 @@ async fn resume_retries(object: &Arc<RetryPipeline>, context: &Context) {
     }
 }
 
-/// The resource with our own last writes, its finalizer, and a status that belongs to the present broker.
+/// The resource with the operator's last writes, its finalizer, and a status that belongs to the current broker.
 async fn bring_up_to_date(
     object: Arc<RetryPipeline>,
     context: &Context,
@@ -181,7 +182,8 @@ async fn bring_up_to_date(
     replaced_broker::forget_replaced_broker(object, context).await
 }
 
-/// Declares the topology of a pipeline, or repairs it. `inventory` gets what exists by then, also if this fails.
+/// Declares the topology of a pipeline, or repairs it. `inventory` receives the objects that exist so far, even on
+/// failure.
 async fn declare(
     object: &Arc<RetryPipeline>,
     inventory: &mut Option<Inventory>,
@@ -203,7 +205,7 @@ async fn declare(
     };
     let mut result = Box::pin(reconciliation.run()).await;
     if result.as_ref().is_err_and(Obstacle::concerns_connection) {
-        // Address, password or authority may have been replaced: read them once more.
+        // The address, password or CA certificate may have been replaced: read them again.
         let fresh = Box::pin(resolve::fresh_endpoint(object, context)).await?;
         if fresh.fingerprint() != reconciliation.endpoint.fingerprint() {
             broker.record_events_source(object, &fresh, context);
@@ -230,13 +232,13 @@ async fn declare(
     Ok((reconciliation.pipeline, state))
 }
 
-/// One pipeline on its way to the specification.
+/// The state of one reconciliation of a pipeline.
 struct Reconciliation<'a> {
     pipeline: Arc<PreparedPipeline>,
     endpoint: Arc<Endpoint>,
-    /// What exists by now.
+    /// The objects that exist so far.
     inventory: Inventory,
-    /// What was repaired or reported on the way.
+    /// The drift that was repaired or reported so far.
     drift: Vec<DetectedDrift>,
     unlisted: UnlistedRoutes,
     context: &'a Context,
@@ -246,7 +248,8 @@ impl Reconciliation<'_> {
     /// Reads the vhost, compares, records and writes, until nothing is left to write.
     async fn run(&mut self) -> Result<PipelineState, Obstacle> {
         for round in 0..MOST_WRITES {
-            // During a queue's deletion, a list can lack its other bindings and still have its ownership marker.
+            // While a queue is being deleted, the broker's list can contain its ownership marker but lack its other
+            // bindings.
             let needs_second_read = |this: &Self, state: &PipelineState, vhost: &VhostState| {
                 round == 0 && this.would_forget_bindings(state, vhost)
             };
@@ -279,7 +282,8 @@ impl Reconciliation<'_> {
         Err(Obstacle::Vhost(VhostError::Raced("the pipeline".to_owned())))
     }
 
-    /// Reads the vhost and compares. Its own objects are enough for most edits; if not, the whole vhost is read.
+    /// Reads the vhost and compares. The pipeline's own objects are enough for most edits; otherwise the whole vhost is
+    /// read.
     async fn observe(&self) -> Result<(Observation, Box<Comparison>), Obstacle> {
         let mut observation = self.read(true).await?;
         let Some(names) = &observation.state.only else { return Box::pin(self.prove(observation)).await };
@@ -329,7 +333,7 @@ impl Reconciliation<'_> {
         compare(&self.pipeline, &self.inventory, &BTreeSet::new(), state, &self.context.claims)
     }
 
-    /// Records what is about to exist, before the first write on the broker.
+    /// Records the intended objects in the status, before the first write on the broker.
     async fn record(&mut self, intended: Inventory) -> Result<(), Obstacle> {
         if intended != self.inventory {
             let recorded =
@@ -346,7 +350,7 @@ impl Reconciliation<'_> {
         self.context.queue_metrics.record(pipeline, &desired, observed, activity);
         self.remember_unlisted_bindings(&desired, &state, vhost);
         let mut drift = std::mem::take(&mut self.drift);
-        // What is blocked counts as of the last comparison.
+        // Blocked drift is taken from the last comparison only.
         drift.extend(state.drift);
         let has_other_pipeline = || {
             let dlq = DlqIdentity::on(state.broker_id.as_deref(), &self.pipeline.object);
@@ -376,7 +380,7 @@ async fn report_result(
     Ok(Ok(next))
 }
 
-/// Reports what keeps a pipeline from being declared, and tries again later.
+/// Reports the obstacle, and schedules a retry.
 async fn report_failure(
     object: &RetryPipeline,
     obstacle: &Obstacle,
@@ -403,7 +407,7 @@ fn changed_broker(object: &RetryPipeline, found: Option<&String>) -> Option<Obst
     (recorded != found).then(changed)
 }
 
-/// Has the vhost's worker forget a pipeline.
+/// Removes a pipeline from its vhost worker, and drops the state that depends on the vhost.
 fn leave_vhost(uid: &str, context: &Context) {
     context.vhosts.forget(uid);
     context.queue_metrics.forget(uid);
@@ -421,7 +425,7 @@ fn deletion_backoff_key(object: &RetryPipeline) -> String {
     format!("{} deletion", uid(object))
 }
 
-/// A write that the API server did not take is tried again with everything else.
+/// Requeues the whole reconciliation after a failed write to the API server.
 fn retry_later(object: &RetryPipeline, context: &Context, error: &WriteError) -> Action {
     tracing::warn!(namespace = object.namespace(), name = object.name_any(), %error, "trying again later");
     Action::requeue(context.backoff.next(&uid(object)))

@@ -1,4 +1,4 @@
-//! What ends a reconciliation before the topology is declared.
+//! The obstacles that end a reconciliation before the topology is declared.
 
 use super::resolve;
 use crate::controller::vhost::VhostError;
@@ -20,7 +20,7 @@ pub(crate) enum Obstacle {
 }
 
 impl Obstacle {
-    /// Whether Redrive may not ask the broker for this pipeline until that changes.
+    /// Whether Redrive must not contact the broker for this pipeline until the obstacle is removed.
     pub(super) fn parks(&self) -> bool {
         matches!(self, Self::Unresolved(error) if error.parks())
     }

@@ -12,7 +12,7 @@ use crate::topology::observed::{BrokerFacts, Observed};
 use crate::topology::ownership::{Inventory, RecordState};
 use crate::topology::plan::Step;
 
-/// All objects that a comparison of this pipeline asks for.
+/// The names of all objects that a comparison of this pipeline needs.
 pub(super) fn own_objects(pipeline: &PreparedPipeline, facts: &BrokerFacts) -> ObjectNames {
     let mut names = ObjectNames::default();
     let PreparedPipeline { pipeline, inventory, .. } = pipeline;
@@ -37,7 +37,7 @@ pub(super) fn own_objects(pipeline: &PreparedPipeline, facts: &BrokerFacts) -> O
     names
 }
 
-/// Whether a comparison with these objects alone holds for the whole vhost.
+/// Whether a comparison with only these objects is valid for the whole vhost.
 pub(super) fn holds_for_vhost(comparison: &Comparison, inventory: &Inventory, names: &ObjectNames) -> bool {
     let Comparison { diff, state, drift, .. } = comparison;
     let queues: BTreeSet<&str> =
@@ -54,7 +54,7 @@ pub(super) fn holds_for_vhost(comparison: &Comparison, inventory: &Inventory, na
                 ObjectKey::Policy(_) | ObjectKey::Binding { .. } => true,
             }
     });
-    // An existing object without our ownership marker needs more than its own objects.
+    // An existing object without the pipeline's ownership marker requires a read of the whole vhost.
     let declares_only = diff.plan.steps.iter().all(|planned| {
         matches!(
             planned.step,

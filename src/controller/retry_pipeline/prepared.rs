@@ -15,11 +15,11 @@ use crate::topology::validate::{Pipeline, Problem, validate};
 pub(crate) struct PreparedPipeline {
     pub(crate) object: Arc<RetryPipeline>,
     pub(crate) pipeline: Pipeline,
-    /// The specification that was applied last, if this one differs and that one is known.
+    /// The last applied spec, if the status records it and the current generation is not applied yet.
     pub(crate) applied: Option<Pipeline>,
-    /// What the status records.
+    /// The inventory in the status.
     pub(crate) inventory: Inventory,
-    /// Whether that was recorded for the resource with this UID.
+    /// Whether the inventory was recorded for the resource with this UID.
     pub(crate) inventory_is_own: bool,
     /// Whether the current specification has been applied before, so that every difference is drift.
     pub(crate) settled: bool,
@@ -69,7 +69,7 @@ fn source_arguments(object: &RetryPipeline) -> Args {
     recorded.map(|queue| Args::from(&queue.arguments)).unwrap_or_default()
 }
 
-/// Who a pipeline is in ownership markers.
+/// The pipeline's identity in ownership markers.
 pub(super) fn identity(object: &RetryPipeline, cluster: &str) -> Identity {
     Identity {
         cluster: cluster.to_owned(),

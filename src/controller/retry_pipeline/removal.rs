@@ -17,7 +17,7 @@ use crate::topology::ownership::Inventory;
 use crate::topology::removal::Removal;
 use crate::topology::spec::Identity;
 
-/// More writes than any step needs.
+/// The maximum number of write rounds. A step needs fewer.
 const MOST_WRITES: usize = 5;
 
 /// One step of a deletion.
@@ -27,7 +27,7 @@ pub(super) enum RemovalStep {
     Prove,
     /// Remove the bindings that feed the queues.
     Unbind,
-    /// Restore these bindings.
+    /// Restore the bindings that feed the queues.
     Rebind,
     Delete,
 }
@@ -41,7 +41,7 @@ pub(super) enum RemovalResult {
     NotYetProven,
     /// Queues that hold messages, with their counts.
     NotEmpty(Vec<(String, Option<i64>)>),
-    /// No queue is known to hold messages, but AMQP, which must confirm it, is refused.
+    /// No queue is known to have messages, but the AMQP check that must confirm this has failed.
     Unprovable(BrokerError),
     /// The feeding bindings are removed; the last delayed message arrives within this many milliseconds.
     Unbound { longest_delay: i64 },
@@ -80,7 +80,7 @@ impl Deletion<'_> {
             let (plan, finished) = match step {
                 RemovalStep::Prove => return Ok(prove(&removal, &observation).await),
                 RemovalStep::Unbind => {
-                    // What was proven with the bindings in place must be proven again without.
+                    // Queues that were proven empty with the bindings in place must be proven empty again without them.
                     observation.forget_proofs(&removal.queues());
                     (removal.unbind(), RemovalResult::Unbound { longest_delay: longest_delay(&removal) })
                 }

@@ -1,10 +1,9 @@
-//! Another broker takes the place of the one before: the RabbitmqCluster was created again, or a user
-//! accepts the broker that answers. Redrive declares everything there.
+//! Handles a replaced broker: the RabbitmqCluster was recreated, or a user has accepted another broker. Redrive
+//! declares the whole topology on the new broker.
 //!
-//! The status still lists the objects on the old broker. With that list, Redrive would report every object as
-//! lost on the new one. So Redrive clears the list first, and the pipeline isn't Ready until all objects are
-//! declared. If the new broker has the data of the old one, the ownership markers
-//! there show which objects Redrive has created.
+//! The status still lists the objects on the old broker. With that list, Redrive would report every object as lost on
+//! the new one. So Redrive clears the list first, and the pipeline isn't Ready until all objects are declared. If the
+//! new broker has the data of the old one, the ownership markers there show which objects Redrive has created.
 
 use std::sync::Arc;
 
@@ -18,8 +17,7 @@ use crate::api::annotations::ACCEPT_BROKER;
 use crate::api::conditions::PipelineReason;
 use crate::kubernetes::rabbitmq_cluster::resource_of;
 
-/// Removes what the status records of the broker before, if another one takes its place. Returns the
-/// resource as it is then.
+/// Clears the previous broker's records from the status if the broker was replaced. Returns the updated resource.
 pub(super) async fn forget_replaced_broker(
     object: Arc<RetryPipeline>,
     context: &Context,

@@ -20,10 +20,10 @@ use crate::topology::plan::Blocked;
 use crate::topology::temporary_queues;
 use crate::topology::validate::Pipeline;
 
-/// No more findings wait for the API server; the next check finds again what is not repaired.
+/// The maximum number of findings that wait to be reported. The next check finds unrepaired drift again.
 const MOST_UNREPORTED: usize = 256;
 
-/// What was reported of each pipeline, by UID.
+/// The reported drift of each pipeline, by UID.
 #[derive(Debug, Default)]
 pub(crate) struct Reported(Mutex<HashMap<String, ReportedDrift>>);
 
@@ -35,7 +35,7 @@ struct ReportedDrift {
     unreported: Vec<DetectedDrift>,
     /// Drift whose repair has started. If the repair fails halfway, no check finds the repaired part again.
     in_repair: Vec<DetectedDrift>,
-    /// How many were repaired since the start.
+    /// The number of differences repaired since the operator started.
     repaired: i64,
 }
 
@@ -62,14 +62,13 @@ impl ReportedDrift {
 /// Drift of a pipeline, for metrics.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DriftNumbers {
-    /// What differs at present.
+    /// The number of open differences.
     pub(crate) open: usize,
-    /// What was repaired since the start.
+    /// The number of differences repaired since the operator started.
     pub(crate) repaired: i64,
 }
 
 impl Reported {
-    /// What is known of a pipeline's drift.
     pub(crate) fn drift(&self, uid: &str) -> DriftNumbers {
         let reported = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let numbers = |memory: &ReportedDrift| DriftNumbers {
@@ -96,7 +95,7 @@ impl Reported {
         let findings = memory.with_earlier_repairs(&state.drift, state.is_applied());
         let open: BTreeSet<String> =
             findings.iter().filter(|finding| finding.is_open()).map(ToString::to_string).collect();
-        // After a start the status is the only memory.
+        // After a restart, only the status shows what was reported.
         let in_status = |text: &&String| is_in_status(object, text, condition_updates);
         let known = memory.open.take().unwrap_or_else(|| open.iter().filter(in_status).cloned().collect());
         memory.open = Some(open);
@@ -115,7 +114,7 @@ impl Reported {
         reported.entry(uid(object)).or_default().unreported = new_drift;
     }
 
-    /// Forgets a pipeline that is gone.
+    /// Removes the state of a deleted pipeline.
     pub(super) fn forget(&self, uid: &str) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(uid);
     }
@@ -183,7 +182,7 @@ fn author(finding: &DetectedDrift) -> Option<&str> {
     (!finding.what.starts_with("the user ")).then_some(user)
 }
 
-/// Reports what keeps a pipeline from being worked on.
+/// Reports the obstacle that blocks a pipeline's reconciliation.
 pub(super) async fn report_obstacle(
     object: &RetryPipeline,
     obstacle: &Obstacle,
@@ -220,7 +219,7 @@ pub(super) async fn report_suspended(object: &RetryPipeline, context: &Context) 
     save(object, &next, context).await
 }
 
-/// Writes a status, and an event where Ready has changed.
+/// Writes a status, and publishes an event if Ready or ConsumersHealthy has changed.
 pub(super) async fn save(
     object: &RetryPipeline,
     next: &RetryPipelineStatus,
@@ -243,7 +242,7 @@ async fn write(
             }
             publish_transition(object, next, PipelineCondition::ConsumersHealthy, "Consume", context).await;
         }
-        // A pipeline that is gone needs no status.
+        // A deleted pipeline needs no status.
         Ok(None) | Err(WriteError::Gone) => {}
         Err(error) => return Err(error),
     }
@@ -276,7 +275,7 @@ async fn publish_transition(
     context.events.publish(object, kind, &after.1, action, &after.2).await;
 }
 
-/// Forgets all that is remembered of a pipeline that is gone.
+/// Drops all in-memory state of a deleted pipeline.
 pub(super) fn forget(object: &RetryPipeline, context: &Context) {
     super::leave_vhost(&uid(object), context);
     context.backoff.reset(&uid(object));
@@ -286,7 +285,7 @@ pub(super) fn forget(object: &RetryPipeline, context: &Context) {
     context.convergence.forget(&uid(object));
 }
 
-/// An event that lists the objects kept on the broker, if any.
+/// Publishes an event that lists the objects kept on the broker, if there are any.
 pub(super) async fn left_behind(object: &RetryPipeline, context: &Context, why: &str) {
     let inventory = inventory::read(object);
     let names: Vec<String> = inventory.keys().map(ToString::to_string).collect();
@@ -304,7 +303,7 @@ pub(super) async fn left_behind(object: &RetryPipeline, context: &Context, why: 
     orphaned(object, context, kind, why, &names).await;
 }
 
-/// An event that lists some of the objects kept on the broker.
+/// Publishes an event that lists these objects as kept on the broker.
 pub(super) async fn orphaned(
     object: &RetryPipeline,
     context: &Context,

@@ -1,4 +1,4 @@
-//! From a reference in the specification to a broker's endpoint.
+//! Resolves the broker reference in a spec to an endpoint.
 
 use std::sync::Arc;
 
@@ -18,10 +18,10 @@ use crate::topology::validate::Pipeline;
 /// Why the broker of a pipeline can't be found, or may not be used by it.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ResolveError {
-    /// The RabbitmqCluster.
+    /// The RabbitmqCluster can't be used.
     #[error(transparent)]
     Cluster(#[from] rabbitmq_cluster::ClusterError),
-    /// The Secret.
+    /// The connection Secret can't be used.
     #[error(transparent)]
     Secret(#[from] secrets::SecretError),
 }
@@ -45,7 +45,7 @@ impl ResolveError {
         matches!(self, Self::Cluster(error) if error.is_permanent())
     }
 
-    /// Whether the credentials are gone, and not just unreadable now.
+    /// Whether the credentials are missing or invalid, and not just temporarily unreadable.
     pub(crate) fn is_gone(&self) -> bool {
         match self {
             Self::Cluster(error) => error.is_missing(),
@@ -53,12 +53,12 @@ impl ResolveError {
         }
     }
 
-    /// Whether the whole broker is gone, so that nothing is left to clean there.
+    /// Whether the RabbitmqCluster is deleted or being deleted, so that nothing is left to clean up.
     pub(crate) fn is_broker_gone(&self) -> bool {
         matches!(self, Self::Cluster(error) if error.is_cluster_gone())
     }
 
-    /// Whether Redrive may not ask the broker for this pipeline until that changes.
+    /// Whether Redrive must not contact the broker for this pipeline until the error is fixed.
     pub(crate) fn parks(&self) -> bool {
         matches!(self, Self::Cluster(error) if error.parks())
     }
@@ -89,7 +89,7 @@ pub(super) fn source(object: &RetryPipeline) -> BrokerReference {
 /// The broker of a pipeline.
 pub(crate) struct ResolvedBroker {
     pub(crate) endpoint: Arc<Endpoint>,
-    /// The cluster, where the pipeline refers to one.
+    /// The RabbitmqCluster, if the pipeline refers to one.
     pub(crate) cluster: Option<Arc<ClusterFacts>>,
 }
 
@@ -152,12 +152,12 @@ pub(crate) async fn check_also(
     }
 }
 
-/// Finds a pipeline's broker. A cluster's grants are checked before anything else of it is read, so
-/// that a namespace without one learns nothing more.
+/// Resolves a pipeline's broker. A cluster's allowed namespaces are checked before its Secrets and Service are read, so
+/// that any other namespace learns nothing about them.
 pub(crate) async fn find(object: &RetryPipeline, context: &Context) -> Result<ResolvedBroker, ResolveError> {
     match source(object) {
         BrokerReference::Secret(key) => {
-            // A Secret that was changed together with a new pipeline may lead to another broker by now.
+            // A new pipeline bypasses the cache: its Secret may just have been changed to another broker.
             let is_new = object.status.as_ref().is_none_or(|status| status.broker_id.is_none());
             let endpoint = match is_new {
                 true => context.secrets.current_endpoint(&key).await?,

@@ -25,31 +25,31 @@ pub(crate) struct PipelineState {
     pub(crate) complete: bool,
     /// Whether the objects have the ownership markers of this resource.
     pub(crate) has_markers: bool,
-    /// What can't be done.
+    /// The obstacles to the change list, and the problems of the queues.
     pub(crate) blocked: Vec<Blocked>,
-    /// What the broker can't do.
+    /// The features that the broker lacks.
     pub(crate) unsupported: Vec<Unsupported>,
     /// Queues that are deleted when they are empty.
     pub(crate) draining: Vec<String>,
-    /// Messages that are moved, so that some of these become empty.
+    /// The moves that empty some of the draining queues.
     pub(crate) moves: Vec<Move>,
-    /// What keeps all this from going on at present.
+    /// Why the migration is currently delayed.
     pub(crate) interruption: Option<String>,
     /// Whether queues are being recreated.
     pub(crate) recreates: bool,
-    /// Whether the topology of the specification before is repaired while an edit waits.
+    /// Whether the topology of the last applied spec is repaired while an edit waits.
     pub(crate) keeps_applied: bool,
     /// A change list that waits for approval.
     pub(crate) pending: Option<PendingEdit>,
-    /// What differed from an applied specification, what is blocked included.
+    /// The differences from an applied spec, including blocked ones.
     pub(crate) drift: Vec<DetectedDrift>,
     /// The counts of each queue in the order of the topology, then those of the retired queues.
     pub(crate) depths: Vec<(QueuePurpose, String, Totals)>,
-    /// Queues that the specification does not ask for any more.
+    /// Queues that are no longer in the spec.
     pub(crate) retired_queues: Vec<RetiredQueue>,
     /// Queues whose names and arguments applications may rely on.
     pub(crate) contract: Vec<Queue>,
-    /// Exchanges that others have bound to its queues.
+    /// Exchanges that other clients have bound to the pipeline's queues.
     pub(crate) unlisted: Vec<UnlistedBinding>,
     /// Parts of the specification that probably don't do what was meant.
     pub(crate) warnings: Vec<SpecWarning>,
@@ -60,9 +60,9 @@ pub(crate) struct PipelineState {
     /// Whether other queues or pipelines use the External DLQ.
     pub(crate) shares_dlq: bool,
     pub(crate) has_paused_retries: bool,
-    /// What the consumers of the work queue do wrong, or why that is unknown.
+    /// The mistake of the work queue's consumers, or why they can't be evaluated.
     pub(crate) consumers: Option<ConsumerVerdict>,
-    /// How drift is detected there, where that is known.
+    /// How drift is detected on the broker, if that is known yet.
     pub(crate) detection: Option<Detection>,
     /// The interval of polls, if the budget of the broker stretches it.
     pub(crate) stretched_interval: Option<std::time::Duration>,
@@ -93,13 +93,13 @@ impl PipelineState {
 pub(crate) struct DetectedDrift {
     pub(crate) object: String,
     pub(crate) what: String,
-    /// The broker's user who made it, where the broker reports that.
+    /// The RabbitMQ user who made the change, if the broker reports it.
     pub(crate) by: Option<String>,
     pub(crate) action: DriftAction,
 }
 
 impl DetectedDrift {
-    /// Whether it still exists.
+    /// Whether the difference still exists.
     pub(crate) fn is_open(&self) -> bool {
         self.action != DriftAction::Repaired
     }
@@ -107,7 +107,7 @@ impl DetectedDrift {
 
 impl fmt::Display for DetectedDrift {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // What is blocked reads as it does among the obstacles.
+        // Blocked drift has the same format as `Blocked`, so that the strings can be compared.
         let colon = if self.action == DriftAction::Blocked { ":" } else { "" };
         write!(f, "{}{colon} {}", self.object, self.what)
     }

@@ -22,12 +22,12 @@ use crate::topology::spec::Identity;
 /// The longest UID that a status holds. Any user of the broker can write a marker with a longer one.
 const MAX_UID: usize = 64;
 
-/// The owner that the annotation names, unless it was carried out.
+/// The owner that the annotation names, unless the takeover is complete.
 pub(super) fn requested_owner(object: &RetryPipeline) -> Option<[String; 3]> {
     parse_owner(object.annotations().get(TAKE_OVER)?).filter(|_| !is_done(object))
 }
 
-/// The hash of the annotation for the status, if it is carried out.
+/// The hash of the annotation for the status, once the takeover is complete.
 pub(super) fn hash_after(object: &RetryPipeline, is_applied: bool) -> Option<String> {
     hash(object).filter(|_| is_applied || is_done(object))
 }
@@ -36,13 +36,13 @@ fn is_done(object: &RetryPipeline) -> bool {
     object.status.as_ref().is_some_and(|status| status.take_over_hash == hash(object))
 }
 
-/// With the UID, because a backup can give the status to another resource.
+/// The hash includes the UID, because a restored backup can give the status to another resource.
 fn hash(object: &RetryPipeline) -> Option<String> {
     let digest = Sha256::digest(format!("{} {}", uid(object), object.annotations().get(TAKE_OVER)?));
     Some(digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect())
 }
 
-/// Reads `CLUSTER/NAMESPACE/NAME`; a cluster's id may hold a slash.
+/// Parses `CLUSTER/NAMESPACE/NAME`; a cluster id may contain a slash.
 fn parse_owner(owner: &str) -> Option<[String; 3]> {
     let mut parts = owner.trim().rsplitn(3, '/').map(str::to_owned);
     let (name, namespace, cluster) = (parts.next()?, parts.next()?, parts.next()?);

@@ -1,8 +1,8 @@
 //! Restores the unlisted bindings of a queue that was deleted.
 //!
-//! They are written after the pipeline is complete, so that one that the broker refuses blocks no repair. Only this
-//! process remembers their keys and arguments. The status records their exchanges, so that Ready names those that
-//! can't be restored.
+//! They are written after the pipeline's topology is complete, so that a binding that the broker refuses blocks no
+//! repair. Their routing keys and arguments are kept only in memory. The status records their exchanges, so that Ready
+//! names the bindings that can't be restored.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -29,13 +29,13 @@ use crate::topology::unlisted_bindings::{
 /// The unlisted bindings of one pipeline.
 #[derive(Debug, Default)]
 struct KnownBindings {
-    /// As of the last comparison that found nothing to repair.
+    /// The bindings at the last comparison that found nothing to repair.
     present: Vec<Binding>,
-    /// Those that were deleted with the queue and are not restored yet.
+    /// The bindings that were deleted with their queue and are not restored yet.
     lost: Vec<Binding>,
 }
 
-/// By the pipeline's UID; most have none.
+/// The unlisted bindings by the pipeline's UID. Most pipelines have none.
 #[derive(Debug, Default)]
 pub(crate) struct UnlistedBindings(Mutex<HashMap<String, KnownBindings>>);
 
@@ -44,7 +44,7 @@ impl UnlistedBindings {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Remembers those of a pipeline that has nothing left to repair.
+    /// Records the unlisted bindings of a pipeline that has nothing left to repair.
     fn remember(&self, uid: &str, present: Vec<Binding>) {
         let mut all = self.lock();
         let lost = all.remove(uid).unwrap_or_default().lost;
@@ -53,7 +53,7 @@ impl UnlistedBindings {
         }
     }
 
-    /// Marks those of queues that this change list declares again.
+    /// Marks as lost the bindings of the queues that this change list declares again.
     fn mark_lost(&self, uid: &str, plan: &Plan) {
         if let Some(KnownBindings { present, lost }) = self.lock().get_mut(uid) {
             lost.extend(present.extract_if(.., |binding| are_lost(binding.destination.name(), plan)));
@@ -64,7 +64,7 @@ impl UnlistedBindings {
         self.lock().get(uid).map(|known| known.lost.clone()).unwrap_or_default()
     }
 
-    /// Forgets some that are restored, or never will be.
+    /// Removes lost bindings that were restored or can't be restored.
     fn forget_lost(&self, uid: &str, bindings: &[Binding]) {
         if let Some(known) = self.lock().get_mut(uid) {
             known.lost.retain(|lost| !bindings.contains(lost));
@@ -76,8 +76,8 @@ impl UnlistedBindings {
     }
 }
 
-/// With `Report` Redrive restores nothing automatically. On a cluster of another namespace its user may bind more
-/// than the owner's grant allows.
+/// Whether lost bindings are restored. They are not with `driftPolicy: Report`, or on a cluster of another namespace,
+/// whose user could bind more than the owner's grant allows.
 fn may_restore(object: &RetryPipeline) -> bool {
     let is_own = match &object.spec.broker {
         Broker::SecretRef(_) => true,
@@ -155,7 +155,8 @@ impl Reconciliation<'_> {
         Ok(())
     }
 
-    /// Restores what was lost, once the pipeline is complete: all at once, or in halves if the broker refuses one.
+    /// Restores the lost bindings once the topology is complete: in one change list, or in halves if the broker refuses
+    /// one.
     pub(super) async fn restore_unlisted_bindings(&mut self) {
         let uid = &self.pipeline.pipeline.identity.uid;
         let is_wanted = |binding: &Binding| {
@@ -178,7 +179,7 @@ impl Reconciliation<'_> {
                         continue;
                     }
                 }
-                // It is tried again with the next reconciliation.
+                // The next reconciliation retries.
                 Err(_) => break,
                 Ok(()) => {
                     for binding in &part {
@@ -188,8 +189,8 @@ impl Reconciliation<'_> {
             }
             self.context.unlisted_bindings.forget_lost(uid, &part);
         }
-        // The final status write compares with the status from before the loss. After a failure the next
-        // reconciliation corrects it.
+        // The final status write would miss this change, because it compares with the status from before the loss. If
+        // this write fails, the next reconciliation corrects the status.
         let _ = self.record_changed_routes(&before).await;
     }
 

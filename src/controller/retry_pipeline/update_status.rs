@@ -1,4 +1,4 @@
-//! The status of a pipeline: made from what was applied, written only when it differs.
+//! Builds the status of a pipeline, and writes it only if it differs.
 
 #[cfg(test)]
 mod size;
@@ -29,10 +29,10 @@ use crate::topology::validate::Pipeline;
 /// Keys of the status that replays, surveys and recovery write, and that must not be overwritten.
 const OF_OTHERS: [&str; 5] = ["replays", "earlierReplays", "earlierUnapproved", "deadLetters", "recovery"];
 
-/// The most queues that a status lists.
+/// The maximum number of queues that a status lists.
 const MAX_QUEUES: usize = 112;
 
-/// The longest name of a broker's user, or list of them, in bytes.
+/// The maximum length of a RabbitMQ user name, or of a list of names, in bytes.
 pub(super) const MAX_USER: usize = 255;
 
 /// The status after a read of the vhost.
@@ -57,14 +57,14 @@ pub(super) fn status_after(
         status.applied_generation = object.metadata.generation;
         status.applied_spec = applied::write(&object.spec);
     }
-    // Also while an edit waits, or this resource would replace the markers of the next owner again.
+    // Set even while an edit waits; otherwise this resource would replace the markers of the next owner again.
     if found.has_markers {
         status.inventory_uid = object.uid();
     }
     status.take_over_hash = takeover::hash_after(object, found.is_applied());
     status.broker_id = found.broker_id.clone().or(status.broker_id);
     status.cluster_uid = found.cluster_uid.clone().or(status.cluster_uid);
-    // What can't be carried out is not in force.
+    // A spec that can't be applied does not become the effective one.
     if found.is_applied() || status.effective.is_none() {
         status.effective = Some(effective(object, pipeline, found.shares_dlq));
         status.client_contract = found.contract.iter().map(contract).collect();
@@ -96,7 +96,6 @@ fn pending_plan(pending: &PendingEdit) -> PendingPlan {
     PendingPlan { hash: pending.hash.clone(), why: shortened(pending.why.clone()) }
 }
 
-/// Sets conditions.
 pub(super) fn set_conditions(
     status: &mut RetryPipelineStatus,
     object: &RetryPipeline,
@@ -107,13 +106,11 @@ pub(super) fn set_conditions(
     }
 }
 
-/// Whether a status differs from the resource's in more than a time.
 fn differs(object: &RetryPipeline, next: &RetryPipelineStatus) -> bool {
     object.status.as_ref() != Some(next)
 }
 
-/// Writes a status if it differs, and returns the resource as it is then; what
-/// replays recorded stays untouched.
+/// Writes a status if it differs, and returns the updated resource. The keys in `OF_OTHERS` are not changed.
 pub(super) async fn write(
     client: &Client,
     object: &RetryPipeline,
@@ -124,7 +121,7 @@ pub(super) async fn write(
     }
     let before = object.status.clone().unwrap_or_default();
     let steps = patch_status::steps(&before, next, &OF_OTHERS);
-    // What exists was recorded as intended before.
+    // A non-empty inventory means that the status exists: its objects were recorded as intended before.
     let exists = object.status.is_some() || !next.inventory.is_empty();
     patch_status(client, object, object.status.is_some(), steps, exists).await.map(Some)
 }
@@ -228,7 +225,7 @@ fn detection(detection: &Detection) -> DriftDetection {
     }
 }
 
-/// Counts new findings.
+/// Adds new findings to the drift count, and records the last one.
 pub(super) fn drift(before: Option<Drift>, new_drift: &[DetectedDrift]) -> Option<Drift> {
     let Some(last) = new_drift.last() else { return before };
     let count = before.map_or(0, |drift| drift.count) + i64::try_from(new_drift.len()).unwrap_or(0);

@@ -1,4 +1,4 @@
-//! What vhost workers ask about the pipelines that are watched.
+//! Answers the vhost workers' queries about pipelines from the watch's store.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -61,7 +61,7 @@ impl Pipelines for WatchedPipelines {
     }
 }
 
-/// Whether a status reports that the specification is applied, and nothing else to repair, to wait for or to find out.
+/// Whether the status reports that the spec is applied, and that no repair, migration or check is pending.
 fn is_at_rest(object: &RetryPipeline) -> bool {
     let Some(status) = &object.status else { return false };
     let has = |condition: PipelineCondition, wanted: &str| {

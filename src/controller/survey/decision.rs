@@ -12,7 +12,7 @@ use crate::replay::coverage::ReadCoverage;
 use crate::replay::sketch::TopValues;
 use crate::replay::statistics::MessageHistogram;
 
-/// The causes, and the error types, that a status lists.
+/// The maximum number of causes, and of error types, that a status lists.
 const MAX_LISTED: usize = 10;
 
 /// What to do about a pipeline's DLQ.
@@ -25,7 +25,7 @@ pub(super) enum SurveyStep {
     Read(i64),
 }
 
-/// `depth` is `None` if it is unknown.
+/// Decides whether to survey the DLQ. `depth` is `None` if it is unknown.
 pub(super) fn decide(
     pipeline: &RetryPipeline,
     depth: Option<i64>,
@@ -87,8 +87,8 @@ pub(super) struct SurveyResult {
     pub(super) coverage: ReadCoverage,
 }
 
-/// The status after a survey, or after the reason why the queue was not read. A refusal or an incomplete read that
-/// repeats the last one does not change the status.
+/// The status after a survey, or after a refusal to read the queue. A refusal or an incomplete read that repeats the
+/// last one does not change the status.
 pub(super) fn status(
     last: Option<&DeadLetterSurvey>,
     result: Result<SurveyResult, String>,

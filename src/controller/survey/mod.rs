@@ -33,7 +33,7 @@ use crate::topology::pipeline::Pipeline;
 /// The largest queue that is read. `docs/reference/benchmarks.md` has the cost for the broker.
 const MAX_MESSAGES: u64 = 20_000;
 const MAX_MEBIBYTES: i64 = 128;
-/// The interval between checks for queues that are due. It takes no call.
+/// The interval between checks for queues that are due. A check reads only in-memory state.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// The interval at which a survey checks whether a replay needs its queue.
 const YIELD_INTERVAL: Duration = Duration::from_millis(50);
@@ -42,7 +42,7 @@ const YIELD_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) async fn run(context: Arc<Context>, shutdown: &CancellationToken) {
     while shutdown.run_until_cancelled(sleep(CHECK_INTERVAL)).await.is_some() {
         let mut objects = context.store.state();
-        // The longest wait first, because the budget of a broker may not be enough for all.
+        // Least recently surveyed first, because a broker's budget may not be enough for all queues.
         objects.sort_by_cached_key(|object| object.uid().and_then(|uid| context.survey_times.last_end(&uid)));
         for object in objects {
             if let Ok(pipeline) = &object.0

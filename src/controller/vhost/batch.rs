@@ -1,7 +1,7 @@
-//! One batch: reads the vhost for all requests that wait, and writes what their reconciliations decide.
+//! One batch: reads the vhost for all waiting requests, and writes the change lists of their reconciliations.
 //!
-//! A policy costs the broker the more, the more queues there are. So all policies are written before the first queue
-//! is declared, requests that come until then join the batch, and policies are removed when no other pipeline is
+//! The cost of a policy write grows with the number of queues. So all policies are written before the first queue is
+//! declared, requests that arrive until then join the batch, and policies are removed only when no other pipeline is
 //! about to delete queues.
 
 use std::collections::HashSet;
@@ -28,7 +28,7 @@ use crate::topology::plan::{Plan, Stage, Step};
 /// How long a batch accepts late requests.
 const JOINING: Duration = Duration::from_secs(20);
 
-/// How long it waits for them before it removes policies.
+/// How long a batch waits for late requests before it removes policies.
 const LINGERING: Duration = Duration::from_millis(100);
 
 /// A read of the vhost, and the change lists that it has led to.
@@ -39,8 +39,7 @@ struct BatchPart {
 }
 
 impl BatchPart {
-    /// Adds a part. A read of the whole vhost replaces the ones before it, which are dropped: a large vhost takes
-    /// megabytes.
+    /// Adds a part. A read of the whole vhost replaces the earlier reads to save memory: a large vhost takes megabytes.
     fn add_to(mut self, parts: &mut Vec<Self>) {
         if self.state.as_ref().is_some_and(|state| state.only.is_none()) {
             self.plans.extend(parts.drain(..).flat_map(|part| part.plans));
@@ -58,17 +57,17 @@ struct BegunPlan {
     reply: oneshot::Sender<WriteResult>,
 }
 
-/// What is left of a change list, and what is true when it is written.
+/// The remaining steps of a change list, and the expected state after them.
 struct PlanRest {
     plan: Plan,
     expected: Option<Arc<VhostState>>,
     reply: oneshot::Sender<WriteResult>,
 }
 
-/// How far a batch is.
+/// The progress of a batch.
 struct Batch {
     started: Instant,
-    /// The pipelines that it has served, by UID.
+    /// The pipelines that the batch has served, by UID.
     served: HashSet<String>,
     /// The broker that was read last.
     broker: Option<KnownBroker>,
@@ -141,7 +140,7 @@ impl VhostWorker {
         (!plans.is_empty()).then_some(BatchPart { state, plans })
     }
 
-    /// Carries out decisions until none of the `open` reconciliations has its turn any more.
+    /// Handles the reconciliations' decisions until all `open` reconciliations have released their write permit.
     async fn collect(
         &mut self,
         mut open: usize,
@@ -156,7 +155,7 @@ impl VhostWorker {
         while open > 0 || !writing.is_empty() {
             proofs.retain(|proof| !proof.reply.is_closed());
             if !proofs.is_empty() && proofs.len() == open && writing.is_empty() {
-                // One connection for all of them.
+                // All proofs share one connection.
                 self.prove(std::mem::take(&mut proofs), state).await;
             }
             let decision = tokio::select! {
@@ -173,7 +172,8 @@ impl VhostWorker {
                 ReaderAnswer::Write(request) => {
                     open -= 1;
                     if let Some(known) = &request.known {
-                        // Whatever happens to its objects from their declaration on concerns the pipeline.
+                        // Registered before the objects are declared, so that every later change of them triggers the
+                        // pipeline.
                         self.changes.set_pipeline_objects(&request.uid, known.clone());
                     }
                     if broker.is_none() {
@@ -223,8 +223,8 @@ impl VhostWorker {
         )
     }
 
-    /// Requests that came before any queue is declared. Deletions are quick and come one after the other, as their
-    /// status is written: to wait is cheaper than a read for each few.
+    /// Collects the requests that arrive before any queue is declared. Deletions are quick and arrive one by one, as
+    /// their statuses are written, so waiting for them is cheaper than a read for every few.
     async fn late_requests(
         &mut self,
         parts: &[BatchPart],
@@ -240,8 +240,8 @@ impl VhostWorker {
         }
     }
 
-    /// Requests that come before policies are removed; those of pipelines that are about to delete queues are waited
-    /// for.
+    /// Collects the requests that arrive before policies are removed. Waits for pipelines that are about to delete
+    /// queues.
     async fn requests_before_removal(
         &self,
         batch: &Batch,
@@ -263,7 +263,7 @@ impl VhostWorker {
         others.any(|(_, name)| self.shared.worker_context.pipelines.deletes_soon(&name))
     }
 
-    /// Writes what is left of all change lists but the removal of policies, which it returns.
+    /// Writes the remaining steps of all change lists, except the policy removals, which it returns.
     async fn write_rests(&mut self, parts: Vec<BatchPart>, batch: &Batch) -> Vec<PlanRest> {
         let rests: Vec<_> = parts.into_iter().flat_map(BatchPart::into_rests).collect();
         // A later read has failed: another broker may answer by now.
@@ -304,8 +304,8 @@ impl BatchPart {
     }
 }
 
-/// What the vhost will hold when these change lists are written. Every write is acknowledged, so that another read,
-/// which costs more, would show nothing else; the next poll reads the vhost all the same.
+/// The expected state of the vhost after these change lists. Every write is acknowledged, so a new read would cost more
+/// and show the same. The next poll reads the vhost anyway.
 fn expected_state(state: Arc<VhostState>, plans: &[BegunPlan]) -> VhostState {
     let mut state = Arc::try_unwrap(state).unwrap_or_else(|shared| VhostState::clone(&shared));
     let plans = plans.iter().flat_map(|plan| [&plan.written, &plan.rest]);
@@ -313,7 +313,7 @@ fn expected_state(state: Arc<VhostState>, plans: &[BegunPlan]) -> VhostState {
     state.observed.advance(steps);
     let observed = &state.observed;
     state.policies = PolicyIndex::of(observed);
-    // What was adopted from deleted pipelines has its new markers by then.
+    // Objects that were adopted from deleted pipelines have their new markers in that state.
     state.existing_pipelines = None;
     state
 }
@@ -349,7 +349,7 @@ async fn write_rest(rest: PlanRest, writer: &Writer) {
     let _ = rest.reply.send(written.map(|()| rest.expected));
 }
 
-/// The requests that wait now.
+/// The requests that are already queued.
 fn drain(requests: &mut mpsc::Receiver<ObserveRequest>) -> Vec<ObserveRequest> {
     std::iter::from_fn(|| requests.try_recv().ok()).take(BATCH).collect()
 }

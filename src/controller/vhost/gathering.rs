@@ -1,8 +1,8 @@
-//! How long a worker waits for more requests before it reads its vhost.
+//! How long a vhost worker waits for more requests before it reads its vhost.
 //!
-//! A policy costs the broker the more, the more queues its vhost has, so that pipelines which are applied
-//! together should be written together. If many are applied over many vhosts, they come to each worker one by one
-//! with long gaps: so a worker also waits while requests come to the others.
+//! The cost of a policy write grows with the number of queues in its vhost, so pipelines that are applied together
+//! should be written together. If many are applied across many vhosts, each worker receives them one by one with long
+//! gaps. A worker therefore also waits while other workers receive requests.
 
 use std::time::Duration;
 
@@ -13,27 +13,28 @@ use super::observation::ObserveRequest;
 use super::worker::VhostWorker;
 use super::{BATCH, lock};
 
-/// How long no request may have come to any worker, for one that has a single request, and for one that has more. A
-/// request that comes a little later still joins the batch; see `batch`.
+/// The time without a request to any worker that ends the wait: `ALONE` for a worker with one request, `IN_COMPANY` for
+/// a worker with more. A request that arrives a little later still joins the batch; see `batch`.
 const ALONE: Duration = Duration::from_millis(25);
 const IN_COMPANY: Duration = Duration::from_millis(40);
 
-/// New pipelines come in groups, each after a read of their Secret, which takes longer the more are being created. So
-/// the pause grows by so much for each one of a burst that other workers have received, up to the gap that ends a burst.
+/// The additional wait for each new pipeline of a burst that other workers have received, up to `END_OF_BURST`. New
+/// pipelines arrive in groups, each after a read of their Secret, and those reads slow down as more pipelines are
+/// created.
 const FOR_EACH_NEW: Duration = Duration::from_millis(20);
 const END_OF_BURST: Duration = Duration::from_millis(400);
 
-/// Deletions come one by one and are worth a longer wait: each of their steps reads the whole vhost, and removing a
-/// policy while others' queues exist costs the most.
+/// The wait for further deletions. They arrive one by one and are worth a longer wait: each of their steps reads the
+/// whole vhost, and removing a policy costs most while other pipelines' queues exist.
 pub(super) const DELETIONS: Duration = Duration::from_millis(100);
 
 /// How long a worker waits for one more of the pipelines that it has triggered.
 const TRIGGERED: Duration = Duration::from_millis(500);
 
-/// How long it waits in all.
+/// The maximum total wait.
 const GATHERING: Duration = Duration::from_secs(5);
 
-/// Pipelines that any worker has received for declaration.
+/// The arrival times of declaration requests across all workers.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Arrivals {
     last: Option<Instant>,
@@ -53,7 +54,7 @@ impl Arrivals {
         if self.last_new.is_some_and(|last| now < last + END_OF_BURST) { self.burst } else { 0 }
     }
 
-    /// How long a worker with so many requests waits for the rest of a burst.
+    /// How long a worker with this number of requests waits for the rest of a burst.
     fn pause(self, requests: usize, now: Instant) -> Duration {
         let others = self.burst_at(now).saturating_sub(requests);
         (FOR_EACH_NEW * u32::try_from(others).unwrap_or(u32::MAX)).min(END_OF_BURST)
@@ -61,7 +62,7 @@ impl Arrivals {
 }
 
 impl VhostWorker {
-    /// Takes the requests that wait, and those that follow at once.
+    /// Collects the queued requests, and those that follow within the pause.
     pub(super) async fn gather(
         &mut self,
         first: ObserveRequest,
@@ -94,8 +95,8 @@ impl VhostWorker {
         batch
     }
 
-    /// Takes in a request. If a change or the poll has triggered it, its own objects alone are not enough: drift shows
-    /// in the whole vhost.
+    /// Adds a request to the batch. If a change or a poll has triggered it, the whole vhost is read: the pipeline's own
+    /// objects are not enough to detect drift.
     fn take_in(&mut self, mut request: ObserveRequest, batch: &mut Vec<ObserveRequest>) {
         if self.triggered.remove(&request.reader.uid) {
             request.reader.own_objects = None;

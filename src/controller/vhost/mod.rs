@@ -1,4 +1,4 @@
-//! One worker for each vhost and its credentials: all that is read and written there.
+//! Vhost workers: one task for each vhost and its credentials performs all reads and writes there.
 //!
 //! ```text
 //!   reconciliation                        vhost worker
@@ -50,30 +50,30 @@ use super::pipeline_name::PipelineName;
 use crate::broker::{AddressGuard, BrokerError, Endpoint, Management, WriteSupervision};
 use crate::topology::ownership::ExistingPipelines;
 
-/// How many requests one batch takes at the most.
+/// The maximum number of requests in one batch.
 const BATCH: usize = 2_048;
 
-/// What workers ask about pipelines. The reconciler answers, from what it watches.
+/// The vhost workers' queries about pipelines. The controller answers them from its store.
 pub(crate) trait Pipelines: Send + Sync {
-    /// All that exist, if they are known.
+    /// The existing pipelines; `None` until the watch has listed them.
     fn existing(&self) -> Option<ExistingPipelines>;
     /// The queues of a pipeline whose activity is watched.
     fn watched_queues(&self, pipeline: &PipelineName) -> Option<WatchedQueues>;
     /// The problems that a pipeline's status reports.
     fn reported_problems(&self, pipeline: &PipelineName) -> Option<ReportedProblems>;
-    /// Whether a pipeline is as specified, so that its reconciliation finds nothing as long as nothing changes.
+    /// Whether a pipeline matches its spec, so that its reconciliation finds nothing until something changes.
     fn is_at_rest(&self, pipeline: &PipelineName) -> bool;
-    /// Whether the next reconciliation of a pipeline, which is near, may delete queues.
+    /// Whether the next reconciliation of a pipeline, which follows shortly, may delete queues.
     fn deletes_soon(&self, pipeline: &PipelineName) -> bool;
 }
 
-/// Why a worker could not do what it was asked for.
+/// Why a vhost worker's read or write failed.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum VhostError {
     /// The broker failed or refused.
     #[error(transparent)]
     Broker(#[from] BrokerError),
-    /// The vhost is gone for certain: two reads agree. Only a deletion gets this.
+    /// The vhost was deleted, as two reads confirm. Only a deletion gets this error.
     #[error("the vhost is gone")]
     VhostGone {
         /// The broker that reported it.
@@ -98,7 +98,7 @@ pub(crate) struct WorkerSettings {
     pub(crate) shutdown: CancellationToken,
 }
 
-/// What workers use.
+/// Dependencies of all vhost workers.
 pub(crate) struct VhostWorkerContext {
     pub(crate) guard: AddressGuard,
     pub(crate) broker_events: Arc<BrokerEvents>,
@@ -124,19 +124,19 @@ struct PipelineRegistration {
     budget: Arc<BrokerBudget>,
 }
 
-/// What all workers share.
+/// State shared by all vhost workers.
 struct SharedByWorkers {
     worker_context: VhostWorkerContext,
-    /// By UID.
+    /// The registered pipelines, by UID.
     members: Mutex<HashMap<String, PipelineRegistration>>,
-    /// One client for each credentials, however many vhosts.
+    /// One client for each endpoint and its credentials, shared by all vhosts.
     clients: Mutex<HashMap<String, Management>>,
-    /// What ends the moves of a pipeline that is suspended, by UID.
+    /// The token that cancels a pipeline's moves when it is suspended, by UID.
     moving: Mutex<HashMap<String, CancellationToken>>,
     /// Whether each vhost could be read, by the address of the management API and the vhost's name.
     reachable: Mutex<HashMap<(String, String), bool>>,
     arrivals: Mutex<Arrivals>,
-    /// By the address of the management API.
+    /// The budget of each broker, by the address of the management API.
     budgets: Mutex<HashMap<String, Weak<BrokerBudget>>>,
 }
 
@@ -161,12 +161,12 @@ impl VhostWorkers {
         Self { shared: Arc::new(shared), open: Mutex::default(), running: Mutex::default() }
     }
 
-    /// The id of the broker that answers there.
+    /// The id of the broker at this endpoint.
     pub(crate) async fn broker_id(&self, endpoint: &Endpoint) -> Result<Option<String>, BrokerError> {
         self.shared.management(endpoint)?.internal_cluster_id().await
     }
 
-    /// Reads a vhost for a pipeline, together with others that ask at the same time.
+    /// Reads a vhost for a pipeline, in one batch with concurrent requests.
     pub(crate) async fn observe(
         &self,
         endpoint: &Arc<Endpoint>,
@@ -220,7 +220,7 @@ impl VhostWorkers {
             .collect()
     }
 
-    /// Forgets a pipeline, and ends the moves of its messages.
+    /// Unregisters a pipeline, and cancels the moves of its messages.
     pub(crate) fn forget(&self, uid: &str) {
         if let Some(moves) = lock(&self.shared.moving).remove(uid) {
             moves.cancel();
@@ -234,7 +234,7 @@ impl VhostWorkers {
         lock(&self.shared.reachable).iter().map(|(vhost, reachable)| (vhost.clone(), *reachable)).collect()
     }
 
-    /// Returns when all workers have ended, after the shutdown. Dropping the future early leaves them unfinished.
+    /// Returns when all vhost workers have stopped after the shutdown. Dropping the future early cancels them.
     pub(crate) async fn finish(&self) {
         lock(&self.open).clear();
         let mut running = std::mem::take(&mut *lock(&self.running));
@@ -287,7 +287,7 @@ impl SharedByWorkers {
         budget
     }
 
-    /// What ends the moves of a pipeline when it is suspended.
+    /// The token that cancels a pipeline's moves when it is suspended.
     fn move_stop(&self, uid: &str) -> CancellationToken {
         lock(&self.moving).entry(uid.to_owned()).or_default().clone()
     }
@@ -303,13 +303,13 @@ impl SharedByWorkers {
         lock(&self.members).values().filter(|member| member.worker == *key).count()
     }
 
-    /// Notes whether a vhost could be read; `true` if that has changed.
+    /// Records whether a vhost could be read; `true` if that has changed.
     fn set_reachable(&self, address: &str, vhost: &str, is_reachable: bool) -> bool {
         let before = lock(&self.reachable).insert((address.to_owned(), vhost.to_owned()), is_reachable);
         before != Some(is_reachable)
     }
 
-    /// Forgets a worker that ends, and its client if no other worker uses it.
+    /// Removes the state of a worker that ends, and its client if no other worker uses it.
     fn close(&self, key: &WorkerKey, address: &str) {
         lock(&self.reachable).remove(&(address.to_owned(), key.vhost.clone()));
         let is_in_use = lock(&self.members).values().any(|member| member.worker.endpoint == key.endpoint);

@@ -1,4 +1,4 @@
-//! Messages that are being moved from one queue to another, in tasks of their own.
+//! Background tasks that move messages from one queue to another.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
@@ -12,26 +12,26 @@ use crate::broker::moving::{self, MoveError, move_all};
 use crate::broker::{AddressGuard, Endpoint};
 use crate::topology::plan::{Blocked, BlockedBy, Move};
 
-/// Moves of one worker at the same time; the others begin when these are done.
+/// The maximum number of concurrent moves of one vhost worker.
 const AT_ONCE: usize = 4;
 
-/// A move that is not asked for again for so long is over, and its consumer forgotten.
+/// The time after its last request from which a move counts as ended, and its consumer no longer as Redrive's.
 const LATE: Duration = Duration::from_secs(30);
 
-/// How long what is under way may take to be settled when the worker ends.
+/// The time that running moves get to settle their messages when the worker ends.
 const GRACE: Duration = Duration::from_secs(5);
 
-/// What is known of the moves that a reconciliation has asked for.
+/// The state of the moves that a reconciliation has requested.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MoveReport {
-    /// Those that failed at their last attempt.
+    /// The moves whose last attempt failed.
     failed: BTreeMap<Move, MoveError>,
-    /// Those whose present attempt has lasted long enough to make progress.
+    /// The moves whose current attempt has lasted long enough to make progress.
     at_work: BTreeSet<Move>,
 }
 
 impl MoveReport {
-    /// Why some of these wait at present; each is tried again at the next poll.
+    /// The error of the first of these moves that is interrupted. Each move is retried at the next poll.
     pub(crate) fn interruption(&self, moves: &[Move]) -> Option<String> {
         let waiting = moves.iter().filter(|moved| !self.at_work.contains(*moved));
         waiting.filter_map(|moved| self.failed.get(moved)).map(ToString::to_string).next()
@@ -50,20 +50,20 @@ impl MoveReport {
     }
 }
 
-/// The moves that are under way.
+/// The moves of one vhost worker.
 pub(super) struct Moves {
     running: JoinSet<(Move, Option<MoveError>)>,
-    /// What ends each of them, and when it began.
+    /// The cancellation token and start time of each running move.
     under_way: BTreeMap<Move, (CancellationToken, Instant)>,
-    /// When one from this queue was last begun or seen at work.
+    /// The time of the last request for a move, by source queue.
     seen: BTreeMap<String, Instant>,
-    /// Those that failed at their last attempt.
+    /// The moves whose last attempt failed.
     failed: BTreeMap<Move, MoveError>,
     stop: CancellationToken,
 }
 
 impl Moves {
-    /// Nothing moves. `shutdown` ends what begins later, with nothing doubled.
+    /// Creates an empty set. `shutdown` ends its moves without duplicating messages.
     pub(super) fn new(shutdown: &CancellationToken) -> Self {
         Self {
             running: JoinSet::new(),
@@ -74,9 +74,9 @@ impl Moves {
         }
     }
 
-    /// Starts the moves that are not running, each until its token ends it. A move that failed is started again
-    /// at the next poll. After an edit is taken back, messages move back: the move in the other direction has to
-    /// end first.
+    /// Starts the moves that are not running, each until its token is cancelled. A failed move is started again at the
+    /// next poll. After an edit is reverted, messages move back, so the move in the opposite direction is stopped
+    /// first.
     pub(super) fn start(
         &mut self,
         moves: BTreeMap<Move, CancellationToken>,
@@ -99,7 +99,7 @@ impl Moves {
             self.running.spawn(async move {
                 let result = tokio::select! {
                     result = move_all(&endpoint, &guard, &vhost, &moved, &stop) => result,
-                    // Upon which the line above settles what is under way.
+                    // After the cancellation, `move_all` settles the messages in flight and returns.
                     never = async { pipeline.cancelled().await; stop.cancel(); pending().await } => never,
                 };
                 match result {
@@ -123,12 +123,12 @@ impl Moves {
         self.failed.retain(|moved, _| self.seen.contains_key(&moved.from));
     }
 
-    /// Notes how moves have ended.
+    /// Records the results of the moves that have ended.
     pub(super) fn collect_ended(&mut self) {
         while let Some(ended) = self.running.try_join_next() {
             match ended {
                 Ok((ended, error)) => self.ended(ended, error),
-                // It has panicked, and its name is lost.
+                // A task has panicked, and it is unknown which move it ran.
                 Err(_) if self.running.is_empty() => self.under_way.clear(),
                 Err(_) => {}
             }
@@ -143,7 +143,6 @@ impl Moves {
         }
     }
 
-    /// What is known of these moves.
     pub(super) fn report(&self, moves: &[Move]) -> MoveReport {
         let failed = moves.iter().filter_map(|moved| Some((moved.clone(), self.failed.get(moved)?.clone())));
         let is_at_work = |moved: &&Move| {
@@ -159,7 +158,7 @@ impl Moves {
         is_under_way || self.seen.get(queue).is_some_and(|seen| seen.elapsed() < LATE)
     }
 
-    /// Ends all, each once what it has published is settled.
+    /// Stops all moves, each after its published messages are settled.
     pub(super) async fn finish(mut self) {
         self.stop.cancel();
         let ended = async { while self.running.join_next().await.is_some() {} };

@@ -17,47 +17,47 @@ use crate::topology::observed::BrokerFacts;
 use crate::topology::ownership::QueueClaim;
 use crate::topology::plan::{Move, Plan};
 
-/// The objects that are enough to declare a pipeline, on a broker with these abilities.
+/// Returns the names of the objects that are enough to declare a pipeline on a broker with these capabilities.
 pub(crate) type OwnObjects = Box<dyn FnOnce(&BrokerFacts) -> ObjectNames + Send>;
 
 /// The pipeline for which a vhost is read.
 pub(crate) struct VhostReader {
     pub(crate) uid: String,
     pub(crate) name: PipelineName,
-    /// What it claims, and the names of those queues.
+    /// The pipeline's claim, and the names of the claimed queues.
     pub(crate) claim: Option<(QueueClaim, Vec<String>)>,
-    /// The objects whose changes concern it.
+    /// The objects whose changes trigger the pipeline.
     pub(crate) known: PipelineObjects,
-    /// Given where its own objects may be enough.
+    /// Set if reading only the pipeline's own objects may be enough.
     pub(crate) own_objects: Option<OwnObjects>,
-    /// Whether its specification was applied before: it is read for drift.
+    /// Whether the spec was applied before, so that the read checks for drift.
     pub(crate) is_settled: bool,
-    /// Whether it was created, edited or deleted since its status was written.
+    /// Whether the pipeline was created, edited or deleted since its status was written.
     pub(crate) is_changed: bool,
-    /// Whether it is being deleted.
+    /// Whether the pipeline is being deleted.
     pub(crate) deletes: bool,
 }
 
 /// A reconciliation that waits for an observation.
 pub(crate) struct ObserveRequest {
     pub(super) reader: VhostReader,
-    /// The reconciliation's.
+    /// The tracing span of the reconciliation.
     pub(super) span: Span,
     pub(super) reply: oneshot::Sender<Result<Observation, VhostError>>,
 }
 
-/// A state of the vhost, and the turn to write to it.
+/// A state of the vhost, and the permit to write to it.
 ///
-/// A worker declares the first queue of a batch when every reconciliation has used or dropped its observation. So
-/// no caller keeps one for longer than it takes to compare and to record, or asks for another one meanwhile.
+/// A worker declares the first queue of a batch only after every reconciliation has used or dropped its observation. So
+/// a caller must keep an observation only to compare and to record, and must not request another one meanwhile.
 pub(crate) struct Observation {
-    // Dropped before the turn, so that the worker can continue with it.
+    // Dropped before the permit, so that the worker can reuse the state without cloning it.
     pub(crate) state: Arc<VhostState>,
     turn: WritePermit,
 }
 
 impl Observation {
-    /// Has queues checked once more, and messages moved out of those that can't become empty otherwise.
+    /// Checks whether queues are empty, and moves messages out of those that can't become empty otherwise.
     pub(crate) async fn prove_empty(&self, queues: BTreeSet<String>, moves: Vec<Move>) -> EmptinessProof {
         let (reply, answer) = oneshot::channel();
         let unused = queues.iter().filter(|queue| self.state.observed.has_never_held_messages(queue));
@@ -66,7 +66,7 @@ impl Observation {
         answer.await.unwrap_or_default()
     }
 
-    /// What was proven of these queues no longer holds: messages may reach them in another way.
+    /// Invalidates the proofs for these queues, because messages may reach them by another route.
     pub(crate) fn forget_proofs(&self, queues: &[&str]) {
         self.turn.send(ReaderAnswer::ForgetProofs(queues.iter().map(|&queue| queue.to_owned()).collect()));
     }
@@ -81,13 +81,13 @@ impl Observation {
         Ok(false)
     }
 
-    /// The nodes with a copy of a queue that are down at present.
+    /// The nodes that have a replica of a queue and are currently down.
     pub(crate) async fn members_down(&self, queue: &str) -> Result<Vec<String>, VhostError> {
         Ok(self.turn.management.members_down(&self.turn.vhost, queue).await?)
     }
 
-    /// Writes a change list of a pipeline that has these objects then. Returns the state that the acknowledged writes
-    /// lead to.
+    /// Writes a change list, after which the pipeline has the objects in `known`. Returns the expected state after the
+    /// acknowledged writes.
     pub(crate) async fn declare(
         self,
         plan: Plan,
@@ -114,11 +114,11 @@ impl Observation {
 /// The result of a change list: the expected state, if it was asked for.
 pub(super) type WriteResult = Result<Option<Arc<VhostState>>, VhostError>;
 
-/// A change list that a reconciliation hands in.
+/// A change list that a reconciliation submits.
 pub(super) struct WriteRequest {
     pub(super) uid: String,
     pub(super) plan: Plan,
-    /// The objects that the pipeline has then; `None` if the expected state is not needed.
+    /// The pipeline's objects after the write; `None` if the expected state is not needed.
     pub(super) known: Option<PipelineObjects>,
     pub(super) reply: oneshot::Sender<WriteResult>,
 }
@@ -127,13 +127,13 @@ pub(super) struct WriteRequest {
 pub(super) struct ProofRequest {
     pub(super) uid: String,
     pub(super) queues: BTreeSet<String>,
-    /// Those of them that have never held a message.
+    /// The `queues` that have never held a message.
     pub(super) unused: Vec<String>,
     pub(super) moves: Vec<Move>,
     pub(super) reply: oneshot::Sender<EmptinessProof>,
 }
 
-/// What is known of queues that must be empty.
+/// The result of a `ProofRequest`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EmptinessProof {
     pub(crate) queues: Arc<Emptiness>,
@@ -145,11 +145,11 @@ pub(super) enum ReaderAnswer {
     Prove(ProofRequest),
     ForgetProofs(Vec<String>),
     Write(WriteRequest),
-    /// Nothing more.
+    /// The reconciliation has dropped its observation without a write.
     Done,
 }
 
-/// A reconciliation's turn: it ends with a change list, or when it is dropped.
+/// A reconciliation's permit to write. It ends with a change list, or when it is dropped.
 struct WritePermit {
     uid: String,
     management: Management,
@@ -160,7 +160,7 @@ struct WritePermit {
 impl WritePermit {
     fn send(&self, decision: ReaderAnswer) {
         if let Some(decisions) = &self.decisions {
-            // Fails if the worker has ended, which the answer then reports.
+            // Fails if the worker has ended; the caller notices that when it awaits the reply.
             let _ = decisions.send(decision);
         }
     }
@@ -179,7 +179,7 @@ impl Drop for WritePermit {
 }
 
 impl ObserveRequest {
-    /// Answers with the state and a turn whose decisions go to the worker.
+    /// Replies with the state and a write permit, whose decisions are sent to the worker.
     pub(super) fn answer(
         self,
         state: Arc<VhostState>,
@@ -188,7 +188,7 @@ impl ObserveRequest {
     ) {
         let (uid, management, vhost) = (self.reader.uid, management.clone(), vhost.to_owned());
         let turn = WritePermit { uid, management, vhost, decisions: Some(decisions) };
-        // A reconciliation that was cancelled does not wait any more, and its turn ends here.
+        // If the reconciliation was cancelled, the send fails and drops the permit.
         let _ = self.reply.send(Ok(Observation { state, turn }));
     }
 

@@ -1,12 +1,12 @@
-//! A poll reads the vhost, and finds the pipelines to reconcile: those that are not at rest, those whose queues have other
-//! counts than before, and all if anything else has changed.
+//! A poll reads the vhost and selects the pipelines to reconcile: those that are not at rest, those whose queue counts
+//! have changed, and all pipelines if anything else has changed.
 
 use super::polled::{PolledRead, PolledVhost};
 use super::worker::VhostWorker;
 use crate::broker::BrokerError;
 use crate::controller::pipeline_name::PipelineName;
 
-/// If more queues than this have other counts, it is as quick to reconcile all pipelines.
+/// The number of queues with changed counts above which reconciling all pipelines is just as fast.
 const MANY_CHANGES: usize = 200;
 
 impl VhostWorker {

@@ -1,4 +1,4 @@
-//! What the last poll of a vhost has read.
+//! The result of a vhost's last poll.
 
 use std::collections::HashSet;
 use std::collections::hash_map::DefaultHasher;
@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use super::state::VhostState;
 use crate::broker::BrokerError;
 
-/// How long the read of a poll serves the pipelines that it has triggered. One may come later, for example because its
-/// Secret could not be read before.
+/// The time for which triggered pipelines reuse a poll's result. A pipeline may be late, for example because its Secret
+/// could not be read before.
 const RECENT: Duration = Duration::from_secs(10);
 
 /// The read of a poll.
@@ -29,12 +29,12 @@ impl PolledRead {
     }
 }
 
-/// What a poll has shown, as hashes: the vhost itself may take megabytes.
+/// Hashes of a poll's result: the vhost's state itself may take megabytes.
 #[derive(Debug)]
 pub(super) struct PolledVhost {
-    /// Of the broker, the objects, what happens in queues, and how drift is detected.
+    /// The hash of the broker, the objects, the queues' activity and the detection method.
     pub(super) state: u64,
-    /// Of the counts of each queue.
+    /// A hash of the counts of each queue.
     counts: HashSet<u64>,
 }
 
@@ -49,7 +49,7 @@ impl PolledVhost {
         Self { state: hasher.finish(), counts }
     }
 
-    /// The queues whose counts are not as they were in an earlier poll.
+    /// The queues whose counts have changed since this poll.
     pub(super) fn changed_queues<'a>(&self, state: &'a VhostState) -> Vec<&'a str> {
         let queues = state.observed.queues.keys().map(String::as_str);
         queues.filter(|queue| !self.counts.contains(&counts(state, queue))).collect()

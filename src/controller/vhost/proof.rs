@@ -1,9 +1,8 @@
 //! Proof that a queue is empty.
 //!
-//! A count may lag, and some of what a queue holds is in no ready count at all. So
-//! a queue counts as empty only if the broker reports that twice, ten seconds apart, in
-//! the totals (ready, unacknowledged, waiting for dead-lettering) and in a passive
-//! declaration. A count that the broker leaves out proves nothing.
+//! Counts may lag, and the ready count does not include all messages of a queue. So a queue counts as empty only if the
+//! broker reports that twice, ten seconds apart, in the totals (ready, unacknowledged, waiting for dead-lettering) and
+//! in a passive declaration. A count that the broker omits proves nothing.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};
@@ -25,15 +24,14 @@ pub(super) struct Proofs {
     empty_since: HashMap<String, Instant>,
 }
 
-/// What a check of some queues has shown. A queue that is in neither was seen empty,
-/// and must be checked again.
+/// The result of checking queues. A queue in neither `empty` nor `holding` was seen empty, and must be checked again.
 #[derive(Debug, Default)]
 pub(crate) struct Emptiness {
     /// Proven empty.
     pub(crate) empty: BTreeSet<String>,
-    /// Not empty, or unknown; with the count where there is one.
+    /// The queues that are not empty or can't be checked, with their count if it is known.
     pub(crate) holding: BTreeMap<String, Option<i64>>,
-    /// Why the broker could not be asked over AMQP, such as a limit of connections.
+    /// Why the AMQP connection for the check failed, such as a connection limit.
     pub(crate) unasked: Option<BrokerError>,
 }
 
@@ -42,8 +40,8 @@ impl Proofs {
         Self { interval, empty_since: HashMap::new() }
     }
 
-    /// Checks queues once more: over one connection, however many there are. The broker may report no totals of
-    /// `unused` queues, which have never held a message.
+    /// Checks whether queues are empty, all over one connection. The broker may report no totals for `unused` queues,
+    /// which have never held a message.
     pub(super) async fn check(
         &mut self,
         queues: &BTreeSet<String>,
@@ -115,7 +113,7 @@ impl Proofs {
                     if since.elapsed() >= STALE {
                         *since = Instant::now();
                     }
-                    // The totals are as old as the read that has shown them.
+                    // The totals date from the read, so the interval ends at that time.
                     if read.saturating_duration_since(*since) >= self.interval {
                         emptiness.empty.insert(queue);
                     }
@@ -133,14 +131,14 @@ impl Proofs {
         amqp::close(&connection).await;
     }
 
-    /// Forgets what was seen of these queues.
+    /// Discards the earlier checks of these queues.
     pub(super) fn forget(&mut self, queues: &[String]) {
         for queue in queues {
             self.empty_since.remove(queue);
         }
     }
 
-    /// Forgets queues that are gone.
+    /// Discards the checks of queues that no longer exist.
     pub(super) fn forget_missing(&mut self, observed: &Observed) {
         self.empty_since.retain(|queue, _| observed.queues.contains_key(queue));
     }

@@ -1,5 +1,5 @@
-//! What happens in queues between two comparisons: who consumes from those that no client may consume from, whether dead
-//! letters move, and what the consumers of work queues do with their messages.
+//! The activity of queues between two comparisons: consumers on queues that must have none, dead letters that are
+//! stuck, and how the consumers of work queues handle their messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,7 +12,8 @@ use crate::topology::queue_troubles::{ConsumerChecks, HeldDeadLetters, QueueFind
 #[derive(Clone, Debug)]
 pub(crate) struct WatchedQueues {
     pub(crate) work_queue: String,
-    /// Whether its status lists what follows: until then, its consumers can't be evaluated.
+    /// Whether the pipeline has a status, which lists the retry queues and delays. Without it, the consumers can't be
+    /// evaluated.
     pub(crate) has_status: bool,
     pub(crate) retry_queues: Vec<String>,
     pub(crate) delays: Vec<Duration>,
@@ -36,20 +37,20 @@ pub(crate) struct ReportedProblems {
     pub(crate) consumers: Option<(String, ConsumerMistake)>,
 }
 
-/// What the last poll has shown of all queues of a vhost. It changes with a poll alone, so that comparisons of the
-/// same state agree.
+/// The activity of a vhost's queues at the last poll. Only a poll changes it, so that comparisons of the same state
+/// agree.
 #[derive(Debug, Default)]
 pub(crate) struct QueueActivity {
     pub(crate) seen: QueueFindings,
     pub(super) waiting: HeldDeadLetters,
-    /// How many consumers each queue has, where the broker reports it.
+    /// The number of consumers of each queue, if the broker reports it.
     pub(super) consumers: Option<BTreeMap<String, u64>>,
     /// The deliveries of each work queue, if the broker keeps statistics.
     pub(super) deliveries: BTreeMap<String, i64>,
 }
 
 impl QueueActivity {
-    /// Dead letters of a queue that wait for the next one.
+    /// The dead letters that a queue has not handed to the next queue yet.
     pub(crate) fn dead_lettering(&self, queue: &str) -> i64 {
         self.waiting.count(queue)
     }
@@ -59,13 +60,13 @@ impl QueueActivity {
         self.deliveries.get(queue).copied()
     }
 
-    /// How many consumers a queue has, where the broker reports it.
+    /// The number of consumers of a queue, if the broker reports it.
     pub(crate) fn consumers(&self, queue: &str) -> Option<u64> {
         self.consumers.as_ref().map(|counts| counts.get(queue).copied().unwrap_or_default())
     }
 }
 
-/// What a worker has seen of its queues.
+/// A vhost worker's history of its queues' activity.
 #[derive(Debug)]
 pub(super) struct ActivityWatch {
     pub(super) began: Instant,
@@ -98,7 +99,7 @@ impl Default for ActivityWatch {
 }
 
 impl ActivityWatch {
-    /// Takes over what a status reports, which may be older than this operator.
+    /// Restores the problems that a status reports, which may date from before this process.
     pub(super) fn restore(&mut self, reported: &ReportedProblems) {
         if let Some((queue, mistake)) = &reported.consumers {
             self.consumer_history.restore(queue, *mistake);
@@ -107,7 +108,7 @@ impl ActivityWatch {
         self.unavailable.restore(|name| reported.unavailable.iter().any(|reported| reported == name));
     }
 
-    /// What is known at present.
+    /// The activity at the last poll.
     pub(super) fn current(&self) -> Arc<QueueActivity> {
         self.current.clone()
     }
@@ -117,7 +118,7 @@ impl ActivityWatch {
         self.is_new
     }
 
-    /// Whether another check soon would show more: dead letters wait, or a consumer is suspicious.
+    /// Whether a check before the next poll is useful: dead letters are pending, or a consumer is suspicious.
     pub(super) fn is_waiting(&self) -> bool {
         !self.waiting.is_empty() || self.consumer_history.is_suspicious()
     }

@@ -1,9 +1,9 @@
-//! Reads a vhost, whole or only the objects of a few pipelines, and checks which broker answers.
+//! Reads a whole vhost or only the objects of a few pipelines, and checks which broker answers.
 //!
-//! To read a vhost of a thousand pipelines costs its broker about a second. If only one or two have changed, their own
-//! objects are read one by one instead. That is enough to declare, to bind and to write policies. For whatever depends
-//! on the rest of the vhost (what may be removed or adopted, who else owns an object) the reconciliation asks for the
-//! whole.
+//! Reading a vhost of a thousand pipelines costs its broker about a second. If only one or two have changed, their own
+//! objects are read one by one instead. That is enough to declare, to bind and to write policies. For decisions that
+//! depend on the rest of the vhost (removals, adoptions, other owners of an object) the reconciliation requests the
+//! whole vhost.
 
 use std::time::{Duration, Instant};
 
@@ -16,18 +16,18 @@ use crate::broker::{BrokerError, ObjectNames};
 use crate::topology::effective::PolicyIndex;
 use crate::topology::observed::{BrokerFacts, Observed};
 
-/// So many pipelines are read one by one; a broker answers for one in about a quarter of the time that its whole vhost
-/// takes, whatever the size.
+/// The maximum number of pipelines whose objects are read one by one. One pipeline takes the broker about a quarter of
+/// the time of its whole vhost, whatever the size.
 const FEW: usize = 2;
 
-/// In a vhost of fewer pipelines the whole is as quick.
+/// The number of pipelines below which reading the whole vhost is just as fast.
 const MANY: usize = 30;
 
-/// How far apart the two reads are that must agree on a missing vhost.
+/// The interval between the two reads that must agree on a missing vhost.
 const VHOST_RECHECK: Duration = Duration::from_secs(2);
 
 impl VhostWorker {
-    /// Reads what these requests need. If that fails, all of them are answered.
+    /// Reads the objects that these requests need. On failure, all requests get the error.
     pub(super) async fn read(&mut self, requests: &mut Vec<ObserveRequest>) -> Option<VhostState> {
         let read = self.try_read(requests).await;
         let has_changed = self.shared.set_reachable(&self.address(), &self.key.vhost, read.is_ok());
@@ -70,15 +70,15 @@ impl VhostWorker {
                 self.shared.worker_context.claims.set(claim, id, &self.key.vhost, queues.iter().cloned());
             }
         }
-        // A change may have arrived during the poll. Its change list must respect all that was done on the broker
-        // before it.
+        // An edit may have arrived during the poll. Its change list needs a new read, which includes all changes on the
+        // broker from before the edit.
         let is_changed = requests.iter().any(|request| request.reader.is_changed);
         if let Some(read) = polled.and_then(PolledRead::recent).filter(|read| read.is_err() || !is_changed) {
             return read;
         }
         if let Some(names) = self.own_objects(requests, &broker.facts) {
-            // Whether the vhost is gone is for the whole read to find out, and that one shows what can't be read alone:
-            // 4.0 answers 500 for a classic queue whose node is down.
+            // These errors fall back to reading the whole vhost. That read determines whether the vhost was deleted,
+            // and lists queues that can't be read individually: 4.0 answers 500 for a classic queue whose node is down.
             match self.management.read_objects(&self.key.vhost, &names).await {
                 Err(BrokerError::VhostNotFound { .. } | BrokerError::ServerError { .. }) => {}
                 observed => return Ok(self.state(broker, observed?, Some(names), began)),
@@ -91,7 +91,7 @@ impl VhostWorker {
         Ok(self.state(broker, observed, None, began))
     }
 
-    /// Reads all of the vhost, and what happens in its queues.
+    /// Reads the whole vhost, and the activity of its queues.
     pub(super) async fn read_vhost(&mut self) -> Result<VhostState, BrokerError> {
         let broker = self.known_broker().await?;
         let began = Instant::now();
@@ -123,7 +123,7 @@ impl VhostWorker {
 
     /// The only objects to read, if those are enough for all requests.
     fn own_objects(&self, requests: &mut [ObserveRequest], facts: &BrokerFacts) -> Option<ObjectNames> {
-        // What queues do, the first read of the whole vhost shows.
+        // A worker's first read is always of the whole vhost, because it initializes the queues' activity.
         if self.activity.is_new()
             || requests.len() > FEW
             || requests.iter().any(|request| request.reader.own_objects.is_none())
@@ -141,7 +141,7 @@ impl VhostWorker {
         Some(names)
     }
 
-    /// Which broker answers; asked again once per poll interval.
+    /// The broker's identity and capabilities, cached for one poll interval.
     async fn known_broker(&mut self) -> Result<KnownBroker, BrokerError> {
         let SharedByWorkers { worker_context, .. } = &*self.shared;
         let is_fresh = |known: &&KnownBroker| known.read.elapsed() < worker_context.settings.poll_interval;
@@ -162,8 +162,8 @@ impl VhostWorker {
         Ok(known)
     }
 
-    /// Asks once more who answers, before anything is written: what is known may be as old as a poll interval, and
-    /// another broker may answer by now.
+    /// Verifies the broker's id before a write: the cached id may be a poll interval old, and another broker may answer
+    /// by now.
     pub(super) async fn confirm_broker(&mut self, known: &KnownBroker) -> Result<(), VhostError> {
         if self.management.internal_cluster_id().await? == known.id {
             return Ok(());
@@ -172,8 +172,8 @@ impl VhostWorker {
         Err(VhostError::Raced("the broker".to_owned()))
     }
 
-    /// If the whole vhost is gone, a deletion has nothing left to do. One answer is no proof: a restarting node could
-    /// give it for any vhost. Returns the broker that has confirmed it.
+    /// Verifies that the vhost was deleted, which leaves a deletion nothing to do. One answer is no proof: a restarting
+    /// node could give it for any vhost. Returns the broker that has confirmed the deletion.
     async fn confirm_vhost_is_gone(&mut self) -> Result<Option<KnownBroker>, BrokerError> {
         tokio::time::sleep(VHOST_RECHECK).await;
         let broker = self.known_broker().await?;

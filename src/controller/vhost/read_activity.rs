@@ -11,7 +11,7 @@ use crate::topology::consumers::{QueueCounts, WorkQueue};
 use crate::topology::observed::Observed;
 use crate::topology::queue_troubles::QueueFindings;
 
-/// The most work queues whose consumers are read one by one at a check.
+/// The maximum number of work queues whose consumers are read individually in one check.
 const MOST_SUSPECTS: usize = 16;
 
 /// How long a queue must be unavailable before it is reported. The broker reports a queue as down for
@@ -22,7 +22,7 @@ const REPORT_UNAVAILABLE_AFTER: Duration = Duration::from_secs(30);
 pub(super) struct ActivityReading {
     pipelines: Vec<WatchedQueues>,
     consumers: Result<broker::VhostConsumers, BrokerError>,
-    /// Missing in the first read, which a start waits for: consumers are evaluated by what changes between two reads.
+    /// `None` in the first read, which delays the startup. Consumers are evaluated by the change between two reads.
     counts: Option<Result<BTreeMap<String, QueueCounts>, BrokerError>>,
 }
 
@@ -32,7 +32,7 @@ impl VhostWorker {
         members.filter_map(|(_, name)| self.shared.worker_context.pipelines.watched_queues(&name)).collect()
     }
 
-    /// Reads who consumes, and how much.
+    /// Reads the consumers and the message counts of the vhost's queues.
     pub(super) async fn read_activity(&self) -> ActivityReading {
         let pipelines = self.watched_queues();
         let consumers = async {
@@ -54,7 +54,7 @@ impl VhostWorker {
     /// Updates the queues' activity from a read of the vhost. Values that can't be read are kept.
     pub(super) async fn update_activity(&mut self, observed: &Observed, reading: ActivityReading) {
         let ActivityReading { pipelines, consumers, counts } = reading;
-        // Before moves that have ended since are forgotten: their consumers were there.
+        // Before ended moves are collected, because the read may still list their consumers.
         let consumers = self.update_consumers(consumers);
         self.moves.collect_ended();
         let slows_requeues = self.broker.as_ref().is_some_and(|broker| broker.facts.has_delayed_retry());
@@ -92,14 +92,14 @@ impl VhostWorker {
         self.activity.is_new = false;
     }
 
-    /// Who consumes from each queue, and how many consumers it has.
+    /// The consuming users and the number of consumers of each queue. After an error, the last known values.
     fn update_consumers(
         &mut self,
         consumers: Result<broker::VhostConsumers, BrokerError>,
     ) -> broker::VhostConsumers {
         match consumers {
             Ok(broker::VhostConsumers { mut users, counts }) => {
-                // A move consumes what it moves.
+                // Ignores the consumers of Redrive's own moves.
                 users.retain(|queue, _| !self.moves.consumes_from(queue));
                 broker::VhostConsumers { users: self.activity.consumers.update(users), counts }
             }
@@ -114,7 +114,7 @@ impl VhostWorker {
         }
     }
 
-    /// Checks once more dead letters that wait, and suspicious consumers.
+    /// Checks pending dead letters and suspicious consumers again, between two polls.
     pub(super) async fn recheck_activity(&mut self) {
         if self.activity.consumer_history.is_suspicious() {
             let counts = self.management.queue_counts(&self.key.vhost).await;
@@ -129,7 +129,7 @@ impl VhostWorker {
         }
     }
 
-    /// Finds out what the consumers of the work queues do.
+    /// Records how the consumers of the work queues handle their messages.
     async fn observe_consumers(
         &mut self,
         pipelines: &[WatchedQueues],

@@ -1,4 +1,4 @@
-//! What a vhost worker has read.
+//! The state that a vhost worker has read.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -10,7 +10,7 @@ use crate::topology::effective::PolicyIndex;
 use crate::topology::observed::{BrokerFacts, Observed};
 use crate::topology::ownership::ExistingPipelines;
 
-/// What a vhost holds.
+/// The objects and the activity of a vhost.
 #[derive(Clone)]
 pub(crate) struct VhostState {
     pub(crate) broker: KnownBroker,
@@ -18,7 +18,7 @@ pub(crate) struct VhostState {
     pub(crate) policies: PolicyIndex,
     pub(crate) activity: Arc<QueueActivity>,
     pub(crate) existing_pipelines: Option<ExistingPipelines>,
-    /// Which users have changed something.
+    /// The change feed, which names the author of each change.
     pub(crate) changes: Arc<ChangeFeed>,
     /// The only objects that were read; `None` for all of the vhost.
     pub(crate) only: Option<ObjectNames>,

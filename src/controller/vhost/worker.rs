@@ -21,12 +21,11 @@ use crate::controller::broker_budget::BrokerBudget;
 use crate::controller::broker_events::{ChangeFeed, ChangedPipelines};
 use crate::controller::pipeline_name::PipelineName;
 
-/// While dead letters wait, they are counted so many times between two polls: a queue at work has fewer at one of
-/// several checks, a stuck one never.
+/// The number of checks per poll interval while dead letters are pending. A working queue has fewer of them at one of
+/// several checks; a stuck queue never has.
 const CHECKS: u32 = 4;
 
-/// However many changes a broker reports, the vhost is not read for them again sooner than so long after the last read
-/// for them.
+/// The minimum interval between two reads of the vhost that broker events trigger.
 const BETWEEN_TRIGGERS: Duration = Duration::from_secs(1);
 
 /// The worker of one vhost.
@@ -41,13 +40,13 @@ pub(super) struct VhostWorker {
     pub(super) activity: ActivityWatch,
     pub(super) moves: Moves,
     pub(super) changes: Arc<ChangeFeed>,
-    /// Pipelines that were triggered and did not ask yet, by UID.
+    /// The triggered pipelines that have not sent a request yet, by UID.
     pub(super) triggered: HashSet<String>,
-    /// Whether the batch at work has such a pipeline.
+    /// Whether the current batch includes a triggered pipeline.
     pub(super) serves_trigger: bool,
-    /// What the last poll has shown.
+    /// The hashes of the last poll's result.
     pub(super) seen: Option<PolledVhost>,
-    /// Its read, for the pipelines that it has triggered.
+    /// The last poll's result, reused by triggered pipelines.
     pub(super) polled: Option<PolledRead>,
 }
 
@@ -79,7 +78,7 @@ impl VhostWorker {
         }
     }
 
-    /// Where the management API is.
+    /// The address of the management API.
     pub(super) fn address(&self) -> String {
         self.endpoint.management.to_string()
     }

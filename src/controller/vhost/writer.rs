@@ -1,4 +1,4 @@
-//! Writes change lists, each step after step of its own, many of them side by side.
+//! Writes change lists: the stages of each list in order, and many lists in parallel.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -17,8 +17,8 @@ use crate::topology::plan::{Plan, Step};
 use super::VhostError;
 use crate::controller::broker_events::{BrokerEvents, ChangeFeed};
 
-/// Change lists under way at the same time, and steps of all of them: enough that the client, which bounds the calls,
-/// always has one to make.
+/// The maximum number of concurrent change lists, and of their concurrent steps. It is enough to saturate the
+/// management client, which limits the calls.
 pub(super) const PLANS: usize = 2 * IN_FLIGHT;
 const STEPS: usize = PLANS;
 
@@ -51,13 +51,13 @@ impl LazyTopologyClient {
 pub(super) struct Writer {
     management: Management,
     vhost: String,
-    /// So that our own writes don't count as changes.
+    /// Writes are registered here, so that their events don't count as changes.
     changes: Arc<ChangeFeed>,
     /// An exchange that several change lists declare is declared once.
     exchanges: Mutex<BTreeMap<String, Arc<OnceCell<Declaration>>>>,
     amqp: LazyTopologyClient,
     may_use_mnesia: bool,
-    /// Places for steps: one under way takes kilobytes, one that waits next to nothing.
+    /// Limits the concurrent steps: a running step takes kilobytes, a waiting one almost no memory.
     places: Semaphore,
 }
 
@@ -90,10 +90,10 @@ impl Writer {
         }
     }
 
-    /// Runs the steps of a change list, stage by stage; after the first that fails, no other stage begins.
+    /// Runs the steps of a change list, stage by stage. After a failure, no further stage starts.
     ///
-    /// The exception is a queue limit: unused queues and exchanges are still deleted, or there would never be room.
-    /// Nothing led to them when the change list was made, so that their deletion depends on no other step.
+    /// The exception is a queue limit: unused queues and exchanges are still deleted, or there would never be room. No
+    /// route led to them when the change list was made, so their deletion depends on no other step.
     pub(super) async fn run(&self, mut plan: Plan) -> Result<(), VhostError> {
         plan.sort();
         let result = self.run_stages(&plan).await;
@@ -123,7 +123,7 @@ impl Writer {
     }
 
     async fn step_in_turn(&self, step: &Step, unused_policies: &[String]) -> Result<(), VhostError> {
-        // Only fails if the places are closed, and they never are.
+        // Fails only if the semaphore is closed, which it never is.
         let _place = self.places.acquire().await;
         if !matches!(step.object(), Some(ObjectKey::Policy(name)) if unused_policies.contains(&name)) {
             Box::pin(self.prepare_policy(step)).await?;
@@ -254,8 +254,8 @@ impl Writer {
     }
 }
 
-/// Writes a change list for a command, without a worker. Its user has typed the address, so that every address is
-/// allowed.
+/// Writes a change list for a CLI command, without a vhost worker. Every address is allowed, because the user has
+/// supplied it.
 pub(crate) async fn write_plan(
     endpoint: &Endpoint,
     vhost: &str,
@@ -274,7 +274,7 @@ pub(crate) async fn write_plan(
     written
 }
 
-/// What is gone already needs no removal.
+/// Treats the removal of a missing object as a success.
 fn unless_gone(result: Result<(), BrokerError>) -> Result<(), VhostError> {
     match result {
         Ok(()) | Err(BrokerError::NotFound { .. } | BrokerError::VhostNotFound { .. }) => Ok(()),

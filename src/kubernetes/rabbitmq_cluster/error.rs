@@ -6,10 +6,10 @@ use super::facts::ClusterName;
 use crate::api::conditions::PipelineReason;
 use crate::broker::EndpointError;
 
-/// Why a RabbitmqCluster leads to no broker.
+/// Why the broker of a RabbitmqCluster can't be resolved.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ClusterError {
-    /// It does not exist.
+    /// The cluster does not exist.
     #[error("the RabbitmqCluster {0} does not exist: create it, or correct spec.broker in a new pipeline")]
     NotFound(ClusterName),
     /// The API server does not know the kind.
@@ -18,141 +18,130 @@ pub(crate) enum ClusterError {
          RabbitMQ cluster operator, or use secretRef in a new pipeline"
     )]
     NotInstalled(ClusterName),
-    /// Its deletion has begun.
+    /// The cluster is being deleted.
     #[error("the RabbitmqCluster {0} is being deleted: Redrive changes nothing on it any more")]
     Going(ClusterName),
-    /// It has no nodes.
+    /// The cluster has no replicas.
     #[error(
         "the RabbitmqCluster {0} has 0 replicas: the pipeline waits and continues automatically once it has some"
     )]
     ScaledToZero(ClusterName),
-    /// Its namespace list, or its grants, leave this one out.
+    /// The cluster's allowed namespaces or grants exclude the pipeline.
     #[error("{0}")]
     NotAllowed(String),
-    /// Its user is in Vault alone.
+    /// The cluster's user is stored only in Vault.
     #[error(
         "the RabbitmqCluster {0} keeps its user in Vault, which Redrive does not read: use secretRef in a new pipeline"
     )]
     VaultOnly(ClusterName),
-    /// Its status names no Secret.
+    /// The cluster's status names no Secret.
     #[error(
         "the status of the RabbitmqCluster {0} names no Secret with its user yet: the cluster operator sets \
          status.binding, so check that operator if this persists"
     )]
     NoCredentials(ClusterName),
-    /// Its status names no Service.
+    /// The cluster's status names no Service.
     #[error(
         "the status of the RabbitmqCluster {0} names no Service yet: the cluster operator sets \
          status.defaultUser.serviceReference, so check that operator if this persists"
     )]
     NoService(ClusterName),
-    /// Its status points into another namespace.
+    /// The cluster's status refers to an object in another namespace.
     #[error(
         "the status of the RabbitmqCluster {key} names {name:?} in the namespace {namespace:?}: Redrive uses only \
          Secrets and Services in the cluster's own namespace"
     )]
     Elsewhere {
-        /// Which cluster.
         key: ClusterName,
-        /// What it names.
+        /// The name of that object.
         name: String,
-        /// Where.
+        /// The namespace of that object.
         namespace: String,
     },
-    /// A Secret that it names does not exist.
+    /// A Secret that the cluster names does not exist.
     #[error(
         "the Secret {name:?} of the RabbitmqCluster {key} does not exist: the cluster's owner creates it"
     )]
     SecretNotFound {
-        /// Which cluster.
         key: ClusterName,
-        /// The Secret.
+        /// The Secret's name.
         name: String,
     },
-    /// Its Service does not exist.
+    /// The cluster's Service does not exist.
     #[error(
         "the Service {name:?} of the RabbitmqCluster {key} does not exist: the cluster operator creates it, so check \
          that operator if this persists"
     )]
     ServiceNotFound {
-        /// Which cluster.
         key: ClusterName,
-        /// The Service.
+        /// The Service's name.
         name: String,
     },
-    /// Its Service lacks a port.
+    /// The cluster's Service lacks a port.
     #[error(
         "the Service of the RabbitmqCluster {key} has no port named {port:?}: disableNonTLSListeners removes its plain \
          ports and spec.tls.secretName adds the others. Correct these, or name both addresses in the annotations \
          rabbitmq.com/operator-connection-uri and redrive.dev/amqp-uri"
     )]
     NoPort {
-        /// Which cluster.
         key: ClusterName,
         /// The port's name.
         port: &'static str,
     },
-    /// The Secret of its authority has none.
+    /// The cluster's CA Secret has no `ca.crt`.
     #[error(
         "the Secret {secret:?}, which spec.tls.caSecretName of the RabbitmqCluster {key} names, has no key ca.crt: \
          write the authority's certificate there"
     )]
     NoAuthority {
-        /// Which cluster.
         key: ClusterName,
-        /// The Secret.
+        /// The Secret's name.
         secret: String,
     },
-    /// A value is no text.
+    /// A value in a Secret is not UTF-8.
     #[error("the key {field} in the Secret {secret:?} of the RabbitmqCluster {key} is not UTF-8")]
     NotText {
-        /// Which cluster.
         key: ClusterName,
-        /// The Secret.
+        /// The Secret's name.
         secret: String,
-        /// Its key.
+        /// The key in the Secret.
         field: &'static str,
     },
-    /// Its content can't be used.
+    /// An address, a path prefix or a Secret's content is invalid.
     #[error("{role} of the RabbitmqCluster {key} can't be used: {source}")]
     Unusable {
-        /// Which cluster.
         key: ClusterName,
-        /// What can't be used.
+        /// The source of the invalid value.
         role: Role,
-        /// Why.
         source: EndpointError,
     },
-    /// It is written in another form.
+    /// The cluster can't be deserialized.
     #[error(
         "this version of Redrive can't read the RabbitmqCluster {key}: it has a field of an unknown form"
     )]
     Unknown {
-        /// Which cluster.
         key: ClusterName,
         /// The deserialization error.
         #[source]
         source: serde_json::Error,
     },
-    /// The API server refuses or fails.
+    /// A request to the API server failed.
     #[error("{what} of the RabbitmqCluster {key} can't be read")]
     Unreadable {
-        /// Which cluster.
         key: ClusterName,
-        /// What was asked for.
+        /// The requested object.
         what: &'static str,
         /// The API server's error.
         #[source]
         source: Box<kube::Error>,
     },
-    /// The operator lacks a right.
+    /// The operator lacks a read permission.
     #[error(
         "the operator may not read {what} of the RabbitmqCluster {key}: bind the role redrive-operator-clusters"
     )]
     Forbidden {
-        /// Which cluster.
         key: ClusterName,
-        /// What was asked for.
+        /// The requested object.
         what: &'static str,
     },
 }
@@ -184,7 +173,7 @@ impl fmt::Display for Role {
 }
 
 impl ClusterError {
-    /// The reason that a condition gets.
+    /// The reason for the pipeline's conditions.
     pub(crate) fn reason(&self) -> PipelineReason {
         match self {
             Self::NotFound(_) | Self::NotInstalled(_) | Self::Going(_) => PipelineReason::ClusterNotFound,
@@ -212,7 +201,7 @@ impl ClusterError {
         matches!(self, Self::NotAllowed(_) | Self::VaultOnly(_))
     }
 
-    /// Whether the cluster is gone, and with it all that was there.
+    /// Whether the cluster is deleted or being deleted, together with all objects on its broker.
     pub(crate) fn is_cluster_gone(&self) -> bool {
         matches!(self, Self::NotFound(_) | Self::NotInstalled(_) | Self::Going(_))
     }
@@ -223,7 +212,7 @@ impl ClusterError {
         self.is_cluster_gone() || self.is_permanent() || matches!(self, Self::ScaledToZero(_))
     }
 
-    /// Whether something is missing, and not just unreadable now.
+    /// Whether the cluster was read and lacks something, as opposed to being unreadable.
     pub(crate) fn is_missing(&self) -> bool {
         !matches!(self, Self::Unknown { .. } | Self::Unreadable { .. } | Self::Forbidden { .. })
     }

@@ -16,7 +16,7 @@ pub(crate) fn resource() -> ApiResource {
     ApiResource::from_gvk_with_plural(&kind, "rabbitmqclusters")
 }
 
-/// Where a RabbitmqCluster is: namespace and name.
+/// Namespace and name of a RabbitmqCluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct ClusterName {
     pub(crate) namespace: String,
@@ -33,11 +33,11 @@ impl std::fmt::Display for ClusterName {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct ClusterFacts {
     pub(crate) key: ClusterName,
-    /// Another one under the same name is another cluster.
+    /// Distinguishes a recreated cluster from its predecessor.
     pub(crate) uid: String,
-    /// Whether its deletion has begun.
+    /// Whether the cluster is being deleted.
     pub(crate) is_going: bool,
-    /// Whether it has no nodes at present.
+    /// Whether `spec.replicas` is 0.
     pub(crate) is_scaled_to_zero: bool,
     /// The Secret with its user, and that Secret's namespace as the cluster operator reports it.
     pub(crate) credentials: Option<Reference>,
@@ -45,19 +45,19 @@ pub(crate) struct ClusterFacts {
     pub(crate) has_vault_user: bool,
     /// The Service that leads to its nodes.
     pub(crate) service: Option<Reference>,
-    /// How it does TLS; `None`: not at all.
+    /// The TLS settings; `None` without TLS.
     pub(crate) tls: Option<Tls>,
-    /// What precedes `/api`, as it is configured; empty where nothing does.
+    /// The configured `management.path_prefix`, which precedes `/api`; empty if there is none.
     pub(crate) path_prefix: String,
-    /// The vhost with the exchange of events, where one is configured.
+    /// The vhost of the event exchange, if one is configured.
     pub(crate) events_vhost: Option<String>,
     /// The management API's address, if the cluster's owner has set it.
     pub(crate) uri: Option<String>,
     /// The AMQP address, if the cluster's owner has set it.
     pub(crate) amqp_uri: Option<String>,
-    /// Which namespaces may refer to it.
+    /// The annotation with the namespaces that may refer to the cluster.
     pub(crate) allowed_namespaces: String,
-    /// What they may use there.
+    /// The annotation with the vhosts and names that those namespaces may use.
     pub(crate) grants: String,
 }
 
@@ -71,17 +71,18 @@ pub(crate) struct Reference {
 /// The Secrets of a cluster's TLS.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Tls {
-    /// With the server's certificate, and often with the authority that issued it; `None` if Vault issues it.
+    /// The Secret with the server's certificate, often with the issuing CA; `None` if Vault issues the certificate.
     pub(crate) secret: Option<String>,
-    /// With the authority of client certificates, which may have issued the server's as well.
+    /// The Secret with the CA for client certificates, which may have issued the server's certificate too.
     pub(crate) ca_secret: Option<String>,
 }
 
 impl ClusterFacts {
-    /// Reads a cluster.
+    /// Reads the facts of a cluster.
     ///
     /// # Errors
-    /// A field that has another form than the cluster operator's.
+    ///
+    /// If a field has another type than in the cluster operator's schema.
     pub(crate) fn read(object: &DynamicObject) -> Result<Self, serde_json::Error> {
         let spec: ClusterSpec = part(object, "spec")?;
         let status: ClusterStatus = part(object, "status")?;
@@ -111,7 +112,7 @@ impl ClusterFacts {
     }
 }
 
-/// Where a resource is.
+/// The namespace and name of a resource.
 pub(crate) fn key_of(metadata: &ObjectMeta) -> ClusterName {
     ClusterName {
         namespace: metadata.namespace.clone().unwrap_or_default(),
@@ -119,7 +120,7 @@ pub(crate) fn key_of(metadata: &ObjectMeta) -> ClusterName {
     }
 }
 
-/// A part of the resource, or its default where it is not there.
+/// A top-level field of the resource, or its default if it is missing.
 fn part<T: for<'a> Deserialize<'a> + Default>(
     object: &DynamicObject,
     name: &str,
@@ -205,8 +206,8 @@ impl NamedObject {
     }
 }
 
-/// A value of a `rabbitmq.conf`: one key a line, the last one counts, `#` begins a comment, and a
-/// value may be enclosed in single quotes.
+/// A value in a `rabbitmq.conf`: one key per line, the last occurrence wins, `#` begins a comment, and a value may be
+/// enclosed in single quotes.
 fn configured(config: &str, wanted: &str) -> Option<String> {
     let mut values = config.lines().rev().filter_map(|line| {
         let (key, value) = line.split_once('=')?;

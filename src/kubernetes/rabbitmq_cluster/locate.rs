@@ -10,7 +10,7 @@ use crate::broker::{Endpoint, EndpointError};
 /// The data of a Secret.
 pub(crate) type SecretData = BTreeMap<String, Vec<u8>>;
 
-/// The key of a Secret that holds an authority.
+/// The key of the CA certificate in a Secret.
 const CA: &str = "ca.crt";
 
 /// The Secrets and the Service to read in addition to the cluster, all in its namespace.
@@ -18,7 +18,7 @@ const CA: &str = "ca.crt";
 pub(crate) struct ClusterReferences {
     /// The Secret with user and password.
     pub(crate) credentials: String,
-    /// The Secret that may hold the authority; none without TLS.
+    /// The Secret that may contain the CA certificate; `None` without TLS.
     pub(crate) authority: Option<String>,
     /// The Secret with the server's certificate, if `authority` is another one.
     pub(crate) certificate: Option<String>,
@@ -26,12 +26,12 @@ pub(crate) struct ClusterReferences {
     pub(crate) service: Option<String>,
 }
 
-/// What was read.
+/// The data of the objects in `ClusterReferences`.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterData {
     /// The Secret with user and password.
     pub(crate) credentials: SecretData,
-    /// The Secret that may hold the authority.
+    /// The Secret that may contain the CA certificate.
     pub(crate) authority: SecretData,
     /// The Secret with the server's certificate, if that is another one.
     pub(crate) certificate: SecretData,
@@ -39,10 +39,11 @@ pub(crate) struct ClusterData {
     pub(crate) ports: BTreeMap<String, u16>,
 }
 
-/// Returns the objects to read, if the cluster can be used at all.
+/// Returns the objects to read.
 ///
 /// # Errors
-/// Why it can't be used, or what it does not report yet.
+///
+/// If the cluster can't be used, or its status lacks a reference.
 pub(crate) fn needs(facts: &ClusterFacts) -> Result<ClusterReferences, ClusterError> {
     let key = || facts.key.clone();
     if facts.is_going {
@@ -81,10 +82,11 @@ fn own(facts: &ClusterFacts, reference: &Reference) -> Result<String, ClusterErr
     }
 }
 
-/// Puts the endpoint together.
+/// Builds the endpoint.
 ///
 /// # Errors
-/// What is missing or malformed, where, and what to do about it.
+///
+/// If a value is missing or malformed. The error names its source and the fix.
 pub(crate) fn endpoint(
     facts: &ClusterFacts,
     needs: &ClusterReferences,
@@ -118,8 +120,8 @@ pub(crate) fn endpoint(
     Endpoint::new(parts).map_err(|error| explained(facts, needs, error))
 }
 
-/// The management API at the Service. What follows the prefix is taken off again, so that a
-/// prefix may itself end in `/api`.
+/// The URL of the management API at the Service. The endpoint removes the appended `/api` again, so that a prefix may
+/// itself end in `/api`.
 fn management(facts: &ClusterFacts, found: &ClusterData) -> Result<String, ClusterError> {
     let (scheme, port) = match facts.tls {
         Some(_) => ("https", port(facts, found, "management-tls")?),
@@ -144,7 +146,7 @@ fn port(facts: &ClusterFacts, found: &ClusterData, name: &'static str) -> Result
     found.ports.get(name).copied().ok_or_else(|| ClusterError::NoPort { key: facts.key.clone(), port: name })
 }
 
-/// Who has issued the server's certificate: `ca.crt`, or the rest of its chain, as public authorities deliver it.
+/// The issuers of the server's certificate: `ca.crt`, or the rest of the chain in `tls.crt`, as public CAs deliver it.
 fn issuers(certificate: &SecretData) -> &[u8] {
     let chain = || {
         let chain = std::str::from_utf8(certificate.get("tls.crt")?).ok()?;
@@ -153,7 +155,7 @@ fn issuers(certificate: &SecretData) -> &[u8] {
     certificate.get(CA).map(Vec::as_slice).filter(|pem| !pem.is_empty()).or_else(chain).unwrap_or_default()
 }
 
-/// The cluster's own authority, else that of its certificate, else the system's.
+/// The CA certificate from `caSecretName`, else from the server certificate's Secret; `None` for the system's CAs.
 fn authority<'a>(
     facts: &ClusterFacts,
     needs: &ClusterReferences,
@@ -169,7 +171,7 @@ fn authority<'a>(
     }
 }
 
-/// An endpoint's error names the keys of a connection Secret; here they come from elsewhere.
+/// Maps an endpoint error, which names a key of a connection Secret, to the cluster's source of that value.
 fn explained(facts: &ClusterFacts, needs: &ClusterReferences, error: EndpointError) -> ClusterError {
     let field = match error {
         EndpointError::Missing { key, .. } | EndpointError::Invalid { key, .. } => key,

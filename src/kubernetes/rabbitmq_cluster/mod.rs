@@ -1,10 +1,10 @@
-//! From a `clusterRef` to a broker: the RabbitmqCluster of the cluster operator, its Service, and
-//! the Secrets of its user and of its authority.
+//! Resolves a `clusterRef` to a broker, from the RabbitmqCluster, its Service, and the Secrets with its user and its CA
+//! certificate.
 //!
-//! A cluster is read once in half a poll interval however many pipelines refer to it, and again
-//! once the watch shows a change in what matters. Service and Secrets are read by name and never
-//! listed or watched; what changes in them is found by a poll, or at the first refusal.
-//! If the cluster operator is not installed, there are no clusters to refer to, and Redrive still runs.
+//! A cluster is read once per half poll interval, however many pipelines refer to it, and again when the watch shows a
+//! change of its facts. Service and Secrets are read by name and never listed or watched; their changes are found by a
+//! poll, or at the first refusal. If the cluster operator is not installed, there are no clusters to refer to, and
+//! Redrive still runs.
 
 mod error;
 pub(crate) mod facts;
@@ -34,33 +34,32 @@ pub(crate) fn resource_of(object: &RetryPipeline) -> Option<ClusterName> {
     Some(ClusterName { namespace, name: cluster.name.clone() })
 }
 
-/// Reads clusters, and remembers them for a while.
+/// A cache of the facts and endpoints of clusters.
 pub(crate) struct Clusters {
     client: Client,
     fresh_for: Duration,
     memory: Mutex<ClusterMemory>,
-    /// One reading at a time for each cluster, so that a thousand pipelines at the start cause
-    /// one.
+    /// A lock for each cluster, so that a thousand pipelines at startup cause one read.
     reading: Mutex<HashMap<ClusterName, Arc<tokio::sync::Mutex<()>>>>,
 }
 
 #[derive(Default)]
 struct ClusterMemory {
     clusters: HashMap<ClusterName, KnownCluster>,
-    /// Counts what the watch has shown, so that a reading from before it is not kept.
+    /// The number of changes that the watch has shown. A read that overlaps a change is not cached.
     changes: u64,
 }
 
 /// The cached state of a cluster that a pipeline refers to.
 #[derive(Default)]
 struct KnownCluster {
-    /// What the last answer was; nothing where there was no such cluster.
+    /// The facts from the last read; `None` if the cluster did not exist.
     facts: Option<Arc<ClusterFacts>>,
-    /// When, unless it has changed since.
+    /// The time of that read; `None` if the cluster has changed since.
     read: Option<Instant>,
-    /// The endpoint by those facts, and when it was read.
+    /// The endpoint, with the facts that it was built from and the time of its read.
     endpoint: Option<(Arc<ClusterFacts>, Arc<Endpoint>, Instant)>,
-    /// The last endpoint, for pipelines that are deleted after a Secret was.
+    /// The last endpoint, for pipelines that are deleted after one of the cluster's Secrets.
     last: Option<Arc<Endpoint>>,
 }
 
@@ -88,7 +87,7 @@ impl Clusters {
         Self { client, fresh_for, memory: Mutex::default(), reading: Mutex::default() }
     }
 
-    /// The facts of a cluster, as currently known.
+    /// The facts of a cluster, from the cache if they are fresh.
     pub(crate) async fn facts(&self, key: &ClusterName) -> Result<Arc<ClusterFacts>, ClusterError> {
         if let Some(facts) = self.fresh_facts(key) {
             return Ok(facts);
@@ -101,7 +100,7 @@ impl Clusters {
         }
     }
 
-    /// Where the broker of a cluster is, as it is known. Failures are not remembered.
+    /// The endpoint of a cluster's broker, from the cache if it is fresh. Failures are not cached.
     pub(crate) async fn endpoint(&self, facts: &Arc<ClusterFacts>) -> Result<Arc<Endpoint>, ClusterError> {
         if let Some(endpoint) = self.fresh_endpoint(facts) {
             return Ok(endpoint);
@@ -114,7 +113,7 @@ impl Clusters {
         }
     }
 
-    /// Where the broker of a cluster is, read now.
+    /// The endpoint of a cluster's broker, bypassing the cache.
     pub(crate) async fn read(&self, key: &ClusterName) -> Result<Arc<Endpoint>, ClusterError> {
         let gate = self.gate(key);
         let _turn = gate.lock().await;
@@ -229,7 +228,8 @@ impl Clusters {
         }
         if let Some(secret) = &needs.certificate {
             found.certificate = match self.secret(&facts.key, secret).await {
-                // One authority may have issued all certificates, and the operator's role name only its Secret.
+                // Optional: one CA may have issued all certificates, and the operator's role may name only the CA's
+                // Secret.
                 Err(ClusterError::SecretNotFound { .. } | ClusterError::Forbidden { .. }) => {
                     SecretData::new()
                 }
@@ -260,7 +260,7 @@ impl Clusters {
     }
 }
 
-/// An answer of the API server; nothing where there is no such object.
+/// Classifies the API server's response; `None` if the object does not exist.
 async fn answered<T>(
     key: &ClusterName,
     what: &'static str,
@@ -280,7 +280,7 @@ async fn answered<T>(
     }
 }
 
-/// Whether a 404 is about the kind: an object that is not there is named.
+/// Whether a 404 is about the kind. The 404 for a missing object names that object.
 fn is_unknown_kind(status: &kube::core::Status) -> bool {
     status.details.as_ref().is_none_or(|details| details.name.is_empty())
 }
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_matters_is_news() {
+    fn only_a_change_of_the_facts_invalidates_the_cache() {
         let one = facts(json!({"replicas": 3}), json!({}));
         let (mut memory, key) = asked(Some(one));
         let conditions = json!({"conditions": [{"type": "AllReplicasReady", "status": "False"}]});
@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_comes_is_news_to_whoever_missed_it_and_to_nobody_else() {
+    fn new_cluster_is_a_change_only_if_a_pipeline_refers_to_it() {
         let (mut memory, key) = asked(None);
         let other = ClusterName { name: "other".to_owned(), ..key.clone() };
         assert!(memory.record_facts(&key, Some(&facts(json!({}), json!({})))));
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_that_is_missing_is_told_from_an_object_that_is() {
+    fn missing_kind_is_distinguished_from_a_missing_object() {
         let status = |text: serde_json::Value| serde_json::from_value::<kube::core::Status>(text).unwrap();
         let object = json!({"status": "Failure", "code": 404, "message": "x", "reason": "NotFound",
             "details": {"name": "rmq", "group": "rabbitmq.com", "kind": "rabbitmqclusters"}});

@@ -9,7 +9,7 @@ use super::facts::ClusterFacts;
 use crate::api::annotations::{GRANTS, TOPOLOGY_ALLOWED_NAMESPACES};
 use crate::topology::rights::{Grants, Missing, UsedName, lists_namespace};
 
-/// How many names a sentence lists.
+/// The maximum number of names that a message lists.
 const NAMED: usize = 4;
 
 /// Whether a namespace may refer to the cluster at all.

@@ -65,8 +65,8 @@ pub(crate) fn directive(
     }
 }
 
-/// A replay with valid settings, whatever was edited while it runs: never faster than its pipeline currently
-/// allows, and with the defaults in place of invalid settings, for which [`directive`] pauses it.
+/// The spec with valid settings, whatever was edited during the run. The rate is capped at the pipeline's current
+/// limit, and defaults replace invalid settings, for which [`directive`] pauses the run.
 pub(super) fn in_force(spec: &DlqReplaySpec, policy: &ReplayPolicy) -> DlqReplaySpec {
     let mut spec = within_max_rate(spec, policy);
     if spec.to_pace(policy).is_err() {
@@ -118,7 +118,7 @@ pub(crate) fn is_checked_by_operator(pipeline: &RetryPipeline) -> bool {
         || ready.any(|ready| ready.observed_generation == pipeline.metadata.generation)
 }
 
-/// What the pipeline does not allow any more.
+/// Why the pipeline's current policy forbids the running replay, if it does.
 fn forbidden(replay: &DlqReplay, pipeline: &RetryPipeline, has_stream: bool) -> Option<&'static str> {
     let policy = pipeline.spec.replay_policy.clone().unwrap_or_default();
     if replay.spec.edit().is_some_and(|edit| edit.why_forbidden(&policy).is_some()) {
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn rights_that_are_withdrawn_end_it_and_other_troubles_do_not() {
+    fn withdrawn_grant_ends_the_run_but_an_unreachable_broker_does_not() {
         let plain = replay(json!({}), json!({}));
         let refused = on_cluster("False", "NamespaceNotAllowed", 2);
         assert_eq!(end(Some(&plain), Some(&refused)), ReplayReason::Stopped);
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn no_replay_is_faster_than_its_pipeline_lets_it() {
+    fn rate_is_capped_at_the_max_rate_of_the_pipeline() {
         let fast = replay(
             json!({"pace": {"messagesPerSecond": 90, "ramp": {"from": 50, "every": "1s", "factor": 2}}}),
             json!({}),
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cancel_and_a_deletion_end_it() {
+    fn cancellation_or_deletion_ends_the_run() {
         let (plain, free) = (replay(json!({}), json!({})), pipeline(json!({})));
         assert_eq!(
             end(Some(&replay(json!({"cancel": true}), json!({}))), Some(&free)),
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stricter_pipeline_ends_what_it_no_longer_allows() {
+    fn run_stops_if_a_stricter_policy_forbids_it() {
         let budgeted = replay(json!({}), admitted("Budget", 40));
         for policy in [
             json!({"allowedTargets": ["ParkingLot"]}),
@@ -314,7 +314,7 @@ mod tests {
         assert_eq!(held.pause.as_deref(), Some("spec.suspend is true"), "nothing disables that");
     }
 
-    /// A worker that continues begins by these.
+    /// A replacement worker starts with the settings from `in_force`.
     #[test]
     fn a_new_worker_starts_with_valid_settings_after_any_edit() {
         let policy = |most: i32| ReplayPolicy { max_rate: Some(most), ..ReplayPolicy::default() };

@@ -1,4 +1,4 @@
-//! A connection as files: how a worker in a pod gets what a Secret holds.
+//! A connection as files: the form in which a replay worker's pod receives a Secret.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,13 +9,13 @@ use crate::broker::{Credentials, Endpoint, EndpointError};
 pub(super) const KEYS: [&str; 8] =
     ["uri", "amqpUri", "username", "password", "token", "ca.crt", "tls.crt", "tls.key"];
 
-/// Why a directory holds no connection.
+/// Why no connection can be read from a directory.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ConnectionFilesError {
     /// A file can't be read.
     #[error("{file} can't be read: {source}")]
     Unreadable {
-        /// Its path.
+        /// The file's path.
         file: String,
         /// The operating system's error.
         #[source]
@@ -24,15 +24,15 @@ pub(crate) enum ConnectionFilesError {
     /// The files do not describe a valid connection.
     #[error("{directory} holds no connection: {source}")]
     Invalid {
-        /// Its path.
+        /// The directory's path.
         directory: String,
-        /// Which key, and what to write.
+        /// The invalid key and the expected value.
         #[source]
         source: EndpointError,
     },
 }
 
-/// What a connection's Secret holds.
+/// The data of a connection Secret for this endpoint.
 pub(crate) fn data(endpoint: &Endpoint) -> BTreeMap<&'static str, Vec<u8>> {
     let scheme = if endpoint.amqp.tls { "amqps" } else { "amqp" };
     let mut data = BTreeMap::from([
@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_connection_survives_its_way_through_files() {
+    fn connection_round_trips_through_files() {
         let key = rcgen::generate_simple_self_signed(["rabbit".to_owned()]).unwrap();
         let (certificate, private) =
             (key.cert.pem().into_bytes(), key.signing_key.serialize_pem().into_bytes());
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_directory_says_what_is_missing() {
+    fn error_for_a_missing_directory_names_the_missing_key() {
         let text = read(Path::new("/nonexistent")).unwrap_err().to_string();
         assert!(text.contains("uri"), "{text}");
     }

@@ -1,4 +1,4 @@
-//! Follows one object by its name, with the rights to get and to watch it and no others.
+//! Follows one object by its name. Needs only the permissions to get and to watch it.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -14,13 +14,13 @@ use tokio::sync::watch;
 /// How long one watch lasts, in seconds; below the 295 that the client library allows.
 const WATCH_SECONDS: u32 = 240;
 
-/// Longer than that no watch lasts, whatever became of its connection.
+/// The client-side timeout of a watch, in case its connection hangs.
 const WATCH_LIMIT: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 30);
 
 /// The wait before the next read after an error of the API server.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 
-/// The newest state of an object; nothing where it is gone, or another one has its name.
+/// The newest state of an object; `None` if it was deleted or recreated under the same name.
 pub(super) type WatchedObject<K> = Option<Arc<K>>;
 
 /// Keeps `newest` up to date until its receivers are dropped. While the API server is unavailable, the last state
@@ -47,7 +47,7 @@ pub(super) async fn follow<K>(
     }
 }
 
-/// One reading, and one watch from there on.
+/// Reads the object, and watches it from that resource version.
 async fn read_and_watch<K>(
     api: &Api<K>,
     name: &str,
@@ -59,7 +59,7 @@ where
 {
     let is_it = |object: &K| uid.is_none() || object.meta().uid.as_deref() == uid;
     let found = api.get_opt(name).await?;
-    // A watch needs a version to begin with; of an object that is gone there is none.
+    // A watch starts at a resource version, which a deleted object doesn't have.
     let Some(object) = found.filter(|object| is_it(object)) else {
         newest.send_replace(None);
         tokio::time::sleep(RETRY_DELAY).await;
@@ -80,7 +80,7 @@ where
                     break;
                 }
                 WatchEvent::Bookmark(_) => {}
-                // The version is too old: the next reading gives a new one.
+                // The version is too old: the next read returns a new one.
                 WatchEvent::Error(_) => break,
             }
         }

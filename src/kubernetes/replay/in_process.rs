@@ -1,7 +1,6 @@
-//! The worker as a task of the operator, for development and small installations.
+//! The replay worker as a task of the operator, for development and small installations.
 //!
-//! The same code as in a Job. A run that fails is tried again as a Job would, and given up after
-//! as many failures.
+//! It runs the same code as in a Job. A failed run is retried like a Job, with the same limit on failures.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -21,7 +20,7 @@ use crate::replay_worker::WorkerEnd;
 /// Failures until a run is given up.
 const MAX_FAILURES: u32 = 6;
 
-/// The wait after the first failure; it doubles with each.
+/// The base of the backoff. It is doubled for each failure, including the first.
 const FIRST_WAIT: Duration = Duration::from_secs(1);
 
 /// The cause of a worker's kill.
@@ -34,7 +33,7 @@ pub(crate) struct InProcessWorkers(Mutex<Runs>);
 #[derive(Default)]
 struct Runs {
     by_uid: HashMap<String, Run>,
-    /// The operator stops: no worker starts any more.
+    /// Whether the operator is stopping, so that no further worker starts.
     closed: bool,
 }
 
@@ -86,7 +85,8 @@ impl InProcessWorkers {
         }
     }
 
-    /// Starts a worker, unless one runs or the wait after a failure lasts. `ended` is called when its task has ended.
+    /// Starts a worker, unless one runs or the backoff after a failure has not passed. `ended` is called when its task
+    /// has ended.
     pub(crate) fn ensure(&self, input: WorkerInput, ended: impl FnOnce() + Send + 'static) {
         let mut runs = self.lock();
         if runs.closed {

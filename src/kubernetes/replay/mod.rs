@@ -19,23 +19,23 @@ pub(crate) const MEMORY: &str = "REDRIVE_REPLAY_MEMORY";
 /// The state of a worker as the operator sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WorkerState {
-    /// There is none.
+    /// No worker exists.
     Absent,
-    /// There is none, because it ran inside an operator that was killed while messages were in flight.
+    /// No worker exists, because it ran inside an operator that was killed while messages were in flight.
     Orphaned,
-    /// It was told to stop, and still settles its messages.
+    /// The worker is stopping, and still settles its messages.
     Stopping,
-    /// It works, or is about to.
+    /// The worker is running or starting.
     Working,
-    /// It works, or is about to, after the one before it was killed for this reason.
+    /// The worker is running or starting, after its predecessor was killed for this reason.
     Restarted(&'static str),
     /// Two workers were killed for this reason. Each further one could duplicate more messages.
     KilledTwice(&'static str),
-    /// It can't start at present, with the reason in words.
+    /// The worker currently can't start, for this reason.
     NotStarted(String),
-    /// It took much longer than it may.
+    /// The Job has exceeded its `activeDeadlineSeconds`.
     Overdue,
-    /// It is given up, with the reason in words.
+    /// The worker has failed permanently, for this reason.
     Failed(String),
 }
 

@@ -47,7 +47,7 @@ impl ReplayStore for KubernetesStore {
         let patch = Patch::Apply(json!({
             "apiVersion": "redrive.dev/v1alpha1",
             "kind": "DlqReplay",
-            // A replay that was created again has another UID, and must not get this one's numbers.
+            // The UID keeps a recreated replay from getting this run's progress.
             "metadata": {"name": name, "uid": self.replay.uid()},
             "status": {"progress": progress},
         }));

@@ -22,7 +22,7 @@ use crate::replay_worker::store::{Directive, RequestedEnd};
 use crate::replay_worker::{self, WorkerEnd, WorkerError, WorkerPlan};
 use crate::topology::read_safety::ReaderOptions;
 
-/// Reads of a pipeline that was just edited, until the worker fails.
+/// The maximum number of reads while the worker waits for the operator to check an edit of the pipeline.
 const READ_ATTEMPTS: usize = 5;
 const READ_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -42,7 +42,7 @@ pub(crate) struct WorkerInput {
     pub(crate) stream: Option<Stream>,
     /// Whether audit records go to standard output as well.
     pub(crate) print_records: bool,
-    /// Its memory limit, in MiB.
+    /// The worker's memory limit, in MiB.
     pub(crate) memory: u32,
 }
 
@@ -57,7 +57,7 @@ pub(crate) enum KubernetesWorkerError {
     Worker(#[from] WorkerError),
 }
 
-/// Why the resources describe no run.
+/// Why no run can be built from the replay and its pipeline.
 #[derive(Debug, thiserror::Error)]
 enum WorkerPlanError {
     #[error("the {0} is missing: create a new replay")]

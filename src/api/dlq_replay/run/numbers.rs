@@ -7,20 +7,20 @@ use crate::api::{Canary, Duration, Guard, Pace, Ramp, ReplayOperation, ReplayPol
 use crate::replay::run as replay;
 use crate::topology::validate::Problem;
 
-/// How long to wait for returned messages where the replay names no time.
+/// The default of `guard.waitForReturns`.
 const DEFAULT_WAIT_FOR_RETURNS: Duration = Duration::from_secs(10);
 
 /// The longest wait for returned messages.
 const MAX_WAIT_FOR_RETURNS: Duration = Duration::from_secs(300);
 
-/// Messages per second where the replay names no number, unless the pipeline allows fewer.
+/// The default of `pace.messagesPerSecond`, unless the pipeline's `maxRate` is lower.
 pub(in super::super) const DEFAULT_RATE: i32 = 10;
 
 impl DlqReplaySpec {
-    /// The pace, with its defaults, held against the pipeline's most messages per second.
+    /// The pace with its defaults, checked against the pipeline's `maxRate`.
     ///
     /// # Errors
-    /// Everything that can't be used, each with what to write instead.
+    /// All problems of the pace, each with what to write instead.
     pub fn to_pace(&self, policy: &ReplayPolicy) -> Result<replay::RunPace, Vec<Problem>> {
         let mut problems = Vec::new();
         let found = &mut problems;
@@ -47,10 +47,10 @@ impl DlqReplaySpec {
         if problems.is_empty() { Ok(pace) } else { Err(problems) }
     }
 
-    /// The replay guard, with its defaults.
+    /// The replay guard with its defaults.
     ///
     /// # Errors
-    /// Everything that can't be used, each with what to write instead.
+    /// All problems of the guard, each with what to write instead.
     pub fn to_guard(&self) -> Result<replay::RunGuard, Vec<Problem>> {
         let mut problems = Vec::new();
         let found = &mut problems;
@@ -71,7 +71,7 @@ impl DlqReplaySpec {
             add(found, "guard", ADAPTIVE_REPLACES_BREAKER);
         }
         let sample = sample.unwrap_or(50);
-        // A smaller sample than the default of minReturns must not silence the replay guard.
+        // The default of minReturns is capped at the sample; otherwise a small sample would disable the replay guard.
         let returns = min_returns.unwrap_or(10.min(sample));
         if returns > sample {
             let message = format!(
@@ -132,7 +132,7 @@ fn to_canary(canary: Canary, problems: &mut Vec<Problem>) -> replay::RunCanary {
     }
 }
 
-/// A number within its bounds, which the API server checks as well.
+/// Adds a problem if a number is out of its range, which the API server checks too.
 pub(super) fn within(problems: &mut Vec<Problem>, field: &str, number: i32, low: i32, high: i32) -> u32 {
     if !(low..=high).contains(&number) {
         add(problems, field, format!("{number} is out of range: write {low} to {high}"));
@@ -140,7 +140,7 @@ pub(super) fn within(problems: &mut Vec<Problem>, field: &str, number: i32, low:
     number.unsigned_abs()
 }
 
-/// A number of at least one.
+/// Adds a problem if a number is below one.
 pub(super) fn positive(problems: &mut Vec<Problem>, field: &str, number: i64) -> u64 {
     if number < 1 {
         add(problems, field, format!("{number} is out of range: write 1 or more"));

@@ -1,4 +1,4 @@
-//! Where a run reads and where it publishes, by the pipeline's names.
+//! Resolves the queue that a run reads and its target to names on the broker.
 
 use super::super::{ReplayFrom, ReplayTo};
 use super::add;
@@ -20,8 +20,8 @@ impl ReplayFrom {
     }
 }
 
-/// The queue that is read, or nothing and a problem. A queue that was removed from the spec can be read as long as
-/// the status lists it.
+/// The queue to read from, or `None` after adding a problem. A queue that was removed from the spec can be read as long
+/// as the status lists it.
 pub(super) fn replayed_queue(
     from: &ReplayFrom,
     pipeline: &Pipeline,
@@ -47,7 +47,7 @@ pub(super) fn replayed_queue(
     }
 }
 
-/// Where messages go, or nothing and a problem.
+/// The target, or `None` after adding a problem.
 pub(super) fn target(
     to: &ReplayTo,
     from: Option<&str>,
@@ -160,7 +160,7 @@ pub(super) fn originals_queue(
     Ok(queue.clone())
 }
 
-/// The exchanges that a message may go back to: the source's own, and those bound to it.
+/// The exchanges that a replay to the origin may publish to: the work queue's own, and those bound to it.
 fn exchanges(pipeline: &Pipeline) -> Vec<String> {
     let source = &pipeline.spec.source;
     let own = source.exchange.iter().map(|exchange| &exchange.name);

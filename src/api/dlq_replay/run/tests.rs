@@ -7,13 +7,13 @@ use crate::topology::validate::validate;
 
 const NAME: RunName<'static> = RunName { namespace: "shop", name: "orders-1", uid: "uid-1" };
 
-/// A replay of these lines, and what every replay needs.
+/// A replay with these YAML lines and the required fields.
 fn replay(lines: &str) -> DlqReplaySpec {
     let needed = "pipelineRef: {name: orders}\njustification: the fix is deployed\n";
     from_yaml(&format!("{needed}{lines}"))
 }
 
-/// As the API server hands it over: YAML itself has another form for unions.
+/// Deserializes through JSON, as from the API server: `serde_yaml` expects another form for unions.
 fn from_yaml<T: serde::de::DeserializeOwned>(text: &str) -> T {
     let value: serde_json::Value = serde_yaml::from_str(text).unwrap();
     serde_json::from_value(value).unwrap()
@@ -63,7 +63,7 @@ fn a_queue_that_was_removed_from_the_spec_is_read_while_the_status_lists_it() {
 }
 
 #[test]
-fn a_replay_that_names_nothing_has_the_documented_defaults() {
+fn minimal_replay_has_the_documented_defaults() {
     let run = run("", "{}", "{}").unwrap();
     let seconds = std::time::Duration::from_secs;
     assert_eq!(run.from, "orders.dlq");
@@ -107,7 +107,7 @@ fn a_replay_that_names_nothing_has_the_documented_defaults() {
 }
 
 #[test]
-fn everything_that_is_named_is_taken() {
+fn explicit_settings_are_passed_to_the_run() {
     let lines = r##"
 from: {quarantine: {category: poison}}
 to: {parkingLot: {}}
@@ -150,14 +150,14 @@ approval: {approvedBy: b, maxMessages: 300, planHash: h}
 }
 
 #[test]
-fn what_was_replayed_too_often_is_not_sent_where_it_is() {
+fn replay_from_the_replay_limit_queue_has_no_replay_limit_queue() {
     let run = run("from: {quarantine: {category: replay-limit}}", EVERYTHING, "{}").unwrap();
     assert_eq!(run.from, "orders.dlq.quarantine.replay-limit");
     assert_eq!(run.rewriting.replay_limit_queue, None);
 }
 
 #[test]
-fn each_target_has_its_place() {
+fn each_target_resolves_to_its_destination() {
     let all = "{allowedTargets: [WorkQueue, Origin, Quarantine, ParkingLot, Queue, Exchange, Discard]}";
     let target = |to: &str| run(&format!("to: {to}"), EVERYTHING, all).unwrap().target;
     let queue = |name: &str| replay::ReplayTarget::Queue(name.to_owned());
@@ -171,11 +171,11 @@ fn each_target_has_its_place() {
 }
 
 #[test]
-fn a_slow_pipeline_slows_the_default_down() {
+fn default_rate_is_capped_at_the_max_rate() {
     assert_eq!(run("", "{}", "{maxRate: 4}").unwrap().pace.per_second, 4);
 }
 
-/// Lines of a replay, the pipeline's policy, and how the problem begins.
+/// Lines of a replay, the pipeline's policy, and the beginning of the expected problem.
 const PROBLEMS: [(&str, &str, &str); 18] = [
     (
         "pace: {messagesPerSecond: 101}",
@@ -254,7 +254,7 @@ fn each_problem_says_what_to_write_instead() {
 }
 
 #[test]
-fn all_problems_are_told_at_once() {
+fn all_problems_are_reported_together() {
     let lines = "from: {parkingLot: {}}\nto: {origin: {}}\nselect: {expression: nobody}\npace: {messagesPerSecond: 500, window: 0}\nguard: {sample: 0}\ndeadline: 0s";
     let problems = run(lines, "{}", "{}").unwrap_err();
     let fields: Vec<&str> = problems.iter().map(|problem| problem.split(": ").next().unwrap()).collect();
@@ -272,7 +272,7 @@ fn all_problems_are_told_at_once() {
 }
 
 #[test]
-fn who_sets_messages_aside_needs_no_consumers_there() {
+fn set_aside_requires_no_consumers_by_default() {
     let needs = |lines: &str| run(lines, "{parkingLot: true}", "{}").unwrap().guard.require_consumers;
     assert!(needs("to: {workQueue: {}}"));
     assert!(!needs("to: {parkingLot: {}}"));
@@ -280,12 +280,12 @@ fn who_sets_messages_aside_needs_no_consumers_there() {
 }
 
 #[test]
-fn a_small_sample_does_not_silence_the_guard() {
+fn default_min_returns_is_capped_at_the_sample() {
     assert_eq!(run("guard: {sample: 5}", "{}", "{}").unwrap().guard.min_returns, 5);
 }
 
 #[test]
-fn what_may_change_is_no_part_of_the_immutable_form() {
+fn immutable_form_omits_mutable_fields_and_the_account() {
     let base = replay("dryRun: true").immutable();
     let may_change = "dryRun: true\nsuspend: true\ncancel: true\npace: {batch: 1}\nguard: {sample: 9}\napproval: {approvedBy: b, maxMessages: 3, planHash: h}";
     assert_eq!(replay(may_change).immutable(), base);

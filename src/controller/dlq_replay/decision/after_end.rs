@@ -9,7 +9,7 @@ use super::super::{finalizer, history};
 use crate::api::conditions::ReplayReason;
 use crate::api::{DlqReplay, ReplaySummary};
 
-/// Records the replay and removes its worker, while the finalizer keeps it.
+/// Records the replay and removes its worker, while the finalizer still prevents the deletion.
 pub(super) fn clean_up(replay: &DlqReplay) -> Decision {
     let record = history::record(replay);
     let has_run = record.is_some() || has_selected_nothing(replay);
@@ -17,7 +17,8 @@ pub(super) fn clean_up(replay: &DlqReplay) -> Decision {
     step_if(replay.metadata.deletion_timestamp.is_some(), ReplayStep::Idle(None))
 }
 
-/// Such a replay must not move later messages if it is applied again. Its pipeline needs no record of it.
+/// Whether a replay has ended with an empty selection. It must not move later messages if it is applied again, but its
+/// pipeline needs no record of it.
 fn has_selected_nothing(replay: &DlqReplay) -> bool {
     matches!(replay.phase(), Some(ReplayReason::Completed | ReplayReason::ScanLimitReached))
         && replay.admission().is_none()

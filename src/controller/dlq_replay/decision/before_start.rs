@@ -20,7 +20,7 @@ use crate::replay_worker::plan;
 /// The interval between checks of a replay that waits for another object, and between attempts to plan.
 const RECHECK: Duration = Duration::from_secs(3);
 
-/// The interval for a replay that waits for an approval, or far back in the line.
+/// The interval for a replay that waits for an approval, or behind many other replays.
 const LONGEST_RECHECK: Duration = Duration::from_secs(60);
 
 fn wait<T>(reason: ReplayReason, text: impl Into<String>) -> Decision<T> {
@@ -58,7 +58,7 @@ fn involves_approver(facts: &ReplayFacts, pipeline: &RetryPipeline, plan: &Repla
         || matches!(approval::state(facts, pipeline, plan), ApprovalState::Missing(_))
 }
 
-/// Waits until the pipeline can be replayed: without a limit if it has accepted the replay before.
+/// Waits until the pipeline can be replayed. A replay that was already accepted waits without a time limit.
 pub(super) fn await_pipeline<'a>(facts: &'a ReplayFacts) -> Decision<&'a RetryPipeline> {
     let replay = &facts.replay;
     let (reason, text) = match refusal::usable_pipeline(replay, facts.pipeline.as_ref()) {
@@ -73,12 +73,12 @@ pub(super) fn await_pipeline<'a>(facts: &'a ReplayFacts) -> Decision<&'a RetryPi
         if is_accepted(replay) {
             return wait(ReplayReason::Scheduled, text);
         }
-        // An outage pauses a replay before its plan as it does later.
+        // A broker outage pauses a replay up to its deadline, even before it has a plan.
         if refusal::waits_for_broker(pipeline) {
             patience = patience.max(replay.spec.time_limit());
         }
     }
-    // Both may have been created together.
+    // The replay and its pipeline may have been created together.
     let age = replay.metadata.creation_timestamp.as_ref().map(|created| facts.since(created));
     match age.unwrap_or_default() < patience {
         true => wait(ReplayReason::Planning, text),
@@ -103,9 +103,9 @@ pub(super) fn end_if_refused(facts: &ReplayFacts, pipeline: &RetryPipeline) -> D
     end_if(facts.finished.has_run(replay).then_some((ReplayReason::AlreadyRun, history::HAS_RUN_BEFORE)))
 }
 
-/// The plan in the status, unless pace or guard were changed since. An approval covers them: after it the API server
-/// accepts only stricter values. A plan that only its requester reviews outlasts such a change, as a new plan could name
-/// other messages.
+/// The plan in the status, unless pace or guard have changed since. An approved plan stays valid, because the API
+/// server then accepts only stricter values. A plan that only its requester reviews stays valid too, because a new plan
+/// could select other messages.
 pub(in super::super) fn current_plan<'a>(
     facts: &'a ReplayFacts,
     pipeline: &RetryPipeline,
@@ -129,15 +129,16 @@ pub(in super::super) fn current_plan<'a>(
         .then_some(plan)
 }
 
-/// Whether a released version has planned this discard.
+/// Whether this is a discard whose plan was made by an earlier version, which recorded no fingerprints.
 fn lacks_fingerprints(replay: &DlqReplay, plan: &ReplayPlan) -> bool {
     replay.spec.operation() == ReplayOperation::Discard && plan.operation.is_none()
 }
 
-/// A replay that has waited applies to the queue as it is at its start, unless a user has reviewed its plan.
+/// Drops the plan of a replay that has waited, so that the replay applies to the queue as it is at the start. A plan
+/// that a user has reviewed is kept.
 pub(super) fn plan_again_unless_reviewed(facts: &ReplayFacts, plan: &ReplayPlan) -> Decision {
     let is_reviewed = plan.for_review || facts.replay.spec.approval.is_some();
-    // A worker applies the selection of a released version's plan at the start anyway.
+    // For a plan of an earlier version, the worker evaluates the selection at the start anyway.
     let is_released = plan.operation.is_none() && facts.replay.spec.not_before.is_none();
     step_if(!is_reviewed && !is_released && !facts.planning.is_fresh, ReplayStep::DropPlan)
 }
@@ -181,7 +182,7 @@ pub(super) fn await_plan<'a>(facts: &'a ReplayFacts, pipeline: &RetryPipeline) -
     Break(ReplayStep::Plan(ReplayConditionUpdate::waiting(ReplayReason::Planning, text)))
 }
 
-/// A failure that can pass is waited for until `spec.deadline`. Other replays have their turn meanwhile.
+/// Retries a transient failure until `spec.deadline`. Other replays take their turn meanwhile.
 fn await_next_attempt(facts: &ReplayFacts, FailedPlan { failure, first, last }: &FailedPlan) -> Decision {
     if !failure.can_pass
         || facts.since(first).saturating_sub(facts.since(last)) >= facts.replay.spec.time_limit()
@@ -276,8 +277,8 @@ fn time_until_start(facts: &ReplayFacts) -> Option<Duration> {
     Duration::try_from(left).ok().filter(|left| !left.is_zero())
 }
 
-/// A replay that ends triggers the next. Those further back in the line check less often and name no replay: their
-/// requests and status writes would grow with the square of their number.
+/// Waits for the turn. A replay that ends triggers the next one. Replays further back check less often and name no
+/// other replay: otherwise their requests and status writes would grow quadratically.
 fn await_turn(turn: &Turn, shown: impl Fn(ReplayConditionUpdate) -> ReplayConditionUpdate) -> Decision {
     let Turn::Taken { by, ahead } = turn else {
         return step_if(*turn == Turn::Free, ReplayStep::TakeTurn);

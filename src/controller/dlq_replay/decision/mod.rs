@@ -1,4 +1,4 @@
-//! The life of a replay, as a function of its facts. Pure.
+//! The state machine of a replay: a pure function from its facts to the next step.
 
 mod after_end;
 mod before_start;

@@ -17,11 +17,11 @@ const ENDING_RECHECK: Duration = Duration::from_secs(1);
 /// The interval between checks of a replay that is paused without a worker.
 const PAUSED_RECHECK: Duration = Duration::from_secs(30);
 
-/// How long the worker of a deleted replay may take to report its outcome. Then the operator stops it, and the numbers
-/// of the last checkpoint count.
+/// The time in which the worker of a deleted replay may report its outcome. Then the operator stops the worker and uses
+/// the counts of the last checkpoint.
 const GRACE_PERIOD: Duration = Duration::from_secs(20);
 
-/// A worker notices the deletion of its replay, and settles its messages.
+/// Ends a deleted replay. A running worker notices the deletion itself, and first gets time to settle its messages.
 pub(super) fn end_if_deleted(facts: &ReplayFacts) -> Decision {
     let replay = &facts.replay;
     let Some(deleted) = &replay.metadata.deletion_timestamp else { return Continue(()) };
@@ -38,7 +38,8 @@ pub(super) fn end_with_outcome(replay: &DlqReplay) -> Decision {
     end_if(outcome.map(|outcome| (outcome.result, &outcome.message)))
 }
 
-/// Ends a replay whose target is no longer granted, or whose pipeline is gone with its connection to the broker.
+/// Ends a replay whose target is no longer granted, or whose pipeline was deleted: the pipeline defines the connection
+/// to the broker.
 pub(super) fn end_if_access_is_lost(facts: &ReplayFacts) -> Decision {
     if let Some(why) = &facts.beyond_grants {
         return stop_and_end(facts, ReplayReason::Stopped, why);
@@ -46,7 +47,7 @@ pub(super) fn end_if_access_is_lost(facts: &ReplayFacts) -> Decision {
     if facts.pipeline.is_some() {
         return Continue(());
     }
-    // A running worker notices that too.
+    // A running worker notices the pipeline's deletion itself.
     step_if(facts.worker.is_running(), ReplayStep::Wait(progress(&facts.replay), Some(ENDING_RECHECK)))?;
     stop_and_end(facts, ReplayReason::Failed, "the pipeline was deleted")
 }
@@ -57,7 +58,7 @@ fn stop_and_end(facts: &ReplayFacts, reason: ReplayReason, text: &str) -> Decisi
     end((reason, text))
 }
 
-/// Keeps a replay whose workers were killed twice without a worker, until its spec changes or its deadline passes.
+/// Starts no further worker after two were killed, until the spec changes or the deadline passes.
 pub(super) fn await_edit_after_kills(facts: &ReplayFacts) -> Decision {
     let replay = &facts.replay;
     let Some(killed) = replay.status.as_ref().and_then(|status| status.killed_generation) else {
@@ -90,7 +91,7 @@ pub(super) fn follow_worker(facts: &ReplayFacts) -> ReplayStep {
             let text = format!("a replay worker was killed ({why}), and another one continues: {message}");
             ReplayStep::RunWorker(ReplayConditionUpdate::new(phase, reason, text))
         }
-        // No worker could carry it out.
+        // No worker is available to perform the cancellation.
         WorkerState::NotStarted(_) | WorkerState::KilledTwice(_) if replay.spec.cancel => {
             ended(ReplayReason::Cancelled, replay.cancellation())
         }

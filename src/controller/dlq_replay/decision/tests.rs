@@ -42,7 +42,7 @@ fn not_ready(reason: &str) -> Value {
     json!({"status": condition("Ready", "False", reason, 0)})
 }
 
-/// A replay of two minutes that has its finalizer and its turn, and a Ready pipeline, each with a merge patch.
+/// A two-minute-old replay that has its finalizer and its turn, and a Ready pipeline, each with a merge patch.
 fn facts(replay: &[&Value], pipeline: &Value) -> Facts {
     static SETTINGS: LazyLock<ReplaySettings> = LazyLock::new(ReplaySettings::default);
     let new = json!({
@@ -68,7 +68,7 @@ fn facts(replay: &[&Value], pipeline: &Value) -> Facts {
     }
 }
 
-/// The same with a current plan of 60 messages.
+/// Like `facts`, with a current plan of 60 messages.
 fn planned(replay: &Value, pipeline: &Value) -> Facts {
     let unplanned = facts(&[&json!({"spec": replay.get("spec").unwrap_or(&json!({}))})], pipeline);
     let run = unplanned.replay.to_run(unplanned.pipeline.as_ref().unwrap()).unwrap();
@@ -106,7 +106,7 @@ fn approval(hash: &str) -> Value {
     json!({"approval": {"approvedBy": "bob", "maxMessages": 10, "planHash": hash}})
 }
 
-/// Compares the step with `step reason: part of the message`, or a beginning of that.
+/// Compares the step with `step reason: part of the message`, or a prefix of that.
 #[track_caller]
 fn assert_step(facts: &Facts, expected: &str) {
     let Break(step) = decide(facts);
@@ -160,12 +160,16 @@ fn assert_step(facts: &Facts, expected: &str) {
 #[case(json!({"spec": {"adaptivePace": true, "guard": {"maxUnroutable": 2}}}), json!({}), "Plan")]
 #[case(json!({"spec": {"adaptivePace": true, "guard": {"sample": 20}}}), json!({}), "End InvalidSpec: replaces the failure check of the replay guard")]
 #[case(json!({"spec": {"adaptivePace": true, "to": {"parkingLot": {}}}}), json!({}), "End InvalidSpec: a target with consumers")]
-fn a_new_replay(#[case] replay: Value, #[case] pipeline: Value, #[case] expected: &str) {
+fn new_replay_is_checked_before_it_is_planned(
+    #[case] replay: Value,
+    #[case] pipeline: Value,
+    #[case] expected: &str,
+) {
     assert_step(&facts(&[&replay], &pipeline), expected);
 }
 
 #[rstest]
-fn an_accepted_replay_outlasts_any_state_of_its_pipeline(
+fn accepted_replay_waits_for_its_pipeline_unless_it_is_deleted(
     #[values(json!({"accepted": ago(HOUR)}), condition("Succeeded", "Unknown", "Scheduled", 0))]
     status: Value,
     #[values(json!({"spec": {"suspend": true}}), json!({"metadata": {"generation": 2}}), not_ready("Blocked"))]
@@ -221,7 +225,7 @@ fn adaptive_replay_delays_a_start_but_no_plan(#[case] plan_turn: Turn, #[case] e
 #[case(true, 60, 0, true, "Plan Planning: refused")]
 #[case::after_a_long_wait_in_line(true, 48 * HOUR, 48 * HOUR, false, "Plan")]
 #[case(true, 48 * HOUR, 0, false, "End PreflightFailed: refused")]
-fn a_plan_that_has_failed(
+fn failed_plan_is_retried_only_if_transient_and_before_the_deadline(
     #[case] can_pass: bool,
     #[case] first: i64,
     #[case] last: i64,
@@ -297,7 +301,10 @@ fn takeover_asks_for_policies_only_if_the_pipeline_uses_approvals(
 #[case(json!({"spec": {"suspend": true}}), "Wait Paused")]
 #[case(json!({"spec": {"cancel": true}}), "End Cancelled")]
 #[case::another_pace(json!({"status": {"plan": {"settingsHash": "other"}}}), "Plan")]
-fn a_planned_replay(#[case] replay: Value, #[case] expected: &str) {
+fn planned_replay_starts_waits_or_ends_according_to_plan_and_spec(
+    #[case] replay: Value,
+    #[case] expected: &str,
+) {
     assert_step(&planned(&replay, &json!({})), expected);
 }
 
@@ -339,7 +346,7 @@ fn discard_never_starts_with_the_plan_of_a_released_version(#[case] mut spec: Va
 }
 
 #[test]
-fn a_plan_outlasts_a_pipeline_that_is_not_ready_and_a_dry_run_needs_no_more() {
+fn planned_replay_waits_for_an_unready_pipeline_but_a_dry_run_completes() {
     assert_step(&planned(&json!({}), &not_ready("Blocked")), "Wait Scheduled");
     assert_step(&planned(&json!({"spec": {"dryRun": true}}), &not_ready("Blocked")), "End Completed");
 }
@@ -354,7 +361,7 @@ fn a_plan_outlasts_a_pipeline_that_is_not_ready_and_a_dry_run_needs_no_more() {
 #[case(json!({"select": {"limit": 1}, "to": {"discard": {}}}), 0, "Wait AwaitingApproval: would delete 1 message, which always")]
 #[case(approval("p1"), i64::MAX, "Admit Approval Some(10)")]
 #[case(approval("p2"), 0, "End ApprovalMismatch: the hash of the plan, p1")]
-fn a_pipeline_that_requires_approval(
+fn replay_needs_budget_or_approval_if_the_pipeline_requires_approval(
     #[case] spec: Value,
     #[case] reserved_budget: i64,
     #[case] expected: &str,
@@ -378,7 +385,7 @@ fn the_budget_counts_earlier_replays(#[case] record: Value, #[case] expected: &s
 #[case(condition("Approved", "True", "Approved", 24 * HOUR), "Admit Approval Some(10)")]
 #[case(condition("Approved", "True", "Approved", 24 * HOUR + 1), "End ApprovalExpired")]
 #[case(json!({"plan": {"settingsHash": "other"}}), "End ApprovalMismatch: spec.pace or spec.guard changed")]
-fn an_approval_binds_even_if_none_is_required(#[case] status: Value, #[case] expected: &str) {
+fn approval_is_enforced_even_if_none_is_required(#[case] status: Value, #[case] expected: &str) {
     assert_step(&planned(&json!({"spec": approval("p1"), "status": status}), &json!({})), expected);
 }
 
@@ -396,7 +403,7 @@ fn approval_counts_only_from_another_account(#[case] subject: &str, #[case] expe
 #[case(approval("p1"), "End ApprovalUnverifiable: no policies")]
 #[case(json!({}), "End ApprovalUnverifiable: no policies")]
 #[case(json!({"select": {"limit": 1}}), "Admit Budget")]
-fn without_admission_policies_only_the_budget_counts(#[case] spec: Value, #[case] expected: &str) {
+fn only_the_budget_admits_a_replay_without_admission_policies(#[case] spec: Value, #[case] expected: &str) {
     let facts = planned(&json!({"spec": spec}), &policy(json!({"requireApproval": true})));
     assert_step(&Facts { unverifiable: Some("no policies".to_owned()), ..facts }, expected);
 }
@@ -421,7 +428,11 @@ fn without_admission_policies_only_the_budget_counts(#[case] spec: Value, #[case
 #[case(json!({"metadata": {"deletionTimestamp": ago(19)}}), Working, "Idle(Some")]
 #[case(json!({"metadata": {"deletionTimestamp": ago(20)}}), Working, "StopWorker")]
 #[case(json!({"metadata": {"deletionTimestamp": ago(0)}}), Absent, "End Cancelled: was deleted")]
-fn an_admitted_replay(#[case] replay: Value, #[case] worker: WorkerState, #[case] expected: &str) {
+fn step_of_an_admitted_replay_follows_its_worker_state(
+    #[case] replay: Value,
+    #[case] worker: WorkerState,
+    #[case] expected: &str,
+) {
     assert_step(&admitted(&replay, worker), expected);
 }
 
@@ -481,7 +492,11 @@ fn an_ended_replay_is_remembered_unless_it_may_be_created_again(
 #[case("InvalidSpec", json!({"metadata": {"generation": 2}}), "Wait InvalidSpec: over")]
 #[case("InvalidSpec", json!({"spec": {"ttlAfterFinished": "90s"}}), "Idle(Some(30s))")]
 #[case("InvalidSpec", json!({"spec": {"ttlAfterFinished": "1m"}}), "Delete")]
-fn a_replay_after_its_clean_up(#[case] result: &str, #[case] replay: Value, #[case] expected: &str) {
+fn cleaned_up_replay_is_marked_updated_and_deleted_after_its_ttl(
+    #[case] result: &str,
+    #[case] replay: Value,
+    #[case] expected: &str,
+) {
     let mut facts = ended(result, &replay);
     facts.replay.metadata.finalizers = None;
     assert_step(&facts, expected);

@@ -1,4 +1,4 @@
-//! What the comparison sees, on the manifests that people apply.
+//! Tests of the policy comparison, on the manifests that users apply.
 #![allow(clippy::unwrap_used)] // a test fails by panicking
 
 use k8s_openapi::api::admissionregistration::v1::{
@@ -15,7 +15,7 @@ fn ours() -> Vec<ValidatingAdmissionPolicy> {
     policies(&MANIFESTS).unwrap()
 }
 
-/// All that the manifests install.
+/// The policies and bindings that the manifests install.
 fn installed() -> Vec<Installed> {
     let bindings = MANIFESTS.iter().flat_map(|text| serde_yaml::Deserializer::from_str(text));
     let bindings = bindings.map(|document| serde_yaml::Value::deserialize(document).unwrap());
@@ -25,7 +25,7 @@ fn installed() -> Vec<Installed> {
     ours().into_iter().zip(bindings).map(pair).collect()
 }
 
-/// The findings after a change to what is installed under the first name.
+/// The faults after a change to the first installed policy or its binding.
 fn found_after(change: impl FnOnce(&mut Installed)) -> Vec<PolicyFault> {
     let mut installed = installed();
     change(&mut installed[0]);
@@ -51,7 +51,7 @@ fn some_labels() -> Option<LabelSelector> {
 }
 
 #[test]
-fn the_manifests_hold_four_policies_by_the_names_of_their_files() {
+fn manifests_contain_four_policies_named_after_their_files() {
     let names: Vec<_> = ours().iter().map(|policy| name_of(policy).to_owned()).collect();
     let expected = [
         IDENTITY,
@@ -63,12 +63,12 @@ fn the_manifests_hold_four_policies_by_the_names_of_their_files() {
 }
 
 #[test]
-fn what_the_manifests_install_is_verified() {
+fn unchanged_manifests_are_verified() {
     assert_eq!(check_policies(&ours(), &installed()), Verifiability::Verified { since: None });
 }
 
 #[test]
-fn it_is_verified_since_the_youngest_policy_or_binding() {
+fn verification_dates_from_the_newest_policy_or_binding() {
     let time = |text: &str| Some(Time(text.parse().unwrap()));
     let mut installed = installed();
     installed[0].policy.as_mut().unwrap().metadata.creation_timestamp = time("2026-11-29T22:00:00Z");
@@ -81,7 +81,7 @@ fn it_is_verified_since_the_youngest_policy_or_binding() {
 }
 
 #[test]
-fn it_vouches_for_what_is_younger_than_the_policies() {
+fn policies_count_as_enforced_five_seconds_after_their_creation() {
     let time = |text: &str| Time(text.parse().unwrap());
     let verified = Verifiability::Verified { since: Some(time("2026-11-29T22:00:00Z")) };
     assert!(verified.was_enforced_at(&time("2026-11-29T22:00:05Z")));
@@ -96,7 +96,7 @@ fn it_vouches_for_what_is_younger_than_the_policies() {
 }
 
 #[test]
-fn a_cluster_with_nothing_names_every_policy() {
+fn message_names_every_missing_policy() {
     let verifiability = check_policies(&ours(), &[]);
     assert!(!verifiability.is_verified());
     assert_eq!(
@@ -109,7 +109,7 @@ fn a_cluster_with_nothing_names_every_policy() {
 }
 
 #[test]
-fn what_the_server_fills_in_makes_no_difference() {
+fn api_server_defaults_are_no_fault() {
     let found = found_after(|installed| {
         let policy = installed.policy.as_mut().unwrap().spec.as_mut().unwrap();
         policy.failure_policy = None;
@@ -130,7 +130,7 @@ fn what_the_server_fills_in_makes_no_difference() {
 }
 
 #[test]
-fn stricter_or_reworded_is_as_good() {
+fn stricter_or_reworded_policy_is_accepted() {
     let found = found_after(|installed| {
         let policy = installed.policy.as_mut().unwrap().spec.as_mut().unwrap();
         let rules = policy.validations.as_mut().unwrap();
@@ -166,7 +166,7 @@ fn every_rule_that_is_missing_or_changed_is_found() {
 }
 
 #[test]
-fn a_policy_that_lets_pass_or_looks_away_is_found() {
+fn fail_open_parameterised_or_rewritten_policy_is_found() {
     assert_eq!(
         found_in_policy(|policy| policy.failure_policy = Some("Ignore".into())),
         [PolicyFault::FailsOpen]
@@ -235,7 +235,7 @@ fn a_binding_that_does_not_refuse_everywhere_is_found() {
     );
 }
 
-/// The faults of the floor's policy with another expression for the cluster's floor.
+/// Whether the policies are verified with this expression for the cluster's floor.
 fn with_cluster_floor(expression: &str) -> bool {
     let mut installed = installed();
     let policy = installed[3].policy.as_mut().unwrap().spec.as_mut().unwrap();
@@ -268,7 +268,7 @@ fn the_operators_role_may_read_these_policies_by_name() {
 }
 
 #[test]
-fn policies_that_may_not_be_read_need_a_right_and_no_installation() {
+fn message_for_unreadable_policies_asks_for_the_read_permission() {
     let problem = PolicyProblem { policy: "p".into(), fault: PolicyFault::Unreadable };
     assert!(Verifiability::Unverified(vec![problem]).to_string().ends_with("rbac.readPolicies"));
 }

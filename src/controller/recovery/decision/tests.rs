@@ -34,7 +34,7 @@ fn pipeline(patch: &Value) -> RetryPipeline {
     patched(object, patch)
 }
 
-/// Consumers succeed, and seven messages are due.
+/// The decision while consumers succeed and seven messages are due.
 fn decided(pipeline: &RetryPipeline, replays: &[DlqReplay]) -> (RecoveryStep, Option<RecoveryStatus>) {
     let (mut traffic, mut timing) = (TrafficHistory::default(), RecoveryTiming::default());
     for (time, count) in [(NOW - 10_000, 0), (NOW, 50)] {
@@ -111,7 +111,7 @@ fn a_replay_is_created_only_for_a_valid_rule_of_a_ready_pipeline(
 #[case::edited(json!({"spec": {"recovery": {"delays": ["1h"]}}}), "Cancel: Replaying MessagesDue")]
 #[case::removed(json!({"spec": {"recovery": null}}), "Cancel: Replaying MessagesDue")]
 #[case::forced(json!({"spec": {"recovery": {"circuitBreaker": {"mode": "ForceOpen"}}}}), "Cancel: Replaying MessagesDue")]
-fn a_running_replay_ends_with_its_rule(#[case] change: Value, #[case] expected: &str) {
+fn running_replay_is_cancelled_if_its_rule_changes(#[case] change: Value, #[case] expected: &str) {
     let (replay, pipeline) = recovering(&admitted(), &change);
     assert_eq!(describe(decided(&pipeline, &[replay])), expected);
 }

@@ -21,7 +21,7 @@ const RECHECK: Duration = Duration::from_secs(15);
 /// Why objects are left after a deletion that succeeded.
 const NOT_OURS: &str = "not created by this pipeline, or still in use";
 
-/// What messages may take beyond their delay.
+/// The time that a delayed message may need in addition to its delay.
 const MARGIN: Duration = Duration::from_secs(2);
 
 impl Deletion<'_> {
@@ -76,7 +76,7 @@ impl Deletion<'_> {
 
     async fn prove_again(&self) -> Result<CleanupNext, CleanupStop> {
         match self.step(RemovalStep::Prove).await? {
-            // At once: what is empty now may hold messages by the next pass.
+            // Delete immediately: an empty queue may have messages again by the next pass.
             RemovalResult::Empty => self.delete().await,
             RemovalResult::NotEmpty(queues) => {
                 self.put_back(PipelineReason::QueueNotEmpty, not_empty(&queues, self.object)).await
@@ -155,7 +155,7 @@ fn not_empty(queues: &[(String, Option<i64>)], object: &RetryPipeline) -> String
     };
     let texts: Vec<String> = queues.iter().take(5).map(text).collect();
     let release = match object.annotations().get(RELEASE) {
-        // Another value does nothing, which its author can't see otherwise.
+        // Any value but "true" has no effect, which the user could not see otherwise.
         Some(value) => {
             let value: String = value.chars().take(20).collect();
             format!("{RELEASE} is {value:?}, which has no effect: write \"true\"")

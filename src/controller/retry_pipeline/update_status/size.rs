@@ -1,5 +1,5 @@
-//! The largest status that a pipeline can have: as the controller writes it, for the largest
-//! specification that validation accepts, in the middle of a change, with the longest messages.
+//! Tests the size of the largest possible status: for the largest spec that validation accepts, during a migration, and
+//! with the longest messages.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,13 +23,13 @@ use crate::topology::model::ObjectKey;
 use crate::topology::observed::{BrokerFacts, Observed, Totals};
 use crate::topology::ownership::{Inventory, ObjectRecord, RecordState};
 
-/// What a status may take in JSON, without replays.
+/// The maximum size of a status in JSON, without replays, in bytes.
 const MOST: usize = 72 << 10;
 
-/// What it may take with all the replays that it remembers.
+/// The maximum size with a full history of replays, in bytes.
 const MOST_WITH_REPLAYS: usize = 100_000;
 
-/// Which names are as long as they can be: all alike up to a length, but for these.
+/// The group of names that has its maximum length. All other names share one length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Longest {
     None,
@@ -40,12 +40,12 @@ enum Longest {
 
 const SHAPES: [Longest; 4] = [Longest::None, Longest::Bindings, Longest::DeadLetters, Longest::Retries];
 
-/// A name that begins like this and has so many bytes, or the fewest that it takes.
+/// A name that is `start`, padded to `bytes` bytes.
 fn long(start: &str, bytes: usize) -> String {
     format!("{start}{}", "n".repeat(bytes.saturating_sub(start.len())))
 }
 
-/// As much of everything as the schema takes, with names of about this length.
+/// A spec with as many items as the schema allows, and names of about this length.
 fn specification(mode: &str, ownership: &str, longest: Longest, length: usize) -> Value {
     let of = |part: Longest, most: usize| if longest == part { most } else { length.min(most) };
     let bound = of(Longest::Bindings, 255);
@@ -133,7 +133,7 @@ fn wanted(task: &PreparedPipeline, generation: u32) -> Desired {
     )
 }
 
-/// Everything in two generations, as while a change drains.
+/// An inventory with every object in two generations, as during a migration.
 fn inventory(parts: [&Desired; 2]) -> Inventory {
     let mut all = Inventory::new();
     let mut add = |key, state, generation| {
@@ -156,7 +156,7 @@ fn inventory(parts: [&Desired; 2]) -> Inventory {
     all
 }
 
-/// The status that the controller makes, with every part that comes from elsewhere at its longest.
+/// The status that the controller builds, with every externally supplied field at its maximum length.
 fn status(task: &PreparedPipeline) -> RetryPipelineStatus {
     let (before, desired) = (wanted(task, 1), wanted(task, 99));
     let totals = Totals { messages: Some(i64::MAX), ready: Some(i64::MAX), unacknowledged: None };
@@ -233,7 +233,7 @@ fn bytes(status: &impl serde::Serialize) -> usize {
     serde_json::to_vec(status).unwrap().len()
 }
 
-/// Every part and its size, for a message.
+/// The size of each top-level field, for assertion messages.
 fn parts(status: &RetryPipelineStatus) -> String {
     let Value::Object(parts) = serde_json::to_value(status).unwrap() else { unreachable!("a map") };
     let text = parts.iter().map(|(key, value)| format!("{key} {}", bytes(value)));
@@ -257,12 +257,12 @@ fn the_largest_status_stays_below_72_kib_and_below_100_kb_with_all_replays() {
             }
         }
     }
-    // Or the specifications above would be small, and nothing would be shown.
+    // Verifies that the specs above come close to the limit; otherwise the test would prove nothing.
     assert!(largest_of_all > MOST * 4 / 5, "{largest_of_all}");
 }
 
 #[test]
-fn the_longest_names_are_allowed_with_the_default_ladder() {
+fn longest_names_are_allowed_with_the_default_delays() {
     let spec = |queue: usize, retry: Value, dlq: &str| {
         let mut object = json!({
             "apiVersion": "redrive.dev/v1alpha1", "kind": "RetryPipeline", "metadata": {"name": "orders"},
@@ -275,7 +275,7 @@ fn the_longest_names_are_allowed_with_the_default_ladder() {
         object["spec"]["deadLetter"] = json!({"name": dlq, "parkingLot": true});
         serde_json::from_value(object).unwrap()
     };
-    // What derives from the queue's name has to fit into 255 bytes as well.
+    // Names that are derived from the queue's name must fit into 255 bytes too.
     for object in [
         spec(225, json!({}), "{queue}.dlq"),
         spec(255, json!({"mode": "Application", "naming": {"template": "retry.{attempt}"}}), "dlq"),
@@ -286,7 +286,7 @@ fn the_longest_names_are_allowed_with_the_default_ladder() {
 }
 
 #[test]
-fn names_of_every_day_are_allowed_with_as_many_of_them_as_there_may_be() {
+fn typical_name_lengths_are_allowed_with_the_maximum_number_of_objects() {
     for (mode, length) in [("Broker", 55), ("Application", 30), ("Native", 150), ("None", 150)] {
         assert!(task(mode, "Managed", Longest::None, length).is_some(), "{mode} {length}");
     }

@@ -3,7 +3,7 @@ use serde_json::{Value, json};
 
 use super::*;
 
-/// A cluster as the cluster operator 2.22 leaves it, defaults and conditions included.
+/// A cluster as the cluster operator 2.22 writes it, including defaults and conditions.
 pub(crate) fn as_written() -> Value {
     json!({
         "apiVersion": "rabbitmq.com/v1beta1",
@@ -72,7 +72,7 @@ fn named(name: &str) -> Reference {
 }
 
 #[test]
-fn a_cluster_reads_as_its_operator_writes_it() {
+fn facts_are_read_from_a_cluster_as_its_operator_writes_it() {
     let facts = facts(json!({}));
     assert_eq!(facts.key.to_string(), "messaging/rmq");
     assert_eq!((facts.uid.as_str(), facts.is_going, facts.is_scaled_to_zero), ("9d2b", false, false));
@@ -85,13 +85,13 @@ fn a_cluster_reads_as_its_operator_writes_it() {
 }
 
 #[test]
-fn a_cluster_that_its_operator_has_not_seen_yet_says_nothing() {
+fn cluster_without_status_has_no_credentials_or_service() {
     let facts = facts(json!({"spec": null, "status": null}));
     assert_eq!((facts.credentials, facts.service, facts.is_scaled_to_zero), (None, None, false));
 }
 
 #[test]
-fn the_binding_comes_before_the_default_user() {
+fn status_binding_takes_precedence_over_the_default_user() {
     let external = json!({
         "spec": {"secretBackend": {"externalSecret": {"name": "from-elsewhere"}}},
         "status": {"binding": {"name": "from-elsewhere"}},
@@ -102,7 +102,7 @@ fn the_binding_comes_before_the_default_user() {
 }
 
 #[test]
-fn a_user_in_vault_is_in_no_secret() {
+fn vault_user_has_no_credentials_secret() {
     let vault = json!({
         "spec": {"secretBackend": {"vault": {"defaultUserPath": "secret/data/rmq", "role": "rabbitmq"}}},
         "status": {"binding": null, "defaultUser": {"secretReference": null}},
@@ -129,7 +129,7 @@ fn events_are_in_the_default_vhost_unless_they_have_their_own() {
 }
 
 #[test]
-fn what_has_another_form_is_no_default() {
+fn field_of_an_unexpected_type_is_an_error() {
     for patch in [
         json!({"spec": {"tls": {"secretName": ["cert"]}}}),
         json!({"spec": {"replicas": "0"}}),
@@ -140,7 +140,7 @@ fn what_has_another_form_is_no_default() {
 }
 
 #[test]
-fn another_uid_a_deletion_and_each_annotation_are_news_and_a_condition_is_not() {
+fn facts_change_only_with_fields_that_redrive_uses() {
     let before = facts(json!({}));
     let annotated = |key: &str| json!({"metadata": {"annotations": {key: "x"}}});
     for patch in [
@@ -187,7 +187,7 @@ fn the_prefix_is_read_as_the_broker_reads_it(#[case] config: &str, #[case] prefi
 }
 
 #[test]
-fn the_vhost_of_the_events_is_read_beside_it() {
+fn events_vhost_and_path_prefix_are_read_from_one_config() {
     let config = "event_exchange.vhost = events\nmanagement.path_prefix = /mq\n";
     let patch = json!({"spec": {"rabbitmq": {"additionalConfig": config}}});
     let facts = facts(patch);

@@ -57,7 +57,7 @@ fn the_service_may_have_other_ports_and_another_name() {
 }
 
 #[test]
-fn tls_is_used_where_there_is_a_certificate_even_beside_plain_ports() {
+fn tls_is_used_with_a_certificate_even_if_plain_ports_exist() {
     let both: Vec<_> = PLAIN.into_iter().chain(SECURE).collect();
     let wanted = ("https://rmq.messaging.svc:15671".to_owned(), "rmq.messaging.svc:5671".to_owned(), true);
     assert_eq!(shown(secure(), &found(&both)), wanted);
@@ -66,7 +66,7 @@ fn tls_is_used_where_there_is_a_certificate_even_beside_plain_ports() {
 }
 
 #[test]
-fn the_clusters_own_authority_comes_before_that_of_its_certificate() {
+fn ca_secret_takes_precedence_over_the_certificate_secret() {
     let wanted = |patch: Value| needs(&facts(patch)).unwrap().authority;
     assert_eq!(wanted(json!({})), None);
     assert_eq!(wanted(secure()).as_deref(), Some("cert"));
@@ -109,7 +109,7 @@ fn annotated(pairs: &[(&str, &str)]) -> Value {
 }
 
 #[test]
-fn an_annotation_takes_the_place_of_the_management_address_alone() {
+fn connection_uri_annotation_replaces_only_the_management_address() {
     let uri = ("rabbitmq.com/operator-connection-uri", "https://rabbit.example/front");
     assert_eq!(shown(annotated(&[uri]), &found(&PLAIN)), plain("https://rabbit.example:443/front"));
     let without_scheme = ("rabbitmq.com/operator-connection-uri", "rabbit.example:8080");
@@ -117,7 +117,7 @@ fn an_annotation_takes_the_place_of_the_management_address_alone() {
 }
 
 #[test]
-fn with_both_addresses_named_no_service_is_read() {
+fn service_is_not_read_if_annotations_set_both_addresses() {
     let both = annotated(&[
         ("rabbitmq.com/operator-connection-uri", "http://127.0.0.1:1"),
         ("redrive.dev/amqp-uri", "amqps://127.0.0.1:2"),
@@ -127,7 +127,7 @@ fn with_both_addresses_named_no_service_is_read() {
     assert_eq!(shown(both, &found(&[])), wanted);
 }
 
-/// Everything that may be missing, with its reason and what the sentence must name.
+/// Every missing or invalid setting, with its reason and a part of its message.
 #[rstest]
 #[case::going(
     json!({"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}),
@@ -187,7 +187,11 @@ fn with_both_addresses_named_no_service_is_read() {
     PipelineReason::BrokerUnreachable,
     "the annotation redrive.dev/amqp-uri"
 )]
-fn each_missing_piece_is_told(#[case] patch: Value, #[case] reason: PipelineReason, #[case] text: &str) {
+fn unusable_cluster_reports_its_reason_and_cause(
+    #[case] patch: Value,
+    #[case] reason: PipelineReason,
+    #[case] text: &str,
+) {
     let error = located(patch, &found(&PLAIN)).unwrap_err();
     assert_eq!(error.reason(), reason, "{error}");
     assert!(error.to_string().contains(text), "{error}");
@@ -198,7 +202,11 @@ fn each_missing_piece_is_told(#[case] patch: Value, #[case] reason: PipelineReas
 #[case("password", None, "the key password is missing")]
 #[case("password", Some(&b"secret\n"[..]), "ends with a line break")]
 #[case("username", Some(&b"\xff"[..]), "is not UTF-8")]
-fn what_is_wrong_in_the_secret_is_told(#[case] key: &str, #[case] value: Option<&[u8]>, #[case] text: &str) {
+fn invalid_secret_is_reported_without_its_values(
+    #[case] key: &str,
+    #[case] value: Option<&[u8]>,
+    #[case] text: &str,
+) {
     let mut found = found(&PLAIN);
     found.credentials.remove(key);
     found.credentials.extend(value.map(|value| (key.to_owned(), value.to_vec())));

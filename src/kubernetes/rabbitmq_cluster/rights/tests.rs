@@ -21,13 +21,13 @@ fn refused(facts: &ClusterFacts, namespace: &str, everything: bool) -> Option<St
 }
 
 #[test]
-fn the_clusters_own_namespace_needs_no_leave() {
+fn own_namespace_of_the_cluster_needs_no_grant() {
     assert_eq!(refused(&with("", ""), "messaging", false), None);
     assert_eq!(refused(&with("", "malformed"), "messaging", false), None);
 }
 
 #[test]
-fn another_namespace_needs_its_place_in_the_list_and_a_grant() {
+fn other_namespace_must_be_allowed_and_have_a_grant() {
     let all = "shop=/shop";
     for (allowed, grants, namespace, text) in [
         ("", all, "shop", "add the namespace to the annotation rabbitmq.com/topology-allowed-namespaces"),
@@ -58,7 +58,7 @@ fn another_namespace_needs_its_place_in_the_list_and_a_grant() {
 }
 
 #[test]
-fn with_cluster_wide_rights_the_list_alone_decides() {
+fn allowed_namespace_needs_no_grant_with_cluster_wide_rights() {
     assert_eq!(refused(&with("shop", ""), "shop", true), None);
     assert_eq!(refused(&with("shop", "malformed"), "shop", true), None);
     assert!(refused(&with("billing", "shop=/shop"), "shop", true).is_some());

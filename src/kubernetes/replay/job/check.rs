@@ -10,9 +10,9 @@ use super::pods::{pod_end, termination};
 use super::{JobError, Jobs, call, undescribed};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The pod is polled so many times.
+/// The maximum number of polls of the pod.
 const MAX_POLLS: u32 = 60;
-/// A problem is reported once so many polls have found one.
+/// The number of polls that must find a problem before it is reported.
 const CONFIRMATIONS: u32 = 5;
 
 impl Jobs {

@@ -26,7 +26,7 @@ pub(super) const PLAN_FILE: (&str, &str) = ("plan", "fingerprints");
 /// Failures of pods until a run is given up.
 const BACKOFF_LIMIT: i32 = 6;
 
-/// How long a run may take beyond its deadline: to wait for its turn, and to settle.
+/// The time that a run may take beyond its deadline, to wait for its turn and to settle, in seconds.
 const BEYOND_DEADLINE: i64 = 600;
 
 /// How long a pod may take to settle its messages after SIGTERM, in seconds.
@@ -80,7 +80,7 @@ pub(super) fn manifest(
     let spec = json!({
         "backoffLimit": BACKOFF_LIMIT,
         "activeDeadlineSeconds": i64::try_from(deadline).unwrap_or(i64::MAX).saturating_add(BEYOND_DEADLINE),
-        // Never two at a time: the second would only wait for the lock.
+        // Prevents two concurrent pods: the second would only wait for the lock.
         "podReplacementPolicy": "Failed",
         "podFailurePolicy": {"rules": [
             {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
@@ -148,7 +148,7 @@ fn pod(template: &JobTemplate, arguments: &[String], directories: &[&str], secre
         |directory| json!({"name": directory, "mountPath": format!("{MOUNT}/{directory}"), "readOnly": true}),
     );
     let environment = template.environment.iter().map(|(name, value)| json!({"name": name, "value": value}));
-    // A variable and no flag, which the image of an earlier version would refuse.
+    // An environment variable, because the image of an earlier version would refuse an unknown flag.
     let memory = format!("{}Mi", template.memory);
     let environment = environment.chain([json!({"name": MEMORY, "value": memory})]);
     let is_unpublished =
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_job_is_what_kubernetes_reads_and_runs_a_little_longer_than_the_replay_may() {
+    fn job_is_named_by_uid_and_runs_ten_minutes_beyond_the_deadline() {
         let job = manifest(&template(), &replay(), None).unwrap();
         assert_eq!(job.metadata.name.as_deref(), Some("redrive-replay-dcb4e07b-1e86-4c1f-8d55-9ab2a4a6d3e1"));
         assert_eq!(job.spec.unwrap().active_deadline_seconds, Some(7_200 + 600));

@@ -1,8 +1,8 @@
-//! The worker as a `batch/v1` Job in the operator's namespace.
+//! The replay worker as a `batch/v1` Job in the operator's namespace.
 //!
-//! The Job is named from the replay's UID, so that no run ever has two. An owner reference can't
-//! cross namespaces: labels lead back to the replay, and its finalizer ends the Job. A pod that
-//! is evicted, drained or dies is followed by another one, which continues from the checkpoint.
+//! The Job is named after the replay's UID, so that no run ever has two. An owner reference can't cross namespaces, so
+//! labels identify the replay, and its finalizer deletes the Job. A pod that is evicted, drained or killed is replaced
+//! by one that continues from the checkpoint.
 
 mod check;
 mod manifest;
@@ -42,11 +42,11 @@ pub(crate) enum JobError {
     /// The API server refused or failed.
     #[error("the worker's {what} can't be {verb}: {source}")]
     Refused {
-        /// What it was about.
+        /// The kind of object, such as `Job`.
         what: &'static str,
-        /// What was tried.
+        /// The attempted operation, such as `created`.
         verb: &'static str,
-        /// What the API server said.
+        /// The API server's error.
         #[source]
         source: Box<kube::Error>,
     },
@@ -107,7 +107,7 @@ impl Jobs {
         Ok(())
     }
 
-    /// Ends a Job and says whether it and its pods are gone.
+    /// Deletes the Job, and returns whether it and its pods are gone.
     pub(crate) async fn stop(&self, replay: &DlqReplay) -> Result<bool, JobError> {
         let name = name(replay);
         match call("Job", "read", self.jobs().get_opt(&name)).await? {
@@ -115,7 +115,7 @@ impl Jobs {
             Some(job) if job.metadata.deletion_timestamp.is_some() => return Ok(false),
             Some(_) => {}
         }
-        // The Job stays until its pods have settled.
+        // Foreground deletion keeps the Job until its pods have settled their messages.
         match call("Job", "deleted", self.jobs().delete(&name, &DeleteParams::foreground())).await {
             Err(JobError::Refused { source, .. }) if is(&source, 404) => Ok(true),
             Err(error) => Err(error),
@@ -141,7 +141,7 @@ impl Jobs {
         }
     }
 
-    /// The run's own Secret, which goes with the Job. Pods wait until it is there.
+    /// Creates the run's Secret, which is deleted with the Job. Pods wait until it exists.
     async fn create_secret(&self, job: &Job, input: &WorkerInput) -> Result<(), JobError> {
         let mut secret = Secret::default();
         secret.metadata.name = Some(job.name_any());
@@ -155,7 +155,7 @@ impl Jobs {
     }
 }
 
-/// Each possible file of the connections, so that a merge patch removes those that are no longer used.
+/// Every possible file of the connections, with `None` for unused ones, so that a merge patch removes them.
 fn connection_files(input: &WorkerInput) -> BTreeMap<String, Option<ByteString>> {
     let audit = input.stream.as_ref().map(|stream| ("audit", &stream.endpoint));
     let of_endpoint = |(directory, endpoint): (&str, &Arc<Endpoint>)| {
@@ -210,7 +210,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_job_that_failed_says_why() {
+    fn failed_job_reports_its_reason() {
         let job = |reason: &str| -> Job {
             serde_json::from_value(json!({
                 "status": {"conditions": [{"type": "Failed", "status": "True", "reason": reason}]},

@@ -20,7 +20,7 @@ const RESERVED: [(&str, &str); 8] = [
     ("/spec/hostNetwork", "use the chart value replays.hostNetwork"),
 ];
 
-/// The same for the worker's container.
+/// Like `RESERVED`, for the worker's container.
 const RESERVED_IN_CONTAINER: [(&str, &str); 4] = [
     ("/image", "use the chart value replays.image"),
     ("/command", "remove it"),

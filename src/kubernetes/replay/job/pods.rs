@@ -12,18 +12,18 @@ use serde_json::json;
 use super::pod_template::CONTAINER;
 use super::{JobError, Jobs, WorkerState, call, is};
 
-/// A pod usually runs after this time.
+/// The time within which a pod usually starts.
 const START: Duration = Duration::from_secs(5);
 
 /// The longest part of an error that a status repeats, in characters.
 const MAX_LINE: usize = 300;
 
-/// What a container waits for that starts as it should.
+/// The waiting reasons of a container that starts normally.
 const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
 impl Jobs {
-    /// Why no pod of a Job runs, as far as Kubernetes reports it. An operator without the rights to read pods and
-    /// events, as earlier versions had them, can't determine that.
+    /// Why no pod of a Job runs, as far as Kubernetes reports it. Needs the permissions to read pods and events, which
+    /// the roles of earlier versions lack.
     pub(super) async fn start_problem(&self, job: &Job) -> Option<String> {
         let ready = job.status.as_ref().and_then(|status| status.ready).unwrap_or(0);
         let age = job.creation_timestamp().map(|created| Timestamp::now().duration_since(created.0));
@@ -130,7 +130,7 @@ fn pod_problem(pod: &Pod) -> Option<String> {
     status.init_container_statuses.iter().chain(&status.container_statuses).flatten().find_map(|container| {
         let waiting = container.state.as_ref()?.waiting.as_ref()?;
         let reason = waiting.reason.as_deref().filter(|reason| !STARTING.contains(reason))?;
-        // Kubernetes alternates between the two, and each change would be written.
+        // Kubernetes alternates between the two reasons. One message for both avoids a status write at each change.
         if matches!(reason, "ErrImagePull" | "ImagePullBackOff") {
             return Some(format!("its image {} can't be pulled", container.image));
         }
@@ -170,7 +170,7 @@ fn kill_reason(pod: &Pod) -> Option<&'static str> {
     }
 }
 
-/// The message is the end of the worker's log, since the pod asks for it (`terminationMessagePolicy`).
+/// Why a worker's pod ended. Its termination message is the end of the worker's log (`terminationMessagePolicy`).
 pub(super) fn pod_end(pod: &Pod) -> Option<String> {
     if let Some(why) = kill_reason(pod) {
         return Some(format!("the replay worker was killed: {why}"));
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_that_does_not_start_says_why() {
+    fn pod_that_does_not_start_reports_its_reason() {
         let unscheduled = json!({"conditions": [
             {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/1 nodes are available"},
         ]});

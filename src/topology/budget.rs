@@ -1,8 +1,7 @@
-//! How much of its resource's status the names of a pipeline may take.
+//! Limits the bytes that a pipeline's object names take in its status.
 //!
-//! Status lists what a pipeline has on its broker by full names, so that users can
-//! search for them. Together with the longest messages it must stay below 64 KiB,
-//! which is for the names to bear: they are the only part that a user makes long.
+//! The status lists the pipeline's objects by their full names, so that users can search for them. With the longest
+//! messages it must stay below 64 KiB. The limit applies to names, the only part whose length a user controls.
 
 use super::pipeline::Pipeline;
 use super::problem::Problem;
@@ -11,29 +10,29 @@ use super::spec::{BindingSpec, Mode};
 /// The most bytes that names may take in a status, including the JSON around them.
 const MAX_BYTES: usize = 50_300;
 
-/// Around a name in the inventory: quotes and a comma.
+/// JSON overhead of a name in the inventory: quotes and a comma.
 const LISTED: usize = 3;
 
-/// Around a name in the list of queues: its role and the number of its messages.
+/// JSON overhead of a name in the list of queues: its role and its message count.
 const COUNTED: usize = 60;
 
-/// Around a name in the client contract: type and arguments.
+/// JSON overhead of a name in the client contract: type and arguments.
 const PROMISED: usize = 240;
 
-/// Around a binding in the inventory, where no other one has its exchange.
+/// JSON overhead of a binding in the inventory, if no other binding has the same exchange.
 const BOUND: usize = 72;
 
-/// Longest suffix of a generation that still counts as short.
+/// The longest generation suffix that the budget allows for.
 const GENERATION: usize = ".g99".len();
 
-/// What one part of a specification takes.
+/// The bytes that one part of the spec takes in the status.
 struct SizeShare {
     field: &'static str,
     what: String,
     bytes: usize,
 }
 
-/// Refuses what would make the status too long, and names the part that takes most.
+/// Rejects a spec whose status would be too long, and names its largest part.
 pub(super) fn check(pipeline: &Pipeline, problems: &mut Vec<Problem>) {
     let shares =
         [queue(pipeline), retry(pipeline), dead_letter(pipeline), quarantine(pipeline), bindings(pipeline)];
@@ -49,7 +48,7 @@ pub(super) fn check(pipeline: &Pipeline, problems: &mut Vec<Problem>) {
     }
 }
 
-/// The source, its chain and the way back, all of which begin with its name.
+/// The work queue, its dead-letter routing and its return exchanges, whose names all begin with the queue's name.
 fn queue(pipeline: &Pipeline) -> SizeShare {
     let names = pipeline.names();
     let source = &pipeline.spec.source;
@@ -73,7 +72,7 @@ fn retry(pipeline: &Pipeline) -> SizeShare {
             count += 1;
             bytes += counted(&name);
             if application {
-                // Its name is kept, and the contract names its target.
+                // The queue is never renamed, and the client contract names its target.
                 bytes += promised(&name) + in_json(&pipeline.spec.source.queue);
                 bytes -= listed(&name) / 2;
             }
@@ -116,22 +115,22 @@ fn bindings(pipeline: &Pipeline) -> SizeShare {
     SizeShare { field: "source.bindings", what: format!("{} bindings", bindings.len()), bytes: of_one.sum() }
 }
 
-/// A name in the inventory, twice: a change keeps what was before until it is empty.
+/// The bytes of a name in the inventory. It counts twice: after an edit, the old object is kept until it is drained.
 fn listed(name: &str) -> usize {
     2 * (in_json(name) + LISTED) + GENERATION
 }
 
-/// A queue: in the inventory, and with its messages.
+/// The bytes of a queue in the inventory and in the list of queues.
 fn counted(name: &str) -> usize {
     listed(name) + in_json(name) + GENERATION + COUNTED
 }
 
-/// A queue in the client contract.
+/// The bytes of a queue in the client contract.
 fn promised(name: &str) -> usize {
     in_json(name) + PROMISED
 }
 
-/// The bytes of a name as JSON writes it; control characters are in none.
+/// The bytes of a name after JSON escaping. Valid names contain no control characters.
 fn in_json(name: &str) -> usize {
     name.len() + name.bytes().filter(|byte| matches!(byte, b'"' | b'\\')).count()
 }

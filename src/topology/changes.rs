@@ -4,9 +4,8 @@
 //! vhost does. So treating an irrelevant change as relevant does no harm, and the next poll finds one that was
 //! missed.
 //!
-//! Two questions are answered: whether Redrive made a change, based on its current writes ([`OwnWrites`]), since
-//! the user name is not enough; and whether it concerns any pipeline ([`PipelineObjects`]). Both store names as
-//! hashes, so that a thousand pipelines cost little.
+//! [`OwnWrites`] decides whether Redrive made a change, since the user name is not enough. [`PipelineObjects`] decides
+//! whether a change affects a pipeline. Both store names as hashes, so that a thousand pipelines cost little.
 
 mod authors;
 mod own_writes;
@@ -26,20 +25,20 @@ use super::plan::Step;
 /// One change on a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerEvent {
-    /// Where.
+    /// The vhost in which the change was made.
     pub vhost: String,
-    /// What was done.
+    /// The operation and its object.
     pub change: BrokerChange,
     /// The broker user who made the change, if the broker reports it.
     pub by: Option<String>,
 }
 
-/// What was done to an object.
+/// An operation on a broker object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BrokerChange {
     /// A queue or exchange was created.
     Declared(Destination),
-    /// A queue or exchange is gone.
+    /// A queue or exchange was deleted.
     Deleted(Destination),
     /// A binding was created, or declared again. Its arguments are not reported.
     Bound(Binding),

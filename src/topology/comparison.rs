@@ -14,7 +14,7 @@ use super::validate::Pipeline;
 pub struct ComparisonInput<'a> {
     /// The checked pipeline.
     pub pipeline: &'a Pipeline,
-    /// The broker's version and abilities.
+    /// The broker's version and capabilities.
     pub facts: &'a BrokerFacts,
     /// The objects in the vhost.
     pub observed: &'a Observed,
@@ -22,9 +22,9 @@ pub struct ComparisonInput<'a> {
     pub policies: &'a PolicyIndex,
     /// The objects that the status lists.
     pub inventory: &'a Inventory,
-    /// Whether equal objects that exist already may be taken over.
+    /// Whether existing objects that match the spec may be adopted.
     pub adopt: bool,
-    /// Queues proven empty twice, with nothing leading to them.
+    /// Queues that were proven empty twice while no route led to them.
     pub proven_empty: &'a BTreeSet<String>,
     /// Objects that an older pipeline claims, with the name of that pipeline.
     pub contested: &'a BTreeMap<ObjectKey, String>,

@@ -1,51 +1,51 @@
 //! Mistakes of a work queue's consumers, detected from the broker's statistics.
 //!
-//! A consumer should reject failed messages. One that requeues, crashes or settles nothing shows in its
-//! messages: they are redelivered more often than retries explain, or stay unacknowledged.
+//! A consumer should reject failed messages. If it requeues, crashes or settles nothing, its messages are redelivered
+//! more often than retries explain, or stay unacknowledged.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The broker counts every 5 s: statistics that are read sooner may be the same.
+/// The minimum time between observations. The broker updates its statistics every 5 s.
 const STATISTICS_INTERVAL: Duration = Duration::from_secs(6);
 
-/// How long consumers may hold several messages each without settling any, at first.
+/// The initial limit on how long consumers may hold several messages each without settling any.
 const MAX_HOLDING_TIME: Duration = Duration::from_secs(45);
 
-/// Where a handler was slower than that, it gets so many times longer.
+/// The factor by which that limit grows after a handler turned out to be merely slow.
 const MORE_TIME: u32 = 4;
 
 /// How long a crashed consumer may take to reconnect: Kubernetes restarts a container within five minutes.
 const LONGEST_RESTART: Duration = Duration::from_secs(330);
 
-/// Observations in a row that make a mistake certain.
+/// The number of consecutive observations that confirms a mistake.
 const REQUIRED_OBSERVATIONS: u32 = 2;
 
-/// What the broker counts of a work queue.
+/// The broker's counters for a work queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct QueueCounts {
-    /// All deliveries to consumers since it keeps statistics.
+    /// Deliveries to consumers since the statistics began.
     pub delivered: i64,
-    /// Those of messages that had been delivered before, in this queue or before a retry.
+    /// Deliveries of messages that had been delivered before, in this queue or before a retry.
     pub redelivered: i64,
     /// All acknowledgements.
     pub acknowledged: i64,
     /// Deliveries to consumers that don't acknowledge.
     pub without_acknowledgement: i64,
-    /// Messages in the queue, wherever in it.
+    /// Messages in the queue, in any state.
     pub messages: i64,
-    /// Those that consumers hold.
+    /// Unacknowledged messages.
     pub held: i64,
-    /// Those that were requeued and wait for that (4.3.1 and newer, where a policy delays them).
+    /// Requeued messages that wait for redelivery (4.3.1 and newer, if a policy delays them).
     pub delayed: i64,
-    /// Those that a consumer has given back and that wait for another one (quorum queues).
+    /// Messages that a consumer has returned and that wait for another consumer (quorum queues).
     pub given_back: i64,
 }
 
-/// A work queue, as it is and as it should work.
+/// A work queue's counters and retry settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WorkQueue {
-    /// What the broker counts.
+    /// The broker's counters.
     pub counts: QueueCounts,
     /// Messages that wait for a retry.
     pub retrying: i64,
@@ -64,29 +64,29 @@ pub struct Consumer {
     pub id: String,
     /// The broker's user.
     pub user: String,
-    /// Whether it settles its messages, as it must.
+    /// Whether it uses manual acknowledgement, as required.
     pub acknowledges: bool,
-    /// The most messages that it holds; 0 for no limit.
+    /// Its prefetch count; 0 for no limit.
     pub prefetch: i64,
     /// Whether it uses AMQP 1.0. The broker then reports no channel, user or prefetch, and counts no deliveries.
     pub is_amqp10: bool,
 }
 
-/// What consumers do with messages that they can't handle.
+/// A wrong way for consumers to treat messages that fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ConsumerMistake {
-    /// They take messages without acknowledgement.
+    /// Consumers use automatic acknowledgement.
     AutoAcknowledging,
-    /// They requeue them.
+    /// Consumers requeue failed messages.
     Requeueing,
-    /// They end, and hold what they had fetched.
+    /// Consumers exit or disconnect with unacknowledged messages.
     Crashing,
-    /// They neither acknowledge nor reject them.
+    /// Consumers neither acknowledge nor reject messages.
     NotSettling,
 }
 
 impl ConsumerMistake {
-    /// What happens, and the cure.
+    /// Describes the mistake, its effect and the fix.
     #[must_use]
     pub fn describe(self, queue: &str) -> String {
         let (what, cure) = match self {
@@ -114,13 +114,13 @@ impl ConsumerMistake {
 /// Why the statistics can't show whether consumers make a mistake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum BlindSpot {
-    /// The broker keeps none.
+    /// The broker keeps no statistics.
     NoStatistics,
-    /// It does not count deliveries to AMQP 1.0 consumers.
+    /// The broker does not count deliveries to AMQP 1.0 consumers.
     Amqp10,
-    /// Messages were given back of which it has counted no delivery.
+    /// Messages were returned to the queue, but the broker has counted no delivery.
     UncountedDeliveries,
-    /// Consumers come and go, and the redeliveries may be retries.
+    /// Consumers keep reconnecting, and the redeliveries may be retries.
     ShortLivedConsumers,
 }
 
@@ -148,20 +148,20 @@ impl BlindSpot {
     }
 }
 
-/// What is known of a work queue's consumers, if it is more than that no mistake was detected.
+/// A finding about a work queue's consumers. There is none if the statistics are conclusive and show no mistake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ConsumerVerdict {
-    /// They make this mistake.
+    /// The consumers make this mistake.
     Mistake(ConsumerMistake),
-    /// They may make one.
+    /// The statistics are inconclusive.
     Unknown(BlindSpot),
 }
 
-/// The work queues of a vhost, over time.
+/// Observations of a vhost's work queues over time.
 #[derive(Clone, Debug, Default)]
 pub struct ConsumerHistory {
     queues: BTreeMap<String, QueueHistory>,
-    /// What a status has reported before anything was observed.
+    /// Mistakes restored from a status, for queues that were not observed yet.
     recalled: BTreeMap<String, ConsumerMistake>,
 }
 
@@ -169,15 +169,15 @@ pub struct ConsumerHistory {
 struct QueueHistory {
     at: Duration,
     before: WorkQueue,
-    /// As they were last read, and none where they were not.
+    /// The consumers at the last read, if read.
     consumers: Option<BTreeSet<String>>,
-    /// Observations in a row of consumers that requeue.
+    /// Consecutive observations of consumers that requeue.
     requeues: u32,
-    /// Messages were redelivered too often while the consumers were not known.
+    /// Whether messages were redelivered too often while the consumers were unknown.
     has_burst: bool,
-    /// Observations in a row of consumers that end while they hold messages.
+    /// Consecutive observations of consumers that exit with unacknowledged messages.
     restarts: u32,
-    /// The same, where retries could explain the redeliveries as well.
+    /// Like `restarts`, including observations whose redeliveries could be retries.
     possible_restarts: u32,
     /// Whether the consumers that were seen last included one with AMQP 1.0.
     has_amqp10: bool,
@@ -190,12 +190,12 @@ struct QueueHistory {
 }
 
 impl ConsumerHistory {
-    /// Takes over what a status reports, until its consumers are gone.
+    /// Restores a mistake from a status. It is reported until its consumers are gone.
     pub fn restore(&mut self, queue: &str, mistake: ConsumerMistake) {
         self.recalled.insert(queue.to_owned(), mistake);
     }
 
-    /// The queues whose consumers must be known to evaluate them, those first that waited longest.
+    /// The queues whose consumers must be read for a verdict, least recently observed first.
     #[must_use]
     pub fn suspects(&self, queues: &BTreeMap<String, WorkQueue>) -> Vec<String> {
         let is_suspect = |(name, queue): &(&String, &WorkQueue)| match self.queues.get(*name) {
@@ -239,7 +239,7 @@ impl ConsumerHistory {
         self.queues.iter().filter_map(|(name, history)| Some((name.clone(), history.verdict()?))).collect()
     }
 
-    /// Whether another observation soon would show more.
+    /// Whether a suspected mistake awaits confirmation, so that an early observation is useful.
     #[must_use]
     pub fn is_suspicious(&self) -> bool {
         self.queues.values().any(|history| {
@@ -253,7 +253,7 @@ fn is_automatic(consumers: &[Consumer]) -> bool {
     consumers.iter().any(|consumer| !consumer.acknowledges)
 }
 
-/// How often retries can redeliver a message in this time, with the statistics' delay.
+/// The maximum number of retries of one message within this time, allowing for the lag of the statistics.
 fn possible_retries(delays: &[Duration], within: Duration) -> i64 {
     let mut delays = delays.to_vec();
     delays.sort_unstable();
@@ -262,7 +262,7 @@ fn possible_retries(delays: &[Duration], within: Duration) -> i64 {
         *sum += *delay;
         Some(*sum)
     });
-    // One more for what had waited already.
+    // Plus one for a message that was already in a retry queue.
     1 + i64::try_from(sums.take_while(|sum| *sum <= most).count()).unwrap_or(i64::MAX - 1)
 }
 
@@ -361,7 +361,7 @@ impl QueueHistory {
         };
     }
 
-    /// Whether a mistake that does not show at present is that of consumers which are still there.
+    /// Whether an earlier mistake still applies, although the last observation did not show it.
     fn is_still_made(
         &self,
         mistake: ConsumerMistake,
@@ -402,7 +402,7 @@ impl QueueHistory {
         };
     }
 
-    /// Counts observations in a row of consumers that had taken messages, were gone, and gave them back.
+    /// Counts consecutive observations in which consumers disconnected and their messages were requeued.
     fn observe_restarts(&mut self, before: &WorkQueue, has_stayed: bool) {
         let counts = &self.before.counts;
         let redelivers = counts.redelivered > before.counts.redelivered;
@@ -418,12 +418,12 @@ impl QueueHistory {
         }
     }
 
-    /// Whether consumers that are gone may only wait for their restart.
+    /// Whether absent consumers may just be waiting for their restart.
     fn may_restart(&self) -> bool {
         self.at.saturating_sub(self.last_delivery) < LONGEST_RESTART
     }
 
-    /// Notes since when nothing was settled.
+    /// Tracks since when consumers have held messages without settling any.
     fn observe_holding(&mut self, now: Duration, before: &WorkQueue, consumers: Option<usize>) {
         let counts = &self.before.counts;
         let holds_several =
@@ -443,7 +443,7 @@ fn ids(consumers: &[Consumer]) -> BTreeSet<String> {
     consumers.iter().map(|consumer| consumer.id.clone()).collect()
 }
 
-/// Whether consumers have acknowledged, rejected or given back any message since.
+/// Whether consumers have acknowledged, rejected or requeued any message between two observations.
 fn has_settled(before: &QueueCounts, after: &QueueCounts) -> bool {
     after.delivered - before.delivered > after.held - before.held
 }

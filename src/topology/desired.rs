@@ -1,10 +1,9 @@
-//! The objects that a pipeline wants, each with its place in the order of writes.
+//! The desired objects of a pipeline, each with its stage in the order of writes.
 //!
 //! Everything whose absence could lose, loop or strand a message is an argument
 //! of its queue; policies carry only numbers that may change at any time.
 //!
-//! A dead letter of the source passes a chain of exchanges, each one's alternate
-//! exchange being the next:
+//! A dead letter of the work queue passes a chain of exchanges, each one's alternate exchange being the next:
 //!
 //! ```text
 //! Q.dlx, Q.dlx.alt   fanout   the slots: exactly one is bound to the chain's generation in use
@@ -17,14 +16,13 @@
 //! Q.dlx.fallback     fanout   neither slot is bound         -> DLQ
 //! ```
 //!
-//! `Q.return.N` brings back what has waited in tier N, and `Q.return.replay` what a replay moves.
+//! `Q.return.N` returns messages from tier N to the work queue, and `Q.return.replay` returns replayed messages.
 //! `Q.dlx.failed` takes a consumer's copy of a failed message to the DLQ, but only after the last attempt.
 //!
-//! Two slots, because a change of the chain must reach the messages in one atomic
-//! step: the new generation is built in addition to the old one, bound to the slot that is
-//! not in use, and activated by one bind or one unbind. A headers exchange
-//! can't do that itself, since it routes to *every* binding that matches. The end
-//! of the chain is part of the generation, so that another DLQ is such a change too.
+//! There are two slots because a change of the chain must reach the messages in one atomic step: the new generation is
+//! built in addition to the old one, bound to the slot that is not in use, and activated by one bind or one unbind. A
+//! headers exchange can't do that itself, since it routes to *every* binding that matches. The end of the chain is part
+//! of the generation, so that a switch to another DLQ is atomic too.
 
 mod in_use;
 mod queues;
@@ -57,11 +55,11 @@ pub enum QueuePurpose {
         /// The tier's number in names.
         number: u32,
     },
-    /// The end of the line.
+    /// The dead-letter queue.
     DeadLetter,
     /// Quarantine of a category.
     Quarantine(String),
-    /// Long-term holds.
+    /// The parking lot, for long-term storage of dead letters.
     ParkingLot,
 }
 
@@ -87,7 +85,7 @@ impl DesiredQueue {
         self.role == QueuePurpose::Source && !self.queue.arguments.contains_key("x-dead-letter-exchange")
     }
 
-    /// Whether its application may have declared it as well.
+    /// Whether both Redrive and the application may declare it.
     #[must_use]
     pub fn is_shared(&self) -> bool {
         self.declared && self.needs_policy()
@@ -116,7 +114,7 @@ pub struct DesiredBinding {
     pub stage: Stage,
     /// The binding itself.
     pub binding: Binding,
-    /// Whether it is one of the user's, which an inventory records one by one.
+    /// Whether it comes from `source.bindings`. The inventory records those bindings individually.
     pub user: bool,
 }
 
@@ -131,18 +129,18 @@ pub struct DesiredPolicy {
     pub policy: Policy,
 }
 
-/// Everything that a pipeline wants on its broker.
+/// The desired topology of a pipeline.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Desired {
     /// Queues, in the order of their stages.
     pub queues: Vec<DesiredQueue>,
     /// Exchanges.
     pub exchanges: Vec<DesiredExchange>,
-    /// Bindings, but those of the slots.
+    /// Bindings, except those of the slots.
     pub bindings: Vec<DesiredBinding>,
     /// Policies.
     pub policies: Vec<DesiredPolicy>,
-    /// The slots, where the pipeline has a chain.
+    /// The slots, if the pipeline has dead-letter routing.
     pub slots: Option<Slots>,
 }
 
@@ -157,7 +155,7 @@ impl Desired {
 /// The two slots in front of a chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Slots {
-    /// The source's dead-letter exchange.
+    /// The work queue's dead-letter exchange.
     pub head: String,
     /// Its alternate exchange.
     pub alternate: String,
@@ -166,14 +164,14 @@ pub struct Slots {
 }
 
 impl Slots {
-    /// The binding that puts a chain into use at a slot.
+    /// The binding that activates a chain at a slot.
     #[must_use]
     pub fn binding(slot: &str, entry: &str) -> Binding {
         bind(slot, Destination::Exchange(entry.to_owned()), Args::new())
     }
 }
 
-/// DLQ, quarantine and parking lot as they are wanted, under their own names.
+/// The desired DLQ, quarantine queues and parking lot, under their own names rather than those of temporary queues.
 #[must_use]
 pub fn holding_queues(pipeline: &Pipeline, facts: &BrokerFacts) -> Vec<Queue> {
     let generations = Generations::default();
@@ -188,7 +186,7 @@ pub(super) fn temporary_queue(facts: &BrokerFacts, name: String, group_size: Opt
     holding_queue(facts, name, QueueType::Quorum, group_size)
 }
 
-/// Computes what a pipeline wants.
+/// Computes the desired topology of a pipeline.
 #[must_use]
 pub fn build(pipeline: &Pipeline, facts: &BrokerFacts, generations: &Generations) -> Desired {
     let mut builder = Builder { pipeline, facts, generations, desired: Desired::default() };
@@ -250,9 +248,9 @@ impl Builder<'_> {
         self.generations.temporary_queues.in_use(queue)
     }
 
-    /// DLQ, quarantine and parking lot: they are final destinations, so no message may leave them automatically.
-    /// Without `x-delivery-limit: -1` merely reading a quorum DLQ destroys messages on 4.3, which carries the count
-    /// over.
+    /// Adds the DLQ, quarantine queues and parking lot. They are final destinations, so no message may leave them
+    /// automatically. Without `x-delivery-limit: -1`, merely reading a quorum DLQ destroys messages on 4.3, which
+    /// carries the delivery count over.
     fn holding_queues(&mut self) {
         let names = self.pipeline.names();
         let dead_letter = &self.pipeline.spec.dead_letter;
@@ -277,7 +275,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The work queue and the DLQ of an application.
+    /// Adds the work queue and the DLQs that an application declares.
     fn external_queues(&mut self) {
         let Pipeline { spec, dlq, .. } = self.pipeline;
         let dlqs = [dlq.clone()].into_iter().chain(self.pipeline.additional_dlqs());
@@ -319,7 +317,7 @@ impl Builder<'_> {
             }
             if pipeline.spec.mode == Mode::Broker && tier.shards.len() > 1 {
                 let exchange = tier.spreader(generation);
-                // A message that finds all its shards gone ends in the DLQ, as with any lost tier.
+                // If all shards are missing, the message goes to the DLQ, as with any missing retry queue.
                 self.exchange(Stage::Tier, exchange.clone(), "x-random", Some(&names.fallback()), generation);
                 for shard in &tier.shards {
                     self.bind(
@@ -343,7 +341,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The way by which replays bring messages back.
+    /// Adds the exchange through which replays return messages to the work queue.
     fn replays(&mut self) {
         let Some(name) = self.pipeline.names().replays() else { return };
         self.public_exchange(&name, "fanout");
@@ -351,8 +349,7 @@ impl Builder<'_> {
         self.bind(Stage::Return, &name, source, Args::new());
     }
 
-    /// Numbers of the tiers, also of those that were removed but whose messages
-    /// may still be on their way.
+    /// The tier numbers, including those of removed tiers whose messages may still be in flight.
     fn return_numbers(&self) -> Vec<u32> {
         let mut numbers: Vec<u32> = self.generations.retired.iter().copied().collect();
         if self.pipeline.spec.mode == Mode::Broker {
@@ -363,8 +360,8 @@ impl Builder<'_> {
         numbers
     }
 
-    /// Puts numbers into a policy or into the queue's arguments; no policy is
-    /// written where the broker's defaults are wanted.
+    /// Puts numeric settings into a policy or into the queue's arguments. No policy is written if the broker's defaults
+    /// apply.
     fn apply_settings(
         &mut self,
         stage: Stage,

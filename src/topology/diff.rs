@@ -1,8 +1,8 @@
 //! Compares the desired topology with the vhost, and plans the writes that remove the differences.
 //!
-//! The comparison is stateless: it takes whatever exists, half-done work of an
-//! operator that was killed included, and plans what is left. Nothing that a
-//! marker does not show to be ours is ever changed or deleted.
+//! The comparison is stateless: it starts from the existing objects, including the unfinished work of a killed
+//! operator, and plans the remaining steps. An object is changed or deleted only if an ownership marker shows that the
+//! pipeline owns it.
 
 mod bindings;
 mod edits;
@@ -45,16 +45,14 @@ pub struct Diff {
     pub plan: Plan,
     /// The inventory once the change list is applied.
     pub inventory: Inventory,
-    /// Objects to take off the inventory without touching them: they are gone, or
-    /// another owner's by now.
+    /// Objects to remove from the inventory without a write: they no longer exist, or have another owner now.
     pub forgotten: Vec<ObjectKey>,
-    /// Objects that we had, that are still needed, and that another user has deleted.
-    /// A chain that lost an exchange is rebuilt beside the old one, so the
-    /// steps alone do not tell such damage from an edit.
+    /// Recorded objects that are still needed and that another user has deleted. A chain that lost an exchange is
+    /// rebuilt alongside the old one, so the steps alone don't distinguish such damage from an edit.
     pub missing: Vec<ObjectKey>,
-    /// Whether the change list repairs the topology of the specification before, while an edit waits.
+    /// Whether the change list repairs the topology of the last applied spec while an edit waits.
     pub keeps_applied: bool,
-    /// Whether queues are being recreated, so that the specification is not carried out yet.
+    /// Whether queues are being recreated, so that the spec is not applied yet.
     pub recreates: bool,
     /// Queues that still exist although the inventory says that they are being deleted.
     undeleted: Vec<String>,
@@ -81,8 +79,9 @@ impl Diff {
         has_switch
     }
 
-    /// What to record before the first write: all that exists or is about to. What exists already has its final
-    /// state at once: its marker, which proves that it is ours or was there before, may be lost in the next moment.
+    /// The inventory to record before the first write: all objects that exist or will be declared. An existing object
+    /// gets its final state immediately, because the marker that shows whether it was created or adopted may be lost at
+    /// any time.
     #[must_use]
     pub fn intended(&self, before: &Inventory) -> Inventory {
         let declared: BTreeSet<ObjectKey> =
@@ -145,7 +144,7 @@ pub fn diff(context: &ComparisonInput<'_>) -> Diff {
     diff
 }
 
-/// While the edit to an External DLQ is refused, the topology of the specification before is repaired.
+/// While an edit to an External DLQ is refused, repairs the topology of the last applied spec.
 fn compare_external(context: &ComparisonInput<'_>) -> Diff {
     let Some(refusal) = external::refuse_edit(context) else { return external::compare(context) };
     let mut kept = match context.applied {
@@ -162,7 +161,7 @@ fn compare_external(context: &ComparisonInput<'_>) -> Diff {
     kept
 }
 
-/// Every ownership marker needs this exchange, also in a change list that only repairs.
+/// Every ownership marker needs this exchange, even in a change list that only repairs.
 fn declare_owner_exchange(context: &ComparisonInput<'_>, plan: &mut Plan) {
     let step = Step::CreateExchange { exchange: ownership::owner_exchange(), marker: None };
     let is_missing = !context.observed.exchanges.contains_key(OWNER_EXCHANGE);
@@ -235,21 +234,20 @@ struct DiffBuilder<'a> {
     markers: PipelineMarkers,
     plan: Plan,
     inventory: Inventory,
-    /// Objects that are there and may be bound, or will be once the change list has
-    /// declared them.
+    /// Objects that may be bound: they exist, or the change list declares them.
     usable: BTreeSet<Destination>,
     /// The pipeline's queues that differ from the specification.
     unequal: BTreeSet<String>,
     /// Objects that block the specification and were not in use before: no route may lead to them.
     blocking: BTreeSet<Destination>,
-    /// Queues that block it because they have no leader.
+    /// Queues that block the spec because they have no leader.
     leaderless: BTreeSet<String>,
     /// The user's bindings that are missing, with their key.
     inflow: Vec<(ObjectKey, Binding)>,
     forgotten: Vec<ObjectKey>,
     /// Edited fields that can't be changed in place.
     refusals: refusals::RefusedEdits,
-    /// The queues that those edits would recreate.
+    /// The queues that the refused edits would recreate.
     going: BTreeSet<String>,
 }
 
@@ -331,9 +329,9 @@ impl<'a> DiffBuilder<'a> {
         Recreation { context: self.context, going: self.going.clone(), tiers: tiers.collect() }
     }
 
-    /// Whether a specification that was not applied yet must wait as a whole for an object that blocks it: a step
-    /// would route messages to that object, or would replace a route that works. Routes that were applied before are
-    /// still repaired, since the work queue would drop its dead letters without them.
+    /// Whether a new spec must be withheld entirely because of a blocking object: a step would route messages to that
+    /// object, or would replace a working route. Routes that were applied before are still repaired, since the work
+    /// queue would drop its dead letters without them.
     fn waits_for_blocking_object(&self) -> bool {
         let leads_there =
             |planned: &PlannedStep| planned.step.target().is_some_and(|to| self.blocking.contains(&to));
@@ -409,7 +407,7 @@ impl<'a> DiffBuilder<'a> {
         self.plan.steps = repairs;
     }
 
-    /// Repairs the topology of the specification before, and reports why the edit waits.
+    /// Repairs the topology of the last applied spec, and reports why the edit waits.
     fn keep_applied(self, applied: &Pipeline) -> Diff {
         let context = ComparisonInput {
             pipeline: applied,

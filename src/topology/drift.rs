@@ -1,9 +1,7 @@
-//! Drift: changes that others have made on the broker, one finding for each cause.
+//! Drift: changes that other users have made on the broker, with one finding for each cause.
 //!
-//! A missing object is always a finding. Every other difference is one only after the
-//! specification was applied: before that it is the change itself. A consequence of a
-//! cause, such as the lost bindings of a queue that is declared again, is no finding of
-//! its own.
+//! A missing object is always drift. Any other difference is drift only after the spec was applied; before that it is
+//! part of the edit. A consequence, such as the lost bindings of a redeclared queue, is not reported separately.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -23,10 +21,10 @@ use super::spec::SourceOwnership;
 use super::uses;
 use super::validate::Pipeline;
 
-/// If more markers than this are missing, the exchange of the markers was deleted: one finding for all.
+/// If more markers than this are missing, the owner exchange was probably deleted, and one finding covers them all.
 const FEW_MARKERS: usize = 3;
 
-/// How the difference of an object that does not exist starts.
+/// The prefix of the description of a missing object.
 pub(crate) const MISSING: &str = "is missing";
 
 /// One difference that another user or client has made.
@@ -65,7 +63,7 @@ pub fn findings(context: &ComparisonInput<'_>, comparison: &Diff) -> Vec<Differe
         causes.lost_messages(&planned.step).or_else(|| undone(&planned.step, known))
     }));
     if found.is_empty() && causes.switches {
-        // Nothing is gone, but rules were changed so that another chain must replace this one.
+        // No object is missing, but rules were changed so that a new chain must replace this one.
         found.extend(causes.rules());
     }
     found
@@ -106,11 +104,11 @@ fn undone(step: &Step, is_known: impl Fn(&str) -> bool) -> Option<Difference> {
     }
 }
 
-/// A comparison, and what in it follows from something else.
+/// Separates the causes in a comparison from their consequences.
 struct Causes<'a> {
     context: &'a ComparisonInput<'a>,
     comparison: &'a Diff,
-    /// What the change list declares.
+    /// The objects that the change list declares.
     declared: BTreeSet<Destination>,
     /// Objects that another user has deleted and declared again, without their bindings.
     bare: BTreeSet<Destination>,
@@ -129,7 +127,7 @@ impl<'a> Causes<'a> {
             Step::Mark(marker) => Some(marker.destination.clone()),
             _ => None,
         });
-        // An External source has no marker.
+        // An External work queue has no marker.
         let candidates = marked.chain(external_source(context, comparison));
         Self {
             context,
@@ -148,7 +146,7 @@ impl<'a> Causes<'a> {
         self.comparison.plan.steps.iter()
     }
 
-    /// Whether a step repairs a difference of its own, not a consequence of another one.
+    /// Whether a step repairs a cause, rather than a consequence of another difference.
     fn is_cause(&self, planned: &PlannedStep) -> bool {
         match &planned.step {
             step if replaces_released_rule(step, self.context.pipeline, self.context.observed) => false,
@@ -169,7 +167,7 @@ impl<'a> Causes<'a> {
         }
     }
 
-    /// A policy without which rejected messages are lost, while it is missing or hidden.
+    /// The finding for a missing or overridden policy without which rejected messages are lost.
     fn lost_messages(&self, step: &Step) -> Option<Difference> {
         let Step::SetPolicy(policy) = step else { return None };
         let way = policy.definition.get("dead-letter-exchange")?;
@@ -180,7 +178,7 @@ impl<'a> Causes<'a> {
         (!applies).then(|| Difference::new(format!("policy {}", policy.name), what))
     }
 
-    /// Whether our policy applies as it was written, and merely takes over keys of another.
+    /// Whether Redrive's policy still applies as written, so that the step only copies keys from another policy.
     fn only_adapts(&self, policy: &Policy) -> bool {
         let ComparisonInput { policies, .. } = self.context;
         let (Some(found), Some(queue)) = (policies.named(&policy.name), exact_name(&policy.pattern)) else {
@@ -207,7 +205,7 @@ impl<'a> Causes<'a> {
         uses::is_internal(pipeline, &binding.source) && !closes_loop && !leads_out
     }
 
-    /// Markers that are gone, and what that means.
+    /// The findings for missing ownership markers.
     fn markers(&self) -> Vec<Difference> {
         let lost = self.steps().filter_map(|planned| match &planned.step {
             Step::Mark(marker) => Some(&marker.destination),
@@ -218,7 +216,7 @@ impl<'a> Causes<'a> {
             external_source(self.context, self.comparison).filter(|source| self.bare.contains(source));
         let mut found: Vec<Difference> = bare.into_iter().chain(&source).map(declared_again).collect();
         if self.declared.contains(&Destination::Exchange(OWNER_EXCHANGE.to_owned())) {
-            // It is reported as missing, which is enough.
+            // The owner exchange is already reported as missing.
             return found;
         }
         if unmarked.len() > FEW_MARKERS {
@@ -248,7 +246,7 @@ impl<'a> Causes<'a> {
         taken.into_iter().filter_map(|key| replacement(key, &before, observed, is_foreign)).collect()
     }
 
-    /// Rules of the chain before that were changed.
+    /// The findings for changed rules of the recorded chain.
     fn rules(&self) -> Vec<Difference> {
         let observed = self.context.observed;
         let before = generations::recorded(self.context);
@@ -279,13 +277,13 @@ fn replaces_released_rule(step: &Step, pipeline: &Pipeline, observed: &Observed)
         && observed.has_binding(&released)
 }
 
-/// The source, where it belongs to an application and is bound again.
+/// The External work queue, if the change list restores one of its bindings.
 fn external_source(context: &ComparisonInput<'_>, comparison: &Diff) -> Option<Destination> {
     let source = &context.pipeline.spec.source;
     let object = Destination::Queue(source.queue.clone());
     let replays = context.pipeline.names().replays();
     let is_bound = comparison.plan.steps.iter().any(|planned| match &planned.step {
-        // A pipeline of an earlier version has no way back for replays yet.
+        // A pipeline from an earlier version of Redrive has no exchange for replays yet.
         Step::Bind(binding) => binding.destination == object && replays.as_ref() != Some(&binding.source),
         _ => false,
     });
@@ -306,15 +304,14 @@ fn declared(step: &Step) -> Option<Destination> {
     }
 }
 
-/// Whether nothing is bound where something ought to be: who deletes an object takes its
-/// bindings with it.
+/// Whether an object should have bindings and has none. Deleting an object also deletes its bindings.
 fn is_bare(object: &Destination, desired: &Desired, observed: &Observed) -> bool {
     let touches = |binding: &Binding| {
         binding.destination == *object || *object == Destination::Exchange(binding.source.clone())
     };
     let is_slot = |slots: &desired::Slots| {
         let (both, name) = ([&slots.head, &slots.alternate], object.name());
-        // Only one of them leads anywhere.
+        // Normally only one of the two slots is bound.
         let is_lost = both.iter().all(|slot| observed.bindings_from(slot).next().is_none());
         matches!(object, Destination::Exchange(_)) && is_lost && both.iter().any(|slot| *slot == name)
     };

@@ -1,13 +1,11 @@
-//! Which policy a queue really has, computed from the two policy lists.
+//! Computes a queue's effective policy from the lists of policies and operator policies.
 //!
-//! The queue listing names the effective policy only in some of its forms, and
-//! late, so Redrive computes it: of the matching policies the one with the
-//! highest priority applies, whole; an operator policy is merged on top.
+//! The queue listing names the effective policy only in some of its forms, and with a delay. Of the matching policies,
+//! only the one with the highest priority applies. An operator policy is merged on top.
 //!
-//! Patterns are searched byte by byte, as Erlang's `re` does: names and patterns
-//! are mapped to one character per byte first. A pattern that can't be read here
-//! counts as matching, so that a doubt shows instead of hiding. A policy with a key
-//! that a queue's type doesn't know is passed over whole, as the broker does.
+//! Patterns are matched byte by byte, as in Erlang's `re`: names and patterns are first mapped to one character per
+//! byte. A pattern that can't be compiled here counts as matching, so that a possible conflict is reported. Like the
+//! broker, Redrive skips a whole policy if the queue's type does not support one of its keys.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -42,14 +40,13 @@ impl Subject {
     }
 }
 
-/// Compiled policies of a vhost; compile once per snapshot, ask per object.
+/// The compiled policies of a vhost. Build it once per snapshot, and query it for each object.
 #[derive(Clone, Debug)]
 pub struct PolicyIndex {
     user: Vec<Compiled>,
     operator: Vec<Compiled>,
-    /// Patterns of the form `^name\z` or `^name$`, by name: with a thousand
-    /// pipelines nearly every policy is one, and a search through all of them
-    /// for every queue would take seconds.
+    /// Policies with a pattern of the form `^name\z` or `^name$`, by that name. With a thousand pipelines nearly all
+    /// policies have this form, and a linear search for every queue would take seconds.
     exact: HashMap<String, Vec<Arc<Policy>>>,
     by_name: HashMap<String, Arc<Policy>>,
     version: VersionNumbers,
@@ -97,8 +94,8 @@ impl PolicyIndex {
         self.by_name.get(name).map(Arc::as_ref)
     }
 
-    /// The user policies that match, the highest priority first. Of several with the same priority the
-    /// broker applies any: see [`top_priority`].
+    /// The matching user policies, highest priority first. Among equal priorities the broker may apply any: see
+    /// [`top_priority`].
     #[must_use]
     pub fn user(&self, name: &str, subject: Subject) -> Vec<&Policy> {
         self.user_where(name, |policy| subject.takes(policy, self.version))
@@ -132,15 +129,15 @@ impl PolicyIndex {
     }
 }
 
-/// The policies of which the broker may apply any, since they share the highest priority:
-/// `rabbit_policy:match_all/3` sorts by nothing else.
+/// The policies that share the highest priority. The broker may apply any of them, because `rabbit_policy:match_all/3`
+/// sorts by priority only.
 pub fn top_priority<'a>(policies: impl IntoIterator<Item = &'a Policy>) -> Vec<&'a Policy> {
     let mut policies = policies.into_iter().peekable();
     let highest = policies.peek().map(|first| first.priority);
     policies.take_while(|policy| Some(policy.priority) == highest).collect()
 }
 
-/// Explains that the broker may apply either of two such policies, if they differ.
+/// A message about two policies with the same priority, if their definitions differ.
 pub(super) fn ambiguity(tied: &[&Policy]) -> Option<String> {
     let (first, rest) = tied.split_first()?;
     let second = rest.iter().find(|policy| policy.definition != first.definition)?;
@@ -174,8 +171,7 @@ fn best_first(mut policies: Vec<&Policy>) -> Vec<&Policy> {
     policies
 }
 
-/// Bytes beyond ASCII become characters that are neither letters nor digits nor
-/// blanks, as they are to the broker.
+/// Maps non-ASCII bytes to characters that are neither letters, digits nor whitespace, as the broker treats them.
 fn one_char_per_byte(text: &str) -> String {
     let character = |byte: u8| match byte {
         0..=127 => char::from(byte),
@@ -200,7 +196,7 @@ fn without_quotes(pattern: &str) -> String {
 
 /// The one name that a pattern of escaped literals between anchors matches.
 pub(super) fn exact_name(pattern: &str) -> Option<String> {
-    // `$` also matches before a final line break, but no name can hold one.
+    // `$` also matches before a final line break, but no name can contain one.
     let inner = pattern.strip_prefix('^')?;
     let inner = inner.strip_suffix("\\z").or_else(|| inner.strip_suffix('$'))?;
     let mut name = String::with_capacity(inner.len());
@@ -263,14 +259,14 @@ mod tests {
     }
 
     #[test]
-    fn a_dot_matches_one_byte_and_not_one_letter() {
+    fn dot_matches_one_byte_and_not_one_character() {
         let policies = [policy("p", "^zakaz-.$", 1, ApplyTo::All)];
         assert_eq!(winner(&policies, "zakaz-é"), None);
         assert_eq!(winner(&policies, "zakaz-e").as_deref(), Some("p"));
     }
 
     #[test]
-    fn the_highest_priority_wins_among_those_that_apply() {
+    fn applicable_policy_with_the_highest_priority_wins() {
         let policies = [
             policy("low", "", 1, ApplyTo::All),
             policy("high", "^(?!amq\\.).*", 5, ApplyTo::QuorumQueues),
@@ -282,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_beyond_ascii_are_no_word_characters() {
+    fn non_ascii_letters_are_not_word_characters() {
         assert_eq!(winner(&[policy("p", "^zakaz-\\w\\w$", 1, ApplyTo::All)], "zakaz-é"), None);
         assert_eq!(winner(&[policy("p", "^zakaz-..$", 1, ApplyTo::All)], "zakaz-é").as_deref(), Some("p"));
     }
@@ -296,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_with_a_key_that_the_type_does_not_know_is_passed_over() {
+    fn policy_with_a_key_unsupported_by_the_queue_type_is_skipped() {
         let lazy = Policy {
             definition: [("queue-mode".to_owned(), "lazy".into())].into(),
             ..policy("lazy", ".*", 9, ApplyTo::All)
@@ -315,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pattern_that_cannot_be_read_counts_as_matching() {
+    fn invalid_pattern_counts_as_matching() {
         assert_eq!(winner(&[policy("odd", "(", 1, ApplyTo::All)], "orders").as_deref(), Some("odd"));
     }
 }

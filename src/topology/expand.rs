@@ -1,11 +1,10 @@
-//! What delays, back-off, templates and jitter expand to.
+//! Expands delays, back-off, name templates and jitter into tiers.
 
 use super::names;
 use super::pipeline::{Shard, Tier};
 use super::spec::{Delays, JitterSpec, PipelineSpec};
 
-/// The delays that a specification lists or computes, at most `limit` of them;
-/// impossible numbers give delays that the checks refuse.
+/// The first `limit` delays that a spec lists or computes. Invalid numbers give delays that validation rejects.
 pub(super) fn delays(delays: &Delays, limit: usize) -> Vec<i64> {
     match delays {
         Delays::List(list) => list.iter().copied().take(limit).collect(),
@@ -80,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_near_the_end_of_their_range_do_not_overflow() {
+    fn maximum_delay_factor_and_jitter_do_not_overflow() {
         let far = Some(JitterSpec { percent: u32::MAX, shards: 2 });
         assert_eq!(spread(i64::MAX, far).last().map(|shard| shard.ttl), Some(i64::MAX));
         let steep = Delays::Backoff { initial: i64::MAX, factor: 1e300, max: i64::MAX, steps: u32::MAX };

@@ -28,7 +28,7 @@ pub(crate) fn dead_letter_senders<'a>(
     // Matching every queue against the policies is the expensive part.
     let by_policy =
         observed.policies.iter().any(|policy| has_sender(&policy.definition, "dead-letter-exchange"));
-    // A policy for all queues also matches the lock that a replay holds on this very DLQ.
+    // A policy for all queues also matches the lock queue that a replay holds for this DLQ.
     let is_other = |name: &str| name != dlq && !is_replay_lock(name);
     let others = observed.queues.iter().filter(|(name, _)| is_other(name));
     others
@@ -56,7 +56,7 @@ fn exchanges_before<'a>(queue: &str, observed: &'a Observed) -> Vec<&'a str> {
     exchanges
 }
 
-/// Where the queues differ from the specification, or can lose their messages.
+/// Warnings about External queues that differ from the spec or can lose messages.
 pub(super) fn warnings(pipeline: &Pipeline, observed: &Observed) -> Vec<String> {
     let spec = &pipeline.spec;
     let queues = [

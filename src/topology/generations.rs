@@ -23,7 +23,7 @@ use super::validate::{Pipeline, Tier};
 #[doc(hidden)]
 pub use super::desired::Generations;
 
-/// What is wanted in the generations that are recorded.
+/// The desired topology, with the generations that the inventory records.
 #[must_use]
 pub(super) fn recorded(context: &ComparisonInput<'_>) -> Desired {
     let ComparisonInput { pipeline, facts, inventory, .. } = *context;
@@ -32,7 +32,7 @@ pub(super) fn recorded(context: &ComparisonInput<'_>) -> Desired {
     desired
 }
 
-/// What is wanted, in generations that are chosen by what exists.
+/// The desired topology, with generations chosen from the existing objects.
 #[must_use]
 pub fn wanted(
     pipeline: &Pipeline,
@@ -61,7 +61,7 @@ pub fn wanted(
     }
 }
 
-/// The generation whose queues are as wanted, best the one that exists.
+/// The generation whose queues match the spec, preferring the one with the most existing queues.
 fn tier_generation(
     pipeline: &Pipeline,
     facts: &BrokerFacts,
@@ -135,7 +135,7 @@ fn is_marked(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory, ob
     !inventory.contains_key(&key) && marker_ownership(observed, object, &pipeline.identity).is_owned()
 }
 
-/// Our exchanges whose name begins so, by inventory or marker.
+/// The pipeline's exchanges with this prefix, known from the inventory or from markers.
 fn known_exchanges<'a>(
     pipeline: &Pipeline,
     observed: &'a Observed,
@@ -156,8 +156,8 @@ fn known_exchanges<'a>(
     recorded.chain(marked).collect()
 }
 
-/// What is wanted, with the generation that can become the wanted chain in place: best the one in use,
-/// then the one of which most exists.
+/// The desired topology, with a chain generation that can be updated in place. Prefers the generation in use, then the
+/// one with the most existing exchanges.
 fn with_chain(
     pipeline: &Pipeline,
     facts: &BrokerFacts,
@@ -203,10 +203,11 @@ pub(super) fn is_routing_stage(stage: Stage) -> bool {
     matches!(stage, Rest | Ladder | Guard | First | Category | Dead)
 }
 
-/// Whether the observed chain can become the wanted one by adding and removing
-/// rules, with no moment in which a message has two ways or the wrong one. In a
-/// chain in use an exchange that is missing can't be put back: until it has its
-/// rules again, it would pass on what it should take.
+/// Whether rules can be added to and removed from the observed chain until it is the desired one, without any moment in
+/// which a message has two routes or the wrong one.
+///
+/// A missing exchange can't be restored in an active chain: until its rules are back, it would pass matching messages
+/// to its alternate exchange.
 fn chain_fits(wanted: &Desired, observed: &Observed, in_use: bool) -> bool {
     let mut exchanges = wanted.exchanges.iter().filter(|exchange| is_routing_stage(exchange.stage));
     let exchanges_fit = exchanges.all(|exchange| match observed.exchanges.get(&exchange.exchange.name) {
@@ -217,8 +218,8 @@ fn chain_fits(wanted: &Desired, observed: &Observed, in_use: bool) -> bool {
     exchanges_fit && rules.all(|rule| rule_fits(&rule.binding, rule.stage, observed))
 }
 
-/// The same match that leads elsewhere can't be swapped in one step. Where all
-/// rules of an exchange share a target, two different matches could both match.
+/// Whether a rule can be added in place. A rule with the same match and another destination can't be swapped
+/// atomically. In a category's exchange, where all rules share a destination, even different matches may overlap.
 fn rule_fits(rule: &Binding, stage: Stage, observed: &Observed) -> bool {
     let conflicts = |found: &Binding| {
         let may_match_both = found.arguments == rule.arguments || stage == Stage::Category;
@@ -227,8 +228,8 @@ fn rule_fits(rule: &Binding, stage: Stage, observed: &Observed) -> bool {
     observed.has_binding(rule) || !observed.bindings_from(&rule.source).any(conflicts)
 }
 
-/// Removed tiers that still need their return and `Q.dlx.guard` bindings: one of their queues
-/// exists, or the source may hold a message that came from one.
+/// Removed tiers that still need their return and `Q.dlx.guard` bindings: one of their queues exists, or the work queue
+/// may hold a message that came from one.
 fn retired(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory) -> BTreeSet<u32> {
     let names = pipeline.names();
     let in_use = |number: u32| {
@@ -238,7 +239,7 @@ fn retired(pipeline: &Pipeline, observed: &Observed, inventory: &Inventory) -> B
     let source_empty = source.is_none_or(|queue| queue.totals.proven_empty());
     let returns = names.returns(0);
     let prefix = returns.strip_suffix('0').unwrap_or(&returns);
-    // An exchange that was deleted before the pipeline was created again is known only to its queues.
+    // A return exchange that was deleted before the pipeline was created again appears only in its queues' arguments.
     let recorded = inventory.keys().filter(|key| matches!(key, ObjectKey::Queue(_)));
     let targets = recorded.filter_map(|key| dead_letter_exchange(observed.queues.get(key.name())?));
     known_exchanges(pipeline, observed, inventory, prefix)

@@ -14,7 +14,7 @@ const DELIVERY_LIMIT: &str = "x-delivery-limit";
 /// its messages.
 const HARMLESS: [&str; 3] = ["x-queue-mode", "x-queue-version", "x-queue-leader-locator"];
 
-/// A setting that is not as wanted and can't be changed.
+/// An immutable setting that differs from the spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SettingMismatch {
     pub(super) key: String,
@@ -50,8 +50,8 @@ pub fn queue_mismatches(wanted: &Queue, found: &ObservedQueue) -> Vec<SettingMis
     mismatches
 }
 
-/// The same for a queue whose role is known. A classic work queue may have priorities that the spec does not name: in a DLQ or a
-/// retry queue they would let messages overtake those that a replay or a delay counts on.
+/// Like [`queue_mismatches`], but a classic work queue may have priorities that the spec does not name. In a DLQ or a
+/// retry queue, priorities would break the message order that replays and delays rely on.
 pub(super) fn mismatches_in_role(wanted: &DesiredQueue, found: &ObservedQueue) -> Vec<SettingMismatch> {
     let mut mismatches = queue_mismatches(&wanted.queue, found);
     if wanted.role == QueuePurpose::Source
@@ -63,8 +63,8 @@ pub(super) fn mismatches_in_role(wanted: &DesiredQueue, found: &ObservedQueue) -
     mismatches
 }
 
-/// Compares a queue that its application may have declared. Of its arguments only those count that
-/// would beat the policy and lose messages, or cut their retries short.
+/// Compares a queue that its application may have declared. An argument counts only if it would override the policy and
+/// lose messages or cut their retries short.
 pub(super) fn shared_mismatches(
     wanted: &Queue,
     policy: &Args,

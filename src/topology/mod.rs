@@ -1,10 +1,9 @@
 //! The retry topology, as pure data and pure functions.
 //!
-//! From a checked pipeline and what the broker holds, this module computes what
-//! must exist ([`desired`]), what differs ([`diff`]) and the ordered steps that
-//! close the difference ([`plan`]). It does no IO, reads no clock, draws no
-//! random number, and knows neither Kubernetes nor HTTP: the same input always
-//! gives the same change list. A test reads its imports to keep that so.
+//! From a checked pipeline and the broker's objects, this module computes the desired topology ([`desired`]), the
+//! differences ([`diff`]) and the ordered steps that remove them ([`plan`]). It does no IO, reads no clock, draws no
+//! random number, and knows neither Kubernetes nor HTTP: the same input always gives the same change list. A test
+//! checks its imports to enforce that.
 
 mod budget;
 pub mod changes;

@@ -17,12 +17,12 @@ use serde::Serialize;
 pub enum Arg {
     /// A boolean.
     Bool(bool),
-    /// An integer; every number that Redrive writes is one.
+    /// An integer. Redrive writes no other kind of number.
     Int(i64),
     /// A string.
     Str(String),
-    /// Anything else that a broker may report (floats, tables, lists): the JSON
-    /// text, which is only compared, shown, and put back as it was.
+    /// Any other value that a broker reports (floats, tables, lists), as JSON. It is only compared, shown and written
+    /// back unchanged.
     Other(String),
 }
 
@@ -84,9 +84,9 @@ impl From<&str> for Arg {
 
 /// Arguments of a queue, exchange or binding, or the definition of a policy.
 ///
-/// Clones share what they hold until one is changed: a vhost of a thousand pipelines
-/// has tens of thousands of bindings with a few different arguments. A sorted list takes
-/// a third of the memory of a B-tree, whose smallest node has room for eleven.
+/// Clones share their entries until one is changed: a vhost of a thousand pipelines has tens of thousands of bindings
+/// with a few different arguments. A sorted list takes a third of the memory of a B-tree, whose smallest node has room
+/// for eleven entries.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Args(Arc<Entries>);
 
@@ -101,7 +101,7 @@ impl Args {
 }
 
 impl Default for Args {
-    /// All that are empty share one allocation, since most bindings have none.
+    /// All empty `Args` share one allocation, since most bindings have no arguments.
     fn default() -> Self {
         static EMPTY: LazyLock<Arc<Entries>> = LazyLock::new(Arc::default);
         Self(EMPTY.clone())
@@ -166,7 +166,7 @@ pub enum QueueType {
     Quorum,
     /// Not replicated; dead-letters at most once.
     Classic,
-    /// A stream, or a type that a plugin brings: seen, never declared.
+    /// A stream, or a type from a plugin. Redrive observes these, but never declares them.
     Stream,
 }
 
@@ -209,13 +209,13 @@ pub struct Exchange {
     /// Its type, such as `topic`, `headers` or `x-random`.
     #[serde(rename = "type")]
     pub kind: String,
-    /// Whether clients are kept from publishing to it.
+    /// Whether it is internal, so that clients can't publish to it.
     pub internal: bool,
     /// Its arguments.
     pub arguments: Args,
 }
 
-/// What a binding leads to.
+/// The destination of a binding.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Destination {
@@ -294,7 +294,7 @@ impl BindingSpec {
         Self { exchange: exchange.into(), routing_key: routing_key.into(), arguments: Args::new() }
     }
 
-    /// The binding on the broker, if this is the work queue.
+    /// This binding with the given work queue as its destination.
     #[must_use]
     pub fn to_queue(&self, queue: &str) -> Binding {
         let Self { exchange, routing_key, arguments } = self.clone();
@@ -400,7 +400,7 @@ pub(crate) fn write_args(f: &mut fmt::Formatter<'_>, arguments: &Args) -> fmt::R
     f.write_str("}")
 }
 
-/// What identifies an object in a vhost and in an inventory.
+/// The identifier of an object in a vhost and in an inventory.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub enum ObjectKey {
     /// A queue, by name.
@@ -409,7 +409,7 @@ pub enum ObjectKey {
     Exchange(String),
     /// A policy, by name.
     Policy(String),
-    /// One of the user's bindings of the source queue.
+    /// One of the user's bindings of the work queue.
     Binding(BindingSpec),
 }
 
@@ -424,7 +424,7 @@ impl ObjectKey {
         }
     }
 
-    /// The object's own name; of a binding, its exchange's.
+    /// The object's name; for a binding, the name of its exchange.
     #[must_use]
     pub fn name(&self) -> &str {
         match self {

@@ -1,7 +1,7 @@
-//! Names: templates, limits, generations, and patterns that match exactly one.
+//! Object names: templates, length limits, generation suffixes and exact-match patterns.
 //!
-//! A name is used byte for byte as the user wrote it. Case is never folded and
-//! Unicode is never normalised, since the broker does neither.
+//! A name is used byte for byte as the user wrote it. Case is never folded and Unicode is never normalised, since the
+//! broker does neither.
 
 use sha2::{Digest, Sha256};
 
@@ -11,7 +11,7 @@ pub const MAX_NAME_BYTES: usize = 255;
 /// The longest policy pattern that the broker accepts, in bytes.
 pub const MAX_PATTERN_BYTES: usize = 1024;
 
-/// The internal exchange whose bindings mark what belongs to which resource.
+/// The internal exchange whose bindings are the ownership markers.
 pub const OWNER_EXCHANGE: &str = "redrive.owner";
 
 /// The prefix of the queues that serve as locks.
@@ -23,7 +23,7 @@ pub fn generation(name: &str, generation: u32) -> String {
     if generation <= 1 { name.to_owned() } else { format!("{name}.g{generation}") }
 }
 
-/// Reads the generation of `name` back, given the name of generation one.
+/// Parses the generation from `name`. `base` is the name in generation one.
 #[must_use]
 pub fn generation_of(base: &str, name: &str) -> Option<u32> {
     let rest = name.strip_prefix(base)?;
@@ -125,7 +125,7 @@ pub fn problem(what: &str, name: &str) -> Option<String> {
     None
 }
 
-/// Like [`problem`], and refuses the prefixes that are not for users.
+/// Like [`problem`], and also rejects the reserved prefixes.
 #[must_use]
 pub fn declared_problem(what: &str, name: &str) -> Option<String> {
     problem(what, name).or_else(|| {
@@ -152,7 +152,7 @@ pub fn replay_lock(queue: &str) -> String {
     format!("{REPLAY_LOCK}{hex}")
 }
 
-/// Whether a queue is such a lock. It never holds a message.
+/// Whether a queue is a replay lock, which never holds a message.
 #[must_use]
 pub fn is_replay_lock(queue: &str) -> bool {
     queue.starts_with(REPLAY_LOCK)
@@ -180,7 +180,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_generation_is_read_back_as_it_was_written() {
+    fn generation_suffix_round_trips() {
         for number in [1, 2, 10] {
             let name = generation("orders.retry.0", number);
             assert_eq!(generation_of("orders.retry.0", &name), Some(number));
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stand_in_tells_for_what() {
+    fn temporary_queue_name_identifies_the_replaced_queue() {
         for number in [1, 2, 4] {
             assert_eq!(replaced_queue(&temporary_queue("orders.dlq", number)), Some("orders.dlq"));
         }

@@ -1,7 +1,7 @@
-//! What a vhost holds, normalised from the broker's answers.
+//! The objects in a vhost, normalised from the broker's responses.
 //!
-//! A snapshot serves every pipeline that shares its endpoint, vhost and
-//! credentials. A key that the broker left out is unknown, never zero.
+//! A snapshot serves every pipeline that shares its endpoint, vhost and credentials. A key that the broker left out is
+//! unknown, never zero.
 
 use std::cmp::Ordering;
 use std::collections::hash_map::DefaultHasher;
@@ -13,7 +13,7 @@ use super::model::{Arg, Args, Binding, Destination, Exchange, Policy, Queue, Que
 use super::names::OWNER_EXCHANGE;
 use super::plan::Step;
 
-/// Version and abilities of a broker.
+/// Version and capabilities of a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerFacts {
     /// Major, minor, patch.
@@ -67,8 +67,7 @@ impl Totals {
 }
 
 impl ObservedQueue {
-    /// Whether its arguments lead dead letters straight to a queue, as those of a retry
-    /// queue in mode Application do.
+    /// Whether its arguments dead-letter directly to this queue, as those of a retry queue in mode Application do.
     #[must_use]
     pub fn leads_to(&self, queue: &str) -> bool {
         let is =
@@ -76,7 +75,7 @@ impl ObservedQueue {
         is("x-dead-letter-exchange", "") && is("x-dead-letter-routing-key", queue)
     }
 
-    /// A queue that was declared a moment ago.
+    /// The state of a newly declared queue.
     fn fresh(queue: &Queue) -> Self {
         let mut arguments = queue.arguments.clone();
         arguments.remove("x-queue-type");
@@ -108,14 +107,14 @@ pub struct ObservedExchange {
     pub durable: bool,
     /// Whether it is deleted when its last binding is removed.
     pub auto_delete: bool,
-    /// Whether clients are kept from publishing to it.
+    /// Whether it is internal, so that clients can't publish to it.
     pub internal: bool,
     /// Its arguments.
     pub arguments: Args,
 }
 
 impl ObservedExchange {
-    /// An exchange that was declared a moment ago.
+    /// The state of a newly declared exchange.
     fn fresh(exchange: &Exchange) -> Self {
         Self {
             kind: exchange.kind.clone(),
@@ -132,9 +131,9 @@ impl ObservedExchange {
 pub struct Observed {
     /// Queues by name.
     pub queues: BTreeMap<String, ObservedQueue>,
-    /// Those of them that have lost too many of their nodes: they exist, but their message counts are unknown.
+    /// Queues that have lost too many of their nodes: they exist, but their message counts are unknown.
     pub unavailable: BTreeSet<String>,
-    /// Those that were verified and have no leader.
+    /// Queues that were verified and have no leader.
     pub leaderless: BTreeMap<String, Leaderless>,
     /// Exchanges by name.
     pub exchanges: BTreeMap<String, ObservedExchange>,
@@ -142,29 +141,29 @@ pub struct Observed {
     pub policies: Vec<Policy>,
     /// Operator policies; `None` where the credentials may not read them.
     pub operator_policies: Option<Vec<Policy>>,
-    /// The type of a queue that is declared without one, where it was asked for.
+    /// The vhost's default queue type, if it was read.
     pub default_queue_type: Option<QueueType>,
-    /// The vhost's limit `max-queues`, where it was asked for.
+    /// The vhost's limit `max-queues`, if it was read.
     pub max_queues: Option<usize>,
     /// The version of the broker that was read.
     pub(crate) version: Option<(u32, u32, u32)>,
-    /// In the order of their destinations.
+    /// The bindings, sorted by destination.
     bindings: Vec<Binding>,
-    /// Where the bindings to a destination are.
+    /// Each destination's range in `bindings`.
     destinations: KeyIndex,
-    /// Indexes of the bindings, those of one source together.
+    /// Indexes into `bindings`, grouped by source exchange.
     by_source: Vec<usize>,
-    /// Where those of a source are.
+    /// Each source exchange's range in `by_source`.
     sources: KeyIndex,
-    /// Indexes of the ownership markers, those of one owner together.
+    /// Indexes of the ownership markers in `bindings`, grouped by owner.
     by_owner: Vec<usize>,
-    /// Where those of an owner are.
+    /// Each owner's range in `by_owner`.
     owners: KeyIndex,
 }
 
 impl Observed {
-    /// Adds the vhost's bindings; those of the default exchange are left out,
-    /// since every queue has one and it can't be changed.
+    /// Replaces the vhost's bindings. Those of the default exchange are left out, since every queue has one and it
+    /// can't be changed.
     pub fn set_bindings(&mut self, bindings: impl IntoIterator<Item = Binding>) {
         self.bindings = bindings.into_iter().filter(|binding| !binding.source.is_empty()).collect();
         self.bindings.sort_by(by_destination);
@@ -184,8 +183,8 @@ impl Observed {
         self.set_bindings(bindings);
     }
 
-    /// Applies steps that declare, bind, unbind or write policies; other steps change nothing here. No binding is
-    /// both created and removed.
+    /// Applies the steps that declare, bind, unbind or write policies, and ignores all others. The steps must not both
+    /// create and remove the same binding.
     pub fn advance<'a>(&mut self, steps: impl IntoIterator<Item = &'a Step>) {
         let mut bindings = std::mem::take(&mut self.bindings);
         let mut unbound = BTreeSet::new();
@@ -212,7 +211,7 @@ impl Observed {
         self.set_bindings(bindings);
     }
 
-    /// Adds all objects to a hash, but not how many messages queues hold.
+    /// Hashes all objects, without the message counts of queues.
     pub fn hash_objects(&self, hasher: &mut impl Hasher) {
         for (name, queue) in &self.queues {
             let ObservedQueue { kind, durable, auto_delete, exclusive, arguments, totals: _ } = queue;
@@ -224,7 +223,7 @@ impl Observed {
         (unavailable, exchanges, policies, operator_policies, default_queue_type, bindings).hash(hasher);
     }
 
-    /// All bindings but those of the default exchange.
+    /// All bindings except those of the default exchange.
     #[must_use]
     pub fn bindings(&self) -> &[Binding] {
         &self.bindings
@@ -237,7 +236,7 @@ impl Observed {
         self.by_source[places].iter().map(|index| &self.bindings[*index])
     }
 
-    /// The ownership markers of all resources with a cluster, namespace and name.
+    /// The ownership markers with this cluster, namespace and name, for any UID.
     pub fn markers_of_name<'a>(&'a self, name: [&str; 3]) -> impl Iterator<Item = &'a Binding> + use<'a> {
         let owner = Some(name);
         let is_owner = |place: usize| owner_name(&self.bindings[self.by_owner[place]]) == owner;
@@ -295,7 +294,7 @@ fn by_destination(a: &Binding, b: &Binding) -> Ordering {
     a.destination.cmp(&b.destination).then_with(|| a.cmp(b))
 }
 
-/// Indexes in an order in which those with equal keys are together, and where each key is.
+/// Groups indexes by key. Returns the reordered indexes and each key's range in them.
 fn grouped<K: Hash + Ord>(
     indexes: impl Iterator<Item = usize>,
     key: impl Fn(usize) -> K,
@@ -311,8 +310,8 @@ fn grouped<K: Hash + Ord>(
     (keys.into_iter().map(|(.., index)| index).collect(), index)
 }
 
-/// Where each key is in a list that has equal keys together. It is found by its hash, because names in a vhost have
-/// long common prefixes, which make a binary search slow.
+/// Each key's range in a list that is grouped by key. Lookups use a hash, because names in a vhost have long common
+/// prefixes, which make a binary search slow.
 #[derive(Clone, Debug, Default)]
 struct KeyIndex(Vec<(u64, Range<usize>)>);
 

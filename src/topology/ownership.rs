@@ -1,9 +1,8 @@
-//! Who owns what: the inventory in the resource's status, and markers on the broker.
+//! Ownership of broker objects: the inventory in the resource's status, and markers on the broker.
 //!
-//! A marker is a binding from the internal exchange [`OWNER_EXCHANGE`] to a queue
-//! or exchange; its arguments name the owner. It survives a restore of the
-//! Kubernetes cluster and distinguishes two operators. Only where inventory *and*
-//! marker agree is anything ever deleted. A policy's name is its marker.
+//! A marker is a binding from the internal exchange [`OWNER_EXCHANGE`] to a queue or exchange; its arguments name the
+//! owner. It survives a restore of the Kubernetes cluster and distinguishes two operators. An object is deleted only if
+//! inventory *and* marker agree. A policy's name is its marker.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,14 +15,14 @@ use super::spec::Identity;
 #[doc(hidden)]
 pub use super::unmarked::lost_markers;
 
-/// How far Redrive got with an object.
+/// The lifecycle state of a recorded object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecordState {
     /// About to be declared; recorded before the first write.
     Intended,
     /// Declared by Redrive.
     Created,
-    /// Existed before and was taken over; never deleted unless asked for.
+    /// Existed before and was adopted; deleted only on request.
     Adopted,
     /// As `Created`, but about to be deleted: its absence is no drift. [`after_deletions`] resolves it.
     Deleting,
@@ -32,16 +31,16 @@ pub enum RecordState {
 /// An inventory's record of one object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ObjectRecord {
-    /// How far we got.
+    /// The object's lifecycle state.
     pub state: RecordState,
     /// The object's generation.
     pub generation: u32,
 }
 
-/// Everything that a pipeline has, or is about to have, on its broker.
+/// The objects that a pipeline has, or is about to declare, on its broker.
 pub type Inventory = BTreeMap<ObjectKey, ObjectRecord>;
 
-/// The inventory without the objects whose deletion has happened. Those that still exist are `Created` again.
+/// The inventory without the `Deleting` objects that no longer exist. Those that still exist are `Created` again.
 #[must_use]
 pub fn after_deletions<'a>(recorded: &'a Inventory, observed: &Observed) -> Cow<'a, Inventory> {
     let mut inventory = Cow::Borrowed(recorded);
@@ -59,8 +58,8 @@ pub fn after_deletions<'a>(recorded: &'a Inventory, observed: &Observed) -> Cow<
     inventory
 }
 
-/// The exchange that markers hang on. Of type headers, since its bindings never
-/// have to be matched: it is internal and no client publishes to it.
+/// The source exchange of all ownership markers. Its type is `headers`, but its bindings are never matched: it is
+/// internal, so no client publishes to it.
 #[must_use]
 pub fn owner_exchange() -> Exchange {
     Exchange {
@@ -80,8 +79,8 @@ pub fn marker(owner: &Identity, object: Destination) -> Binding {
     marker_with(owner_arguments(owner), object)
 }
 
-/// The binding that marks an object which existed before. The difference must survive the loss of a status, since
-/// Redrive must not delete adopted objects.
+/// The marker of an adopted object. The broker must record the adoption, because the status may be lost and Redrive
+/// must not delete adopted objects.
 #[must_use]
 pub fn adopted_marker(owner: &Identity, object: Destination) -> Binding {
     marker_with(adopted_arguments(owner), object)
@@ -115,7 +114,7 @@ pub struct PipelineMarkers {
 }
 
 impl PipelineMarkers {
-    /// Those of this pipeline.
+    /// Builds the marker arguments for this pipeline.
     #[must_use]
     pub fn new(owner: &Identity) -> Self {
         Self { created: owner_arguments(owner), adopted: adopted_arguments(owner) }
@@ -128,8 +127,8 @@ impl PipelineMarkers {
         marker_with(arguments.clone(), object)
     }
 
-    /// Whether an object has the marker that belongs to its recorded state. A shared exchange may have a
-    /// thousand owners, whose markers need not be read then.
+    /// Whether an object has the marker for its recorded state. This avoids reading all markers of a shared exchange,
+    /// which may have a thousand owners.
     #[must_use]
     pub fn are_on(&self, object: &Destination, state: RecordState, observed: &Observed) -> bool {
         state != RecordState::Intended && observed.has_binding(&self.of(object.clone(), state))
@@ -182,7 +181,7 @@ pub fn with_marked(recorded: &Inventory, observed: &Observed, owner: &Identity) 
     let mut inventory = recorded.clone();
     for marker in owner.all_names().flat_map(|name| observed.markers_of_name(name)) {
         let key = marker.destination.key();
-        // Who has recorded an object keeps it if others have marked it as well.
+        // Skips objects that other pipelines have marked too. An object that is already recorded is kept even then.
         if !inventory.contains_key(&key)
             && !marker_ownership(observed, &marker.destination, owner).has_others()
         {
@@ -202,8 +201,8 @@ pub fn with_marked(recorded: &Inventory, observed: &Observed, owner: &Identity) 
     inventory
 }
 
-/// Whether a policy is one of a pipeline's, or of one that it replaces, by its name; also one that
-/// it does not want any more.
+/// Whether a policy's name shows that it belongs to this pipeline or to one that it replaces. This includes obsolete
+/// policies.
 #[must_use]
 pub fn is_policy_of(owner: &Identity, policy: &Policy) -> bool {
     owner.all_names().any(|name| policy.name.starts_with(&policy_prefix(name)))
@@ -231,9 +230,9 @@ pub enum MarkerOwnership {
         /// Further owners.
         others: Vec<Identity>,
     },
-    /// It belonged to a pipeline that this one replaces, which still has to replace the marker.
+    /// It belonged to a pipeline that this one replaces, and still has the old marker.
     Inherited {
-        /// Whether it was there before that resource.
+        /// Whether the previous owner had adopted it.
         adopted: bool,
         /// The markers to replace.
         stale: Vec<Binding>,
@@ -242,15 +241,15 @@ pub enum MarkerOwnership {
     },
     /// It has another owner.
     Foreign {
-        /// Whether it was there before one of them.
+        /// Whether one of the owners has adopted it.
         adopted: bool,
-        /// Whose.
+        /// The owners.
         owners: Vec<Identity>,
     },
 }
 
 impl MarkerOwnership {
-    /// Whether others have marked it.
+    /// Whether another pipeline has marked it.
     #[must_use]
     pub fn has_others(&self) -> bool {
         match self {
@@ -260,8 +259,7 @@ impl MarkerOwnership {
         }
     }
 
-    /// Whether it was declared by us, or by an earlier resource with our name, and no other pipeline has
-    /// marked it.
+    /// Whether this pipeline or one that it replaces declared it, and no other pipeline has marked it.
     #[must_use]
     pub fn is_owned_alone(&self) -> bool {
         let is_created =
@@ -345,7 +343,7 @@ impl ExistingPipelines {
 pub struct QueueClaim {
     /// When the resource was created, in seconds since 1970.
     pub created: i64,
-    /// Its UID, which decides between equals.
+    /// Its UID, which breaks ties.
     pub uid: String,
     /// `namespace/name`, for messages.
     pub who: String,

@@ -1,14 +1,14 @@
-//! A checked pipeline, and the names of everything around its source queue.
+//! A checked pipeline, and the names derived from its work queue.
 //!
-//! Families of names start with the source queue's name and are reserved for its
-//! pipeline: `Q.dlx…` for the chain and `Q.return.…` for the ways back.
+//! Two families of names are reserved for the pipeline of the work queue `Q`: `Q.dlx…` for the dead-letter routing and
+//! `Q.return.…` for the return exchanges.
 
 use super::model::{Args, Binding};
 use super::names;
 use super::spec::{Identity, Mode, PipelineSpec};
 use std::collections::BTreeSet;
 
-/// The quarantine category that replays use, so that users can't.
+/// The quarantine category that is reserved for replays.
 pub const REPLAY_LIMIT_CATEGORY: &str = "replay-limit";
 
 /// One retry queue of a tier: a tier without jitter has one, with the tier's delay.
@@ -44,20 +44,20 @@ impl Tier {
         }
     }
 
-    /// The exchange that spreads messages over the queues of a generation. It has
-    /// their name, so that no two generations ever share one.
+    /// The exchange that spreads messages over the shards of a generation. Its name includes the generation, so that no
+    /// two generations share it.
     #[must_use]
     pub fn spreader(&self, generation: u32) -> String {
         format!("{}.shards", names::generation(&self.name, generation))
     }
 }
 
-/// A specification that holds, with its names and delays expanded.
+/// A valid spec, with its names and delays expanded.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Pipeline {
     /// The resource's cluster, namespace, name and UID.
     pub identity: Identity,
-    /// What it asks for.
+    /// The spec.
     pub spec: PipelineSpec,
     /// The tiers in order; empty in the modes Native and None.
     pub tiers: Vec<Tier>,
@@ -69,19 +69,19 @@ pub struct Pipeline {
     pub shares_dlq: bool,
     /// Whether rejected messages skip the retry queues, because the circuit breaker is open.
     pub pauses_retries: bool,
-    /// Whether that has changed since the last write, so that a difference in the rules for retries is no drift.
+    /// Whether `pauses_retries` has changed since the last write, so that a difference in the retry rules is no drift.
     pub switches_retries: bool,
 }
 
 impl Pipeline {
-    /// Names of the exchanges and queues around the source.
+    /// Names of the exchanges and queues that are derived from the work queue.
     #[must_use]
     pub fn names(&self) -> PipelineNames<'_> {
         PipelineNames::new(&self.spec.source.queue, &self.dlq)
     }
 
-    /// Whether dead letters of the source pass the chain of exchanges. Mode
-    /// Application without quarantine sends them straight to the DLQ.
+    /// Whether the work queue's dead letters pass the chain of exchanges. Mode Application without quarantine sends
+    /// them directly to the DLQ.
     #[must_use]
     pub fn has_routing(&self) -> bool {
         !self.spec.dead_letter.is_external
@@ -130,7 +130,7 @@ impl Pipeline {
     }
 }
 
-/// Names derived from the source queue and the DLQ.
+/// Names derived from the work queue and the DLQ.
 #[derive(Clone, Copy, Debug)]
 pub struct PipelineNames<'a> {
     queue: &'a str,
@@ -138,7 +138,7 @@ pub struct PipelineNames<'a> {
 }
 
 impl<'a> PipelineNames<'a> {
-    /// The names around a source queue and its DLQ.
+    /// The names for this work queue and DLQ.
     #[must_use]
     pub fn new(queue: &'a str, dlq: &'a str) -> Self {
         Self { queue, dlq }
@@ -146,7 +146,7 @@ impl<'a> PipelineNames<'a> {
 }
 
 impl PipelineNames<'_> {
-    /// The source's dead-letter exchange, first of the two slots.
+    /// The work queue's dead-letter exchange, first of the two slots.
     #[must_use]
     pub fn head(&self) -> String {
         format!("{}.dlx", self.queue)
@@ -158,20 +158,20 @@ impl PipelineNames<'_> {
         format!("{}.dlx.alt", self.queue)
     }
 
-    /// Leads to the DLQ while neither slot holds a chain. It is in no chain, so
-    /// that a chain may end in another DLQ than the one before.
+    /// The exchange that routes to the DLQ while neither slot is bound. It belongs to no chain, so that a new chain may
+    /// end in a different DLQ.
     #[must_use]
     pub fn fallback(&self) -> String {
         format!("{}.dlx.fallback", self.queue)
     }
 
-    /// Where everything ends that nothing else in the chain took.
+    /// The last exchange of the chain, which routes all unmatched messages to the DLQ.
     #[must_use]
     pub fn rest(&self) -> String {
         format!("{}.dlx.rest", self.queue)
     }
 
-    /// Sends what asked for it straight to the DLQ.
+    /// The first exchange of the chain, which routes messages that request the DLQ directly to it.
     #[must_use]
     pub fn dead(&self) -> String {
         format!("{}.dlx.dead", self.queue)
@@ -189,7 +189,7 @@ impl PipelineNames<'_> {
         format!("{}.dlx.ladder", self.queue)
     }
 
-    /// Keeps what `Q.dlx.ladder` did not take from starting over.
+    /// Keeps retried messages that `Q.dlx.ladder` did not match from starting over at the first tier.
     #[must_use]
     pub fn guard(&self) -> String {
         format!("{}.dlx.guard", self.queue)
@@ -207,7 +207,7 @@ impl PipelineNames<'_> {
         format!("{}.dlx.failed", self.queue)
     }
 
-    /// Reads the generation of one of a chain's exchanges back.
+    /// Parses the generation from the name of a chain's exchange.
     #[must_use]
     pub fn chain_generation(&self, exchange: &str) -> Option<u32> {
         let rest = exchange.strip_prefix(self.queue)?.strip_prefix(".dlx.")?;
@@ -217,13 +217,13 @@ impl PipelineNames<'_> {
         in_chain.then(|| names::generation_of(base, rest))?
     }
 
-    /// Brings messages of a tier back to the source.
+    /// The exchange that returns a tier's messages to the work queue.
     #[must_use]
     pub fn returns(&self, number: u32) -> String {
         format!("{}.return.{number}", self.queue)
     }
 
-    /// Reads the number of a return exchange back.
+    /// Parses the tier number from the name of a return exchange.
     #[must_use]
     pub fn return_number(&self, exchange: &str) -> Option<u32> {
         let digits = exchange.strip_prefix(self.queue)?.strip_prefix(".return.")?;
@@ -231,32 +231,32 @@ impl PipelineNames<'_> {
         (number.to_string() == digits).then_some(number)
     }
 
-    /// Brings replayed messages to the source. Unlike the default exchange it takes any routing key, so that
-    /// they keep their own. A queue whose name leaves no room for this one has none.
+    /// The exchange that returns replayed messages to the work queue. Unlike the default exchange it accepts any
+    /// routing key, so that messages keep their own. `None` if its name would be too long.
     #[must_use]
     pub fn replays(&self) -> Option<String> {
         Some(format!("{}.return.replay", self.queue)).filter(|name| name.len() <= names::MAX_NAME_BYTES)
     }
 
-    /// Whether an exchange brings messages back to the source: those of a tier, or replayed ones.
+    /// Whether this is the return exchange of a tier or of replays.
     #[must_use]
     pub fn is_return(&self, exchange: &str) -> bool {
         self.return_number(exchange).is_some() || self.replays().as_deref() == Some(exchange)
     }
 
-    /// Diverts incoming messages from the source while that is recreated.
+    /// The exchange that diverts incoming messages while the work queue is recreated.
     #[must_use]
     pub fn divert(&self) -> String {
         names::temporary_queue(self.queue, 1)
     }
 
-    /// Where that leads to then.
+    /// The alternate exchange of [`Self::divert`], which routes to the temporary queue.
     #[must_use]
     pub fn aside(&self) -> String {
         format!("{}.aside", self.divert())
     }
 
-    /// Whether an exchange's name is kept for the chain, the way back, or the way past the source.
+    /// Whether an exchange name is reserved for the dead-letter routing, the return exchanges or the diversion.
     #[must_use]
     pub fn is_reserved(&self, exchange: &str) -> bool {
         let Some(rest) = exchange.strip_prefix(self.queue) else { return false };
@@ -273,7 +273,7 @@ impl PipelineNames<'_> {
         format!("{}.quarantine.{category}", self.dlq)
     }
 
-    /// The queue for long-term holds.
+    /// The parking lot, for long-term storage of dead letters.
     #[must_use]
     pub fn parking_lot(&self) -> String {
         format!("{}.parking", self.dlq)

@@ -1,9 +1,8 @@
 //! Ordered steps, as data that can be shown, stored as a golden file, or applied.
 //!
-//! A change list leaves nothing to decide: its executor runs the steps of one
-//! [`Stage`] after those of the one before, and within a stage declarations before
-//! bindings; steps of the same stage and rank may run in any order. After every
-//! single step each message has exactly one way.
+//! The executor of a change list makes no decisions. It runs one [`Stage`] after another, and within a stage
+//! declarations before bindings. Steps of the same stage and rank may run in any order. After every step each message
+//! has exactly one route.
 
 use std::fmt;
 
@@ -11,13 +10,13 @@ use serde::Serialize;
 
 use super::model::{Arg, Args, Binding, Destination, Exchange, ObjectKey, Policy, Queue, write_args};
 
-/// The order of writes. Whatever messages could reach next exists before them;
-/// what they could still need is deleted last.
+/// The order of writes. An object is declared before messages can reach it, and deleted only after they no longer need
+/// it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub enum Stage {
-    /// The exchange that markers hang on, and markers that are missing.
+    /// The owner exchange, and missing ownership markers.
     Owner,
-    /// Policies of the queues that we declare, before those queues.
+    /// Policies of new queues, before those queues are declared.
     Policy,
     /// DLQ, quarantine queues, parking lot.
     DeadLetter,
@@ -27,45 +26,44 @@ pub enum Stage {
     Rest,
     /// Retry queues, shards and return exchanges.
     Tier,
-    /// Bindings for messages that request the DLQ. If a chain in use has lost bindings, those evaluated first are
-    /// restored first, or a later one would take their messages.
+    /// Bindings for messages that request the DLQ. Lost bindings of an active chain are restored in the order of
+    /// evaluation, or a later rule would match their messages.
     Dead,
     /// Quarantine rules.
     Category,
     /// Rules from tier to tier.
     Ladder,
-    /// Rules that keep lost tiers from starting over.
+    /// Rules that keep messages from starting over if their next tier is missing.
     Guard,
-    /// Shards of a tier, once no rule that is missing could lead here by mistake.
+    /// Bindings to a tier's shards, after all rules whose absence could misroute messages there.
     Spread,
     /// The rule for first failures.
     First,
-    /// The two slots, without their binding; rules that the chain lost.
+    /// The two slots, without their binding, and the removal of a chain's extra rules.
     Slot,
     /// A chain is activated.
     Activate,
     /// The previous chain is deactivated.
     Deactivate,
-    /// The source queue, or the policy that makes an External one dead-letter.
+    /// The work queue, or the policy that sets its dead-letter route.
     Source,
-    /// What brings retried messages back to a source that is new.
+    /// Bindings that return messages to a new work queue.
     Return,
     /// The user's exchange.
     UserExchange,
-    /// The user's bindings, last of all that is created.
+    /// The user's bindings, which are created last.
     UserBinding,
     /// Bindings that are not wanted any more.
     Unbind,
     /// Bindings that feed a work queue are removed before it is recreated.
     Divert,
-    /// The source queue is deleted before what it dead-letters to, and so is the
-    /// policy that makes an External one dead-letter.
+    /// Deletion of the work queue, or of the policy of an External one, before its dead-letter targets are deleted.
     RemoveSource,
-    /// Queues that hold nothing any more.
+    /// Deletion of drained queues.
     RemoveQueue,
-    /// Exchanges that nothing leads to any more.
+    /// Deletion of exchanges that nothing routes to any more.
     RemoveExchange,
-    /// Policies, after the queues that they protected.
+    /// Deletion of policies, after the queues that they protected.
     RemovePolicy,
 }
 
@@ -114,17 +112,17 @@ pub enum Step {
     },
     /// Adds an ownership marker to an existing object.
     Mark(Binding),
-    /// Takes a marker away.
+    /// Removes an ownership marker.
     Unmark(Binding),
-    /// Binds.
+    /// Creates a binding.
     Bind(Binding),
-    /// Unbinds.
+    /// Deletes a binding.
     Unbind(Binding),
     /// Creates or replaces a policy.
     SetPolicy(Policy),
     /// Removes a policy.
     ClearPolicy(String),
-    /// Deletes a queue with all that it holds.
+    /// Deletes a queue with all its messages.
     DeleteQueue(String),
     /// Deletes an exchange.
     DeleteExchange(String),
@@ -143,7 +141,7 @@ impl Step {
         self.object().filter(|_| matches!(self, Self::DeleteQueue(_) | Self::DeleteExchange(_)))
     }
 
-    /// The queue or exchange that this step leads messages to, or takes into use by marking it.
+    /// The queue or exchange to which this step routes messages, or which it marks as owned.
     #[must_use]
     pub fn target(&self) -> Option<Destination> {
         let text = |settings: &Args, key: &str| match settings.get(key) {
@@ -214,9 +212,9 @@ impl fmt::Display for Step {
 /// A step and when to run it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PlannedStep {
-    /// When.
+    /// The stage in which the step runs.
     pub stage: Stage,
-    /// What.
+    /// The write.
     pub step: Step,
 }
 
@@ -233,9 +231,9 @@ pub enum BlockedBy {
     ArgumentMismatch,
     /// Another policy would lose messages, or overrides that of Redrive.
     PolicyShadowed,
-    /// An External source has a policy of its own.
+    /// The work queue's own policy or arguments conflict with Redrive's policy.
     PolicyConflict,
-    /// Something must exist and does not.
+    /// A required queue or exchange does not exist.
     Missing,
     /// A quorum queue has no leader and will not elect one, and Redrive may not recreate it.
     Leaderless,
@@ -248,13 +246,13 @@ pub enum BlockedBy {
 }
 
 impl BlockedBy {
-    /// Whether an edit waits as a whole.
+    /// Whether the whole edit is withheld.
     #[must_use]
     pub fn refuses_edit(self) -> bool {
         matches!(self, Self::NotSupportedYet | Self::AwaitsConsent)
     }
 
-    /// Whether all is declared as wanted in spite of it.
+    /// Whether it affects only the flow of messages, while the topology matches the spec.
     #[must_use]
     pub fn concerns_messages_alone(self) -> bool {
         matches!(self, Self::Consumer | Self::Stuck)
@@ -284,8 +282,7 @@ impl fmt::Display for Blocked {
     }
 }
 
-/// Messages that go from one queue to another, one by one: published, confirmed, and only then
-/// acknowledged.
+/// A transfer of messages between two queues. Each message is published and confirmed before it is acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Move {
     /// The queue that is deleted once it is empty.
@@ -294,16 +291,16 @@ pub struct Move {
     pub to: String,
 }
 
-/// An edit that is carried out once a user has allowed it.
+/// An edit that is applied once a user has approved it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PendingEdit {
-    /// What the consent must name: 16 hexadecimal digits over the changed fields and the recreated queues.
+    /// The hash that the approval must name: 16 hexadecimal digits over the changed fields and the recreated queues.
     pub hash: String,
-    /// What would be done, and what that means for others.
+    /// The effect of the edit, including that on clients.
     pub why: String,
 }
 
-/// Everything to do, and everything that can't be done.
+/// A change list: the steps to run, and the obstacles.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Plan {
     /// The steps, in order.
@@ -312,7 +309,7 @@ pub struct Plan {
     pub blocked: Vec<Blocked>,
     /// Queues that are deleted once they are proven empty.
     pub draining: Vec<String>,
-    /// Moves that empty some of these.
+    /// Moves that empty some of the draining queues.
     pub moves: Vec<Move>,
     /// The edit that waits for a user's consent.
     pub pending: Option<PendingEdit>,
@@ -339,8 +336,8 @@ impl Plan {
         self.steps.push(PlannedStep { stage, step });
     }
 
-    /// Parts the steps up to and with a stage from those after it, in a sorted change list; obstacles stay with the
-    /// first part. Neither keeps memory for more steps: many change lists wait at the same time.
+    /// Splits a sorted change list after `stage`. Obstacles stay with the first part. Neither part keeps spare
+    /// capacity, because many change lists wait at the same time.
     #[must_use]
     pub fn split_after(mut self, stage: Stage) -> (Self, Self) {
         let late = self.steps.split_off(self.steps.partition_point(|planned| planned.stage <= stage));

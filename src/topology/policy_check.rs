@@ -11,7 +11,7 @@ use super::observed::Observed;
 use super::ownership::is_policy_of;
 use super::spec::Identity;
 
-/// A key of a foreign policy that must not apply to one of our queues.
+/// A key of a foreign policy that must not apply to one of the pipeline's queues.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct UnsafePolicyKey {
     /// The policy's name.
@@ -22,7 +22,7 @@ pub struct UnsafePolicyKey {
     pub key: String,
     /// Its value, as text.
     pub value: String,
-    /// What it would do.
+    /// Its harmful effect.
     pub effect: &'static str,
 }
 
@@ -61,8 +61,7 @@ impl std::fmt::Display for UnsafePolicyKey {
     }
 }
 
-/// What is dangerous among the policies of others that would apply to a queue,
-/// given the one that we want for it.
+/// The unsafe keys of foreign policies that would apply to a queue. `ours` is Redrive's desired policy for it.
 #[must_use]
 pub fn dangers(
     owner: &Identity,
@@ -80,8 +79,8 @@ pub fn dangers(
     user.chain(operator).flat_map(|(policy, operator)| wanted.dangers_of(policy, operator)).collect()
 }
 
-/// An exchange without an alternate of its own must not get one by policy: the
-/// messages that it can't route must stay where they are.
+/// Finds a policy that sets an alternate exchange. An exchange that has none must not get one: dead letters that it
+/// can't route must stay in their queue.
 #[must_use]
 pub fn alternate_by_policy(exchange: &str, index: &PolicyIndex) -> Option<UnsafePolicyKey> {
     let policies = top_priority(index.user(exchange, Subject::Exchange));
@@ -106,7 +105,7 @@ pub fn harmless_keys(queue: &DesiredQueue, ours: &Policy, hidden: &Policy) -> Ve
     keys.map(|(key, value)| (key.clone(), value.clone())).collect()
 }
 
-/// Keys of a source's own policy that can't be merged into Redrive's policy.
+/// Keys of a work queue's own policy that can't be merged into Redrive's policy.
 #[must_use]
 pub fn unmergeable(source: &DesiredQueue, policy: &Policy) -> Vec<UnsafePolicyKey> {
     let its_own = ["message-ttl", "max-length", "max-length-bytes"];
@@ -154,7 +153,7 @@ impl<'a> WantedPolicy<'a> {
             "dead-letter-exchange" if external || self.ends_the_line() => {
                 Some("sends dead letters elsewhere")
             }
-            // Where we declare the queue, its argument wins.
+            // A Managed work queue has this key as an argument, which overrides the policy.
             "dead-letter-strategy" if external => (*value != Arg::from("at-least-once"))
                 .then_some("loses dead letters that can't be delivered immediately"),
             "overflow" if self.queue.queue.kind == QueueType::Quorum => {
@@ -164,7 +163,7 @@ impl<'a> WantedPolicy<'a> {
                 matches!(value, Arg::Int(limit) if *limit >= 0)
                     .then_some("drops messages that were read and returned too often")
             }
-            // The application's limit applies to an External source for which Redrive sets none.
+            // The application's limit applies to an External work queue for which Redrive sets none.
             "delivery-limit" => self
                 .cuts_attempts(value)
                 .then_some("treats failing messages as poison before all their retries are used"),
@@ -172,8 +171,8 @@ impl<'a> WantedPolicy<'a> {
         }
     }
 
-    /// Whether a delivery limit of the source is below Redrive's, or below the broker's default where that is
-    /// wanted. An External source for which Redrive sets no limit keeps its own.
+    /// Whether a delivery limit of the work queue is below Redrive's, or below the broker's default if Redrive relies
+    /// on that. An External work queue for which Redrive sets no limit keeps its own.
     fn cuts_attempts(&self, value: &Arg) -> bool {
         let ours = by_argument(&self.queue.queue.arguments, "delivery-limit")
             .or_else(|| self.ours.and_then(|policy| number(policy.definition.get("delivery-limit"))));

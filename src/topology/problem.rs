@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Something in a specification that can't be used, and what to write instead.
+/// An invalid field of a spec, and what to write instead.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Problem {
     /// Path of the field below `spec`.

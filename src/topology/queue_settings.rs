@@ -7,14 +7,14 @@ use super::observed::{BrokerFacts, ObservedQueue};
 
 const DELIVERY_LIMIT: &str = "delivery-limit";
 
-/// The places that may set a key. The broker applies any one of several policies with the same priority, so each
-/// method assumes the worst of them.
+/// The arguments and policies that may set a queue's keys. The broker applies any one of several policies with the same
+/// priority, so each method assumes the worst case.
 pub(crate) struct QueueSettings<'a> {
     name: &'a str,
     queue: &'a ObservedQueue,
     user: Vec<&'a Policy>,
     operator: Vec<&'a Policy>,
-    /// An old broker may apply these instead.
+    /// Policies with unsupported keys, which an old broker may apply anyway.
     unsupported: Vec<&'a Policy>,
     /// `None` stands for any version from 4.0 on.
     broker: Option<&'a BrokerFacts>,
@@ -58,7 +58,7 @@ impl<'a> QueueSettings<'a> {
             .min()
     }
 
-    /// The policies from which a key can get its value, with `None` if it can be left to the argument.
+    /// The policies that may determine a key's value. A `None` entry means that the argument may determine it.
     fn deciding_policies(&self, key: &str) -> Vec<Option<&'a Policy>> {
         let with_key = |policy: &&'a Policy| policy.definition.contains_key(key).then_some(*policy);
         let choices = |tied: &[&'a Policy]| -> Vec<_> {
@@ -136,7 +136,7 @@ impl<'a> QueueSettings<'a> {
         }
     }
 
-    /// The lowest limit that is set anywhere: a policy's limit beats an argument's -1, and the other way round.
+    /// The lowest delivery limit of arguments and policies. A limit in either overrides -1 in the other.
     pub(crate) fn delivery_limit(&self) -> Option<i64> {
         self.values(DELIVERY_LIMIT).filter_map(|value| self.to_limit(value)).min()
     }

@@ -13,21 +13,21 @@ use super::plan::{Blocked, BlockedBy};
 /// Findings about the queues of a vhost, from several reads.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct QueueFindings {
-    /// The users that consume from a queue, by the queue's name. The name of a user that the
-    /// broker does not report is empty; where the caller may not see any, there is no name.
+    /// The consuming users of each queue. A user that the broker does not report is an empty string. The set is empty
+    /// if the caller may not see any.
     pub consumers: BTreeMap<String, BTreeSet<String>>,
     /// Queues whose dead letters do not move.
     pub stuck: BTreeSet<String>,
     /// Queues that have lacked a majority for a while.
     pub unavailable: BTreeSet<String>,
-    /// What the consumers of work queues do wrong, or why that is unknown, by the queue's name.
+    /// The consumer mistake or blind spot of each work queue.
     pub verdicts: BTreeMap<String, ConsumerVerdict>,
 }
 
 /// A problem of a queue, and the users who cause it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QueueTrouble {
-    /// What to report.
+    /// The obstacle to report.
     pub blocked: Blocked,
     /// The broker's users who cause it, if the broker reports them.
     pub by: Option<String>,
@@ -96,7 +96,7 @@ fn unavailable(queue: &str) -> QueueTrouble {
 #[derive(Clone, Debug, Default)]
 pub struct UnavailableQueues {
     since: BTreeMap<String, Duration>,
-    /// Those that the operator had reported before it restarted.
+    /// Queues that the operator had reported before it restarted.
     restored: BTreeSet<String>,
 }
 
@@ -112,7 +112,7 @@ impl UnavailableQueues {
         self.restored.retain(|name| self.since.contains_key(name));
     }
 
-    /// Restores what the operator had reported before it restarted.
+    /// Restores the findings that the operator had reported before it restarted.
     pub fn restore(&mut self, was_reported: impl Fn(&str) -> bool) {
         let reported = self.since.keys().filter(|name| was_reported(name));
         self.restored.extend(reported.cloned());
@@ -137,7 +137,7 @@ pub struct ConsumerChecks {
 }
 
 impl ConsumerChecks {
-    /// Adds a read, the users by queue, and returns those that count.
+    /// Records a read of the consuming users by queue, and returns the entries to report.
     pub fn update(
         &mut self,
         mut found: BTreeMap<String, BTreeSet<String>>,
@@ -162,7 +162,7 @@ impl ConsumerChecks {
 #[derive(Clone, Debug, Default)]
 pub struct HeldDeadLetters(BTreeMap<String, HeldCount>);
 
-/// Fewer reads can find the same number by chance, however far apart they are.
+/// The minimum number of reads for a finding. Fewer can find the same count by chance, however far apart they are.
 const MIN_READS: u32 = 5;
 
 #[derive(Clone, Copy, Debug)]
@@ -172,7 +172,7 @@ struct HeldCount {
     since: Duration,
     /// The reads since then.
     reads: u32,
-    /// Whether they were stuck before anything was counted here.
+    /// Whether the operator had reported them as stuck before it restarted.
     recalled: bool,
 }
 
@@ -193,15 +193,15 @@ impl HeldDeadLetters {
             .collect();
     }
 
-    /// Marks a queue's dead letters as stuck at once, if it has any: the operator had reported them
-    /// before it restarted.
+    /// Marks a queue's dead letters as stuck immediately, if it has any: the operator had reported them before it
+    /// restarted.
     pub fn restore_stuck(&mut self, queue: &str) {
         if let Some(held) = self.0.get_mut(queue) {
             held.recalled = true;
         }
     }
 
-    /// Queues of which none has left for so long.
+    /// Queues whose count of held dead letters has not fallen for `after`.
     #[must_use]
     pub fn stuck(&self, now: Duration, after: Duration) -> BTreeSet<String> {
         let is_old = |held: &HeldCount| {
@@ -211,13 +211,13 @@ impl HeldDeadLetters {
         old.map(|(name, _)| name.clone()).collect()
     }
 
-    /// How many a queue has.
+    /// The number of dead letters that a queue holds.
     #[must_use]
     pub fn count(&self, queue: &str) -> i64 {
         self.0.get(queue).map_or(0, |held| held.count)
     }
 
-    /// Whether no queue has any.
+    /// Whether no queue holds dead letters.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn two_reads_an_hour_apart_prove_nothing() {
+    fn dead_letters_are_not_stuck_after_only_two_reads() {
         let mut waiting = HeldDeadLetters::default();
         for second in [0, 3_600] {
             waiting.update(at(second), [("orders".to_owned(), 1)]);
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn dead_letters_that_fall_now_and_then_move() {
+    fn dead_letters_are_not_stuck_if_their_count_fell_recently() {
         assert!(stuck_after(&[32, 32, 32, 32, 32]).is_empty(), "four minutes are no five");
         assert!(stuck_after(&[3, 5, 4, 4, 4, 6, 6]).is_empty(), "it fell four minutes ago");
         assert!(stuck_after(&[9, 9, 9, 9, 9, 9, 0]).is_empty());
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_stuck_before_a_restart_is_stuck_until_some_leave() {
+    fn stuck_finding_survives_a_restart_until_the_count_falls() {
         let mut waiting = HeldDeadLetters::default();
         waiting.update(at(0), [("orders".to_owned(), 3)]);
         waiting.restore_stuck("orders");
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_consumer_whose_user_is_not_known_yet_counts_at_the_second_look() {
+    fn consumer_with_an_unknown_user_is_reported_at_the_second_read() {
         let found = |queues: &[(&str, &[&str])]| -> BTreeMap<String, BTreeSet<String>> {
             let users = |users: &[&str]| users.iter().map(|user| (*user).to_owned()).collect();
             queues.iter().map(|(queue, of)| ((*queue).to_owned(), users(of))).collect()
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_queue_that_is_not_counted_is_forgotten() {
+    fn queue_missing_from_a_read_is_forgotten() {
         let mut waiting = HeldDeadLetters::default();
         waiting.update(at(0), [("orders".to_owned(), 3)]);
         assert!(!waiting.is_empty());

@@ -1,10 +1,10 @@
 //! Recreates the work queue, and queues that clients publish to, under the same names.
 //!
 //! Their arguments can't be changed, and clients know the names. Messages published to the user's exchanges are
-//! diverted to a temporary queue, in one step and with one route for each message at every moment; then all
-//! messages in the source and its retry queues are moved there. With nothing left to consume, nothing fails and no
-//! client publishes to a retry queue, so that a proof that all are empty remains valid. The queues that differ are
-//! deleted, and the usual comparison declares them:
+//! diverted to a temporary queue in one step, so each message always has one route. Then all messages in the work queue
+//! and its retry queues are moved there. With nothing left to consume, no message fails and no client publishes to a
+//! retry queue, so the proof that all are empty remains valid. The queues that differ from the spec are deleted, and
+//! the usual comparison declares them:
 //!
 //! ```text
 //! E -> Q                            as before
@@ -15,8 +15,8 @@
 //! queue Q.moving ==> Q
 //! ```
 //!
-//! The current step is derived from the existing objects. It needs consent: what is published to
-//! `Q` by its name alone finds no queue for a moment, and its consumers are cancelled.
+//! The current step is derived from the existing objects. A recreation needs approval: messages published to `Q`
+//! through the default exchange are briefly unroutable, and its consumers are cancelled.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -34,9 +34,9 @@ use super::spec::{Identity, SourceOwnership};
 /// Queues to recreate.
 pub(super) struct Recreation<'a> {
     pub(super) context: &'a ComparisonInput<'a>,
-    /// Queues that differ, or that are wanted no more.
+    /// The queues to delete: they differ from the spec, or are obsolete.
     pub(super) going: BTreeSet<String>,
-    /// All retry queues of the pipeline that there are.
+    /// All existing retry queues of the pipeline.
     pub(super) tiers: BTreeSet<String>,
 }
 
@@ -46,14 +46,14 @@ pub(super) fn is_under_way(context: &ComparisonInput<'_>) -> bool {
     is_owned(context, &Destination::Queue(names::temporary_queue(source, 1)))
 }
 
-/// The hash that a user consents to: it covers the fields and the recreated queues. A change list that is made
-/// from a file has the same.
+/// The hash that a user approves. It covers the changed fields and the recreated queues, and is the same for a change
+/// list that is computed from a file.
 pub(super) fn hash(us: &Identity, changes: &[(String, String, String)], going: &BTreeSet<String>) -> String {
-    // As JSON, whose lists and texts have an end, so that no two change lists give the same bytes.
+    // JSON delimits lists and strings, so that no two change lists give the same bytes.
     let covered = serde_json::json!(["redrive recreation 1", us.namespace, us.name, changes, going]);
     let mut text = String::with_capacity(16);
     for byte in Sha256::digest(covered.to_string()).iter().take(8) {
-        // Writing into a text never fails.
+        // Writing to a `String` never fails.
         let _ = write!(text, "{byte:02x}");
     }
     text
@@ -94,7 +94,7 @@ impl Recreation<'_> {
         plan
     }
 
-    /// A repair in which the user's bindings lead to the temporary queue.
+    /// Rewrites the repair of a user's binding so that it routes to the divert exchange. `None` if that binding exists.
     fn around_source(&self, planned: PlannedStep) -> Option<PlannedStep> {
         let PlannedStep { stage: Stage::UserBinding, step: Step::Bind(direct) } = planned else {
             return Some(planned);
@@ -111,7 +111,7 @@ impl Recreation<'_> {
         }
     }
 
-    /// What takes the messages meanwhile.
+    /// Declares the temporary queues and the exchanges of the diversion.
     fn declare(&self, plan: &mut Plan, inventory: &mut Inventory) {
         let source = &self.context.pipeline.spec.source;
         let mut queues = vec![desired::temporary_queue(
@@ -150,7 +150,7 @@ impl Recreation<'_> {
         record(inventory, ObjectKey::Exchange(exchange.name.clone()));
         let marker = marker(&self.context.pipeline.identity, object.clone());
         if !self.context.observed.exchanges.contains_key(&exchange.name) {
-            // The alternate exchange before the one that names it.
+            // The alternate exchange is declared before the exchange that names it.
             let stage = if exchange.arguments.is_empty() { Stage::Fallback } else { Stage::Rest };
             plan.push(stage, Step::CreateExchange { exchange, marker: Some(marker) });
         } else if !is_owned(self.context, &object) {
@@ -184,7 +184,7 @@ impl Recreation<'_> {
         }
     }
 
-    /// Bindings by which messages first reach the source.
+    /// The bindings through which new messages reach the work queue.
     fn inflow(&self) -> impl Iterator<Item = &Binding> {
         let ComparisonInput { pipeline, observed, .. } = self.context;
         let names = pipeline.names();
@@ -209,7 +209,7 @@ impl Recreation<'_> {
         all.filter(|queue| self.context.observed.queues.contains_key(queue)).collect()
     }
 
-    /// Retry queues share the source's temporary queue; each final queue, such as the DLQ, has its own.
+    /// Retry queues share the work queue's temporary queue; each final queue, such as the DLQ, has its own.
     fn move_from(&self, queue: &str) -> Move {
         let source = self.context.pipeline.spec.source.queue.as_str();
         let replaced_queue = if self.ends_the_line(queue) { queue } else { source };
@@ -263,7 +263,7 @@ pub(super) fn rejoin(context: &ComparisonInput<'_>, plan: &mut Plan) {
     }
 }
 
-/// Whether the specification has this binding of the source.
+/// Whether `source.bindings` lists this binding.
 fn is_listed(context: &ComparisonInput<'_>, binding: &Binding) -> bool {
     context.pipeline.spec.source.bindings.contains(&binding.into())
 }

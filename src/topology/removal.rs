@@ -20,16 +20,16 @@ use super::spec::Identity;
 pub(super) use obsolete::{Obsolete, is_replaced, wanted_keys};
 use references::RemovedObjects;
 
-/// What a removal needs to know; never a valid specification.
+/// The input for removing a pipeline's objects. It does not need a valid spec.
 #[derive(Clone, Copy, Debug)]
 pub struct Removal<'a> {
     /// The pipeline whose objects are deleted.
     pub identity: &'a Identity,
-    /// The source queue, to which the recorded bindings lead.
+    /// The work queue, which is the destination of the recorded bindings.
     pub source: &'a str,
     /// The objects that the status lists.
     pub inventory: &'a Inventory,
-    /// What the vhost holds.
+    /// The objects in the vhost.
     pub observed: &'a Observed,
     /// Whether adopted objects are deleted as well.
     pub delete_adopted: bool,
@@ -95,7 +95,7 @@ impl Removal<'_> {
         }
     }
 
-    /// Whether another owner has the queues by now, and with them the bindings and policies.
+    /// Whether another pipeline has taken over the queues, and with them the bindings and policies.
     fn is_taken_over(&self) -> bool {
         self.inventory.keys().any(|key| match key {
             ObjectKey::Queue(name) => {
@@ -130,20 +130,20 @@ impl Removal<'_> {
         plan
     }
 
-    /// The exchange that leads messages past a source that is being recreated.
+    /// The exchange that diverts messages while the work queue is recreated.
     fn diversion(&self) -> Option<Destination> {
         let exchange = Destination::Exchange(names::temporary_queue(self.source, 1));
         self.deletes(&exchange, RecordState::Created).then_some(exchange)
     }
 
-    /// The user's bindings to that exchange.
+    /// The user's bindings to the divert exchange.
     fn diverted(&self) -> Vec<&Binding> {
         let Some(diversion) = self.diversion() else { return Vec::new() };
         self.observed.bindings_to(&diversion).filter(|binding| binding.source != OWNER_EXCHANGE).collect()
     }
 
-    /// Restores the inflow if a removal can't continue: to the source, or while a recreation has deleted that, to
-    /// its temporary queue.
+    /// Restores the user's bindings if a removal can't continue. They route to the work queue or, if a recreation has
+    /// deleted it, to its temporary queue.
     #[must_use]
     pub fn rebind(&self) -> Plan {
         let mut plan = Plan::default();
@@ -151,7 +151,7 @@ impl Removal<'_> {
         let destination =
             if has_source { Some(Destination::Queue(self.source.to_owned())) } else { self.diversion() };
         let Some(destination) = destination.filter(|_| !self.is_taken_over()) else { return plan };
-        // Both ways then end in the source, which gets one copy.
+        // Both routes then end in the work queue, which gets one copy.
         let rejoining = self
             .diversion()
             .filter(|_| has_source)
@@ -168,7 +168,7 @@ impl Removal<'_> {
         plan
     }
 
-    /// Deletes all objects that the pipeline owns: what holds messages first, policies last.
+    /// Deletes all objects that the pipeline owns: bindings first, then queues and exchanges, and policies last.
     #[must_use]
     pub fn delete(&self) -> Plan {
         let mut plan = self.unbind();
@@ -179,8 +179,8 @@ impl Removal<'_> {
         plan
     }
 
-    /// A policy outlives the queue that it protects. That of a source that is kept is deleted first: while it
-    /// exists, the source dead-letters to the pipeline's objects.
+    /// A policy is deleted after the queue that it protects. The policy of a work queue that is kept is deleted first:
+    /// while it exists, the queue dead-letters to the pipeline's objects.
     fn delete_policies(&self, plan: &mut Plan) {
         if self.is_taken_over() {
             return;

@@ -13,7 +13,7 @@ use super::temporary_queues::{HoldingQueueKind, has_replacement_queue, holding_q
 /// A queue that the specification does not ask for any more.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RetiredQueue {
-    /// What it was for.
+    /// Its former purpose.
     pub role: QueuePurpose,
     /// Its name.
     pub name: String,

@@ -1,36 +1,34 @@
 //! Which names of a broker a namespace may use, where several namespaces share its user.
 //!
-//! The broker can't distinguish the tenants of one user, so its owner defines who may use what:
+//! The broker can't distinguish the tenants of one user, so the owner of the credentials grants names to each
+//! namespace:
 //!
 //! ```text
 //! shop=/shop:orders.+carts.,/shop-eu; billing=/billing
 //! ```
 //!
-//! Each entry names a namespace and its vhosts. A vhost alone is granted whole; with prefixes,
-//! only names that begin with one of them. The characters `% , ; : = +` and blanks inside of a
-//! name are percent-encoded. One malformed entry makes the whole text grant nothing: the valid rest may
-//! grant more than its author meant.
+//! Each entry names a namespace and its vhosts. A vhost without prefixes is granted entirely; otherwise only names with
+//! one of the prefixes are. The characters `% , ; : = +` and whitespace inside a name are percent-encoded. If one entry
+//! is malformed, nothing is granted, because the valid rest may grant more than its author meant.
 //!
-//! All that a pipeline derives begins with a name that it was given, and a grant ends in a
-//! prefix, never in a whole name: a namespace that may use the names of [`uses`] may use every later
-//! generation, shard and exchange of the chain as well. A test compares.
+//! Every derived name begins with a name from the spec, and grants always match by prefix. So a namespace that may use
+//! the names of [`uses`] may also use every later generation, shard and exchange of the chain. A test verifies that.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use super::pipeline::Pipeline;
 
-/// The separators in a text of grants, which are therefore encoded inside names.
+/// The characters of the grant syntax, which must be encoded inside names.
 const SEPARATORS: &str = "%,;:=+";
 
-/// Whether a list of namespaces, separated by commas, names this one. Blanks around the names do
-/// not count; `*` stands for all.
+/// Whether a comma-separated list names this namespace. Whitespace around the names is ignored; `*` matches all.
 #[must_use]
 pub fn lists_namespace(list: &str, namespace: &str) -> bool {
     list.split(',').map(str::trim).any(|listed| listed == "*" || listed == namespace)
 }
 
-/// What an owner grants, by namespace and vhost.
+/// The grants, by namespace and vhost.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Grants(BTreeMap<String, BTreeMap<String, GrantScope>>);
 
@@ -39,12 +37,12 @@ pub struct Grants(BTreeMap<String, BTreeMap<String, GrantScope>>);
 pub enum GrantScope {
     /// Every name.
     Whole,
-    /// Names that begin with one of these; none of them is empty.
+    /// Names that begin with one of these non-empty prefixes.
     Prefixes(BTreeSet<String>),
 }
 
 impl GrantScope {
-    /// Whether a name is within it, byte by byte.
+    /// Whether the scope covers a name. The comparison is bytewise.
     #[must_use]
     pub fn covers(&self, name: &str) -> bool {
         match self {
@@ -62,10 +60,10 @@ impl GrantScope {
     }
 }
 
-/// Why a text of grants can't be read.
+/// A syntax error in a string of grants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Malformed {
-    /// Which entry, counted from 1. It is not repeated: it may be another tenant's.
+    /// The entry's position, from 1. Its content is omitted, because it may belong to another tenant.
     pub entry: usize,
     /// What is wrong with it, and what to write instead.
     pub problem: &'static str,
@@ -80,7 +78,7 @@ impl fmt::Display for Malformed {
 impl std::error::Error for Malformed {}
 
 impl Grants {
-    /// Reads a text of grants; an empty one grants nothing.
+    /// Parses a string of grants; an empty string grants nothing.
     ///
     /// # Errors
     /// The first entry that is malformed.
@@ -107,7 +105,7 @@ impl Grants {
         self.0.get(namespace)?.get(vhost)
     }
 
-    /// What of this is not granted to a namespace on a vhost; `None`: everything is.
+    /// The `uses` that are not granted to a namespace on a vhost; `None` if all are granted.
     #[must_use]
     pub fn missing(&self, namespace: &str, vhost: &str, uses: &[UsedName]) -> Option<Missing> {
         let Some(reach) = self.reach(namespace, vhost) else {
@@ -119,7 +117,7 @@ impl Grants {
 }
 
 impl fmt::Display for Grants {
-    /// As it is written in an annotation.
+    /// The syntax of the annotation.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, (namespace, vhosts)) in self.0.iter().enumerate() {
             if index > 0 {
@@ -167,7 +165,7 @@ fn read_vhost(text: &str) -> Result<GrantedVhost, &'static str> {
     Ok((vhost, GrantScope::Prefixes(prefixes)))
 }
 
-/// A name without its encoding.
+/// Decodes a percent-encoded name.
 fn decode(text: &str) -> Result<String, &'static str> {
     const ENCODING: &str = "contains a % that is not an encoded byte: write % itself as %25";
     let text = text.trim();
@@ -198,7 +196,7 @@ fn decode(text: &str) -> Result<String, &'static str> {
     String::from_utf8(bytes).map_err(|_| "contains encoded bytes that are not valid UTF-8: correct them")
 }
 
-/// Encodes a name for a text of grants.
+/// Percent-encodes a name for a string of grants.
 #[must_use]
 pub fn encode(name: &str) -> String {
     let mut encoded = String::with_capacity(name.len());
@@ -246,9 +244,8 @@ impl fmt::Display for UsedName {
     }
 }
 
-/// Every name that a pipeline declares, binds, matches by a policy, reads, publishes to or
-/// adopts, but for those that begin with one of these. The exchange of the markers is Redrive's
-/// own, and no pipeline may name it.
+/// Every name that a pipeline declares, binds, matches by a policy, reads, publishes to or adopts. Derived names, which
+/// begin with a listed name, are omitted. So is the owner exchange, which no pipeline may name.
 #[must_use]
 pub fn uses(pipeline: &Pipeline) -> Vec<UsedName> {
     let source = &pipeline.spec.source;
@@ -265,23 +262,22 @@ pub fn uses(pipeline: &Pipeline) -> Vec<UsedName> {
     uses
 }
 
-/// What a namespace lacks on a vhost.
+/// The grants that a namespace lacks on a vhost.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Missing {
-    /// Whether nothing of the vhost is granted.
+    /// Whether the namespace has no grant on the vhost at all.
     pub vhost: bool,
-    /// The names that are not.
+    /// The names that are not granted.
     pub uses: Vec<UsedName>,
 }
 
 impl Missing {
-    /// The narrowest entry that would grant it: no more than these names and what begins with
-    /// them.
+    /// The narrowest entry that grants the missing names. It uses the names themselves as prefixes.
     #[must_use]
     pub fn remedy(&self, namespace: &str, vhost: &str) -> String {
         let names: BTreeSet<&str> = self.uses.iter().map(|one| one.name.as_str()).collect();
         let mut prefixes: Vec<&str> = Vec::new();
-        // In order, so that a name comes right after those that it begins with.
+        // The names are sorted, so each follows the names that are its prefixes.
         for name in names {
             if !prefixes.last().is_some_and(|prefix| name.starts_with(prefix)) {
                 prefixes.push(name);

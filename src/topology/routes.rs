@@ -12,7 +12,7 @@ use super::topic::Pattern;
 pub struct DeadLetterRoute<'a> {
     /// The dead-letter exchange; empty for the default one.
     pub exchange: &'a str,
-    /// `None`: the message keeps its own.
+    /// The dead-letter routing key; `None` if the message keeps its own.
     pub key: Option<&'a str>,
     /// The policy that sets the route; `None` if an argument does.
     pub policy: Option<&'a Policy>,
@@ -46,18 +46,19 @@ pub fn alternate(name: &str, exchange: &ObservedExchange, policies: &PolicyIndex
     text(exchange.arguments.get("alternate-exchange").or_else(by_policy)).map(str::to_owned)
 }
 
-/// Where an exchange leads.
+/// The destinations of a routed message.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct RouteStep {
-    /// To these queues.
+    /// The queues that it reaches.
     pub queues: BTreeSet<String>,
-    /// To these exchanges, which lead on.
+    /// The exchanges that route it further.
     pub exchanges: BTreeSet<String>,
-    /// Why there may be other ways.
+    /// Why it may have further destinations, which can't be determined.
     pub unknown: Option<String>,
 }
 
-/// Where an exchange, observed with its own bindings, leads a message with this key, or with any key.
+/// The direct destinations of a message that an exchange routes. Without a key, those of any key. `observed` must
+/// include the exchange's bindings.
 #[must_use]
 pub fn step(
     observed: &Observed,
@@ -156,14 +157,14 @@ mod tests {
     }
 
     #[test]
-    fn each_type_of_exchange_matches_in_its_own_way() {
+    fn direct_topic_and_fanout_exchanges_match_by_their_own_rules() {
         assert_eq!(queues("direct", "a.b"), ["exact"]);
         assert_eq!(queues("topic", "a.b"), ["all", "exact", "word"]);
         assert_eq!(queues("fanout", "nothing").len(), 4);
     }
 
     #[test]
-    fn exchanges_lead_on_and_others_than_these_three_types_are_not_guessed() {
+    fn step_lists_bound_exchanges_and_reports_other_exchange_types_as_unknown() {
         let chained = step(&observed("fanout", &[("", "@next"), ("", "q")]), "x", "k");
         assert_eq!(chained.exchanges.into_iter().collect::<Vec<_>>(), ["next"]);
         assert_eq!(chained.unknown, None);

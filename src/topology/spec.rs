@@ -1,4 +1,4 @@
-//! What a pipeline asks for, with all defaults applied and nothing yet checked.
+//! A pipeline's spec, with defaults applied but not yet validated.
 //!
 //! These are the topology's own types: they know neither Kubernetes nor HTTP.
 //! Durations are milliseconds.
@@ -6,7 +6,7 @@
 pub use super::model::BindingSpec;
 use super::model::{Args, QueueType};
 
-/// Who a pipeline is. All four together are what marks an object on the broker.
+/// The identity of a pipeline. An ownership marker consists of its cluster, namespace, name and UID.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Identity {
     /// The id of the Kubernetes cluster (UID of the namespace `kube-system`).
@@ -15,15 +15,15 @@ pub struct Identity {
     pub namespace: String,
     /// The name of the resource.
     pub name: String,
-    /// The UID of the resource; a recreated one has another.
+    /// The UID of the resource. A recreated resource has a new one.
     pub uid: String,
     /// Pipelines whose objects it takes over, by cluster, namespace and name.
     pub previous_owners: Vec<[String; 3]>,
 }
 
 impl Identity {
-    /// Its own name and those of its previous owners. A pipeline also takes over what a deleted one with
-    /// its name had.
+    /// Its own name and those of its previous owners. Its own is included because a pipeline takes over the objects of
+    /// a deleted pipeline with the same name.
     pub fn all_names(&self) -> impl Iterator<Item = [&str; 3]> {
         let previous = self.previous_owners.iter().map(|name| name.each_ref().map(String::as_str));
         std::iter::once([self.cluster.as_str(), &self.namespace, &self.name]).chain(previous)
@@ -39,7 +39,7 @@ impl Identity {
 /// A pipeline as its resource describes it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PipelineSpec {
-    /// The work queue and what leads to it.
+    /// The work queue, its exchange and its bindings.
     pub source: SourceSpec,
     /// Whether the broker or the application sends messages to the retry queues.
     pub mode: Mode,
@@ -47,7 +47,7 @@ pub struct PipelineSpec {
     pub delays: Delays,
     /// Spreads each delay over several queues.
     pub jitter: Option<JitterSpec>,
-    /// How retry queues are called, such as `{queue}.retry.{attempt}`.
+    /// The name template of the retry queues, such as `{queue}.retry.{attempt}`.
     pub retry_template: String,
     /// The number of the first tier in names.
     pub number_from: u32,
@@ -55,22 +55,22 @@ pub struct PipelineSpec {
     pub retry_type: QueueType,
     /// Initial group size of the retry queues.
     pub retry_group_size: Option<i64>,
-    /// Where messages end that no retry can help.
+    /// The dead-letter queue, quarantine queues and parking lot.
     pub dead_letter: DeadLetterSpec,
     /// Where the tunable values are set.
     pub settings: SettingsSpec,
-    /// For an External source that has a policy already: merge its keys.
+    /// Whether to merge the keys of an External work queue's existing policy.
     pub merge_policy: bool,
 }
 
-/// Who declares the source queue.
+/// Who declares the work queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SourceOwnership {
     /// Redrive declares it.
     Managed,
     /// Redrive or the application, whichever comes first.
     Shared,
-    /// The application does; it must exist.
+    /// The application declares it; it must already exist.
     External,
 }
 
@@ -97,7 +97,7 @@ pub struct SourceSpec {
     pub queue: String,
     /// Its type.
     pub kind: QueueType,
-    /// Most messages it holds before publishers are refused.
+    /// The maximum number of messages before publishes are rejected.
     pub max_length: Option<i64>,
     /// The maximum size of its message bodies, in bytes, before publishers are refused.
     pub max_length_bytes: Option<i64>,
@@ -113,7 +113,7 @@ pub struct SourceSpec {
     pub group_size: Option<i64>,
     /// An exchange to declare for it.
     pub exchange: Option<ExchangeSpec>,
-    /// The bindings that bring messages.
+    /// Its bindings.
     pub bindings: Vec<BindingSpec>,
     /// Whether bindings that are not listed are drift.
     pub exclusive_bindings: bool,
@@ -146,7 +146,7 @@ pub enum Mode {
     Broker,
     /// The client library, which publishes to the retry queues itself.
     Application,
-    /// The source queue itself, by delayed retry (4.3.1 and newer).
+    /// The work queue itself, by delayed retry (4.3.1 and newer).
     Native {
         /// The first delay, in milliseconds.
         min: i64,
@@ -170,17 +170,17 @@ impl Mode {
 /// The retry delays, in milliseconds.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Delays {
-    /// One by one.
+    /// An explicit list.
     List(Vec<i64>),
     /// Growing by a factor up to a maximum.
     Backoff {
         /// The first delay.
         initial: i64,
-        /// What each delay is multiplied by for the next.
+        /// The multiplier from one delay to the next.
         factor: f64,
-        /// No delay is longer.
+        /// The upper limit of a delay.
         max: i64,
-        /// How many there are.
+        /// The number of delays.
         steps: u32,
     },
 }
@@ -190,11 +190,11 @@ pub enum Delays {
 pub struct JitterSpec {
     /// How far the delays spread, 0 to 100.
     pub percent: u32,
-    /// Over how many queues.
+    /// The number of queues per delay.
     pub shards: u32,
 }
 
-/// Where messages end that no retry can help.
+/// The dead-letter queue, quarantine queues and parking lot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeadLetterSpec {
     /// Whether the application declares the DLQ and the route to it, so that Redrive changes neither.
@@ -209,11 +209,11 @@ pub struct DeadLetterSpec {
     pub kind: QueueType,
     /// Their initial group size.
     pub group_size: Option<i64>,
-    /// Most messages the DLQ takes before it refuses more.
+    /// The maximum number of messages before the DLQ rejects further ones.
     pub max_length: Option<i64>,
-    /// First match wins; the rest goes to the DLQ.
+    /// The quarantine categories. The first match wins; other dead letters go to the DLQ.
     pub quarantine: Vec<QuarantineSpec>,
-    /// Whether there is a queue for long-term holds.
+    /// Whether there is a parking lot, for long-term storage of dead letters.
     pub parking_lot: bool,
 }
 
@@ -231,11 +231,11 @@ pub struct QuarantineSpec {
 /// Where the tunable values are set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SettingsSpec {
-    /// Into policies, which can be changed at any time.
+    /// In policies, which can be changed at any time.
     Policy {
-        /// Priority of our policies.
+        /// The priority of Redrive's policies.
         priority: i64,
     },
-    /// Into queue arguments, which can't be changed later.
+    /// In queue arguments, which can't be changed later.
     Arguments,
 }

@@ -1,9 +1,9 @@
 //! Temporary queues, which replace queues whose names must not change while those are recreated.
 //!
-//! Type and arguments of a queue can't be changed, and users know the DLQ, the quarantine queues and the parking
-//! lot by name. So another queue, `Q.moving`, receives new messages while those of the old one are moved there;
-//! once that is proven empty it is deleted and declared as wanted, the same happens in reverse, and the temporary
-//! queue is deleted:
+//! Type and arguments of a queue can't be changed, and users know the DLQ, the quarantine queues and the parking lot by
+//! name. So a temporary queue, `Q.moving`, receives new messages while those of `Q` are moved there. Once `Q` is proven
+//! empty, it is deleted and declared with the new settings. Then the messages are moved back, and the temporary queue
+//! is deleted:
 //!
 //! ```text
 //! chain -> Q (old)                     messages wait in Q
@@ -13,8 +13,8 @@
 //! chain -> Q (new)                     Q.moving is proven empty, and deleted
 //! ```
 //!
-//! Which of these is the present is read from what exists, so that an operator that was killed
-//! continues where it stopped, and an edit that is taken back returns.
+//! The current step is derived from the existing objects, so that a killed operator continues where it stopped, and a
+//! reverted edit is rolled back.
 
 use super::desired::{self, DesiredQueue, QueuePurpose};
 use super::mismatch::{SettingMismatch, queue_mismatches};
@@ -28,7 +28,8 @@ use super::validate::Pipeline;
 #[doc(hidden)]
 pub use super::desired::TemporaryQueues;
 
-/// An edit may arrive while the previous edit's temporary queue, which differs, still holds messages.
+/// The number of temporary queue names to try. An edit may arrive while the previous edit's temporary queue, which has
+/// other settings, still holds messages.
 const CANDIDATES: u32 = 4;
 
 /// Chooses the temporary queues that are needed.
@@ -39,7 +40,7 @@ pub(super) fn choose(
     inventory: &Inventory,
     edited: bool,
 ) -> TemporaryQueues {
-    // Without a chain the source's own arguments set the dead-letter route.
+    // Without dead-letter routing, the work queue's own arguments set the dead-letter route.
     if !pipeline.has_routing() {
         return TemporaryQueues::default();
     }
@@ -61,11 +62,11 @@ pub(super) fn choose(
     TemporaryQueues(desired::holding_queues(pipeline, facts).into_iter().filter_map(needed).collect())
 }
 
-/// Whether a queue differs by what fields of the specification decide, and by nothing else.
+/// Whether a queue has mismatches, and all of them are caused by fields of the spec.
 fn asks_for_another(mismatches: &[SettingMismatch]) -> bool {
     let fields = ["x-queue-type", "x-quorum-initial-group-size", "x-message-ttl", "x-max-length"];
     let of_fields = || mismatches.iter().all(|found| fields.contains(&found.key.as_str()));
-    // All other differences follow from the type's.
+    // If the type differs, all other mismatches follow from that.
     mismatches.iter().any(|found| found.key == "x-queue-type") || (!mismatches.is_empty() && of_fields())
 }
 
@@ -103,7 +104,7 @@ pub(super) fn destination(
     is_owned.then(|| Move { from: queue.to_owned(), to })
 }
 
-/// Whether another queue has the part of this one, which ends the line.
+/// Whether this is a holding queue, and a desired queue has the same purpose.
 pub(super) fn has_replacement_queue(desired: &[DesiredQueue], observed: &Observed, queue: &str) -> bool {
     let ends_the_line = observed
         .queues
@@ -112,7 +113,7 @@ pub(super) fn has_replacement_queue(desired: &[DesiredQueue], observed: &Observe
     ends_the_line && replacement_queue(desired, queue).is_some()
 }
 
-/// The wanted queue that is for the same as this one.
+/// The desired queue with the same purpose as this one.
 fn replacement_queue(desired: &[DesiredQueue], queue: &str) -> Option<String> {
     let base = names::replaced_queue(queue).unwrap_or(queue);
     let named = desired.iter().find(|wanted| {
@@ -136,7 +137,7 @@ pub(super) enum HoldingQueueKind<'a> {
     Parking,
 }
 
-/// What a holding queue is, by its name; `None` for a DLQ.
+/// The kind of a holding queue, by its name; `None` for a DLQ.
 pub(super) fn holding_queue_kind(queue: &str) -> Option<HoldingQueueKind<'_>> {
     if queue.ends_with(".parking") {
         return Some(HoldingQueueKind::Parking);

@@ -1,7 +1,6 @@
-//! Patterns as topic exchanges know them: words between dots, `*` for one word, `#` for any
-//! number of words.
+//! Binding patterns of topic exchanges: words between dots, `*` for one word, `#` for any number of words.
 
-/// A pattern, in words.
+/// A pattern, split into words.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pattern(Vec<TopicWord>);
 
@@ -13,7 +12,7 @@ enum TopicWord {
 }
 
 impl Pattern {
-    /// Reads a pattern; every text is one.
+    /// Parses a pattern. Every string is valid.
     #[must_use]
     pub fn new(pattern: &str) -> Self {
         let word = |word: &str| match word {
@@ -24,8 +23,8 @@ impl Pattern {
         Self(words(pattern).map(word).collect())
     }
 
-    /// Whether a routing key fits, in at most words × words steps whatever the pattern: where
-    /// the rest does not fit, only the last `#` needs to take one word more.
+    /// Whether a routing key matches. Takes at most pattern words × key words steps, because after a mismatch only the
+    /// last `#` is retried with one more word.
     #[must_use]
     pub fn matches(&self, key: &str) -> bool {
         let key: Vec<&str> = words(key).collect();
@@ -52,7 +51,7 @@ impl Pattern {
     }
 }
 
-/// The words of a key; an empty key has none, as the broker counts.
+/// The words of a key. As in the broker, an empty key has none.
 fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split('.').filter(move |_| !text.is_empty())
 }
@@ -63,7 +62,7 @@ mod tests {
 
     use super::*;
 
-    /// The definition, word by word.
+    /// A recursive reference implementation of topic matching.
     fn reference(pattern: &[&str], key: &[&str]) -> bool {
         match pattern.split_first() {
             None => key.is_empty(),
@@ -79,7 +78,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn patterns_match_what_the_definition_says(
+        fn matching_agrees_with_the_reference_implementation(
             pattern in "([ab*#]|\\.){0,9}",
             key in "([ab]|\\.){0,9}",
         ) {
@@ -89,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn examples_from_the_protocol() {
+    fn patterns_match_the_protocol_examples() {
         let cases = [
             ("orders.*", "orders.created", true),
             ("orders.*", "orders", false),
@@ -107,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pattern_of_many_hashes_takes_no_time() {
+    fn pattern_with_many_hashes_avoids_exponential_backtracking() {
         let pattern = vec!["#"; 60].join(".a.");
         let key = vec!["a"; 125].join(".");
         assert!(!Pattern::new(&format!("{pattern}.b")).matches(&key));

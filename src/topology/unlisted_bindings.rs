@@ -14,7 +14,7 @@ use super::validate::Pipeline;
 /// An exchange and a queue with unlisted bindings between them, and whether these were deleted with the queue.
 pub type UnlistedRoutes = BTreeMap<(String, String), bool>;
 
-/// The most that a status records.
+/// The maximum number of routes that a status records.
 const MOST_ROUTES: usize = 16;
 
 /// The queues that Redrive declares and that others may bind.
@@ -25,7 +25,7 @@ pub fn bindable_queues(pipeline: &Pipeline) -> impl Iterator<Item = &String> {
     is_bindable.then_some(&source.queue).into_iter().chain(dlq)
 }
 
-/// The unlisted bindings of these queues.
+/// The unlisted bindings of the [`bindable_queues`].
 #[must_use]
 pub fn unlisted(pipeline: &Pipeline, desired: &Desired, observed: &Observed) -> Vec<Binding> {
     let is_unlisted = |binding: &&Binding| {
@@ -37,7 +37,7 @@ pub fn unlisted(pipeline: &Pipeline, desired: &Desired, observed: &Observed) -> 
     queues.iter().flat_map(|queue| observed.bindings_to(queue)).filter(is_unlisted).cloned().collect()
 }
 
-/// Whether each of these queues has an ownership marker. One without may have replaced a deleted queue.
+/// Whether each bindable queue has an ownership marker. A queue without one may have replaced a deleted queue.
 pub(crate) fn are_marked(pipeline: &Pipeline, observed: &Observed) -> bool {
     bindable_queues(pipeline).all(|queue| is_bound(OWNER_EXCHANGE, queue, observed))
 }

@@ -10,8 +10,8 @@ use super::ownership::{Inventory, MarkerOwnership, PipelineMarkers, RecordState,
 use super::spec::Identity;
 use super::validate::Pipeline;
 
-/// Whether an object remains of an interrupted declaration: it is unused, and either the inventory announces it or
-/// only this pipeline can have declared it.
+/// Whether an object is left from an interrupted declaration: it is unused, and either the inventory lists it as
+/// `Intended` or only this pipeline can have declared it.
 pub(super) fn is_unfinished(
     object: &Destination,
     pipeline: &Pipeline,
@@ -39,8 +39,8 @@ fn is_unused(object: &Destination, observed: &Observed) -> bool {
         }
 }
 
-/// Whether an object is an exchange of the dead-letter routing, a retry queue or a temporary queue; or another queue
-/// behind the work queue that has never worked, and so serves no other client.
+/// Whether only this pipeline can have declared an object: an exchange of the dead-letter routing, a retry queue or a
+/// temporary queue. Its other queues, except the work queue, count if they have never worked and so serve no client.
 fn is_internal(object: &Destination, pipeline: &Pipeline, observed: &Observed) -> bool {
     let names = pipeline.names();
     let leads_to_routing = |arguments: &Args, key: &str| matches!(arguments.get(key), Some(Arg::Str(target)) if names.is_reserved(target));
@@ -59,15 +59,15 @@ fn is_internal(object: &Destination, pipeline: &Pipeline, observed: &Observed) -
     }
 }
 
-/// The record that an inventory has while the markers are restored after the loss of their exchange. If the repair is
-/// interrupted, it shows why the remaining markers are missing.
+/// The inventory key that is recorded while the markers are restored after the loss of the owner exchange. If the
+/// repair is interrupted, it shows why the remaining markers are missing.
 pub(super) fn repair_key() -> ObjectKey {
     ObjectKey::Exchange(OWNER_EXCHANGE.to_owned())
 }
 
-/// Ownership markers that are missing on recorded objects, because a user deleted the exchange
-/// `redrive.owner` or a single binding. An object without any binding was deleted and declared again by
-/// another client, and isn't marked; unless it is part of a recreation, which removes its bindings.
+/// Ownership markers that are missing on recorded objects, because a user deleted the exchange `redrive.owner` or a
+/// single binding. An object without any binding is taken as redeclared by another client, and is not marked. The
+/// exception is an object in a recreation, which removes its bindings.
 pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity) -> Vec<Binding> {
     let markers = PipelineMarkers::new(owner);
     let are_all_lost =
@@ -97,8 +97,8 @@ pub fn lost_markers(recorded: &Inventory, observed: &Observed, owner: &Identity)
     lost.collect()
 }
 
-/// Whether an object has bindings in the pipeline's routing. Redrive binds only what it has marked, so that an object
-/// whose change list was interrupted later has had its marker.
+/// Whether an object has bindings in the pipeline's routing. Redrive marks an object before it binds it, so a bound
+/// object had its marker even if the change list was interrupted.
 fn is_routed(object: &Destination, recorded: &Inventory, observed: &Observed) -> bool {
     let is_routing = |binding: &Binding| {
         binding.source != OWNER_EXCHANGE
@@ -109,7 +109,8 @@ fn is_routed(object: &Destination, recorded: &Inventory, observed: &Observed) ->
         || matches!(object, Destination::Exchange(name) if observed.bindings_from(name).any(is_routing))
 }
 
-/// Whether an object is a temporary queue, a queue that one replaces, or a client's retry queue in front of that.
+/// Whether an object is a temporary queue, the queue that it replaces, or a client's retry queue that returns messages
+/// to the replaced queue.
 fn is_in_recreation(key: &ObjectKey, recorded: &Inventory, observed: &Observed) -> bool {
     let ObjectKey::Queue(name) = key else { return false };
     let Some(queue) = observed.queues.get(name).filter(|_| !observed.unavailable.contains(name)) else {

@@ -19,8 +19,8 @@ pub(super) fn overridden<'a>(context: &ComparisonInput<'a>, wanted: &DesiredQueu
     matching.into_iter().find(|other| !is_policy_of(&context.pipeline.identity, other))
 }
 
-/// Lets the work queue's limit of 20 act like the default of RabbitMQ 4: an application's own limit
-/// replaces it. Once written, it is kept.
+/// Makes the work queue's delivery limit of 20 act like the default of RabbitMQ 4: an application's own limit replaces
+/// it. Once written, it is kept.
 pub(super) fn imitate_default_limit(context: &ComparisonInput<'_>, desired: &mut Desired) {
     let ComparisonInput { pipeline, facts, observed, policies, .. } = *context;
     let Some(source) = desired.queues.iter_mut().find(|wanted| wanted.role == QueuePurpose::Source) else {
@@ -56,7 +56,7 @@ pub(super) fn imitate_default_limit(context: &ComparisonInput<'_>, desired: &mut
     }
 }
 
-/// Copies the keys that mirror a classic queue into the policy that overrides them.
+/// Copies the mirroring keys of a classic queue's policy into Redrive's policy, which overrides it.
 pub(super) fn keep_mirroring(context: &ComparisonInput<'_>, desired: &mut Desired) {
     if !context.facts.has_mirrored_queues() {
         return;

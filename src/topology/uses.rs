@@ -1,4 +1,4 @@
-//! Every name that a pipeline can ever declare is short enough and identifies one object.
+//! Checks that every name that a pipeline can declare is short enough and unique.
 //!
 //! Later generations of a retry queue or chain get names of their own, so those
 //! are checked as well: a DLQ called `orders.retry.0.g2` would conflict with
@@ -10,7 +10,7 @@ use super::names;
 use super::pipeline::{Pipeline, Tier};
 use super::problem::Problem;
 
-/// Bytes that names keep free for the suffix of a generation and a shard.
+/// The longest generation and shard suffix, for which names must leave room.
 const SUFFIX_ROOM: &str = ".g9999.s63";
 
 pub(super) fn check_names(pipeline: &Pipeline, problems: &mut Vec<Problem>) {
@@ -87,7 +87,7 @@ fn check_generations(pipeline: &Pipeline, queues: &ObjectUses, problems: &mut Ve
     }
 }
 
-/// The user's exchange, and those that messages come from, are not the chain's.
+/// The user's exchanges must not have names that are reserved for the dead-letter routing.
 fn check_reserved(pipeline: &Pipeline, problems: &mut Vec<Problem>) {
     let source = &pipeline.spec.source;
     let declared = source.exchange.iter().map(|exchange| ("source.exchange.name".to_owned(), &exchange.name));
@@ -103,8 +103,8 @@ fn check_reserved(pipeline: &Pipeline, problems: &mut Vec<Problem>) {
     }
 }
 
-/// Whether an exchange's name is kept for the pipeline's own routing: the chain, the way
-/// back, and what spreads messages over shards.
+/// Whether an exchange name is reserved for the pipeline's own routing: the chain, the return exchanges and the shard
+/// exchanges.
 pub(super) fn is_internal(pipeline: &Pipeline, exchange: &str) -> bool {
     let spreads = |tier: &Tier| {
         exchange.strip_suffix(".shards").is_some_and(|queue| tier_generation_of(tier, queue).is_some())

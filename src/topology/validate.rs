@@ -1,8 +1,7 @@
 //! Checks a specification and expands it; all errors are reported at once.
 //!
-//! The API server has checked most of this already. It is checked again here
-//! because `redrive plan -f` reads files that no server has seen, and because
-//! what templates and back-off expand to is only known here.
+//! The API server has checked most of this already. It is checked again here because `redrive plan -f` reads files that
+//! no server has seen, and because templates and back-off are only expanded here.
 
 mod dead_letter;
 
@@ -22,19 +21,19 @@ use super::uses;
 #[doc(hidden)]
 pub use super::warnings::ineffective_setting;
 
-/// The longest time that the broker takes as a TTL: ten years, in milliseconds.
+/// The maximum TTL that the broker accepts: ten years, in milliseconds.
 pub const MAX_TTL: i64 = 315_360_000_000;
 
-/// Most tiers of a pipeline.
+/// The maximum number of tiers of a pipeline.
 pub const MAX_TIERS: usize = 32;
 
-/// Most retry queues of a pipeline: tiers × shards.
+/// The maximum number of retry queues of a pipeline: tiers × shards.
 pub const MAX_RETRY_QUEUES: usize = 64;
 
-/// The largest number of a first tier.
+/// The maximum of `retry.naming.numberFrom`.
 pub const MAX_NUMBER_FROM: u32 = 1_000;
 
-/// The largest priority of our policies.
+/// The maximum priority of Redrive's policies.
 pub const MAX_PRIORITY: i64 = 1_000_000;
 
 /// The maximum number of arguments of a binding.
@@ -114,7 +113,7 @@ fn check_bindings(bindings: &[BindingSpec], problems: &mut Problems) {
     let mut seen = BTreeSet::new();
     for (index, binding) in bindings.iter().enumerate() {
         let field = format!("source.bindings[{index}]");
-        // Declaring, binding and deleting it are all refused by the broker (NAM-16).
+        // The broker refuses to declare, bind or delete the default exchange (NAM-16).
         if matches!(binding.exchange.as_str(), "" | "amq.default") {
             problems.add(
                 &field,
@@ -177,7 +176,7 @@ pub(super) fn binding_arguments_problem(binding: &BindingSpec) -> Option<String>
     })
 }
 
-/// Types and sizes that only the API server has checked so far.
+/// Checks queue types and group sizes, which the API server checks too.
 fn check_types(spec: &PipelineSpec, problems: &mut Problems) {
     let kinds = [
         ("source.queue.type", spec.source.kind),
@@ -219,7 +218,7 @@ fn check_mode(spec: &PipelineSpec, problems: &mut Problems) {
     }
 }
 
-/// The jitter, or none where it can't be used.
+/// The jitter, or `None` if it is unset or invalid.
 fn check_jitter(spec: &PipelineSpec, problems: &mut Problems) -> Option<JitterSpec> {
     let JitterSpec { percent, shards } = spec.jitter?;
     let mut usable = true;
@@ -247,7 +246,7 @@ fn check_delays(spec: &PipelineSpec, jitter: Option<JitterSpec>, problems: &mut 
     if !check_backoff(&spec.delays, problems) {
         return Vec::new();
     }
-    // A client that never retries has a DLQ all the same.
+    // Mode Application needs no delays: a client that never retries still has a DLQ.
     if count == 0 && spec.mode != Mode::Application {
         problems.add(field, "has no step: give at least one delay, or use mode None");
     }
@@ -310,16 +309,16 @@ fn check_naming(spec: &PipelineSpec, count: usize, problems: &mut Problems) {
     }
 }
 
-/// What a broker can't do for a pipeline.
+/// A requirement of a pipeline that the broker does not meet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unsupported {
-    /// The broker is too old for Redrive or for what the pipeline asks.
+    /// The broker is too old for Redrive or for a feature of the spec.
     Version(String),
     /// A plugin is not enabled.
     Plugin(String),
 }
 
-/// Refuses a managed pipeline if there is a reason why its broker can't have one.
+/// Refuses a managed pipeline if `why_not` gives a reason why its broker can't support one.
 pub(crate) fn check_manageable(pipeline: &Pipeline, why_not: Option<&str>) -> Option<Unsupported> {
     why_not.filter(|_| !pipeline.spec.dead_letter.is_external).map(|why| Unsupported::Version(why.to_owned()))
 }

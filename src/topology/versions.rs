@@ -20,7 +20,7 @@ const DELAYED_RETRY: VersionNumbers = (4, 3, 1);
 /// A delivery limit that no message reaches. It fits the 32-bit integers of client libraries.
 pub(super) const UNREACHABLE_LIMIT: i64 = 2_000_000_000;
 
-/// The release that a series such as 4.3 stands for: its first with all that Redrive uses.
+/// The release that represents a series such as 4.3: its first release with all features that Redrive uses.
 pub(crate) fn release_of_series(major: u32, minor: u32) -> VersionNumbers {
     let mut releases = [OLDEST, OLDEST_MANAGED, DELAYED_RETRY].into_iter();
     releases.find(|release| (release.0, release.1) == (major, minor)).unwrap_or((major, minor, 0))
@@ -35,7 +35,7 @@ pub(super) fn is_mirroring_key(key: &str) -> bool {
     key.starts_with("ha-")
 }
 
-/// Whether a queue passes over each policy with this key (`capabilities/0` of `rabbit_quorum_queue` and
+/// Whether a queue ignores every policy with this key (`capabilities/0` of `rabbit_quorum_queue` and
 /// `rabbit_classic_queue`).
 pub(super) fn skips_policy_with(version: VersionNumbers, kind: QueueType, key: &str) -> bool {
     use QueueType::{Classic, Quorum};
@@ -54,7 +54,7 @@ pub(super) fn skips_policy_with(version: VersionNumbers, kind: QueueType, key: &
     }
 }
 
-/// Whether a new queue may get a policy that it would otherwise pass over. `rabbit_policy:set/1` of 3.9.9 looks up the
+/// Whether a new queue may get a policy that it would otherwise ignore. `rabbit_policy:set/1` of 3.9.9 looks up the
 /// type of a queue that does not exist yet, and that of 3.10.8 doesn't.
 pub(super) fn may_declare_with_any_policy(version: VersionNumbers) -> bool {
     version < (3, 10, 8)
@@ -82,7 +82,8 @@ impl BrokerFacts {
         ))
     }
 
-    /// The feature flag without which 3.13 may take a retry for a cycle. The upgrade to 4 calls for it anyway.
+    /// The feature flag without which 3.13 may mistake a retry for a dead-letter cycle. The upgrade to 4 requires it
+    /// anyway.
     pub(crate) fn required_feature_flag(&self) -> Option<&'static str> {
         (OLDEST_MANAGED..(4, 0, 0)).contains(&self.version).then_some("message_containers_deaths_v2")
     }
@@ -146,7 +147,7 @@ impl BrokerFacts {
         self.version >= (4, 4, 0)
     }
 
-    /// Whether quorum queues know `overflow`. Otherwise they always drop their oldest messages.
+    /// Whether quorum queues support `overflow`. Otherwise they always drop their oldest messages.
     pub(super) fn has_quorum_overflow(&self) -> bool {
         self.version >= (3, 8, 10)
     }

@@ -97,8 +97,8 @@ fn binding_problem(binding: &BindingSpec, kind: &str) -> Option<&'static str> {
     })
 }
 
-/// Only one policy applies to a queue, so that Redrive's policy switches off the keys of the one that would apply
-/// otherwise.
+/// A warning about foreign policy keys that no longer apply. A queue has only one policy, so Redrive's policy switches
+/// off the keys of the one that it overrides.
 fn overridden_keys(
     pipeline: &Pipeline,
     queue: &Queue,

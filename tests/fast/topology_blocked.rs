@@ -31,7 +31,7 @@ fn leads_to(plan: &Plan, name: &str) -> bool {
     plan.steps.iter().any(|planned| planned.step.target().is_some_and(|target| target.name() == name))
 }
 
-/// Settles, and checks that the pipeline is blocked and that no step leads to the object.
+/// Runs three rounds, and checks that the pipeline is blocked and that no step routes to the object.
 fn assert_avoids(lab: &mut Lab, spec: &PipelineSpec, name: &str) {
     for _ in 0..3 {
         let plan = lab.round(&checked(spec), |_, _| {}).plan;
@@ -40,7 +40,7 @@ fn assert_avoids(lab: &mut Lab, spec: &PipelineSpec, name: &str) {
 }
 
 #[rstest]
-fn no_route_leads_to_an_object_that_differs(
+fn no_route_leads_to_an_object_with_mismatched_settings(
     #[values(SourceOwnership::Managed, SourceOwnership::Shared, SourceOwnership::External)]
     ownership: SourceOwnership,
     #[values((Mode::Application, DLQ), (Mode::Broker, DLQ), (Mode::Broker, "orders.dlx"))] case: (Mode, &str),
@@ -57,7 +57,7 @@ fn no_route_leads_to_an_object_that_differs(
 }
 
 #[rstest]
-fn an_edit_waits_for_a_new_queue_that_blocks_it(#[values(false, true)] by_policy: bool) {
+fn edit_is_withheld_while_its_new_queue_is_blocked(#[values(false, true)] by_policy: bool) {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     let definition = [("expires".to_owned(), 1_000.into())].into();
     let expiring = Policy {
@@ -80,7 +80,7 @@ fn an_edit_waits_for_a_new_queue_that_blocks_it(#[values(false, true)] by_policy
 #[rstest]
 #[case::work_queue("orders", |spec: &mut PipelineSpec| spec.mode = Mode::Application)]
 #[case::dead_letter_queue(DLQ, |spec: &mut PipelineSpec| spec.dead_letter.kind = QueueType::Classic)]
-fn a_recreation_ends_although_a_policy_blocks_its_queue(
+fn recreation_completes_although_a_policy_blocks_its_queue(
     #[case] queue: &str,
     #[case] edit: fn(&mut PipelineSpec),
 ) {
@@ -156,7 +156,7 @@ fn an_own_queue_without_a_leader_is_recreated(
 #[case::a_member_may_have_a_log(true, RecordState::Created, NotStarted)]
 #[case::a_node_is_down(false, RecordState::Created, Undecided)]
 #[case::it_is_adopted(false, RecordState::Adopted, NeverElected)]
-fn any_other_queue_without_a_leader_is_kept(
+fn leaderless_queue_is_kept_if_it_is_adopted_or_may_hold_messages(
     #[case] is_in_use: bool,
     #[case] record: RecordState,
     #[case] state: Leaderless,
@@ -206,9 +206,7 @@ fn routing_whose_declaration_was_interrupted_is_no_conflict_once_the_status_is_l
 #[rstest]
 #[case::another_name(|spec: &mut PipelineSpec| spec.dead_letter.template = "{queue}.failed".into())]
 #[case::temporary_queue(|spec: &mut PipelineSpec| spec.dead_letter.kind = QueueType::Classic)]
-fn a_queue_whose_declaration_was_interrupted_goes_when_its_edit_is_reverted(
-    #[case] edit: fn(&mut PipelineSpec),
-) {
+fn half_declared_queue_is_deleted_when_its_edit_is_reverted(#[case] edit: fn(&mut PipelineSpec)) {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     let before = lab.world.observed.queues.clone();
     lab.crash(&checked(&with(edit)), 1, false);
@@ -282,7 +280,7 @@ fn one_marker_of_a_deleted_predecessor_is_no_takeover() {
 }
 
 #[test]
-fn a_queue_is_not_deleted_under_a_replay() {
+fn obsolete_queue_is_kept_while_a_replay_locks_it() {
     let mut lab = Lab::with(NEW, &checked(&with(|spec| spec.dead_letter.parking_lot = true)));
     let queue = "orders.dlq.parking";
     lab.proven_empty.insert(queue.into());
@@ -299,7 +297,7 @@ fn a_queue_is_not_deleted_under_a_replay() {
 }
 
 #[test]
-fn a_policy_takes_one_write_only_if_no_queue_has_it() {
+fn policy_is_unused_only_if_its_queue_does_not_exist() {
     let limited = |limit| checked(&with(|spec| spec.dead_letter.max_length = limit));
     let unused = |lab: &Lab, limit| {
         lab.diff(&limited(limit))

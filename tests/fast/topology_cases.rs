@@ -1,5 +1,5 @@
-//! Failures known from other tools that touch the topology alone; tests/cases/README.md
-//! lists them all, with the tests of the others.
+//! Failures known from other tools that concern only the topology. tests/cases/README.md lists all known failures with
+//! their tests.
 
 use crate::lab;
 
@@ -27,7 +27,7 @@ fn with(change: impl FnOnce(&mut PipelineSpec)) -> PipelineSpec {
     spec
 }
 
-/// Which objects are in the way, and how.
+/// The obstacles of a spec, each with its kind and object.
 fn blocked(lab: &Lab, spec: &PipelineSpec) -> Vec<(BlockedBy, String)> {
     let blocked = lab.diff(&checked(spec)).plan.blocked;
     blocked.into_iter().map(|found| (found.by, found.object)).collect()
@@ -38,9 +38,9 @@ fn deletes(lab: &Lab, spec: &PipelineSpec) -> bool {
     plan.steps.iter().any(|planned| matches!(planned.step, Step::DeleteQueue(_) | Step::DeleteExchange(_)))
 }
 
-/// IMM-07, DEL-08: durable, auto-delete and exclusive are compared as arguments are.
+/// IMM-07, DEL-08: durable, auto-delete and exclusive are compared like arguments.
 #[test]
-fn a_queue_that_does_not_last_is_a_mismatch_and_stays() {
+fn transient_queue_is_a_mismatch_and_is_not_deleted() {
     for (what, text) in [
         ("durable", "durable is false instead of true"),
         ("auto_delete", "auto_delete is true instead of false"),
@@ -59,12 +59,12 @@ fn a_queue_that_does_not_last_is_a_mismatch_and_stays() {
     }
 }
 
-/// Where names stay, since applications know them.
+/// A spec in mode Application, where retry queues keep their names because applications use them.
 fn application() -> PipelineSpec {
     with(|spec| spec.mode = Mode::Application)
 }
 
-/// IMM-11: what counts is the type that the broker shows, whatever it answered to a declaration.
+/// IMM-11: the type that the broker lists counts, whatever its response to the declaration was.
 #[test]
 fn a_queue_of_another_type_is_a_mismatch_though_all_arguments_are_equal() {
     let spec = application();
@@ -87,9 +87,9 @@ fn transient_exchange_of_an_application_gets_advice_that_works() {
     assert_eq!(blocked(&lab, &with(|spec| spec.source.exchange = None)), []);
 }
 
-/// IMM-12: an exchange of the user with other settings is named and never replaced.
+/// IMM-12: a user's exchange with other settings is reported and never replaced.
 #[test]
-fn an_exchange_with_other_settings_is_a_mismatch_and_stays() {
+fn exchange_with_other_settings_is_reported_and_not_deleted() {
     for (what, text) in [
         ("type", "spec.source.exchange.type: from topic to direct is not supported yet"),
         ("durable", "durable is false instead of true"),
@@ -108,7 +108,7 @@ fn an_exchange_with_other_settings_is_a_mismatch_and_stays() {
                 found.arguments.insert("alternate-exchange".into(), "x".into());
             }
         }
-        // Only the first is somebody's wish.
+        // Only the type mismatch is caused by an edit.
         let (by, object) = match what {
             "type" => (BlockedBy::NotSupportedYet, "spec.source.exchange.type"),
             _ => (BlockedBy::ArgumentMismatch, "exchange orders.exchange"),
@@ -119,10 +119,9 @@ fn an_exchange_with_other_settings_is_a_mismatch_and_stays() {
     }
 }
 
-/// IMM-13: two tiers with one delay are two queues, and a change of their order gives no
-/// queue that is there another delay.
+/// IMM-13: two tiers with the same delay have two queues, and reordering the delays changes no existing queue.
 #[test]
-fn equal_delays_have_a_queue_each_and_reordering_re_points_none() {
+fn equal_delays_get_separate_queues_and_reordering_keeps_their_ttls() {
     let before = checked(&with(|spec| spec.delays = Delays::List(vec![30_000, 100_000, 100_000])));
     let mut lab = Lab::with(NEW, &before);
     let delay =
@@ -157,10 +156,10 @@ fn everything() -> PipelineSpec {
     })
 }
 
-/// POL-24, POL-26: strategy, overflow and exchange stand together in the arguments of every
-/// queue that dead-letters, and no policy brings a part of them.
+/// POL-24, POL-26: every queue that dead-letters has strategy, overflow and exchange as arguments, and no policy sets
+/// any of them.
 #[test]
-fn what_at_least_once_needs_stands_together_in_the_arguments() {
+fn at_least_once_settings_are_all_queue_arguments() {
     let native = Mode::Native { min: 1_000, max: 5_000, attempts: 5 };
     for mode in [Mode::Broker, Mode::Application, native, Mode::None] {
         for settings in [SettingsSpec::Policy { priority: 10 }, SettingsSpec::Arguments] {
@@ -195,7 +194,7 @@ fn what_at_least_once_needs_stands_together_in_the_arguments() {
     }
 }
 
-/// POL-21: each of a policy's four parts is compared, its numbers with their type.
+/// POL-21: all four parts of a policy are compared, including the types of its numbers.
 #[test]
 fn a_policy_that_differs_in_one_part_is_written_again() {
     let spec = with(|spec| spec.dead_letter.retention = Some(60_000));
@@ -224,9 +223,9 @@ fn a_policy_that_differs_in_one_part_is_written_again() {
     }
 }
 
-/// POL-23: the broker takes this value for a quorum queue and does not do what it says.
+/// POL-23: the broker accepts this value for a quorum queue but does not apply it.
 #[test]
-fn an_overflow_that_quorum_queues_do_not_know_is_a_danger() {
+fn policy_with_reject_publish_dlx_blocks_a_quorum_queue() {
     let mut lab = Lab::new(NEW);
     lab.world.observed.operator_policies = Some(vec![Policy {
         name: "theirs".into(),
@@ -250,9 +249,9 @@ fn a_priority_out_of_range_is_refused() {
     }
 }
 
-/// NAM-13, POL-20: no two resources have a policy name in common, however their own names join.
+/// NAM-13, POL-20: no two resources share a policy name, however their namespaces and names concatenate.
 #[test]
-fn policy_names_of_two_resources_never_meet() {
+fn policy_names_of_two_resources_never_collide() {
     let of = |namespace: &str, name: &str| Identity {
         cluster: "c1".into(),
         namespace: namespace.into(),
@@ -260,7 +259,7 @@ fn policy_names_of_two_resources_never_meet() {
         uid: "uid".into(),
         previous_owners: Vec::new(),
     };
-    // Names of Kubernetes hold letters, digits, '-' and '.', so none holds the separator.
+    // Kubernetes names contain only letters, digits, '-' and '.', so none contains the separator.
     let resources =
         [of("a-b", "c"), of("a", "b-c"), of("a", "b"), of("a.b", "c"), of("a", "b.c"), of("ab", "c")];
     for one in &resources {
@@ -277,7 +276,7 @@ fn policy_names_of_two_resources_never_meet() {
     }
 }
 
-/// NAM-09, NAM-11: a name is its bytes. Twins are two queues, and nothing of one touches the other.
+/// NAM-09, NAM-11: names are compared as bytes, so a policy for one queue never matches a similar name.
 #[test]
 fn names_that_look_alike_are_different_names() {
     let twins = ["orders", "Orders", "ORDERS", "caf\u{e9}", "cafe\u{301}", "cafe"];
@@ -302,7 +301,7 @@ fn names_that_look_alike_are_different_names() {
 
 /// NAM-16: the default exchange is never declared, bound or marked.
 #[test]
-fn the_default_exchange_is_nobodys_to_change() {
+fn default_exchange_is_never_declared_or_bound() {
     for mode in [Mode::Broker, Mode::Application] {
         let wanted = desired::build(
             &checked(&with(|spec| spec.mode = mode)),
@@ -321,23 +320,23 @@ fn the_default_exchange_is_nobodys_to_change() {
     assert_eq!(found.len(), 1, "{found:?}");
 }
 
-/// VHO-01: a type that the broker fills in by itself is no difference, and is said all the same.
+/// VHO-01: a queue type that the broker fills in is no difference, but Redrive always declares it explicitly.
 #[test]
-fn every_queue_says_its_type_and_an_injected_one_is_no_drift() {
+fn queue_type_is_always_declared_and_an_injected_type_is_no_drift() {
     let pipeline = checked(&everything());
     let mut lab = Lab::with(NEW, &pipeline);
     let wanted = desired::build(&pipeline, &lab.facts, &Generations::default());
     for queue in &wanted.queues {
         assert_eq!(queue.queue.arguments.get("x-queue-type"), Some(&"quorum".into()), "{}", queue.queue.name);
     }
-    // The observed queue holds the type apart from the arguments, injected or not.
+    // An observed queue stores its type separately from its arguments, injected or not.
     assert!(lab.world.observed.queues.values().all(|queue| !queue.arguments.contains_key("x-queue-type")));
     assert!(lab.settle(&pipeline).plan.is_empty());
 }
 
 /// T-2: the exchange is deleted and declared again by hand, without any binding.
 #[test]
-fn an_exchange_that_was_declared_again_bare_gets_its_bindings_back() {
+fn redeclared_exchange_gets_its_bindings_back() {
     let pipeline = checked(&orders());
     let mut lab = Lab::with(NEW, &pipeline);
     let bindings = |lab: &Lab| {
@@ -360,9 +359,9 @@ fn an_exchange_that_was_declared_again_bare_gets_its_bindings_back() {
     assert_eq!(bindings(&lab), before);
 }
 
-/// MSG-05: nothing makes a DLQ dead-letter by itself.
+/// MSG-05: no argument or policy may make a DLQ dead-letter.
 #[test]
-fn what_ends_the_line_leads_nowhere() {
+fn dead_letter_queues_have_no_dead_letter_exchange_or_ttl() {
     let wanted = desired::build(&checked(&everything()), &lab::facts(NEW), &Generations::default());
     let is_end = |name: &str| name.starts_with("orders.dlq");
     let ends: Vec<&Queue> =
@@ -386,9 +385,9 @@ fn what_ends_the_line_leads_nowhere() {
     assert!(found.iter().all(|found| found.by == BlockedBy::PolicyShadowed));
 }
 
-/// IMM-02, IMM-03: a number that another tool wrote as text or as a float is another argument.
+/// IMM-02, IMM-03: a number that another tool wrote as a string or a float is a different argument.
 #[test]
-fn a_number_of_another_type_is_told_apart() {
+fn number_written_as_string_or_float_is_a_mismatch() {
     let spec = application();
     for (value, text) in [
         (Arg::from("5000"), "x-message-ttl is \"5000\" instead of 5000"),
@@ -402,7 +401,7 @@ fn a_number_of_another_type_is_told_apart() {
     }
 }
 
-/// DLX-08: the exchange that dead letters go to comes back, whole.
+/// DLX-08: the dead-letter exchange is restored with its bindings.
 #[test]
 fn a_missing_dead_letter_exchange_is_declared_again() {
     let pipeline = checked(&orders());

@@ -1,4 +1,4 @@
-//! Which of a broker's changes concern a pipeline: all that it has, and nothing beside it.
+//! A broker event affects a pipeline if it concerns one of its objects, and not otherwise.
 
 use crate::lab::{Lab, checked, orders};
 use redrive::topology::changes::{BrokerChange, OwnWrites, PipelineObjects};
@@ -30,7 +30,7 @@ fn binding(source: &str, destination: Destination) -> Binding {
 }
 
 #[test]
-fn whatever_the_pipeline_has_declared_concerns_it() {
+fn events_of_declared_objects_affect_the_pipeline() {
     let (lab, known) = known();
     let observed = &lab.world.observed;
     let queues = observed.queues.keys().map(|name| queue(name));
@@ -47,7 +47,7 @@ fn whatever_the_pipeline_has_declared_concerns_it() {
 }
 
 #[test]
-fn what_is_merely_called_alike_does_not() {
+fn events_of_similarly_named_objects_do_not_affect_the_pipeline() {
     let (_, known) = known();
     for theirs in [queue("order"), queue("orders.retry.9"), exchange("orders"), queue("orders.exchange")] {
         assert!(!known.concerns(&BrokerChange::Deleted(theirs.clone())), "{theirs}");
@@ -56,7 +56,7 @@ fn what_is_merely_called_alike_does_not() {
 }
 
 #[test]
-fn a_foreign_binding_concerns_by_where_it_leads_or_by_a_source_that_is_closed() {
+fn foreign_binding_affects_the_pipeline_by_its_destination_or_a_closed_source() {
     let (_, known) = known();
     let concerns = |source: &str, to: Destination| {
         let binding = binding(source, to);
@@ -73,16 +73,16 @@ fn a_foreign_binding_concerns_by_where_it_leads_or_by_a_source_that_is_closed() 
 }
 
 #[test]
-fn every_policy_may_matter() {
+fn policy_and_vhost_events_affect_every_pipeline() {
     let (_, known) = known();
     assert!(known.concerns(&BrokerChange::PolicySet("any".to_owned())));
     assert!(known.concerns(&BrokerChange::PolicyCleared("any".to_owned())));
     assert!(known.concerns(&BrokerChange::Vhost));
 }
 
-/// Whatever a plan writes is expected to be told, and told once it is nobody's news.
+/// The same event a second time is another user's change.
 #[test]
-fn all_that_a_plan_writes_is_our_own() {
+fn each_step_of_a_plan_is_recognized_once_as_an_own_write() {
     let mut spec = orders();
     spec.dead_letter.retention = Some(86_400_000);
     let pipeline = checked(&spec);

@@ -1,4 +1,4 @@
-//! What people do to a vhost by hand is repaired, and no message suffers from it.
+//! Manual changes to a vhost are repaired without harm to any message.
 
 use crate::bench::{Bench, Watch, assert_allowed, bound, check, pick};
 use crate::lab::{Lab, MAX_ROUNDS, checked};
@@ -9,7 +9,7 @@ use redrive::topology::model::{Arg, Binding, Destination, Exchange, ObjectKey, Q
 use redrive::topology::names::OWNER_EXCHANGE;
 use redrive::topology::observed::{ObservedExchange, ObservedQueue};
 
-/// Something that a person does to a vhost by hand.
+/// A manual change to a vhost.
 #[derive(Clone, Debug)]
 enum Damage {
     DeleteQueue(usize),
@@ -17,15 +17,15 @@ enum Damage {
     Unbind(usize),
     Unmark(usize),
     ClearPolicy(usize),
-    /// One more way out of one of our exchanges, to somebody's queue.
+    /// An extra binding from an internal exchange to a foreign queue.
     Leak(usize),
-    /// One more way out of one of our exchanges, back to the source.
+    /// An extra binding from an internal exchange back to the work queue.
     Loop(usize),
-    /// One more way into one of our exchanges, from somebody's.
+    /// An extra binding from a foreign exchange to one of the pipeline's exchanges.
     Detour(usize),
-    /// A queue is deleted and declared again as it was, bare.
+    /// A queue is deleted and declared again with the same arguments, without its bindings.
     QueueAgain(usize),
-    /// An exchange is.
+    /// An exchange is deleted and declared again in the same way.
     ExchangeAgain(usize),
 }
 
@@ -43,8 +43,7 @@ fn damage() -> impl Strategy<Value = Damage> {
     ]
 }
 
-/// With objects that are somebody else's afterwards: an edit leaves them where they are, and with
-/// them what they lead to.
+/// Damage that also redeclares objects. These are foreign afterwards: an edit keeps them and their destinations.
 fn damage_and_replacement() -> impl Strategy<Value = Damage> {
     let at = 0..1_000_usize;
     prop_oneof![
@@ -133,7 +132,7 @@ fn exchange_again(name: &str, found: &ObservedExchange) -> Write {
 }
 
 #[test]
-fn whatever_is_damaged_by_hand_is_repaired_and_no_message_gets_a_worse_way() {
+fn manual_damage_is_reported_and_repaired_without_worsening_a_route() {
     let strategy =
         (version(), edits(1), proptest::collection::vec(damage_and_replacement(), 1..5), any::<u64>());
     check(96, &strategy, |(version, (fixed, specs), damages, seed)| {

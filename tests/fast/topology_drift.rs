@@ -1,4 +1,4 @@
-//! What somebody changes by hand is found, each cause once, and named for what it is.
+//! Manual changes are reported as drift, with one accurate finding for each cause.
 
 use crate::lab::{Lab, checked, identity, orders};
 use crate::world::Write;
@@ -41,7 +41,7 @@ fn write(lab: &mut Lab, writes: &[Write]) {
     }
 }
 
-/// What is found after these writes; everything but what is blocked is repaired then.
+/// The drift after these writes. Also checks that no drift remains after the repair.
 #[track_caller]
 fn finds(writes: &[Write]) -> Vec<String> {
     let mut lab = lab();
@@ -83,7 +83,7 @@ fn exchange_again(name: &str, kind: Option<&str>) -> Vec<Write> {
 }
 
 #[test]
-fn a_queue_that_was_deleted_says_that_its_messages_are_gone() {
+fn deleted_queue_is_reported_with_the_loss_of_its_messages() {
     for name in ["orders", "orders.retry.1", "orders.dlq", "orders.dlq.parking"] {
         let expected = format!("queue {name} is missing; its messages are lost");
         assert_eq!(finds(&[Write::DeleteQueue(name.into())]), [expected]);
@@ -91,13 +91,13 @@ fn a_queue_that_was_deleted_says_that_its_messages_are_gone() {
 }
 
 #[test]
-fn a_queue_that_was_declared_again_bare_is_one_finding_and_says_so_too() {
+fn redeclared_queue_is_one_finding_that_reports_lost_messages() {
     for name in ["orders", "orders.retry.1", "orders.dlq"] {
         let expected =
             format!("queue {name} was deleted and declared again by another user; its messages are lost");
         assert_eq!(finds(&queue_again(name, None)), [expected]);
     }
-    // Nothing is ever bound to it, so that nobody can tell.
+    // The parking lot has no bindings, so a redeclaration looks like a lost marker.
     assert_eq!(
         finds(&queue_again("orders.dlq.parking", None)),
         [
@@ -107,7 +107,7 @@ fn a_queue_that_was_declared_again_bare_is_one_finding_and_says_so_too() {
 }
 
 #[test]
-fn an_exchange_that_was_declared_again_bare_is_one_finding() {
+fn redeclared_exchange_is_one_finding() {
     for name in
         ["orders.dlx", "orders.dlx.guard", "orders.dlx.fallback", "orders.return.0", "orders.exchange"]
     {
@@ -118,7 +118,7 @@ fn an_exchange_that_was_declared_again_bare_is_one_finding() {
 }
 
 #[test]
-fn a_part_of_the_chain_that_was_replaced_is_named_with_what_it_is_now() {
+fn replaced_routing_object_is_reported_with_its_new_settings() {
     assert_eq!(
         finds(&exchange_again("orders.dlx.guard", Some("direct"))),
         [
@@ -134,7 +134,7 @@ fn a_part_of_the_chain_that_was_replaced_is_named_with_what_it_is_now() {
 }
 
 #[test]
-fn what_can_not_be_replaced_is_blocked_and_no_finding_of_its_own() {
+fn replaced_object_without_generations_blocks_instead_of_being_drift() {
     let replaced = [
         (exchange_again("orders.dlx", Some("topic")), "exchange orders.dlx"),
         (exchange_again("orders.return.1", Some("topic")), "exchange orders.return.1"),
@@ -153,7 +153,7 @@ fn what_can_not_be_replaced_is_blocked_and_no_finding_of_its_own() {
 }
 
 #[test]
-fn a_binding_that_is_gone_is_named() {
+fn missing_binding_is_reported() {
     let lab = lab();
     let rules =
         ["orders.dlx.ladder", "orders.dlx.first", "orders.dlx.rest", "orders.return.0", "orders.exchange"];
@@ -166,7 +166,7 @@ fn a_binding_that_is_gone_is_named() {
 }
 
 #[test]
-fn a_rule_that_was_bound_elsewhere_is_named_both_ways() {
+fn redirected_rule_is_reported_as_an_extra_and_a_missing_binding() {
     let lab = lab();
     let rule = lab.world.observed.bindings_from("orders.dlx.first").next().expect("a rule").clone();
     let elsewhere = Binding { destination: queue("spy"), ..rule.clone() };
@@ -181,9 +181,9 @@ fn a_rule_that_was_bound_elsewhere_is_named_both_ways() {
 }
 
 #[test]
-fn a_binding_that_leaks_loops_or_leads_past_the_source_goes() {
+fn binding_that_leaks_loops_or_bypasses_the_work_queue_is_removed() {
     let strange = [
-        // To somebody's queue, back to the source, and round the chain once more.
+        // Bindings to a foreign queue, back to the work queue, and back into the chain.
         bound("orders.return.0", queue("spy")),
         bound("orders.dlx.first", queue("spy")),
         bound("orders.dlx", queue("spy")),
@@ -191,7 +191,7 @@ fn a_binding_that_leaks_loops_or_leads_past_the_source_goes() {
         bound("orders.dlx.fallback", queue("orders")),
         bound("orders.dlx.ladder", exchange("orders.return.0")),
         bound("orders.dlx.rest", exchange("orders.dlx.dead")),
-        // Into the middle of it: one message more, that never failed.
+        // Bindings into the routing, which inject messages that never failed.
         bound("orders.exchange", queue("orders.retry.0")),
         bound("orders.exchange", exchange("orders.return.1")),
         bound("orders.exchange", exchange("orders.dlx")),
@@ -208,7 +208,7 @@ fn a_binding_that_leaks_loops_or_leads_past_the_source_goes() {
 }
 
 #[test]
-fn policies_that_were_removed_or_edited_are_named() {
+fn removed_or_edited_policy_is_reported() {
     let source = policy_name(&identity("orders"), "source");
     let dlq = policy_name(&identity("orders"), "dlq");
     let changed = |name: &str| format!("policy {name} is missing or was changed");
@@ -224,7 +224,7 @@ fn policies_that_were_removed_or_edited_are_named() {
 }
 
 #[test]
-fn markers_that_are_gone_are_one_finding_where_all_of_them_are() {
+fn loss_of_one_or_all_markers_is_one_finding() {
     let of_dlq = marker(&identity("orders"), queue("orders.dlq"));
     assert_eq!(
         finds(&[Write::Unbind(of_dlq)]),
@@ -248,7 +248,7 @@ fn markers_that_are_gone_are_one_finding_where_all_of_them_are() {
 }
 
 #[test]
-fn what_is_lost_together_is_named_once_each() {
+fn objects_deleted_together_get_one_finding_each() {
     let found = finds(&[
         Write::DeleteQueue("orders.retry.0".into()),
         Write::DeleteExchange("orders.dlx.ladder".into()),
@@ -258,7 +258,7 @@ fn what_is_lost_together_is_named_once_each() {
 }
 
 #[test]
-fn a_consumer_on_a_retry_queue_and_dead_letters_that_do_not_move_are_told() {
+fn retry_queue_consumers_and_stuck_dead_letters_are_reported() {
     let lab = lab();
     let desired = lab.diff(&checked(&spec())).desired;
     let users = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
@@ -308,21 +308,21 @@ fn an_external_source_that_was_declared_again_is_one_finding() {
         lab.drift(&checked(&spec)),
         ["queue orders was deleted and declared again by another user; its messages are lost"]
     );
-    // One that can't be served is not put right, so that the obstacle is all there is to tell.
+    // An unusable work queue is not repaired, so only the obstacle is reported.
     let led = [("x-dead-letter-exchange".to_owned(), Arg::from("elsewhere"))];
     let led = Queue { arguments: arguments.clone().into_iter().chain(led).collect(), ..source() };
     write(&mut lab, &[Write::DeleteQueue("orders".into()), Write::PutQueue(led)]);
     assert_eq!(lab.drift(&checked(&spec)), [""; 0]);
 }
 
-/// The first version declared no exchange for replays.
+/// The first version of Redrive declared no exchange for replays.
 #[test]
-fn what_a_new_version_adds_is_no_drift() {
+fn exchange_added_by_a_new_version_is_no_drift() {
     for ownership in [SourceOwnership::Managed, SourceOwnership::Shared, SourceOwnership::External] {
         for mode in [Mode::Broker, Mode::None] {
             let mut spec = orders();
             (spec.source.ownership, spec.mode) = (ownership, mode);
-            // Only publishers that name the queue itself.
+            // Publishers use only the default exchange.
             (spec.source.exchange, spec.source.bindings) = (None, Vec::new());
             let arguments = Args::from([("x-queue-type".to_owned(), "quorum".into())]);
             let mut lab = Lab::new(NEW);

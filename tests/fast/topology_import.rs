@@ -1,5 +1,4 @@
-//! Pipelines read back from a vhost in memory: what Redrive declared for any specification, and
-//! what applications declared, or why that can't be described.
+//! Imports from an in-memory vhost: the spec is derived again from the objects that Redrive declared for it.
 
 use crate::lab;
 use crate::specs;
@@ -21,7 +20,7 @@ use redrive::topology::spec::{
 };
 use redrive::topology::validate::{Pipeline, check_broker, validate};
 
-/// A specification with the numbers and types that edits leave alone.
+/// A spec that also varies the numbers and types that the generated edits don't change.
 fn rich(fixed: Fixed) -> impl Strategy<Value = PipelineSpec> {
     let number = |number: i64| proptest::option::of(Just(number));
     let numbers = (number(1_000), number(3_600_000), number(7_200_000), number(50_000));
@@ -77,21 +76,21 @@ fn only(lab: &Lab) -> ImportedPipeline {
     pipelines.remove(0)
 }
 
-/// Whether a broker of this version can take a pipeline.
+/// Whether a broker of this version supports a pipeline.
 fn is_possible(version: (u32, u32, u32), pipeline: &Pipeline) -> bool {
     check_broker(pipeline, &lab::facts(version)).is_empty()
 }
 
-/// What two specifications have in common when nothing on the broker tells them apart.
+/// Normalizes the parts of a spec that leave no trace on the broker.
 fn visible(mut spec: PipelineSpec) -> PipelineSpec {
     spec.source.exclusive_bindings = false;
     spec.source.bindings.sort();
-    // A chain without a ladder is the same for a client that never retries and for nobody at all.
+    // Mode Application without delays has the same chain as mode None.
     let never_retries = spec.mode == Mode::Application && spec.delays == Delays::List(Vec::new());
     if never_retries && !spec.dead_letter.quarantine.is_empty() {
         spec.mode = Mode::None;
     }
-    // One shard spreads nothing.
+    // Jitter with one shard has no effect.
     spec.jitter = spec.jitter.filter(|jitter: &JitterSpec| jitter.shards > 1);
     for category in &mut spec.dead_letter.quarantine {
         category.reasons.sort();
@@ -100,7 +99,7 @@ fn visible(mut spec: PipelineSpec) -> PipelineSpec {
 }
 
 #[test]
-fn what_was_declared_for_a_specification_is_described_so_that_nothing_changes() {
+fn import_of_a_declared_pipeline_recovers_its_spec_and_changes_nothing() {
     let strategy = (version(), fixed().prop_flat_map(|fixed| (Just(fixed), rich(fixed))), any::<u64>());
     check(240, &strategy, |(version, (fixed, spec), seed)| {
         let pipeline = checked(&spec);
@@ -130,7 +129,7 @@ fn what_was_declared_for_a_specification_is_described_so_that_nothing_changes() 
         if meant.mode.has_tiers() && meant.jitter.is_none() {
             let delays = |pipeline: &PipelineSpec| {
                 let mut delays: Vec<i64> = checked(pipeline).tiers.iter().map(|tier| tier.delay).collect();
-                // The order of a client's own queues is nowhere on the broker.
+                // The broker does not record the order of a client's retry queues.
                 if !meant.retry_template.contains("{attempt}") {
                     delays.sort_unstable();
                 }
@@ -142,7 +141,7 @@ fn what_was_declared_for_a_specification_is_described_so_that_nothing_changes() 
 }
 
 #[test]
-fn after_edits_the_newest_is_described() {
+fn import_after_an_edit_changes_nothing() {
     let strategy = (version(), edits(2), any::<u64>());
     check(64, &strategy, |(version, (fixed, specs), seed)| {
         let [first, second] = [checked(&specs[0]), checked(&specs[1])];
@@ -158,7 +157,7 @@ fn after_edits_the_newest_is_described() {
 }
 
 #[test]
-fn a_description_is_adopted_by_another_resource_of_its_name_without_a_write() {
+fn imported_pipeline_adopts_the_topology_unchanged() {
     let strategy = (version(), fixed().prop_flat_map(|fixed| (Just(fixed), rich(fixed))), any::<u64>());
     check(64, &strategy, |(version, (fixed, spec), seed)| {
         let pipeline = checked(&spec);
@@ -188,7 +187,7 @@ fn a_description_is_adopted_by_another_resource_of_its_name_without_a_write() {
 }
 
 #[test]
-fn a_policy_that_was_merged_is_read_as_merged() {
+fn import_recognizes_a_merged_policy() {
     let mut spec = lab::orders();
     spec.source.ownership = SourceOwnership::External;
     spec.merge_policy = true;
@@ -216,7 +215,7 @@ fn a_policy_that_was_merged_is_read_as_merged() {
 }
 
 #[test]
-fn pipelines_of_two_clusters_are_told_apart() {
+fn import_distinguishes_same_named_pipelines_of_two_clusters() {
     let mut lab = Lab::new((4, 3, 6));
     lab.settle(&checked(&lab::orders()));
     lab.inventory.clear();

@@ -1,4 +1,4 @@
-//! Whose an object is, what is shared, and what must not be removed.
+//! Ownership of objects, shared exchanges, and objects that must not be deleted.
 
 use std::collections::BTreeSet;
 
@@ -66,7 +66,7 @@ fn policy_on_billing(key: &str) -> Write {
 }
 
 #[test]
-fn markers_tell_whose_an_object_is() {
+fn markers_determine_the_ownership_of_an_object() {
     let us = identity("orders");
     let recreated = Identity { uid: "uid-2".into(), ..us.clone() };
     let other = identity("billing");
@@ -120,7 +120,7 @@ fn a_resource_that_was_recreated_takes_its_objects_over() {
 }
 
 #[test]
-fn what_was_adopted_stays_adopted_when_the_status_is_lost() {
+fn adopted_object_stays_adopted_when_the_status_is_lost() {
     let pipeline = checked(&orders());
     let mut lab = Lab::new(NEW);
     write(&mut lab, &public("orders.exchange", "topic", Args::new()));
@@ -136,7 +136,7 @@ fn what_was_adopted_stays_adopted_when_the_status_is_lost() {
 }
 
 #[test]
-fn an_adoption_that_was_cut_short_is_still_an_adoption() {
+fn interrupted_adoption_is_still_recorded_as_adopted() {
     let pipeline = checked(&orders());
     let mut lab = Lab::new(NEW);
     write(&mut lab, &public("orders.exchange", "topic", Args::new()));
@@ -147,7 +147,7 @@ fn an_adoption_that_was_cut_short_is_still_an_adoption() {
 }
 
 #[test]
-fn what_was_declared_again_by_hand_is_used_and_never_deleted() {
+fn manually_redeclared_queue_is_adopted_and_never_deleted() {
     let pipeline = checked(&orders());
     let mut lab = Lab::with(NEW, &pipeline);
     let parked = lab.world.observed.queues["orders.dlq"].clone();
@@ -159,7 +159,7 @@ fn what_was_declared_again_by_hand_is_used_and_never_deleted() {
 }
 
 #[test]
-fn a_second_owner_of_a_queue_blocks_who_has_not_recorded_it() {
+fn second_owner_of_a_queue_blocks_only_a_pipeline_that_has_not_recorded_it() {
     let pipeline = checked(&orders());
     let mut lab = Lab::with(NEW, &pipeline);
     write(&mut lab, &Write::Bind(marker(&identity("billing"), queue("orders.dlq"))));
@@ -183,7 +183,7 @@ fn two_pipelines() -> (Lab, Lab) {
 }
 
 #[test]
-fn an_equal_exchange_is_shared_and_goes_with_its_last_owner() {
+fn shared_exchange_is_kept_for_its_remaining_owner() {
     let (mut first, second) = two_pipelines();
     first.world = second.world.clone();
     let plan = first.removal(false, |removal| removal.delete());
@@ -195,7 +195,7 @@ fn an_equal_exchange_is_shared_and_goes_with_its_last_owner() {
 }
 
 #[test]
-fn an_exchange_of_somebody_else_with_other_settings_is_a_conflict() {
+fn exchange_of_another_pipeline_with_other_settings_is_a_conflict() {
     let (first, _) = two_pipelines();
     let spec = with(|spec| {
         spec.source.queue = "billing".into();
@@ -213,7 +213,7 @@ fn an_exchange_of_somebody_else_with_other_settings_is_a_conflict() {
 }
 
 #[test]
-fn an_exchange_that_was_there_before_its_first_owner_outlives_the_last() {
+fn exchange_adopted_by_its_first_owner_is_adopted_by_the_second() {
     let mut first = Lab::new(NEW);
     write(&mut first, &public("orders.exchange", "topic", Args::new()));
     first.adopt = true;
@@ -234,7 +234,7 @@ fn deletes_exchange(lab: &Lab, name: &str) -> bool {
 }
 
 #[test]
-fn an_exchange_that_somebody_dead_letters_to_stays_with_all_that_it_leads_to() {
+fn removal_keeps_a_foreign_queues_dead_letter_exchange_and_its_destinations() {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     assert!(deletes_exchange(&lab, "orders.dlx"));
     let way = Args::from([("x-dead-letter-exchange".to_owned(), "orders.dlx".into())]);
@@ -247,7 +247,7 @@ fn an_exchange_that_somebody_dead_letters_to_stays_with_all_that_it_leads_to() {
 }
 
 #[test]
-fn an_exchange_that_a_policy_leads_to_stays() {
+fn removal_keeps_an_exchange_that_a_foreign_policy_names() {
     for key in ["dead-letter-exchange", "alternate-exchange"] {
         let mut lab = Lab::with(NEW, &checked(&orders()));
         write(&mut lab, &policy_on_billing(key));
@@ -256,7 +256,7 @@ fn an_exchange_that_a_policy_leads_to_stays() {
 }
 
 #[test]
-fn an_exchange_that_is_an_alternate_or_bound_by_others_stays() {
+fn removal_keeps_an_exchange_that_is_an_alternate_or_has_foreign_bindings() {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     assert!(deletes_exchange(&lab, "orders.exchange"));
     let mut alternate = lab.clone();
@@ -273,7 +273,7 @@ fn an_exchange_that_is_an_alternate_or_bound_by_others_stays() {
 }
 
 #[test]
-fn an_obsolete_queue_waits_for_its_messages_its_bindings_and_its_senders() {
+fn obsolete_queue_is_kept_until_it_is_proven_empty_and_unreachable() {
     let shorter = checked(&with(|spec| spec.delays = Delays::List(vec![5_000])));
     let mut lab = Lab::with(NEW, &checked(&orders()));
     lab.round(&shorter, |_, _| {});
@@ -295,15 +295,15 @@ fn an_obsolete_queue_waits_for_its_messages_its_bindings_and_its_senders() {
     assert!(!deletes(&lab));
 }
 
-/// QQ-07: 4.0 shows no binding of a queue that lies on nodes which were down when the others started.
+/// QQ-07: 4.0 lists no bindings of a queue whose nodes were down when the other nodes started.
 #[test]
-fn a_queue_whose_nodes_are_down_is_neither_forgotten_nor_taken_for_empty() {
+fn unavailable_queue_is_neither_forgotten_nor_treated_as_empty() {
     let hide = |lab: &mut Lab, name: &str| {
         let markers: Vec<Binding> = lab.world.observed.bindings_to(&queue(name)).cloned().collect();
         markers.into_iter().for_each(|binding| write(lab, &Write::Unbind(binding)));
         lab.world.observed.unavailable.insert(name.to_owned());
     };
-    // All of them must be proven empty before the pipeline goes.
+    // An unavailable queue must be proven empty too before the pipeline is deleted.
     let mut lab = Lab::with(NEW, &checked(&orders()));
     hide(&mut lab, "orders.dlq");
     let _ = lab.removal(false, |removal| {
@@ -311,7 +311,7 @@ fn a_queue_whose_nodes_are_down_is_neither_forgotten_nor_taken_for_empty() {
         assert!(removal.queues_to_prove().contains(&"orders.dlq"));
         Plan::default()
     });
-    // And one that is not wanted any more is still waited for.
+    // An unavailable obsolete queue keeps draining.
     let shorter = checked(&with(|spec| spec.delays = Delays::List(vec![5_000])));
     let mut lab = Lab::with(NEW, &checked(&orders()));
     lab.round(&shorter, |_, _| {});
@@ -324,7 +324,7 @@ fn a_queue_whose_nodes_are_down_is_neither_forgotten_nor_taken_for_empty() {
 }
 
 #[test]
-fn bindings_that_were_there_before_us_are_let_go_and_not_unbound() {
+fn adopted_bindings_are_released_and_not_deleted() {
     let mut spec = orders();
     spec.source.ownership = SourceOwnership::External;
     spec.source.exchange = None;
@@ -345,7 +345,7 @@ fn bindings_that_were_there_before_us_are_let_go_and_not_unbound() {
 }
 
 #[test]
-fn an_unbound_inflow_can_be_put_back() {
+fn rebind_restores_the_bindings_that_a_removal_deleted() {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     let before = lab.world.shape();
     let plan = lab.removal(false, |removal| removal.unbind());

@@ -1,7 +1,6 @@
-//! What must hold for every pipeline, every edit and every interruption.
+//! Properties of every pipeline, every edit and every interruption.
 //!
-//! Messages are in the queues while edits are made: the source and all retry
-//! queues hold some until a test lets them drain.
+//! Edits are made while the work queue and all retry queues hold messages, until a test lets them drain.
 
 use crate::lab;
 
@@ -19,7 +18,7 @@ use redrive::topology::plan::{BlockedBy, Step};
 use redrive::topology::spec::{DeadLetterSpec, PipelineSpec, SourceOwnership};
 use redrive::topology::validate::{Pipeline, validate};
 
-/// The same with DLQ, quarantine and parking lot of another's kind.
+/// `spec` with the type and group size that `other` has for its DLQ, quarantine queues and parking lot.
 fn with_the_graves_of(other: &PipelineSpec, spec: &PipelineSpec) -> PipelineSpec {
     let mut spec = spec.clone();
     let DeadLetterSpec { kind, group_size, .. } = other.dead_letter;
@@ -28,7 +27,7 @@ fn with_the_graves_of(other: &PipelineSpec, spec: &PipelineSpec) -> PipelineSpec
 }
 
 #[test]
-fn at_every_moment_of_every_edit_each_message_has_exactly_one_way() {
+fn each_message_has_exactly_one_route_throughout_every_edit() {
     let strategy = (version(), edits(3), any::<u64>());
     check(48, &strategy, |(version, (fixed, specs), seed)| {
         let mut bench = Bench::new(version, fixed, seed);
@@ -41,7 +40,7 @@ fn at_every_moment_of_every_edit_each_message_has_exactly_one_way() {
 }
 
 #[test]
-fn edits_that_follow_each_other_before_anything_has_drained_keep_one_way_too() {
+fn each_message_has_exactly_one_route_when_edits_overlap() {
     let strategy = (version(), edits(4), any::<u64>());
     check(32, &strategy, |(version, (fixed, specs), seed)| {
         let mut bench = Bench::new(version, fixed, seed);
@@ -58,11 +57,11 @@ fn edits_that_follow_each_other_before_anything_has_drained_keep_one_way_too() {
 }
 
 #[test]
-fn an_operator_that_is_killed_at_any_write_ends_where_it_would_have() {
+fn operator_killed_at_any_write_reaches_the_same_topology() {
     let strategy = (version(), edits(2), any::<u64>());
     check(24, &strategy, |(version, (fixed, specs), seed)| {
-        // While a queue is recreated the chain changes twice, and a kill may save one change: the
-        // ends differ by a generation then.
+        // Recreations are excluded: they change the chain twice, and a kill may skip one change, so that the results
+        // differ by a generation.
         let [first, second] = [checked(&specs[0]), checked(&with_the_graves_of(&specs[0], &specs[1]))];
         let mut start = Bench::new(version, fixed, seed).lab;
         for (pipeline, others) in [(&first, false), (&second, true)] {
@@ -77,7 +76,7 @@ fn an_operator_that_is_killed_at_any_write_ends_where_it_would_have() {
                 let at = usize::try_from(mix(seed, turn) % (count as u64 + 1)).expect("small");
                 let mut killed = start.clone();
                 killed.crash(pipeline, at, turn % 2 == 0);
-                // And once more on the way.
+                // A second kill, during the recovery from the first.
                 killed.crash(
                     pipeline,
                     usize::try_from(mix(seed, turn + 9) % 9).expect("small"),
@@ -92,7 +91,7 @@ fn an_operator_that_is_killed_at_any_write_ends_where_it_would_have() {
 }
 
 #[test]
-fn an_edit_that_was_cut_short_may_be_followed_by_another() {
+fn interrupted_edit_may_be_followed_by_another_edit() {
     let strategy = (version(), edits(3), any::<u64>());
     check(32, &strategy, |(version, (fixed, specs), seed)| {
         let mut bench = Bench::new(version, fixed, seed);
@@ -106,11 +105,11 @@ fn an_edit_that_was_cut_short_may_be_followed_by_another() {
 }
 
 #[test]
-fn a_lost_inventory_is_found_again_by_the_markers() {
+fn lost_inventory_is_recovered_from_the_markers() {
     let strategy = (version(), edits(2), any::<u64>());
     check(32, &strategy, |(version, (fixed, specs), seed)| {
         let mut bench = Bench::new(version, fixed, seed);
-        // Without an inventory nobody knows that other arguments are an edit.
+        // Without an inventory, different arguments can't be recognized as an edit.
         let [first, second] = [checked(&specs[0]), checked(&with_the_graves_of(&specs[0], &specs[1]))];
         bench.settle(&first, &[], Watch::Edit);
         bench.fill(1);
@@ -126,7 +125,7 @@ fn a_lost_inventory_is_found_again_by_the_markers() {
 }
 
 #[test]
-fn a_removal_takes_all_that_is_owned_and_nothing_else_in_any_order() {
+fn removal_deletes_exactly_the_owned_objects_in_any_step_order() {
     let strategy = (version(), edits(1), any::<u64>());
     check(48, &strategy, |(version, (fixed, specs), seed)| {
         let mut bench = Bench::new(version, fixed, seed);
@@ -158,7 +157,7 @@ fn a_removal_takes_all_that_is_owned_and_nothing_else_in_any_order() {
 }
 
 #[test]
-fn a_removal_that_was_cut_short_goes_on_where_it_stopped() {
+fn interrupted_removal_continues_where_it_stopped() {
     let strategy = (version(), edits(1), any::<u64>());
     check(32, &strategy, |(version, (fixed, specs), seed)| {
         let mut bench = Bench::new(version, fixed, seed);
@@ -236,7 +235,7 @@ fn names_of(spec: &PipelineSpec) -> BTreeMap<String, usize> {
 }
 
 #[test]
-fn whatever_is_accepted_can_be_declared() {
+fn every_valid_spec_can_be_declared() {
     let managed = fixed().prop_map(|fixed| Fixed { ownership: SourceOwnership::Managed, ..fixed });
     let name = prop_oneof!["[a-z.+*()|^$?{}é/%# \\\\-]{1,40}", "[.+é]{100,250}", ".{0,20}"];
     let template = proptest::sample::select(vec![

@@ -1,4 +1,4 @@
-//! What a namespace may use of a shared broker holds for every name that a pipeline ever has.
+//! A namespace's grant on a shared broker covers every name that its pipeline ever uses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ fn names_in(arguments: &Args) -> impl Iterator<Item = String> {
     })
 }
 
-/// Every name that something on the broker is called by, or leads to.
+/// Every name that a desired object has or routes to.
 fn names_of(desired: &Desired) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for queue in &desired.queues {
@@ -53,12 +53,12 @@ fn names_of(desired: &Desired) -> BTreeSet<String> {
     if let Some(slots) = &desired.slots {
         names.extend([slots.head.clone(), slots.alternate.clone(), slots.entry.clone()]);
     }
-    // The default exchange is nobody's.
+    // The default exchange needs no grant.
     names.remove("");
     names
 }
 
-/// The reach that is just enough for what a pipeline uses.
+/// The narrowest scope that covers these names.
 fn just_enough(all: &[UsedName]) -> GrantScope {
     let missing = Grants::default().missing("shop", "/shop", all).expect("nothing is granted yet");
     let grants = Grants::parse(&missing.remedy("shop", "/shop")).expect("a remedy can be read");
@@ -67,18 +67,18 @@ fn just_enough(all: &[UsedName]) -> GrantScope {
 }
 
 #[test]
-fn whoever_may_use_what_a_pipeline_names_may_use_all_that_derives_from_it() {
+fn grant_for_the_names_in_a_spec_covers_all_derived_names() {
     let strategy = (version(), edits(3));
     check(96, &strategy, |(version, (_, specs))| {
         let mut lab = Lab::new(version);
         let mut allowed = Vec::new();
         for spec in &specs {
             let pipeline = checked(spec);
-            // Queues of before drain under the names that they had.
+            // The queues of earlier specs drain under their old names.
             allowed.extend(uses(&pipeline));
             let reach = just_enough(&allowed);
             for _ in 0..3 {
-                // An External source of another type is not there, and nothing is built then.
+                // If an External work queue is missing, nothing is declared.
                 let diff = lab.diff(&pipeline);
                 for name in names_of(&diff.desired) {
                     assert!(reach.covers(&name), "{name} is beyond {reach:?} of {spec:?}");
@@ -121,7 +121,7 @@ fn written(grants: &BTreeMap<String, BTreeMap<String, Option<BTreeSet<String>>>>
 }
 
 #[test]
-fn what_is_written_is_read_and_nothing_else() {
+fn grants_round_trip_and_cover_exactly_the_listed_names() {
     check(256, &(grants(), text(), text()), |(meant, vhost, name)| {
         let text = written(&meant);
         let read = Grants::parse(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
@@ -142,10 +142,10 @@ fn what_is_written_is_read_and_nothing_else() {
 }
 
 #[test]
-fn no_text_makes_the_reader_panic_or_grant_more_than_it_says() {
+fn grant_parser_never_panics_or_grants_an_unlisted_namespace() {
     check(512, &"[a-z/%,;:=+ *0-9A-Fé-]{0,40}", |text| {
         let Ok(grants) = Grants::parse(&text) else { return };
-        // Whatever was read can be written, and then means the same.
+        // Parsed grants round-trip through their string form.
         assert_eq!(Grants::parse(&grants.to_string()), Ok(grants.clone()), "{text}");
         for namespace in ["shop", "*", ""] {
             if !text.contains(namespace) || !namespace.starts_with('s') {
@@ -155,7 +155,7 @@ fn no_text_makes_the_reader_panic_or_grant_more_than_it_says() {
     });
 }
 
-/// A specification within `orders.`, with one field changed.
+/// The ungranted names of a spec within `orders.`, after a change to one field.
 fn tenant(change: impl FnOnce(&mut PipelineSpec)) -> Vec<String> {
     let mut spec = orders();
     spec.source.queue = "orders.queue".to_owned();
@@ -175,7 +175,7 @@ fn a_pipeline_within_its_grant_lacks_nothing() {
     assert_eq!(tenant(|_| {}), [""; 0]);
 }
 
-/// Each field by which a name gets into a pipeline.
+/// Covers each field that contributes a name.
 #[rstest]
 #[case::source(|spec: &mut PipelineSpec| spec.source.queue = "bills.queue".into(), "queue \"bills.queue\" (source.queue.name)")]
 #[case::source_without_the_dot(|spec: &mut PipelineSpec| spec.source.queue = "orders".into(), "queue \"orders\" (source.queue.name)")]

@@ -35,7 +35,7 @@ fn blocked(lab: &Lab, spec: &PipelineSpec) -> Vec<(BlockedBy, String)> {
     blocked.into_iter().map(|found| (found.by, found.object)).collect()
 }
 
-// Policies of others
+// Foreign policies
 
 fn foreign_policy(name: &str, priority: i64, definition: Args) -> Write {
     let pattern = ".*".to_owned();
@@ -51,10 +51,10 @@ fn every_policy_that_the_broker_may_apply_is_checked() {
         policies.iter().for_each(|policy| write(&mut lab, policy));
         blocked(&lab, &orders()).iter().any(|(by, _)| *by == BlockedBy::PolicyShadowed)
     };
-    // Of equal priorities the broker applies any.
+    // Among equal priorities the broker may apply any policy.
     let harmless = foreign_policy("a", 0, text("queue-leader-locator", "balanced"));
     assert!(is_reported(&[harmless, foreign_policy("b", 0, number("expires", 3_600_000))]));
-    // Quorum queues ignore a policy with such a key, and get the next one.
+    // Quorum queues ignore a policy with an unsupported key, and get the next one.
     let ignored = foreign_policy("a", 5, text("queue-master-locator", "min-masters"));
     assert!(is_reported(&[ignored.clone(), foreign_policy("b", 1, number("expires", 3_600_000))]));
     assert!(!is_reported(&[ignored]));
@@ -83,7 +83,7 @@ fn of_two_policies_with_the_same_priority_neither_is_merged() {
 // Delivery limits
 
 #[test]
-fn on_4_3_the_limit_covers_the_whole_walk() {
+fn delivery_limit_covers_all_attempts_on_4_3() {
     let limit = |limit, delays: Vec<i64>| {
         let spec = with(|spec| (spec.source.delivery_limit, spec.delays) = (limit, Delays::List(delays)));
         delivery_limit(&checked(&spec), &facts(NEW))
@@ -94,7 +94,7 @@ fn on_4_3_the_limit_covers_the_whole_walk() {
 }
 
 #[test]
-fn before_4_3_and_without_a_ladder_the_limit_is_per_stay() {
+fn delivery_limit_is_per_attempt_before_4_3_and_outside_mode_broker() {
     let spec = |limit, mode| with(|spec| (spec.source.delivery_limit, spec.mode) = (limit, mode));
     let limit = |version, spec: &PipelineSpec| delivery_limit(&checked(spec), &facts(version));
     assert_eq!(limit(OLD, &spec(Some(5), Mode::Broker)), Some(5));
@@ -106,7 +106,7 @@ fn before_4_3_and_without_a_ladder_the_limit_is_per_stay() {
 }
 
 #[test]
-fn an_upgrade_to_4_3_raises_the_limit_by_policy_and_is_told_where_an_argument_holds_it() {
+fn upgrade_to_4_3_raises_the_delivery_limit_in_a_policy_and_reports_an_argument() {
     let upgraded = |settings: SettingsSpec| {
         let spec = with(|spec| spec.settings = settings);
         let mut lab = Lab::new(OLD);
@@ -124,12 +124,12 @@ fn an_upgrade_to_4_3_raises_the_limit_by_policy_and_is_told_where_an_argument_ho
 }
 
 #[test]
-fn classic_queues_have_no_limit() {
+fn classic_queues_have_no_delivery_limit() {
     let spec = with(|spec| spec.source.kind = QueueType::Classic);
     assert_eq!(delivery_limit(&checked(&spec), &facts(NEW)), None);
 }
 
-// Policies of others
+// Foreign policies
 
 fn theirs(pattern: &str, priority: i64, definition: &[(&str, i64)]) -> Policy {
     Policy {
@@ -142,7 +142,7 @@ fn theirs(pattern: &str, priority: i64, definition: &[(&str, i64)]) -> Policy {
 }
 
 #[test]
-fn a_limit_above_ours_is_harmless_and_one_below_is_not() {
+fn foreign_limit_blocks_only_if_it_is_below_the_pipelines_limit() {
     let spec = with(|spec| spec.dead_letter.retention = Some(60_000));
     let found = |pattern: &str, key, value| {
         let mut lab = Lab::new(NEW);
@@ -154,14 +154,14 @@ fn a_limit_above_ours_is_harmless_and_one_below_is_not() {
     assert_eq!(found("retry.0", "message-ttl", 5_000), []);
     assert_eq!(found("retry.0", "message-ttl", 4_999).len(), 1);
     assert_eq!(found("dlq", "delivery-limit", -1), []);
-    // 20 for each of three stays, and the two retries themselves.
+    // 20 for each of three attempts, plus the two retries themselves.
     assert_eq!(found("^orders$", "delivery-limit", 62), []);
     assert_eq!(found("^orders$", "delivery-limit", -1), []);
     assert_eq!(found("^orders$", "delivery-limit", 61).len(), 1);
 }
 
 #[test]
-fn a_policy_of_lower_priority_than_ours_does_no_harm() {
+fn foreign_policy_with_a_lower_priority_does_not_block() {
     let spec = with(|spec| spec.dead_letter.retention = Some(60_000));
     let mut lab = Lab::new(NEW);
     lab.world.observed.policies.push(theirs("dlq", 9, &[("expires", 1)]));
@@ -171,7 +171,7 @@ fn a_policy_of_lower_priority_than_ours_does_no_harm() {
 }
 
 #[test]
-fn a_danger_that_appears_later_is_reported_and_stops_no_repair() {
+fn unsafe_policy_added_later_is_reported_and_stops_no_repair() {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     lab.world.observed.policies.push(theirs("retry", 1, &[("expires", 60_000)]));
     write(&mut lab, &Write::DeleteQueue("orders.dlq".into()));
@@ -181,7 +181,7 @@ fn a_danger_that_appears_later_is_reported_and_stops_no_repair() {
 }
 
 #[test]
-fn a_policy_stays_until_its_queue_is_what_replaces_it() {
+fn policy_is_kept_until_its_queue_has_the_settings_as_arguments() {
     let mut lab = Lab::with(NEW, &checked(&with(|spec| spec.dead_letter.retention = Some(60_000))));
     let arguments = with(|spec| {
         spec.dead_letter.retention = Some(60_000);
@@ -190,7 +190,7 @@ fn a_policy_stays_until_its_queue_is_what_replaces_it() {
     lab.settle(&checked(&arguments));
     assert!(lab.world.observed.policy("redrive:c1:shop:orders:dlq").is_some());
     assert_eq!(blocked(&lab, &arguments), [(BlockedBy::AwaitsConsent, "spec.settings".into())]);
-    // The same where an operator of before has taken it for carried out.
+    // The same applies if an earlier operator version has recorded the edit as applied.
     lab.applied = Some(arguments.clone());
     lab.settle(&checked(&arguments));
     assert!(lab.world.observed.policy("redrive:c1:shop:orders:dlq").is_some());
@@ -200,7 +200,7 @@ fn a_policy_stays_until_its_queue_is_what_replaces_it() {
 // Generations
 
 #[test]
-fn a_reverted_edit_returns_to_what_is_still_there() {
+fn reverted_edit_reuses_the_existing_generation() {
     let longer = with(|spec| spec.delays = Delays::List(vec![5_000, 60_000]));
     let mut lab = Lab::with(NEW, &checked(&orders()));
     lab.world.fill("orders.retry.1", 1);
@@ -211,7 +211,7 @@ fn a_reverted_edit_returns_to_what_is_still_there() {
 }
 
 #[test]
-fn an_edit_that_was_only_intended_leaves_nothing_behind() {
+fn edit_reverted_before_its_first_write_leaves_nothing_behind() {
     let longer = with(|spec| spec.delays = Delays::List(vec![5_000, 60_000]));
     let mut lab = Lab::with(NEW, &checked(&orders()));
     lab.crash(&checked(&longer), 0, true);
@@ -221,7 +221,7 @@ fn an_edit_that_was_only_intended_leaves_nothing_behind() {
 }
 
 #[test]
-fn names_of_generations_that_are_gone_are_used_again() {
+fn names_of_deleted_generations_are_reused() {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     for delay in 1..10 {
         let spec = with(|spec| spec.delays = Delays::List(vec![5_000, 60_000 * delay]));
@@ -231,7 +231,7 @@ fn names_of_generations_that_are_gone_are_used_again() {
 }
 
 #[test]
-fn in_mode_application_names_stay_and_a_change_waits() {
+fn delay_edit_waits_for_approval_in_mode_application() {
     let application =
         |delay| with(|spec| (spec.mode, spec.delays) = (Mode::Application, Delays::List(vec![delay])));
     let lab = Lab::with(NEW, &checked(&application(5_000)));
@@ -239,7 +239,7 @@ fn in_mode_application_names_stay_and_a_change_waits() {
 }
 
 #[test]
-fn nothing_begins_to_flow_into_a_pipeline_that_is_not_whole() {
+fn blocked_pipeline_gets_no_user_bindings() {
     let mut lab = Lab::new(NEW);
     write(&mut lab, &classic("orders.retry.1", Args::new()));
     for _ in 0..3 {
@@ -251,7 +251,7 @@ fn nothing_begins_to_flow_into_a_pipeline_that_is_not_whole() {
 }
 
 #[test]
-fn what_was_taken_away_is_named_and_what_was_edited_is_not() {
+fn missing_objects_include_manual_deletions_but_not_edits() {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     let missing = |lab: &Lab, spec: &PipelineSpec| -> Vec<String> {
         lab.diff(&checked(spec)).missing.iter().map(ToString::to_string).collect()

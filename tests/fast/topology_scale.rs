@@ -1,4 +1,4 @@
-//! What a comparison costs beside a thousand other pipelines.
+//! The cost of a comparison in a vhost with a thousand pipelines.
 
 use crate::lab;
 
@@ -39,7 +39,7 @@ fn a_thousand_settled_pipelines_are_compared_in_far_less_than_a_millisecond_each
         bindings.extend(lab.world.observed.bindings().to_vec());
         inventories.push(lab.inventory);
     }
-    // The shared exchange has a thousand owners, as it would.
+    // The shared exchange has a thousand owners, as on a real broker.
     observed.set_bindings(bindings);
     for queue in observed.queues.values_mut() {
         queue.totals.messages = Some(7);

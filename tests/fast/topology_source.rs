@@ -1,4 +1,4 @@
-//! What a work queue and its bindings can be, and the warnings about them.
+//! The settings of a work queue and its bindings, and the warnings about them.
 
 use redrive::topology::effective::PolicyIndex;
 use redrive::topology::external::has_other_senders;
@@ -53,7 +53,7 @@ fn warned(lab: &Lab, spec: &PipelineSpec) -> String {
 #[case("headers", "", json!({"x-match": "any-with-x", "x-tenant": "a"}), "")]
 #[case("direct", "", json!({}), "")]
 #[case("fanout", "any", json!({}), "")]
-fn a_binding_that_matches_by_accident_gets_a_warning(
+fn binding_that_probably_matches_other_messages_than_intended_gets_a_warning(
     #[case] kind: &str,
     #[case] key: &str,
     #[case] arguments: Value,
@@ -69,7 +69,7 @@ fn a_binding_that_matches_by_accident_gets_a_warning(
 #[case("", json!({"tags": ["a"]}), "write a string, a whole number")]
 #[case("", json!({"": 1}), "write 1 to 255")]
 #[case("a~b", json!({"format": "pdf"}), "can't list")]
-fn arguments_that_can_not_work_are_refused(
+fn invalid_binding_arguments_are_refused(
     #[case] key: &str,
     #[case] arguments: Value,
     #[case] expected: &str,
@@ -87,7 +87,7 @@ fn arguments_that_can_not_work_are_refused(
 #[case::managed_and_as_strict(SourceOwnership::Managed, Some(1_000), false)]
 #[case::shared_copies_it(SourceOwnership::Shared, None, false)]
 #[case::shared_and_looser(SourceOwnership::Shared, Some(2_000), true)]
-fn an_administrators_limit_is_kept_or_named(
+fn administrators_limit_is_kept_or_reported_as_overridden(
     #[case] ownership: SourceOwnership,
     #[case] bytes: Option<i64>,
     #[case] is_named: bool,
@@ -145,7 +145,7 @@ fn an_applications_queue_must_have_the_priorities_of_the_spec(
 }
 
 #[test]
-fn a_shared_queue_gets_its_arguments_again_except_those_that_would_block() {
+fn shared_queue_is_redeclared_with_its_arguments_except_unsafe_ones() {
     let source_arguments =
         args(&json!({"x-max-priority": 10, "x-single-active-consumer": true, "x-expires": 5}));
     let pipeline = Pipeline { source_arguments, ..checked(&classic(SourceOwnership::Shared)) };
@@ -177,7 +177,7 @@ fn an_application_that_shares_the_queue_may_declare_the_exchange(
 #[rstest]
 #[case::a_queue_of_an_application("mails".to_owned(), true)]
 #[case::the_lock_of_a_replay(replay_lock("orders.dlq"), false)]
-fn a_policy_for_all_queues_shares_the_dlq_with_those_that_hold_messages(
+fn wildcard_policy_shares_the_dlq_with_other_queues_but_not_with_a_replay_lock(
     #[case] other: String,
     #[case] is_shared: bool,
 ) {

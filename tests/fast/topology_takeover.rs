@@ -1,5 +1,5 @@
-//! Pipelines that move to another name, namespace or cluster with all that they have, and operators
-//! that must not write against each other.
+//! Pipelines that move with their objects to another name, namespace or cluster, and operators that must not overwrite
+//! each other.
 
 use crate::lab::{Lab, checked, identity, orders};
 use redrive::topology::model::{Destination, ObjectKey};
@@ -10,7 +10,7 @@ use redrive::topology::validate::{Pipeline, validate};
 
 const NEW: (u32, u32, u32) = (4, 3, 6);
 
-/// With a policy, and a queue that is wanted no more and holds messages.
+/// A spec with a policy, and with a parking lot that a test can make obsolete.
 fn spec() -> PipelineSpec {
     let mut spec = orders();
     spec.source.max_length = Some(1_000);
@@ -29,7 +29,7 @@ fn settled() -> Lab {
     lab
 }
 
-/// The same vhost, as somebody sees it who has recorded nothing.
+/// The same vhost, seen by a resource with an empty status.
 fn seen_again(lab: &Lab) -> Lab {
     Lab { inventory: [].into(), applied: None, inventory_is_own: false, ..lab.clone() }
 }
@@ -46,7 +46,7 @@ fn conflict(lab: &Lab, pipeline: &Pipeline) -> String {
     plan.blocked.iter().find(is_conflict).unwrap_or_else(|| panic!("{plan}")).to_string()
 }
 
-/// All that exists is marked by this resource alone.
+/// Checks that all queues and policies belong to this resource alone.
 fn assert_owned(lab: &Lab, owner: &Identity) {
     let observed = &lab.world.observed;
     let objects = observed.queues.keys().map(|name| Destination::Queue(name.clone()));
@@ -65,7 +65,7 @@ fn assert_owned(lab: &Lab, owner: &Identity) {
 }
 
 #[test]
-fn of_two_clusters_with_one_id_the_later_one_writes_alone() {
+fn only_the_later_of_two_clusters_with_the_same_id_writes() {
     let old = settled();
     let newcomer = Identity { uid: "uid-new".into(), ..identity("orders") };
     let mut new = seen_again(&old);
@@ -76,14 +76,14 @@ fn of_two_clusters_with_one_id_the_later_one_writes_alone() {
     let old = Lab { world: new.world.clone(), ..old };
     let told = conflict(&old, &checked(&spec()));
     assert!(told.contains("the RetryPipeline shop/orders with the UID uid-new"), "{told}");
-    // Its deletion touches nothing, whatever the policy.
+    // Deleting the old pipeline changes nothing, even if adopted objects are deleted.
     for plan in [old.removal(true, |removal| removal.delete()), old.removal(true, |removal| removal.unbind())]
     {
         assert!(plan.is_empty(), "{plan}");
     }
     assert!(new.diff(&pipeline(newcomer)).plan.is_empty());
 
-    // Unless a person says which of them goes on.
+    // The annotation redrive.dev/take-over gives the objects back to the old pipeline.
     let consent =
         Identity { previous_owners: vec![["c1", "shop", "orders"].map(str::to_owned)], ..identity("orders") };
     let mut old = old;
@@ -92,7 +92,7 @@ fn of_two_clusters_with_one_id_the_later_one_writes_alone() {
 }
 
 #[test]
-fn a_pipeline_takes_over_what_it_had_under_another_name() {
+fn renamed_pipeline_takes_over_its_objects_with_adopt() {
     let renamed = Identity { uid: "uid-new".into(), ..identity("orders-v2") };
     let mut lab = seen_again(&settled());
     lab.existing_pipelines = Some(names(&["orders-v2", "orders"]));
@@ -103,7 +103,7 @@ fn a_pipeline_takes_over_what_it_had_under_another_name() {
     assert!(told.contains("which was deleted: set adopt: true"), "{told}");
 
     lab.adopt = true;
-    // What the pipeline had beside it goes as well, once it is empty.
+    // An obsolete queue of the previous owner is taken over too, and drains.
     let mut without = pipeline(renamed.clone()).spec;
     without.dead_letter.parking_lot = false;
     lab.world.fill("orders.dlq.parking", 3);
@@ -138,7 +138,7 @@ fn a_pipeline_moves_to_another_cluster_in_one_step() {
 }
 
 #[test]
-fn nobody_takes_over_from_a_pipeline_that_lives_in_the_same_cluster() {
+fn takeover_from_an_existing_pipeline_of_the_same_cluster_is_refused() {
     let thief = Identity {
         uid: "uid-new".into(),
         previous_owners: vec![["c1", "shop", "orders"].map(str::to_owned)],

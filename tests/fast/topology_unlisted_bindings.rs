@@ -40,7 +40,7 @@ fn loses(lab: &Lab) -> bool {
 }
 
 #[test]
-fn only_bindings_of_others_are_unlisted() {
+fn only_foreign_bindings_are_unlisted() {
     let lab = bound();
     assert_eq!(found(&lab, &orders()), [billing()]);
     let mut spec = orders();
@@ -52,7 +52,7 @@ fn only_bindings_of_others_are_unlisted() {
 }
 
 #[test]
-fn a_deleted_queue_has_lost_them_also_if_another_user_declares_it_again() {
+fn bindings_of_a_deleted_queue_are_lost_even_if_another_user_redeclares_it() {
     let mut lab = bound();
     assert!(!loses(&lab));
     let queue = lab.world.observed.queues["orders"].clone();
@@ -62,13 +62,13 @@ fn a_deleted_queue_has_lost_them_also_if_another_user_declares_it_again() {
     let arguments = queue.arguments.into_iter().chain([kind]).collect();
     let again = Queue { name: "orders".into(), kind: QueueType::Quorum, arguments };
     write(&mut lab, &Write::PutQueue(again));
-    // With a binding of its own.
+    // The other user also binds the new queue.
     write(&mut lab, &Write::Bind(Binding { routing_key: "other".into(), ..billing() }));
     assert!(loses(&lab));
 }
 
 #[test]
-fn a_queue_that_was_only_unbound_has_lost_none() {
+fn manually_removed_binding_does_not_count_as_lost() {
     let mut lab = bound();
     write(&mut lab, &Write::Unbind(billing()));
     assert!(!loses(&lab));

@@ -1,4 +1,4 @@
-//! What a specification must not say, and what the user is told instead.
+//! Invalid specs, and the messages that tell the user what to write instead.
 
 use crate::lab::{checked, facts, identity, orders};
 use redrive::topology::model::Args;
@@ -60,7 +60,7 @@ fn all_problems_are_reported_at_once() {
 }
 
 #[test]
-fn names_that_the_broker_or_http_cannot_take_are_refused() {
+fn names_that_the_broker_or_http_api_cannot_accept_are_refused() {
     let named = |name: &str| with(|spec| spec.source.queue = name.into());
     for (name, instruction) in [
         ("", "give it a name"),
@@ -84,14 +84,14 @@ fn names_that_the_broker_or_http_cannot_take_are_refused() {
 }
 
 #[test]
-fn names_that_derive_from_others_are_measured_with_room_for_generations() {
+fn derived_names_must_leave_room_for_a_generation_suffix() {
     let long = |length| with(|spec| spec.source.queue = "x".repeat(length));
     assert_eq!(problems(long(225)), Vec::<String>::new());
     assert_problem(long(246), "source.queue.name", "shorten");
 }
 
 #[test]
-fn names_that_stand_in_each_others_way_are_refused() {
+fn colliding_and_reserved_names_are_refused() {
     let renamed = |dlq: &str| with(|spec| spec.dead_letter.template = dlq.into());
     assert_problem(renamed("{queue}"), "source.queue.name", "choose other names");
     assert_problem(renamed("{queue}.retry.0"), "deadLetter.name", "choose other names");
@@ -118,9 +118,9 @@ fn names_that_stand_in_each_others_way_are_refused() {
     assert_eq!(problems(free), Vec::<String>::new());
 }
 
-/// NAM-16: the broker refuses it, but only when all else is declared.
+/// NAM-16: the broker refuses the binding too, but only after all other objects are declared.
 #[test]
-fn nothing_is_bound_to_the_default_exchange() {
+fn binding_to_the_default_exchange_is_refused() {
     for exchange in ["", "amq.default"] {
         let spec = with(|spec| spec.source.bindings[0].exchange = exchange.into());
         assert_problem(spec, "source.bindings[0]", "the default exchange leads to every queue by its name");
@@ -133,9 +133,9 @@ fn nothing_is_bound_to_the_default_exchange() {
     }
 }
 
-/// Status lists all names, so together they must not become too long for it.
+/// The status lists all names, so their total length is limited.
 #[test]
-fn names_that_are_too_long_together_are_refused_with_the_part_that_takes_most() {
+fn names_over_the_status_budget_are_refused_with_the_largest_field() {
     let bindings = |count: u32, bytes: usize| {
         with(|spec| {
             let number = |number: u32| format!("{number:03}{}", "x".repeat(bytes - 3));
@@ -168,7 +168,7 @@ fn names_that_are_too_long_together_are_refused_with_the_part_that_takes_most() 
 }
 
 #[test]
-fn categories_that_could_not_work_are_refused() {
+fn invalid_quarantine_categories_are_refused() {
     let category = |reasons: &[&str], header: Option<&str>| {
         with(|spec| {
             let headers = header.map(|key| (key.to_owned(), "x".into())).into_iter().collect();
@@ -186,7 +186,7 @@ fn categories_that_could_not_work_are_refused() {
 }
 
 #[test]
-fn numbers_at_the_ends_of_their_ranges_are_refused_and_never_panic() {
+fn extreme_numbers_are_refused_without_a_panic() {
     let delays = [
         Delays::List(vec![]),
         Delays::List(vec![i64::MIN, i64::MAX, 0, -1]),
@@ -222,7 +222,7 @@ fn numbers_at_the_ends_of_their_ranges_are_refused_and_never_panic() {
 }
 
 #[test]
-fn the_broker_must_know_what_a_pipeline_asks_for() {
+fn features_that_the_broker_lacks_are_reported() {
     let spec = with(|spec| {
         spec.mode = Mode::Native { min: 1, max: 2, attempts: 3 };
         spec.source.exchange = Some(ExchangeSpec { name: "x".into(), kind: "x-delayed-message".into() });

@@ -34,7 +34,7 @@ fn source_key(lab: &Lab, key: &str) -> Option<Arg> {
 #[case((3, 8, 13), true, false)]
 #[case((3, 13, 6), true, false)]
 #[case(V313, true, true)]
-fn old_brokers_take_only_external_pipelines(
+fn old_brokers_support_only_external_pipelines(
     #[case] version: (u32, u32, u32),
     #[case] external: bool,
     #[case] managed: bool,
@@ -92,7 +92,7 @@ fn a_work_queue_gets_the_default_limit_of_4_unless_it_has_its_own(
 }
 
 #[rstest]
-fn a_classic_queue_stays_mirrored_and_4_is_sent_no_mirroring_key(
+fn mirroring_keys_are_kept_before_4_and_not_written_after_the_upgrade(
     #[values(SourceOwnership::Managed, SourceOwnership::Shared)] ownership: SourceOwnership,
 ) {
     let mut spec = orders();

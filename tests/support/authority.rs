@@ -1,4 +1,4 @@
-//! Authorities that sign certificates for tests.
+//! Certificate authorities for tests.
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
 
@@ -13,11 +13,11 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig};
 
-/// An authority with a key of its own.
+/// A certificate authority with its own key.
 pub struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 impl Authority {
-    /// A new one that nobody trusts yet.
+    /// Creates a self-signed authority that no client trusts yet.
     pub fn new() -> Self {
         let mut params = named("an authority of the tests", Vec::new());
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -34,7 +34,7 @@ impl Authority {
         self.sign_params(&named(name, vec![name.to_owned()]))
     }
 
-    /// As [`Authority::sign`], valid until the year 2021 began.
+    /// Like [`Authority::sign`], but the certificate expired on 2021-01-01.
     pub fn sign_expired(&self, name: &str) -> (String, String) {
         let mut params = named(name, vec![name.to_owned()]);
         (params.not_before, params.not_after) = (date_time_ymd(2020, 1, 1), date_time_ymd(2021, 1, 1));
@@ -54,7 +54,7 @@ impl Authority {
     }
 }
 
-/// Erlang takes a certificate for self-signed whose subject is called as its issuer.
+/// Sets the subject name, because Erlang treats a certificate as self-signed if its subject equals its issuer.
 fn named(subject: &str, hosts: Vec<String>) -> CertificateParams {
     let mut params = CertificateParams::new(hosts).unwrap();
     params.distinguished_name = DistinguishedName::new();
@@ -62,7 +62,8 @@ fn named(subject: &str, hosts: Vec<String>) -> CertificateParams {
     params
 }
 
-/// What a server shows, and with `clients` whose certificates it wants in turn.
+/// A TLS server configuration with this certificate. With `clients`, it requires client certificates from that
+/// authority.
 pub fn server_config((certificate, key): &(String, String), clients: Option<&Authority>) -> ServerConfig {
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))

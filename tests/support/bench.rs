@@ -1,5 +1,4 @@
-//! A vhost that is shared with others, in which every message is watched while
-//! plans are carried out.
+//! An in-memory vhost with foreign objects, in which all message routes are checked while plans are applied.
 
 #![allow(dead_code, unreachable_pub, reason = "each test crate uses a part of it")]
 
@@ -23,8 +22,8 @@ use super::specs::Fixed;
 use super::ways::{assert_returns, assert_right, deaths, live_numbers, returns, walk, ways as ways_of};
 use super::world::{World, Write};
 
-/// Runs a property on the same cases every time, a quarter of them unless the series is full.
-/// `PROPERTY_FACTOR=20` adds to them.
+/// Runs a property on the same cases every time: all of them in the full series, otherwise a quarter.
+/// `PROPERTY_FACTOR=20` multiplies their number.
 pub fn check<S: Strategy>(cases: u32, strategy: &S, property: impl Fn(S::Value))
 where
     S::Value: Clone,
@@ -49,19 +48,19 @@ where
     }
 }
 
-/// How strictly the way of messages is watched.
+/// How strictly message routes are checked.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Watch {
-    /// Each message goes the old way or the new one, at every moment.
+    /// After every write, each message takes either the old route or the new one.
     Edit,
     /// While damage is repaired a message may also wait, or go to the DLQ.
     Repair,
 }
 
-/// A vhost with other people's things in it, and what is ours beside them.
+/// A vhost with foreign objects and the pipeline's objects.
 pub struct Bench {
     pub lab: Lab,
-    /// Numbers of all tiers that ever were.
+    /// The numbers of all current and former tiers.
     pub ever: BTreeSet<u32>,
     pub foreign: World,
 }
@@ -80,8 +79,7 @@ impl Bench {
         self.ever.extend(pipeline.tiers.iter().map(|tier| tier.number));
     }
 
-    /// Messages in every queue that can be reached, so that nothing may be taken
-    /// for drained.
+    /// Sets the message count of every bound or foreign queue. A positive count keeps a queue from counting as drained.
     pub fn fill(&mut self, messages: i64) {
         let reached = |name: &&String| {
             observed_bindings_to(&self.lab.world, name) > 0
@@ -93,7 +91,7 @@ impl Bench {
         }
     }
 
-    /// One round in which every message is watched after every write.
+    /// Runs one round, and checks all message routes after every write.
     pub fn round(&mut self, pipeline: &Pipeline, others: &[&Pipeline], watch: Watch) -> Diff {
         let numbers = live_numbers(&self.lab.world, pipeline, &self.ever);
         let all: Vec<&Pipeline> = [pipeline].into_iter().chain(others.iter().copied()).collect();
@@ -105,15 +103,15 @@ impl Bench {
         }
         let (before, after) = (ways_of(&self.lab.world, pipeline, &deaths), ways_of(&end, pipeline, &deaths));
         let (back_before, back_after) = (returns(&self.lab.world), returns(&end));
-        // A source that is new can be bound only when it is there.
+        // A new work queue can be bound only after it is declared.
         let is_new = !self.lab.world.observed.queues.contains_key(&pipeline.spec.source.queue);
         self.lab.round(pipeline, |world, write| {
             if matches!(write, Write::Bind(binding) if binding.source == OWNER_EXCHANGE) {
-                return; // A marker leads no message anywhere.
+                return; // A marker routes no message.
             }
             let now = ways_of(world, pipeline, &deaths);
             for (death, fates) in &now {
-                // Where its own rule is lost, a message goes like all others.
+                // If its own rule is missing, a message is routed like one without headers.
                 let plain = Death { headers: Args::new(), ..death.clone() };
                 let right: BTreeSet<Fate> = after[death].union(&after[&plain]).cloned().collect();
                 let allowed = *fates == before[death]
@@ -134,8 +132,7 @@ impl Bench {
         })
     }
 
-    /// Rounds until nothing is written any more, and then, when all has drained,
-    /// until nothing is left of what was.
+    /// Runs rounds until nothing is written, then drains all queues and continues until no obsolete object remains.
     pub fn settle(&mut self, pipeline: &Pipeline, others: &[&Pipeline], watch: Watch) {
         self.know(pipeline);
         self.fill(1);
@@ -175,7 +172,7 @@ impl Bench {
         let wanted: BTreeSet<&String> = diff.desired.queues.iter().map(|queue| &queue.queue.name).collect();
         let mine =
             world.observed.queues.keys().filter(|name| !self.foreign.observed.queues.contains_key(*name));
-        // What a client publishes to is never taken away.
+        // A queue to which clients publish is never deleted.
         let source = &pipeline.spec.source.queue;
         let clients_publish = |name: &&String| world.observed.queues[*name].leads_to(source);
         for name in mine.filter(|name| !clients_publish(name)) {
@@ -228,8 +225,8 @@ pub fn queues_of(fate: &Fate) -> impl Iterator<Item = &String> {
     .flatten()
 }
 
-/// While damage lasts a message may wait or end in the DLQ or quarantine, and what somebody else
-/// made of it goes on until it is found.
+/// Whether an outcome is acceptable during a repair. A message may be held or reach the DLQ or quarantine, and a
+/// foreign binding may still route it until that is removed.
 pub fn is_safe(fate: &Fate, right: &BTreeSet<Fate>, pipeline: &Pipeline) -> bool {
     match fate {
         Fate::Held => true,
@@ -244,15 +241,14 @@ pub fn is_safe(fate: &Fate, right: &BTreeSet<Fate>, pipeline: &Pipeline) -> bool
     }
 }
 
-/// An edit may be refused, where the user put numbers into arguments or the client knows
-/// the names; nothing else may be in the way.
+/// Checks that the only obstacle is a refused edit or a mismatch, which settings as arguments or mode Application can
+/// cause.
 pub fn assert_allowed(diff: &Diff, pipeline: &Pipeline, watch: Watch) {
     let may_wait =
         pipeline.spec.settings == SettingsSpec::Arguments || pipeline.spec.mode == Mode::Application;
     for found in &diff.plan.blocked {
         let refused = found.by.refuses_edit() && (diff.keeps_applied || diff.plan.steps.is_empty());
-        // Without an inventory nobody knows that it is an edit.
-        // What has lost its marker is not ours to delete.
+        // Without an inventory, an edit looks like a mismatch. A DLQ that has lost its marker may not be deleted.
         let dlq = format!("queue {}", pipeline.dlq);
         let names_dlq = found.object.starts_with(&dlq) || found.why.contains(&format!("({dlq}"));
         let lost = watch == Watch::Repair && names_dlq;

@@ -1,7 +1,7 @@
-//! A vhost of its own on a real broker, for tests.
+//! A separate vhost on a real broker for each test.
 //!
-//! The brokers' addresses come from the environment; a test without them fails
-//! and says what to do, since a skipped contract is no contract.
+//! The brokers' addresses come from the environment. Without them a test fails with instructions instead of being
+//! skipped.
 
 #![allow(dead_code, unreachable_pub, reason = "each test binary uses its own part")]
 
@@ -29,7 +29,7 @@ use serde_json::{Value, json};
 use super::patience;
 pub use super::patience::PATIENCE;
 
-/// The brokers of the contract.
+/// The RabbitMQ series that the contract tests run against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Version {
     V38,
@@ -47,7 +47,7 @@ pub enum Version {
 }
 
 impl Version {
-    /// As `hack/dev` calls it.
+    /// The series' name in `hack/dev`.
     pub fn series(self) -> &'static str {
         match self {
             Self::V38 => "38",
@@ -75,7 +75,7 @@ impl Version {
         self.endpoint_as(uri.username(), uri.password().unwrap())
     }
 
-    /// The endpoint with somebody else's credentials.
+    /// The endpoint with another user's credentials.
     pub fn endpoint_as(self, username: &str, password: &str) -> Endpoint {
         let mut uri = Url::parse(&self.variable("URI")).unwrap();
         let mut amqp = Url::parse(&self.variable("AMQP_URI")).unwrap();
@@ -109,7 +109,7 @@ pub fn args<const N: usize>(pairs: [(&str, Arg); N]) -> Args {
     pairs.into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
 }
 
-/// What became of a published message.
+/// The result of a publish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Published {
     Routed,
@@ -132,7 +132,7 @@ pub async fn in_vhost<F: Future<Output = ()>>(version: Version, name: &str, test
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let count = COUNT.fetch_add(1, Ordering::Relaxed);
     let name = format!("{name}-{}-{count}", std::process::id());
-    // A kept connection may be closed by the broker in the moment in which it is used again.
+    // Connections are not pooled, because the broker may close an idle one just as it is reused.
     let client = reqwest::Client::builder().pool_max_idle_per_host(0).build().unwrap();
     let (status, _) =
         raw(&client, version, "PUT", &format!("/api/vhosts/{}", encode(&name)), Some(json!({}))).await;
@@ -146,7 +146,7 @@ pub async fn in_vhost<F: Future<Output = ()>>(version: Version, name: &str, test
     })
     .catch_unwind()
     .await;
-    // With many queues it takes longer than the broker waits before it closes the connection.
+    // The result is ignored: with many queues, the broker closes the connection before the deletion ends.
     let _ = request(&client, version, "DELETE", &format!("/api/vhosts/{}", encode(&name))).send().await;
     if let Err(panic) = outcome {
         std::panic::resume_unwind(panic);
@@ -190,13 +190,13 @@ async fn raw(
     (response.status().as_u16(), response.text().await.unwrap())
 }
 
-/// Waits for a condition that shows no progress on its way.
+/// Waits for a condition that has no intermediate progress to report.
 pub async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
     let check = async || if condition().await { Ok(()) } else { Err(String::new()) };
     patience::eventually(what, check).await;
 }
 
-/// Polls for a while and fails if the condition is ever broken.
+/// Polls for `seconds`, and fails if the condition is ever false.
 pub async fn throughout(seconds: f64, what: &str, mut condition: impl AsyncFnMut() -> bool) {
     let start = Instant::now();
     while start.elapsed() < Duration::from_secs_f64(seconds) {
@@ -356,13 +356,13 @@ impl Vhost {
         }
     }
 
-    /// Waits for a message and rejects it for good.
+    /// Waits for a message and rejects it without requeueing.
     pub async fn reject(&self, queue: &str) {
         let delivery = self.wait(queue).await;
         delivery.acker.reject(BasicRejectOptions { requeue: false }).await.unwrap();
     }
 
-    /// How many messages are ready, by the code under test.
+    /// The number of ready messages, as the code under test reads it.
     pub async fn ready(&self, queue: &str) -> u32 {
         amqp::ready_count(&self.connection, &self.version.endpoint(), &self.name, queue)
             .await
@@ -370,7 +370,7 @@ impl Vhost {
             .unwrap()
     }
 
-    /// Waits until so many messages are ready.
+    /// Waits until exactly `count` messages are ready.
     pub async fn wait_ready(&self, queue: &str, count: u32) {
         patience::eventually(&format!("{count} ready in {queue}"), async || {
             let ready = self.ready(queue).await;
@@ -380,7 +380,7 @@ impl Vhost {
     }
 }
 
-/// Settles a delivery.
+/// Acknowledges a delivery.
 pub async fn ack(delivery: Delivery) {
     delivery.acker.ack(BasicAckOptions::default()).await.unwrap();
 }
@@ -395,7 +395,7 @@ pub async fn requeue_by_nack(delivery: Delivery) {
     delivery.acker.nack(BasicNackOptions { requeue: true, multiple: false }).await.unwrap();
 }
 
-/// A header's text.
+/// A header's value as a string.
 pub fn header(delivery: &Delivery, name: &str) -> Option<String> {
     match delivery.properties.headers().as_ref()?.inner().get(name)? {
         AMQPValue::LongString(text) => Some(text.to_string()),
@@ -403,7 +403,7 @@ pub fn header(delivery: &Delivery, name: &str) -> Option<String> {
     }
 }
 
-/// A header's number.
+/// A header's value as an integer.
 pub fn number(delivery: &Delivery, name: &str) -> Option<i64> {
     match delivery.properties.headers().as_ref()?.inner().get(name)? {
         AMQPValue::LongLongInt(number) => Some(*number),

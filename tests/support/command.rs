@@ -1,4 +1,4 @@
-//! Commands: of tools and of `redrive`, given a text, and what comes of them.
+//! Runs tools and `redrive` with a given standard input, and captures their results.
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
 
@@ -20,7 +20,7 @@ impl From<Output> for Ended {
     }
 }
 
-/// `redrive` in the project's directory, with nothing of ours in its environment.
+/// A `redrive` command in the project's directory, without any `REDRIVE_*` environment variables.
 pub fn redrive(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redrive"));
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("REDRIVE_")) {
@@ -30,7 +30,7 @@ pub fn redrive(arguments: &[&str]) -> Command {
     command
 }
 
-/// Runs it to its end with this on its standard input, of which it may leave some.
+/// Runs a command to completion with this standard input, which it need not read entirely.
 pub fn feed(command: &mut Command, input: impl AsRef<[u8]>) -> Output {
     let pipes = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = pipes.spawn().unwrap_or_else(|error| panic!("{pipes:?}: {error}"));
@@ -38,7 +38,7 @@ pub fn feed(command: &mut Command, input: impl AsRef<[u8]>) -> Output {
     child.wait_with_output().unwrap()
 }
 
-/// The path of one of `hack/tools`, which is installed if need be.
+/// The path of a tool from `hack/tools`, which installs it if necessary.
 pub fn tool(name: &str) -> PathBuf {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("hack/tools");
     let output = Command::new(script).arg(name).output().unwrap();

@@ -1,4 +1,4 @@
-//! A server on loopback that answers HTTP as a test tells it to.
+//! A scripted HTTP server on loopback.
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
 
@@ -10,25 +10,25 @@ use std::time::Duration;
 
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
-/// What a real broker's overview has, shortened.
+/// A shortened response of `/api/overview` from a real broker.
 pub const OVERVIEW: &str = r#"{"rabbitmq_version":"4.3.6","product_name":"RabbitMQ","cluster_name":"fake",
     "disable_stats":false,"exchange_types":[{"name":"direct"},{"name":"headers"}]}"#;
 
-/// One answer.
+/// One scripted response.
 #[derive(Clone)]
 pub enum Answer {
     /// Status, content type, body.
     Body(u16, &'static str, String),
-    /// These bytes and the end.
+    /// These bytes, after which the connection is closed.
     Raw(Vec<u8>),
-    /// Nothing, for a long time.
+    /// No response for a minute.
     Silence,
-    /// The head and the first half of this body, then nothing.
+    /// The headers and the first half of this body, then no more data.
     Half(String),
 }
 
 impl Answer {
-    /// A JSON answer.
+    /// A JSON response.
     pub fn json(status: u16, body: &str) -> Self {
         Self::Body(status, "application/json", body.to_owned())
     }
@@ -44,12 +44,12 @@ pub struct Fake {
 }
 
 impl Fake {
-    /// Answers `(method, path)` in plain HTTP.
+    /// Starts a plain HTTP server. The script gets the method and the path.
     pub fn http(script: impl Fn(&str, &str) -> Answer + Send + Sync + 'static) -> Self {
         Self::start(None, Arc::new(script))
     }
 
-    /// The same over TLS.
+    /// Like `http`, over TLS.
     pub fn https(
         config: ServerConfig,
         script: impl Fn(&str, &str) -> Answer + Send + Sync + 'static,
@@ -57,7 +57,7 @@ impl Fake {
         Self::start(Some(Arc::new(config)), Arc::new(script))
     }
 
-    /// Shows an overview, and answers everything else as told.
+    /// Serves `OVERVIEW` at `/api/overview`, and all other paths from the script.
     pub fn rabbit(script: impl Fn(&str, &str) -> Answer + Send + Sync + 'static) -> Self {
         Self::http(move |method, path| match path {
             "/api/overview" => Answer::json(200, OVERVIEW),
@@ -99,7 +99,7 @@ fn serve(
     script: &Script,
     requests: &Mutex<Vec<String>>,
 ) -> std::io::Result<()> {
-    // A client that speaks something else waits for us as we wait for it.
+    // Without a timeout, the server and a client with another protocol would wait for each other forever.
     stream.set_read_timeout(Some(Duration::from_secs(1)))?;
     match tls {
         None => answer(stream, script, requests),

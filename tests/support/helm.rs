@@ -1,4 +1,4 @@
-//! Helm, in the versions that the chart is for.
+//! The Helm versions that the chart supports.
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
 
@@ -11,10 +11,10 @@ use serde_json::Value;
 
 use super::command::tool;
 
-/// Where the chart is.
+/// The chart's path in the repository.
 pub const CHART: &str = "charts/redrive";
 
-/// A Helm.
+/// A major version of Helm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Helm {
     Three,
@@ -24,7 +24,7 @@ pub enum Helm {
 pub const HELMS: [Helm; 2] = [Helm::Three, Helm::Four];
 
 impl Helm {
-    /// A command of this Helm, in the top directory.
+    /// A command for this Helm version, in the repository's root.
     pub fn command(self) -> Command {
         static PATHS: [OnceLock<PathBuf>; 2] = [const { OnceLock::new() }; 2];
         let name = match self {
@@ -41,7 +41,7 @@ impl Helm {
         self.command().args(arguments).output().unwrap()
     }
 
-    /// What it prints; fails where it does.
+    /// Returns the standard output, and panics if the command fails.
     pub fn say(self, arguments: &[&str]) -> String {
         let output = self.run(arguments);
         assert!(output.status.success(), "{self:?} {arguments:?}: {}", text(&output.stderr));
@@ -59,7 +59,7 @@ pub fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// The objects in a text with several documents.
+/// The objects in a YAML string with several documents.
 pub fn objects(yaml: &str) -> Vec<Value> {
     let documents = serde_yaml::Deserializer::from_str(yaml);
     documents
@@ -68,7 +68,7 @@ pub fn objects(yaml: &str) -> Vec<Value> {
         .collect()
 }
 
-/// Kind, namespace and name of an object, in one word.
+/// An object's identifier, as `Kind namespace/name`.
 pub fn name_of(object: &Value) -> String {
     let word = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let metadata = &object["metadata"];
@@ -76,7 +76,7 @@ pub fn name_of(object: &Value) -> String {
     format!("{} {place}{}", word(&object["kind"]), word(&metadata["name"]))
 }
 
-/// The files with values that the chart is tried with, by their names.
+/// The name and path of each values file with which the chart is tested.
 pub fn value_files() -> Vec<(String, String)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(CHART).join("ci");
     let mut files: Vec<_> = std::fs::read_dir(folder)

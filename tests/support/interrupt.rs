@@ -7,7 +7,7 @@ use std::io::Write;
 use std::net::TcpStream;
 use std::time::Duration;
 
-/// The time after which attempt `number` is cut. The series sweeps from 0.2 ms to 100 ms, again and again, because the
+/// The delay after which attempt `number` is cut. The series repeatedly sweeps from 0.2 ms to 100 ms, because the
 /// duration of a write depends on its kind and on the machine's load.
 pub fn moment(number: usize) -> Duration {
     Duration::from_micros(200).mul_f64(1.35_f64.powi(i32::try_from(number * 8 % 21).unwrap()))

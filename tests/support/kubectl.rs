@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::command::feed;
 
-/// Runs it with a text on its standard input.
+/// Runs kubectl with this standard input.
 pub fn run(arguments: &[&str], input: &str) -> Output {
     assert!(
         std::env::var_os("KUBECONFIG").is_some(),
@@ -18,7 +18,7 @@ pub fn run(arguments: &[&str], input: &str) -> Output {
     feed(command.args(arguments).current_dir(env!("CARGO_MANIFEST_DIR")), input)
 }
 
-/// What it prints; fails where it does.
+/// Returns the standard output, and panics if kubectl fails.
 pub fn say(arguments: &[&str]) -> String {
     say_to(arguments, "")
 }
@@ -30,12 +30,12 @@ pub fn say_to(arguments: &[&str], input: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// What it complains about; nothing where it succeeds without a warning.
+/// Returns the standard error, which is empty after a success without warnings.
 pub fn complaint(arguments: &[&str], input: &str) -> String {
     String::from_utf8(run(arguments, input).stderr).unwrap()
 }
 
-/// Whether an object is there.
+/// Whether an object exists.
 pub fn is_there(arguments: &[&str]) -> bool {
     !say(&[&["get", "--ignore-not-found", "--output=name"], arguments].concat()).is_empty()
 }
@@ -44,7 +44,7 @@ pub fn get(arguments: &[&str]) -> Value {
     serde_json::from_str(&say(&[&["get", "--output=json"], arguments].concat())).unwrap()
 }
 
-/// Whether this version of Kubernetes has the policy that fills in who asks for a replay; from 1.36 on.
+/// Whether the API server has mutating admission policies (1.36 and newer), which fill in a replay's requester.
 pub fn knows_mutating_policies() -> bool {
     let served = say(&["get", "--raw", "/apis/admissionregistration.k8s.io/v1"]);
     served.contains("\"mutatingadmissionpolicies\"")

@@ -1,4 +1,4 @@
-//! The API server that KUBECONFIG names, with our definitions in it.
+//! The API server that KUBECONFIG names, with Redrive's CRDs installed.
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
 
@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
-/// How to reach the cluster. Fails, never skips, where none is named.
+/// The client configuration for the cluster. If KUBECONFIG is unset, the test fails instead of being skipped.
 pub async fn config() -> Config {
     let Some(kubeconfig) = Kubeconfig::from_env().unwrap() else {
         panic!(
@@ -28,7 +28,7 @@ pub async fn config() -> Config {
              `eval \"$(hack/dev env)\"`"
         );
     };
-    // Both TLS libraries of our dependencies use this one.
+    // Both TLS libraries among the dependencies use this provider.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await.unwrap()
 }
@@ -37,8 +37,8 @@ pub async fn client() -> Client {
     redrive::ops::kubernetes::client(config().await).unwrap()
 }
 
-/// A client with the certificate of this user, and the path of its kubeconfig. In a cluster whose
-/// authority isn't ours, the administrator acts in the user's name, and there is no path.
+/// A client with the certificate of this user, and the path of its kubeconfig. In a cluster whose certificate authority
+/// isn't ours, the administrator impersonates the user, and there is no path.
 pub async fn client_of(user: &str) -> (Client, Option<String>) {
     static ONE_AT_A_TIME: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     if std::env::var_os("REDRIVE_KUBECONFIG").is_some() {
@@ -58,7 +58,7 @@ pub async fn client_of(user: &str) -> (Client, Option<String>) {
     (redrive::ops::kubernetes::client(config).unwrap(), Some(path))
 }
 
-/// Creates an object as it is written; a field that its kind doesn't have is an error.
+/// Creates an object with strict field validation, so that an unknown field is an error.
 pub async fn create<K: Resource + DeserializeOwned + Clone + Debug>(
     api: &Api<K>,
     object: &Value,
@@ -100,8 +100,7 @@ pub async fn delete_namespace(client: &Client, namespace: &str) {
     }
 }
 
-/// Applies the definitions and waits until the API server works by them, once for all tests of a
-/// process.
+/// Applies the CRDs and waits until they are established, once for all tests of a process.
 pub async fn with_definitions(client: &Client) {
     if is_disposable() {
         return;
@@ -116,7 +115,7 @@ async fn apply_definitions(client: &Client) {
     }
 }
 
-/// Applies a definition unless the API server has it already.
+/// Applies a CRD unless the API server has it already.
 pub async fn apply_definition(client: &Client, crd: &CustomResourceDefinition) {
     let api = Api::<CustomResourceDefinition>::all(client.clone());
     let name = crd.metadata.name.as_ref().unwrap();
@@ -125,14 +124,14 @@ pub async fn apply_definition(client: &Client, crd: &CustomResourceDefinition) {
     if !live.is_some_and(|live| includes(&spec(&live), &spec(crd))) {
         let params = PatchParams::apply("redrive-tests").force();
         api.patch(name, &params, &Patch::Apply(crd)).await.unwrap();
-        // Established says nothing about a changed schema, which is served a moment later.
+        // The condition Established does not cover a changed schema, which is served a moment later.
         tokio::time::sleep(Duration::from_secs(2)).await;
     }
     let established = await_condition(api.clone(), name, conditions::is_crd_established());
     tokio::time::timeout(Duration::from_secs(240), established).await.unwrap().unwrap();
 }
 
-/// Whether an object has all that is wanted; the API server adds defaults.
+/// Whether `live` contains all fields of `wanted`. It may have more, because the API server adds defaults.
 fn includes(live: &Value, wanted: &Value) -> bool {
     match (live, wanted) {
         (Value::Object(live), Value::Object(wanted)) => {
@@ -145,8 +144,8 @@ fn includes(live: &Value, wanted: &Value) -> bool {
     }
 }
 
-/// Applies copies of our definitions, in another group and without their rules, and waits until
-/// the API server works by them.
+/// Creates copies of the CRDs, in another API group and without their validation rules, and waits until they are
+/// established.
 pub async fn copy_definitions(client: &Client, group: &str) {
     let api = Api::<CustomResourceDefinition>::all(client.clone());
     for crd in crds::all() {
@@ -164,12 +163,12 @@ pub async fn copy_definitions(client: &Client, group: &str) {
     }
 }
 
-/// Removes such copies.
+/// Deletes the CRDs that `copy_definitions` created.
 pub async fn remove_definitions(client: &Client, group: &str) {
     let api = Api::<CustomResourceDefinition>::all(client.clone());
     for crd in crds::all() {
         let name = format!("{}.{group}", crd.spec.names.plural);
-        // They may never have been made.
+        // The copies may not exist.
         let _ = api.delete(&name, &Default::default()).await;
     }
 }

@@ -1,5 +1,5 @@
-//! A pipeline, a vhost and an inventory, taken through rounds as the controller
-//! takes them: compare, record, write, compare again.
+//! An in-memory pipeline, vhost and inventory, reconciled in rounds like the controller's: compare, record, write,
+//! compare again.
 
 #![allow(dead_code, unreachable_pub, reason = "each test crate uses a part of it")]
 
@@ -96,14 +96,14 @@ pub struct Lab {
     pub adopt: bool,
     pub proven_empty: BTreeSet<String>,
     pub contested: BTreeMap<ObjectKey, String>,
-    /// What was carried out last.
+    /// The last applied spec.
     pub applied: Option<PipelineSpec>,
-    /// The pending plan that is allowed.
+    /// The hash of the approved plan.
     pub consent: Option<String>,
-    /// Whether the inventory was recorded for this very resource.
+    /// Whether the inventory was recorded for the resource with this UID.
     pub inventory_is_own: bool,
     pub existing_pipelines: Option<ExistingPipelines>,
-    /// Decides the order of steps that may run in any.
+    /// The seed for the order of steps that may run in any order.
     pub seed: u64,
 }
 
@@ -124,7 +124,7 @@ impl Lab {
         }
     }
 
-    /// A vhost in which a pipeline is complete.
+    /// A vhost in which the pipeline is fully applied.
     pub fn with(version: (u32, u32, u32), pipeline: &Pipeline) -> Self {
         let mut lab = Self::new(version);
         lab.settle(pipeline);
@@ -135,7 +135,7 @@ impl Lab {
         self.compare(pipeline, diff)
     }
 
-    /// What a comparison finds of others' changes, as text.
+    /// The drift findings of a comparison, as strings.
     pub fn drift(&self, pipeline: &Pipeline) -> Vec<String> {
         self.compare(pipeline, |context| {
             drift::findings(context, &diff(context)).iter().map(ToString::to_string).collect()
@@ -170,25 +170,25 @@ impl Lab {
         self.diff(pipeline).plan.to_string()
     }
 
-    /// The writes of a comparison, in an order in which they may come.
+    /// The steps of a plan, in one of their permitted orders.
     pub fn steps(&self, plan: &Plan) -> Vec<PlannedStep> {
         in_some_order(plan, self.seed)
     }
 
-    /// Takes over what a comparison brought, once all of it is written.
+    /// Records the inventory and the proofs of emptiness after all steps of a comparison are written.
     pub fn finish(&mut self, diff: &Diff) {
         self.inventory.clone_from(&diff.inventory);
         self.prove(&diff.plan.draining);
     }
 
-    /// Proves queues empty that hold nothing.
+    /// Marks the draining queues that hold no messages as proven empty.
     pub fn prove(&mut self, draining: &[String]) {
         let queues = &self.world.observed.queues;
         let empty = draining.iter().filter(|name| queues.get(*name).is_some_and(|q| q.totals.proven_empty()));
         self.proven_empty = empty.cloned().collect();
     }
 
-    /// One round, with a look at the vhost after every write.
+    /// Runs one round, and calls `look` after every write.
     pub fn round(&mut self, pipeline: &Pipeline, mut look: impl FnMut(&World, &Write)) -> Diff {
         let diff = self.diff(pipeline);
         self.inventory = diff.intended(&self.inventory);
@@ -205,7 +205,7 @@ impl Lab {
         diff
     }
 
-    /// Rounds until nothing differs.
+    /// Runs rounds until no step remains.
     pub fn settle(&mut self, pipeline: &Pipeline) -> Diff {
         for _ in 0..=MAX_ROUNDS {
             let diff = self.round(pipeline, |_, _| {});
@@ -216,8 +216,7 @@ impl Lab {
         panic!("does not settle:\n{}", self.plan(pipeline));
     }
 
-    /// Stops a round after some writes, as a crash would. `recorded` says whether
-    /// what was done got into the inventory.
+    /// Stops a round after some writes, as a crash would. With `recorded`, the completed steps are in the inventory.
     pub fn crash(&mut self, pipeline: &Pipeline, after: usize, recorded: bool) {
         let diff = self.diff(pipeline);
         self.inventory = diff.intended(&self.inventory);

@@ -1,9 +1,9 @@
 //! The table of manifests that the API server accepts and refuses.
 //!
 //! `tests/manifests/*.yaml` is the table: each document is a case that changes a base manifest
-//! (`tests/manifests/base`), by a merge patch in which `null` removes a field. A case with
-//! `refused` lists every complaint, as `field: message`; without it, the object must be accepted.
-//! A case with `updates` creates the object first and then changes it, step by step.
+//! (`tests/manifests/base`), by a merge patch in which `null` removes a field. A case with `refused` lists every
+//! validation error, as `field: message`; without it, the object must be accepted. A case with `updates` creates the
+//! object first and then changes it, step by step.
 
 use std::{fs, path::PathBuf};
 
@@ -21,10 +21,10 @@ pub(crate) struct Case {
     /// What it changes in the base manifest.
     #[serde(default)]
     pub(crate) manifest: Value,
-    /// For an update: what it changes in `manifest`, one step after the other. The last is judged.
+    /// For an update: successive changes to `manifest`. Only the result of the last one is checked.
     #[serde(default)]
     pub(crate) updates: Vec<Value>,
-    /// Every complaint; accepted without it.
+    /// Every expected validation error; empty if the object must be accepted.
     #[serde(default)]
     pub(crate) refused: Vec<String>,
 }

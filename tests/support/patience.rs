@@ -1,27 +1,27 @@
-//! Waiting for a cause, however slow the machine is.
+//! Waits for conditions, with timeouts that tolerate a slow machine.
 
 #![allow(dead_code, unreachable_pub, reason = "each test binary uses its own part")]
 
 use std::time::{Duration, Instant};
 
-/// How long nothing may change before a test gives up.
+/// How long the state may stay unchanged before a test fails.
 pub const PATIENCE: Duration = Duration::from_secs(240);
 
-/// Upper limit of one wait, also while the state keeps changing.
+/// Upper limit of one wait, even if the state keeps changing.
 const LONGEST: Duration = Duration::from_secs(1_200);
 
-/// How often a condition is checked at first, and at least. In between it is an eighth of the time
-/// waited so far: a check costs the broker or the API server something, and many tests wait at a time.
+/// The initial polling interval. It grows to an eighth of the time waited so far, up to `LONGEST_STEP`, because each
+/// check loads the broker or the API server, and many tests wait in parallel.
 pub const STEP: Duration = Duration::from_millis(100);
 const LONGEST_STEP: Duration = Duration::from_secs(1);
 
-/// Waits until `check` has an answer. Fails when the reason why it has none has not changed for
-/// `PATIENCE`: put the progress into the reason, such as a count, and a slow machine fails nothing.
+/// Waits until `check` returns `Ok`. Panics if its error has not changed for `PATIENCE`. Put the progress, such as a
+/// count, into the error, so that a slow machine does not fail the test.
 pub async fn eventually<T>(what: &str, check: impl AsyncFnMut() -> Result<T, String>) -> T {
     eventually_within(PATIENCE, what, check).await
 }
 
-/// The same with a patience of its own, for what stands still by design.
+/// Like `eventually` with its own timeout, for states that stay unchanged by design.
 pub async fn eventually_within<T>(
     patience: Duration,
     what: &str,

@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 
 use super::command::{feed, tool};
 
-/// Runs it with this on its standard input, and fails with all that it says unless it is content.
+/// Runs promtool with this standard input, and panics with its output if it fails.
 pub fn run(arguments: &[&str], input: &str) {
     static TOOL: OnceLock<PathBuf> = OnceLock::new();
     let output = feed(Command::new(TOOL.get_or_init(|| tool("promtool"))).args(arguments), input);

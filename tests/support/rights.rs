@@ -1,4 +1,4 @@
-//! Rights as RBAC objects say them, one by one.
+//! The individual permissions that RBAC objects grant.
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
 
@@ -32,8 +32,7 @@ pub fn rights(role: &Value) -> Rights {
     found
 }
 
-/// The rights that bindings give to accounts, by the account's name and the namespace in which
-/// they hold; in the whole cluster where that is empty.
+/// The rights that role bindings grant, by account name and namespace. An empty namespace means the whole cluster.
 pub fn granted(objects: &[Value]) -> BTreeMap<(String, String), Rights> {
     let of_kind = |end: &'static str| {
         objects.iter().filter(move |object| object["kind"].as_str().is_some_and(|kind| kind.ends_with(end)))

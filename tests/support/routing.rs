@@ -1,9 +1,8 @@
-//! How a broker routes: a model of one vhost, exact where the topology relies on it.
+//! A model of the broker's routing in one vhost, exact where the topology relies on it.
 //!
-//! An alternate exchange is asked only where the exchange itself matches nothing,
-//! a queue or exchange behind a binding counting as a match whatever it then does;
-//! no exchange is asked twice, and no queue gets more than one copy. A random
-//! exchange has one outcome for each of its bindings.
+//! An alternate exchange is used only if no binding of the exchange matches, whatever that binding's destination then
+//! does. No exchange is visited twice, and no queue gets more than one copy. A random exchange has one outcome for each
+//! of its bindings.
 
 #![allow(dead_code, unreachable_pub, reason = "each test crate uses a part of it")]
 
@@ -13,29 +12,29 @@ use redrive::topology::effective::{PolicyIndex, Subject};
 use redrive::topology::model::{Arg, Args, Binding, Destination, Policy, QueueType};
 use redrive::topology::observed::{Observed, ObservedQueue};
 
-/// What becomes of a message that a queue dead-letters.
+/// The outcome for a message that a queue dead-letters.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fate {
-    /// It gets into these queues.
+    /// It reaches these queues.
     Queues(BTreeSet<String>),
-    /// At-least-once: it stays in its queue until there is a way.
+    /// At-least-once: it stays in its queue until it can be routed.
     Held,
     /// It is lost.
     Dropped,
 }
 
-/// A message that dies in a queue.
+/// A message that a queue dead-letters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Death {
-    /// Why.
+    /// The dead-letter reason.
     pub reason: &'static str,
-    /// The exchange through which it had come.
+    /// The exchange through which it had reached the queue.
     pub exchange: String,
     /// Its headers.
     pub headers: Args,
 }
 
-/// A vhost at one moment.
+/// Routes messages in a snapshot of a vhost.
 pub struct Router<'a> {
     observed: &'a Observed,
     policies: PolicyIndex,
@@ -47,7 +46,7 @@ impl<'a> Router<'a> {
         Self { observed, policies: PolicyIndex::new(&observed.policies, operator) }
     }
 
-    /// Every possible outcome for a message that dies in a queue.
+    /// Every possible outcome for a message that a queue dead-letters.
     pub fn fates(&self, queue: &str, death: &Death) -> BTreeSet<Fate> {
         let Some(found) = self.observed.queues.get(queue) else { return BTreeSet::new() };
         let way = self.way(queue, found);
@@ -115,7 +114,7 @@ impl<'a> Router<'a> {
         let operator = self.policies.operator(name, subject).into_iter().next();
         let by_policy = |policy: Option<&Policy>, key: &str| text(policy?.definition.get(key));
         let argument = |key: &str| text(queue.arguments.get(&format!("x-{key}")));
-        // The argument wins, but for overflow.
+        // An argument overrides a policy, except for `overflow`.
         let setting = |key: &str| argument(key).or_else(|| by_policy(user, key));
         let overflow = by_policy(operator, "overflow")
             .or_else(|| by_policy(user, "overflow"))

@@ -1,4 +1,4 @@
-//! Choices that follow from a seed.
+//! Deterministic pseudo-random choices from a seed.
 
 use std::any::type_name;
 use std::collections::BTreeMap;

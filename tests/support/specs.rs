@@ -10,7 +10,7 @@ use redrive::topology::spec::{
 
 use super::lab::orders;
 
-/// What can't be changed in a pipeline's life.
+/// The settings that stay fixed across the generated edits of a pipeline.
 #[derive(Clone, Copy, Debug)]
 pub struct Fixed {
     pub ownership: SourceOwnership,
@@ -57,7 +57,7 @@ fn categories() -> impl Strategy<Value = Vec<QuarantineSpec>> {
         category("late", &["expired", "maxlen"], &[]),
         category("tenant", &["rejected", "expired"], &[("tenant", "42")]),
     ];
-    // The same name with another meaning, so that an edit changes a live category.
+    // The same name with other rules, so that an edit changes an existing category.
     let other = category("schema", &["rejected"], &[("x-opt-category", "schema-2")]);
     let chosen = proptest::sample::subsequence(pool, 0..=4).prop_shuffle();
     (chosen, any::<bool>()).prop_map(move |(mut categories, swap)| {

@@ -1,7 +1,7 @@
 //! TLS listeners of a running broker, with certificates that a test chooses.
 //!
-//! They serve what the broker's plain listeners serve, by the broker's own TLS, and end with the
-//! value that started them.
+//! They serve the same protocols as the broker's plain listeners, with the broker's own TLS stack, and stop when
+//! dropped.
 
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, reason = "for tests only")]
 
@@ -12,15 +12,15 @@ use super::authority::Authority;
 
 static COUNT: AtomicU32 = AtomicU32::new(0);
 
-/// What a listener shows, and what it wants.
+/// A listener's certificate, and its requirement for client certificates.
 pub struct Shows<'a> {
     /// Certificate and key, both PEM.
     pub identity: &'a (String, String),
-    /// Whoever connects must show a certificate of this authority.
+    /// If set, clients must present a certificate from this authority.
     pub clients: Option<&'a Authority>,
 }
 
-/// What listens behind TLS.
+/// The protocol behind TLS.
 #[derive(Clone, Copy, Debug)]
 pub enum Protocol {
     Amqp,
@@ -31,15 +31,15 @@ pub enum Protocol {
 pub struct Listener {
     series: &'static str,
     protocol: Protocol,
-    /// Where the broker keeps its certificate.
+    /// The directory in which the broker keeps the certificate files.
     files: String,
-    /// Where it listens, on loopback.
+    /// Its port on loopback.
     pub port: u16,
 }
 
 impl Listener {
-    /// Starts one on a free port, or on `port` in place of one that was stopped. `plain` is the
-    /// port of the listener that serves the same without TLS.
+    /// Starts a listener on a free port, or on `port` to replace a stopped one. `plain` is the port of the same
+    /// protocol without TLS.
     pub fn start(
         series: &'static str,
         plain: u16,
@@ -48,7 +48,7 @@ impl Listener {
         shows: &Shows<'_>,
     ) -> Self {
         let port = port.unwrap_or_else(free_port);
-        // Erlang remembers what it read of a path, and the API lists the options of listeners.
+        // Each listener has its own files: Erlang caches them by path, and the API lists the options of listeners.
         let (process, count) = (std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
         let files = format!("/tmp/redrive-tls-{port}-{process}-{count}");
         let (certificate, key) = shows.identity;

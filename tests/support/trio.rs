@@ -1,12 +1,12 @@
-//! Three nodes of a real RabbitMQ cluster, in a development cluster of their own, thrown away at
-//! the end. Any of them can be killed without a warning, and started again with its data.
+//! A real RabbitMQ cluster of three nodes, in a separate development cluster that is removed at the end. Each node can
+//! be killed, and restarted with its data.
 
 use std::process::{Command, Stdio};
 
 /// The nodes, and the name of their development cluster.
 pub(crate) struct Trio {
     pub(crate) name: String,
-    /// Management API and AMQP of each, as URIs with user and password.
+    /// Each node's management API and AMQP URI, with user and password.
     pub(crate) uris: Vec<(String, String)>,
 }
 
@@ -22,7 +22,7 @@ fn develop(name: &str, arguments: &[&str]) {
 }
 
 impl Trio {
-    /// Starts an empty trio of a version such as `43`, beside what other tests use.
+    /// Starts an empty three-node cluster of a version such as `43`, separate from the brokers of other tests.
     pub(crate) async fn start(purpose: &str, version: &str) -> Self {
         let name = format!("{}-{purpose}", variable("REDRIVE_DEV_NAME"));
         let mut trio = Self { name, uris: Vec::new() };
@@ -33,17 +33,17 @@ impl Trio {
         trio
     }
 
-    /// Ends a node, from 1 on, without a warning.
+    /// Kills a node. Nodes are numbered from 1.
     pub(crate) async fn kill(&self, node: usize) {
         self.call(&["trio", "kill", &node.to_string()]).await;
     }
 
-    /// Starts a node again, and waits until it answers.
+    /// Restarts a node, and waits until it responds.
     pub(crate) async fn start_again(&self, node: usize) {
         self.call(&["trio", "start", &node.to_string()]).await;
     }
 
-    /// Aside, so that the messages of a test go on moving meanwhile.
+    /// Runs `hack/dev` on a blocking thread, so that the test's messages keep flowing.
     async fn call(&self, arguments: &[&str]) {
         let name = self.name.clone();
         let arguments: Vec<String> = arguments.iter().map(|&argument| argument.to_owned()).collect();
@@ -59,9 +59,9 @@ impl Drop for Trio {
     }
 }
 
-/// What `hack/dev env` says of a trio.
+/// The nodes' URIs, from `hack/dev env`.
 fn uris(name: &str) -> Vec<(String, String)> {
-    // It is not content with a trio alone, and shows it all the same.
+    // The exit status is ignored: `hack/dev env` fails if only the trio is running, but still prints its URIs.
     let output = Command::new(variable("REDRIVE_DEV")).arg("env").env("REDRIVE_DEV_NAME", name).output();
     let environment = String::from_utf8(output.expect("hack/dev runs").stdout).expect("text");
     let list = |variable: &str| -> Vec<String> {

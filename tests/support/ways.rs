@@ -1,4 +1,4 @@
-//! Which ways messages have, and which they should have.
+//! The actual and the expected routes of messages.
 
 #![allow(dead_code, unreachable_pub, reason = "each test crate uses a part of it")]
 
@@ -17,7 +17,7 @@ const REASONS: [&str; 4] = ["rejected", "expired", "maxlen", "delivery_limit"];
 /// Every possible outcome for each kind of dead letter.
 pub type Ways = BTreeMap<Death, BTreeSet<Fate>>;
 
-/// The numbers through whose return exchange a message in the source may have come.
+/// The numbers of the tiers from which a message in the work queue may have returned.
 pub fn live_numbers(world: &World, pipeline: &Pipeline, ever: &BTreeSet<u32>) -> BTreeSet<u32> {
     let names = pipeline.names();
     let source = world.observed.queues.get(&pipeline.spec.source.queue);
@@ -30,7 +30,7 @@ pub fn live_numbers(world: &World, pipeline: &Pipeline, ever: &BTreeSet<u32>) ->
     ever.iter().copied().filter(|number| waiting || comes_back(number)).collect()
 }
 
-/// The kinds of dead letters that can leave the source.
+/// The kinds of dead letters that can leave the work queue.
 pub fn deaths(pipelines: &[&Pipeline], numbers: &BTreeSet<u32>) -> Vec<Death> {
     let names = pipelines[0].names();
     let mut headers = vec![
@@ -64,7 +64,7 @@ pub fn deaths(pipelines: &[&Pipeline], numbers: &BTreeSet<u32>) -> Vec<Death> {
     deaths
 }
 
-/// The ways out of the source.
+/// The outcomes for dead letters of the work queue.
 pub fn ways(world: &World, pipeline: &Pipeline, deaths: &[Death]) -> Ways {
     let router = Router::new(&world.observed);
     let source = &pipeline.spec.source.queue;
@@ -83,7 +83,7 @@ pub fn returns(world: &World) -> BTreeMap<String, BTreeSet<Fate>> {
     retry.map(|(name, _)| (name.clone(), router.fates(name, &expired))).collect()
 }
 
-/// Where a dead letter must end, in the words of the specification.
+/// The destination that the spec requires for a dead letter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Right {
     Queue(String),
@@ -118,7 +118,7 @@ pub fn right_way(pipeline: &Pipeline, death: &Death) -> Right {
     next.map_or(dlq, |tier| Right::Tier(tier.number))
 }
 
-/// Checks that every dead letter has the one way that it should have.
+/// Checks that every dead letter has exactly the route that the spec requires.
 pub fn assert_right(world: &World, pipeline: &Pipeline, deaths: &[Death]) {
     for (death, fates) in ways(world, pipeline, deaths) {
         let right = right_way(pipeline, &death);
@@ -127,7 +127,7 @@ pub fn assert_right(world: &World, pipeline: &Pipeline, deaths: &[Death]) {
             .map(|fate| match fate {
                 Fate::Queues(queues) if queues.len() == 1 => {
                     let queue = queues.iter().next().map(String::as_str).unwrap_or_default();
-                    // What stands in for a queue while that is recreated is as right.
+                    // The temporary queue of the right queue is accepted too.
                     replaced_queue(queue).unwrap_or(queue).to_owned()
                 }
                 other => panic!("{death:?} has {other:?} where {right:?} is right"),
@@ -158,7 +158,7 @@ fn assert_is_tier(world: &World, pipeline: &Pipeline, number: u32, found: &BTree
     assert_eq!(delays, wanted, "{death:?} waits in {found:?}");
 }
 
-/// Checks that every retry queue that exists leads back to the source.
+/// Checks that every existing retry queue returns its messages to the work queue.
 pub fn assert_returns(world: &World, pipeline: &Pipeline) {
     let source: BTreeSet<Fate> = [Fate::Queues([pipeline.spec.source.queue.clone()].into())].into();
     for (queue, fates) in returns(world) {
@@ -166,7 +166,7 @@ pub fn assert_returns(world: &World, pipeline: &Pipeline) {
     }
 }
 
-/// A message that always fails ends after a growing walk; returns its queues.
+/// The queues that a message passes if it always fails. Panics on a loop.
 pub fn walk(world: &World, pipeline: &Pipeline) -> Vec<String> {
     let router = Router::new(&world.observed);
     let mut exchange = "orders.exchange".to_owned();

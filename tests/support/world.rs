@@ -1,4 +1,4 @@
-//! A broker's vhost in memory, which takes one write at a time.
+//! An in-memory vhost that applies one write at a time.
 
 #![allow(dead_code, unreachable_pub, reason = "each test crate uses a part of it")]
 
@@ -6,7 +6,7 @@ use redrive::topology::model::{Arg, Binding, Destination, Exchange, Policy, Queu
 use redrive::topology::observed::{Observed, ObservedExchange, ObservedQueue, Totals};
 use redrive::topology::plan::{Plan, PlannedStep, Stage, Step};
 
-/// What one request changes; a step may take two.
+/// One request to the broker. A step may need two.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Write {
     PutQueue(Queue),
@@ -19,7 +19,7 @@ pub enum Write {
     DeleteExchange(String),
 }
 
-/// What a broker answers to a write that it takes.
+/// The broker's response to an accepted write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
     Created,
@@ -57,7 +57,7 @@ pub fn in_some_order(plan: &Plan, seed: u64) -> Vec<PlannedStep> {
     steps.into_iter().map(|(.., planned)| planned).collect()
 }
 
-/// A number that looks random and depends on both.
+/// A pseudo-random number derived from a seed and an index.
 pub fn mix(seed: u64, index: u64) -> u64 {
     let mut value = seed ^ index.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(0xD1B5_4A32_D192_ED03);
     value = (value ^ (value >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
@@ -72,7 +72,7 @@ pub struct World {
 }
 
 impl World {
-    /// Takes one write, as a broker would.
+    /// Applies one write, as a broker would.
     pub fn write(&mut self, write: &Write) -> Result<Answer, String> {
         match write {
             Write::PutQueue(queue) => self.put_queue(queue),
@@ -185,13 +185,13 @@ impl World {
         Ok(Answer::Created)
     }
 
-    /// Keeps the bindings that a test wants to keep.
+    /// Removes all bindings for which `keep` is false.
     pub fn retain(&mut self, keep: impl Fn(&Binding) -> bool) {
         let bindings: Vec<_> = self.observed.bindings().iter().filter(|found| keep(found)).cloned().collect();
         self.observed.set_bindings(bindings);
     }
 
-    /// Says how many messages a queue holds.
+    /// Sets the number of messages in a queue.
     pub fn fill(&mut self, queue: &str, messages: i64) {
         if let Some(found) = self.observed.queues.get_mut(queue) {
             found.totals =
@@ -219,7 +219,7 @@ impl World {
     }
 }
 
-/// What two vhosts have in common when they are the same.
+/// The objects of a vhost without message counts, for comparing two vhosts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shape {
     pub queues: Vec<(String, ObservedQueue)>,

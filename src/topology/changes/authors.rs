@@ -1,4 +1,4 @@
-//! Who did what, until it is found.
+//! Remembers which broker user changed an object, so that a drift finding can name the author.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -6,13 +6,13 @@ use std::sync::Arc;
 use super::{BrokerChange, BrokerEvent};
 use crate::topology::names::OWNER_EXCHANGE;
 
-/// The most objects that are remembered; at this limit the older half is dropped.
+/// The maximum number of remembered objects. At this limit the older half is dropped.
 const MOST: usize = 1_024;
 
-/// The user of the last change of each object, by the object's name as findings have it.
+/// The user who last changed each object, keyed by the object's name in findings.
 ///
-/// As long as every change is received, the last one is the author of what a check finds. Once
-/// changes may have been missed, forget all.
+/// The last user is the author of a finding only if every event was received. Call `clear` if events may have been
+/// missed.
 #[derive(Clone, Debug, Default)]
 pub struct ChangeAuthors {
     last: HashMap<String, (Author, u64)>,
@@ -26,14 +26,14 @@ struct Author {
 }
 
 impl ChangeAuthors {
-    /// Notes a change.
+    /// Records the author of a change.
     pub fn record(&mut self, event: &BrokerEvent) {
         let Some(user) = &event.by else { return };
         // A binding that the same user has replaced by one with other arguments is still missing.
         let is_creation = matches!(event.change, BrokerChange::Declared(_) | BrokerChange::Bound(_))
             && self.of_missing(&event.change.to_string()).as_ref() != Some(user);
         let user = Author { name: user.as_str().into(), is_creation };
-        // An object without its marker is found by its own name, and many by that of the exchange.
+        // Findings name a lost ownership marker by its object, and many lost markers by the owner exchange.
         if let BrokerChange::Unbound(binding) = &event.change
             && binding.source == OWNER_EXCHANGE
         {
@@ -53,13 +53,14 @@ impl ChangeAuthors {
         self.last.insert(object, (user.clone(), self.changes));
     }
 
-    /// Who changed an object last.
+    /// The user who last changed an object.
     #[must_use]
     pub fn of(&self, object: &str) -> Option<String> {
         self.find(object).map(|user| user.name.to_string())
     }
 
-    /// Who removed an object. A read can show that before the event arrives.
+    /// The user who deleted an object. Ignores creations, because a read can show the deletion before its event
+    /// arrives.
     pub(crate) fn of_missing(&self, object: &str) -> Option<String> {
         self.find(object).filter(|user| !user.is_creation).map(|user| user.name.to_string())
     }
@@ -69,14 +70,14 @@ impl ChangeAuthors {
         self.last.remove(&change.to_string());
     }
 
-    /// A binding's arguments, at the end of its name, were not reported.
+    /// Also tries a binding's name without its trailing arguments, which events don't report.
     fn find(&self, object: &str) -> Option<&Author> {
         let ends = object.match_indices(" {").map(|(end, _)| end).filter(|_| object.starts_with("binding "));
         let names = std::iter::once(object.len()).chain(ends).map(|end| &object[..end]);
         names.filter_map(|name| self.last.get(name)).map(|(user, _)| user).next()
     }
 
-    /// Who last wrote a policy that a text names in quotes.
+    /// The user who last wrote a policy whose quoted name occurs in `text`.
     #[must_use]
     pub fn of_policy_in(&self, text: &str) -> Option<String> {
         let policies =
@@ -85,7 +86,7 @@ impl ChangeAuthors {
         named.max_by_key(|(_, (_, change))| *change).map(|(_, (user, _))| user.name.to_string())
     }
 
-    /// Forgets all.
+    /// Forgets all authors.
     pub fn clear(&mut self) {
         self.last = HashMap::new();
     }
@@ -117,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_one_counts() {
+    fn author_is_the_last_reported_user() {
         let mut authors = ChangeAuthors::default();
         authors.record(&deleted("q", "first"));
         authors.record(&event(BrokerChange::Declared(Destination::Queue("q".to_owned())), "second"));
@@ -129,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_binding_is_named_as_findings_do_and_a_marker_by_what_it_marks() {
+    fn author_is_found_by_binding_name_or_by_marked_object() {
         let mut authors = ChangeAuthors::default();
         let binding = Binding {
             source: "a".to_owned(),
@@ -155,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_is_found_in_what_it_stands_in_the_way_of() {
+    fn policy_author_is_found_by_the_quoted_name_in_a_message() {
         let mut authors = ChangeAuthors::default();
         authors.record(&event(BrokerChange::PolicySet("wild\"card".to_owned()), "eve"));
         authors.record(&event(BrokerChange::PolicySet("card".to_owned()), "bob"));
@@ -166,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_is_remembered_than_fits_and_the_newest_stays() {
+    fn authors_are_bounded_and_the_newest_are_kept() {
         let mut authors = ChangeAuthors::default();
         for number in 0..10 * MOST {
             authors.record(&deleted(&number.to_string(), "eve"));

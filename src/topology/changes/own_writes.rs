@@ -29,7 +29,7 @@ struct ExpectedChange {
 }
 
 impl OwnWrites {
-    /// Notes a change, before it is written.
+    /// Records a change before it is written.
     pub fn expect(&mut self, change: &BrokerChange, now: Duration) {
         if now >= self.cleared + LATEST {
             self.cleared = now;
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn each_write_of_ours_is_told_once_and_another_is_somebody_elses() {
+    fn own_write_matches_exactly_one_event() {
         let mut own = OwnWrites::default();
         let rule = |key: &str| {
             let arguments = Args::from([(key.to_owned(), true.into())]);
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_that_somebody_edits_right_after_us_is_theirs() {
+    fn policy_change_right_after_an_own_write_is_foreign() {
         let mut own = OwnWrites::default();
         own.expect(&BrokerChange::of(&Step::ClearPolicy("p".to_owned())), at(1));
         assert!(!own.is_own(&BrokerChange::PolicySet("p".to_owned()), at(1)));
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn what_we_delete_takes_its_bindings_along() {
+    fn own_deletion_covers_the_events_of_its_bindings() {
         let mut own = OwnWrites::default();
         own.expect(&BrokerChange::of(&Step::DeleteQueue("q".to_owned())), at(1));
         own.expect(&BrokerChange::of(&Step::DeleteExchange("e".to_owned())), at(1));
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_never_told_is_forgotten() {
+    fn own_write_without_an_event_expires() {
         let mut own = OwnWrites::default();
         let exchange = |name: &str| Exchange {
             name: name.to_owned(),

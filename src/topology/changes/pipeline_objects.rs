@@ -1,4 +1,4 @@
-//! Which objects concern a pipeline.
+//! Maps broker events to the pipelines that they affect.
 
 use std::collections::HashSet;
 
@@ -13,18 +13,18 @@ use crate::topology::validate::Pipeline;
 #[derive(Clone, Debug, Default)]
 pub struct PipelineObjects(HashSet<u64>);
 
-/// Which pipelines a change may matter to, worked out once for all of them.
+/// The pipelines that a change may affect, computed once per change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AffectedPipelines {
-    /// To every pipeline of the vhost.
+    /// Every pipeline of the vhost.
     Every,
-    /// To those that have one of these objects.
+    /// The pipelines that have one of these objects.
     Objects([u64; 2]),
 }
 
 impl AffectedPipelines {
-    /// A policy may matter, whatever it is called: what it applies to, and what it applied to before, is in its
-    /// patterns.
+    /// Classifies a change. A policy affects every pipeline: the event has its name, but neither its old nor its new
+    /// pattern.
     #[must_use]
     pub fn of(change: &BrokerChange) -> Self {
         match change {
@@ -32,7 +32,7 @@ impl AffectedPipelines {
                 Destination::Exchange(name) if name == OWNER_EXCHANGE => Self::Every,
                 object => Self::Objects([hash(object); 2]),
             },
-            // Where a shared exchange leads apart from the pipeline's queues does not matter.
+            // A binding from a shared exchange matters only if its destination belongs to the pipeline.
             BrokerChange::Bound(binding) | BrokerChange::Unbound(binding) => {
                 Self::Objects([hash(&binding.destination), hash(&ClosedExchange(&binding.source))])
             }
@@ -41,7 +41,7 @@ impl AffectedPipelines {
     }
 }
 
-/// An exchange from which nothing of others may lead.
+/// An exchange that must have no foreign bindings.
 #[derive(Hash)]
 struct ClosedExchange<'a>(&'a str);
 
@@ -52,7 +52,7 @@ impl FromIterator<Destination> for PipelineObjects {
 }
 
 impl PipelineObjects {
-    /// What a pipeline has, or will have with this inventory.
+    /// The objects that a pipeline's spec and inventory name.
     #[must_use]
     pub fn of(pipeline: &Pipeline, inventory: &Inventory) -> Self {
         let mut known = Self::default();
@@ -77,7 +77,7 @@ impl PipelineObjects {
                         self.0.insert(hash(&ClosedExchange(name)));
                     }
                 }
-                // Bindings lead to queues that are here, and a policy counts whatever its name.
+                // The destinations of bindings are already included, and any policy affects every pipeline.
                 ObjectKey::Policy(_) | ObjectKey::Binding { .. } => {}
             }
         }
@@ -103,7 +103,7 @@ impl PipelineObjects {
         self.has(AffectedPipelines::of(change))
     }
 
-    /// As [`Self::concerns`].
+    /// Like [`Self::concerns`], for a change that is already classified.
     #[must_use]
     pub fn has(&self, concern: AffectedPipelines) -> bool {
         match concern {

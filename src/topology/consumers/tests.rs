@@ -62,7 +62,7 @@ fn mistakes(observed: &[WorkQueueFigures]) -> Vec<Option<ConsumerMistake>> {
 
 #[test]
 fn retries_are_no_mistake_however_many_there_are() {
-    // All of 1,000 messages fail, and are redelivered at once.
+    // All 1,000 messages fail, and are redelivered together.
     let observed: &[WorkQueueFigures] = &[
         (0, 0, 0, 0, 0, 0, &["a"]),
         (1_000, 0, 0, 1_000, 0, 0, &["a"]),
@@ -75,7 +75,7 @@ fn retries_are_no_mistake_however_many_there_are() {
 }
 
 #[test]
-fn a_loop_of_requeues_is_reported_until_its_consumers_are_gone() {
+fn requeue_loop_is_reported_until_its_consumers_are_gone() {
     use ConsumerMistake::Requeueing;
     let observed: &[WorkQueueFigures] = &[
         (1_000, 980, 5, 0, 0, 0, &["a", "b"]),
@@ -87,14 +87,14 @@ fn a_loop_of_requeues_is_reported_until_its_consumers_are_gone() {
     ];
     let requeueing = Some(Requeueing);
     assert_eq!(mistakes(observed), [None, None, requeueing, requeueing, requeueing, None]);
-    // A new operator knows it by the status.
+    // A restarted operator restores the mistake from the status.
     let mut history = ConsumerHistory::default();
     history.restore(QUEUE, Requeueing);
     assert_eq!(mistakes_of(history, &observed[3..]), [requeueing, requeueing, None]);
 }
 
 #[test]
-fn requeued_messages_that_a_policy_delays_are_enough() {
+fn requeues_delayed_by_a_policy_are_reported() {
     let observed: &[WorkQueueFigures] = &[
         (1_000, 3, 5, 0, 0, 0, &["a"]),
         (2_000, 18, 5, 0, 1, 0, &["a"]),
@@ -127,7 +127,7 @@ fn a_rollout_is_no_mistake() {
 }
 
 #[test]
-fn consumers_that_come_and_go_crash_until_one_stays() {
+fn reconnecting_consumers_are_reported_as_crashing_until_one_stays_connected() {
     let observed: &[WorkQueueFigures] = &[
         (20, 5, 10, 0, 0, 0, &["a"]),
         (40, 25, 0, 0, 0, 10, &[]),
@@ -139,7 +139,7 @@ fn consumers_that_come_and_go_crash_until_one_stays() {
     ];
     let crashing = Some(ConsumerMistake::Crashing);
     assert_eq!(mistakes(observed), [None, None, crashing, crashing, crashing, None, None]);
-    // One restart, and messages that were taken by hand, are none.
+    // A single restart and manual `basic.get` calls are no crashes.
     let by_hand: &[WorkQueueFigures] = &[
         (20, 5, 0, 0, 0, 10, &[]),
         (20, 25, 0, 0, 0, 10, &[]),
@@ -151,7 +151,7 @@ fn consumers_that_come_and_go_crash_until_one_stays() {
 }
 
 #[test]
-fn consumers_that_are_gone_for_longer_than_a_restart_do_not_crash() {
+fn crash_report_ends_when_consumers_are_absent_longer_than_a_restart() {
     let mut observed: Vec<WorkQueueFigures> = vec![(20, 5, 10, 0, 0, 0, &["a"]), (40, 25, 0, 0, 0, 10, &[])];
     observed.resize(26, (60, 45, 0, 0, 0, 10, &[]));
     let found = mistakes(&observed);
@@ -161,15 +161,15 @@ fn consumers_that_are_gone_for_longer_than_a_restart_do_not_crash() {
     assert_eq!(mistakes(&observed)[2..4], [Some(ConsumerMistake::Crashing), None], "the queue is empty");
 }
 
-/// In each round it handles 20 messages, of which 5 are retried twice within seconds, and stops.
+/// In each round the consumer handles 20 messages, of which 5 are retried twice within seconds, and stops.
 #[test]
-fn a_consumer_that_scales_to_zero_does_not_crash() {
+fn consumer_that_scales_to_zero_is_not_reported_as_crashing() {
     let round = |number: i64| (30 * number, 10 * number, 0, 0, 0, 0, [].as_slice());
     assert_eq!(verdicts(&(1..11).map(round).collect::<Vec<_>>()), [None; 10]);
 }
 
 #[test]
-fn consumers_that_come_and_go_among_retries_are_inconclusive() {
+fn reconnecting_consumers_are_inconclusive_during_retries() {
     let observed: &[WorkQueueFigures] = &[
         (20, 5, 10, 0, 0, 0, &["a"]),
         (40, 15, 10, 0, 0, 0, &["b"]),
@@ -180,7 +180,7 @@ fn consumers_that_come_and_go_among_retries_are_inconclusive() {
     assert_eq!(verdicts(observed), [None, None, unknown, None]);
 }
 
-/// The broker counts none of their deliveries.
+/// The broker counts no deliveries to AMQP 1.0 consumers.
 #[test]
 fn amqp_10_consumers_are_inconclusive() {
     let unknown = Some(ConsumerVerdict::Unknown(BlindSpot::Amqp10));
@@ -193,7 +193,7 @@ fn amqp_10_consumers_are_inconclusive() {
 }
 
 #[test]
-fn automatic_acknowledgement_is_reported_at_once() {
+fn automatic_acknowledgement_is_reported_immediately() {
     let observed: &[WorkQueueFigures] =
         &[(20, 0, 0, 0, 0, 0, &["auto"]), (40, 0, 0, 0, 0, 0, &["auto"]), (40, 0, 0, 0, 0, 0, &["a"])];
     let automatic = Some(ConsumerMistake::AutoAcknowledging);
@@ -201,7 +201,7 @@ fn automatic_acknowledgement_is_reported_at_once() {
 }
 
 #[test]
-fn who_settles_nothing_is_reported_after_a_while_and_a_slow_handler_only_once() {
+fn unsettled_messages_are_reported_after_a_delay_and_a_slow_handler_only_once() {
     let held: WorkQueueFigures = (10, 0, 10, 0, 0, 0, &["a"]);
     let not_settling = Some(ConsumerMistake::NotSettling);
     assert_eq!(mistakes(&[held; 5]), [None, None, None, None, not_settling]);
@@ -211,13 +211,13 @@ fn who_settles_nothing_is_reported_after_a_while_and_a_slow_handler_only_once() 
     // Each of many workers may take long for its one message.
     let workers: WorkQueueFigures = (3, 0, 3, 0, 0, 0, &["a", "b", "c"]);
     assert_eq!(mistakes(&[workers; 8]), [None; 8]);
-    // Rejected and fetched again: as many are held at any time.
+    // Messages are rejected and others fetched, so the unacknowledged count is constant.
     let rejecting = |number: i64| (10 * number, 0, 10, 5 * number, 0, 0, ["a"].as_slice());
     assert_eq!(mistakes(&(1..9).map(rejecting).collect::<Vec<_>>()), [None; 8]);
 }
 
 #[test]
-fn a_suspect_that_was_not_read_waits_for_its_turn() {
+fn suspect_queues_are_read_in_turn() {
     let mut history = ConsumerHistory::default();
     let at = |number: i64| {
         let one = queue(&(10 * number, 9 * number, 3, 0, 0, 0, &[]));

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The generations in use; one that is not named is the first.
+/// The generations in use. An unlisted tier has generation 1.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Generations {
-    /// By the tier's number.
+    /// The generation of each tier, by tier number.
     pub tiers: BTreeMap<u32, u32>,
-    /// Of the chain of exchanges.
+    /// The generation of the dead-letter routing.
     pub chain: u32,
-    /// Numbers of removed tiers whose messages may still be on their way.
+    /// Numbers of removed tiers whose messages may still be in flight.
     pub retired: BTreeSet<u32>,
     /// The temporary queues for queues whose names must not change.
     pub temporary_queues: TemporaryQueues,
@@ -34,12 +34,12 @@ impl Generations {
     }
 }
 
-/// Queues of a pipeline that are known by name, and their current temporary queues.
+/// The current temporary queue of each fixed-name queue that has one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TemporaryQueues(pub(in crate::topology) BTreeMap<String, String>);
 
 impl TemporaryQueues {
-    /// The name of the queue that is in use.
+    /// The name of the queue's temporary queue, or its own name if it has none.
     #[must_use]
     pub fn in_use(&self, queue: &str) -> String {
         self.0.get(queue).map_or(queue, String::as_str).to_owned()

@@ -35,7 +35,7 @@ pub(in crate::topology) fn retry_queue(
 pub(super) fn new_queue(name: String, kind: QueueType, group_size: Option<i64>) -> Queue {
     let mut arguments = Args::from([("x-queue-type".to_owned(), Arg::from(kind.as_str()))]);
     if kind == QueueType::Quorum {
-        // What at-least-once dead-lettering needs at both of its ends.
+        // At-least-once dead-lettering needs this on both the source and the target queue.
         arguments.insert("x-overflow".into(), "reject-publish".into());
         if let Some(size) = group_size {
             arguments.insert("x-quorum-initial-group-size".into(), size.into());

@@ -1,4 +1,4 @@
-//! The chain of exchanges that a dead letter of the source passes.
+//! Dead-letter routing: the chain of exchanges that a dead letter of the work queue passes.
 
 use super::super::model::{Arg, Args, Destination};
 use super::super::names;
@@ -26,7 +26,7 @@ impl Builder<'_> {
             self.exchange(Stage::First, first.clone(), "headers", Some(&rest), generation);
             self.exchange(Stage::Guard, guard.clone(), "headers", Some(&first), generation);
             self.exchange(Stage::Ladder, ladder.clone(), "headers", Some(&guard), generation);
-            // Without these rules a message passes on to the DLQ, so they can come and go one by one.
+            // Without these rules a message falls through to the DLQ, so they can be added and removed individually.
             let retries = !self.pipeline.pauses_retries;
             if retries {
                 self.first_rule(&first);
@@ -55,7 +55,7 @@ impl Builder<'_> {
         self.desired.slots = Some(Slots { head, alternate, entry });
     }
 
-    /// A replay has asked for the DLQ, or a consumer has given up.
+    /// Routes messages directly to the DLQ if a replay or a consumer has requested that.
     fn without_retry_rules(&mut self, stage: Stage, exchange: &str) {
         self.bind(stage, exchange, self.dlq(), replayed_match(Some(&self.pipeline.spec.source.queue)));
         self.bind(stage, exchange, self.dlq(), match_all([("x-opt-redrive", Arg::from("dead"))]));
@@ -81,8 +81,8 @@ impl Builder<'_> {
         }
     }
 
-    /// From each tier to the next one above it. The same rule serves tiers that
-    /// were removed: their messages move on to a later tier, never to an earlier one.
+    /// Routes each tier's rejections to the next higher tier. This includes removed tiers: their messages move on to a
+    /// later tier, never to an earlier one.
     fn ladder_rules(&mut self, ladder: &str) {
         let tiers = &self.pipeline.tiers;
         for number in self.return_numbers() {

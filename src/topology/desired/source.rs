@@ -1,4 +1,4 @@
-//! The source queue, its dead-letter way and numbers, and what leads to it.
+//! The work queue, with its dead-letter route, its numeric settings and the user's bindings.
 
 use super::super::model::PRIORITIES;
 use super::super::model::{Arg, Args, Exchange, Queue, QueueType};
@@ -36,7 +36,7 @@ impl Builder<'_> {
         self.queue(Stage::Source, QueuePurpose::Source, queue, 1);
     }
 
-    /// A source whose application may declare it: everything except its type and priorities is set by policy.
+    /// Adds a work queue that its application may declare. Everything except its type and priorities is set by policy.
     fn source_with_policy(&mut self) {
         let source = &self.pipeline.spec.source;
         let mut arguments = Args::from([("x-queue-type".to_owned(), Arg::from(source.kind.as_str()))]);
@@ -53,7 +53,7 @@ impl Builder<'_> {
         }
         let mut policy = own_policy(self.pipeline, "source", &queue, definition);
         if declared {
-            // Another user's policy that hides it would lose dead letters.
+            // If another user's policy overrode this one, dead letters would be lost.
             policy.priority = MAX_PRIORITY;
         }
         let name = queue.name.clone();
@@ -66,8 +66,8 @@ impl Builder<'_> {
         self.pipeline.spec.source.max_priority.map(|highest| (PRIORITIES.to_owned(), highest.into()))
     }
 
-    /// Messages that a consumer requeues by mistake are redelivered after a second. Those of a lost connection are
-    /// still redelivered at once.
+    /// Delays the redelivery of mistakenly requeued messages by a second. Messages of a lost connection are still
+    /// redelivered immediately.
     fn slow_requeues(&self, definition: &mut Args) {
         let is_native = matches!(self.pipeline.spec.mode, Mode::Native { .. });
         if self.pipeline.spec.source.kind == QueueType::Quorum && self.facts.has_delayed_retry() && !is_native
@@ -77,7 +77,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The source's dead-letter route, as policy keys.
+    /// The work queue's dead-letter route, as policy keys.
     fn dead_letter_way(&self) -> Args {
         let mut way = Args::new();
         if self.pipeline.has_routing() {
@@ -132,7 +132,7 @@ impl Builder<'_> {
     }
 }
 
-/// The limit to set on the source, or `None` where the broker's default is right.
+/// The delivery limit to set on the work queue, or `None` where the broker's default is right.
 ///
 /// From 4.3 on one count follows a message from queue to queue and is checked on
 /// every requeue, so the limit must allow `limit` failures in each attempt and one per rejection. Before 4.3, the

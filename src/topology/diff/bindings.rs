@@ -1,4 +1,4 @@
-//! Bindings: rules of the chain, the slots, the way back, and the user's own.
+//! Compares bindings: the chain's rules, the slots, the return routes and the user's bindings.
 
 use std::collections::BTreeSet;
 
@@ -25,8 +25,8 @@ impl DiffBuilder<'_> {
             let binding = &wanted.binding;
             let source = Destination::Exchange(binding.source.clone());
             let usable = self.is_usable(&source) && self.is_usable(&binding.destination);
-            // A fanout copies to all that it is bound to, so the wrong target is unbound
-            // first, and the next comparison binds the right one.
+            // A fanout exchange copies a message to every destination. So the wrong destination is unbound first, and
+            // the next comparison binds the right one.
             let would_copy = binding.arguments == Args::new()
                 && wanted.stage != Stage::Spread
                 && extra.iter().any(|(_, other)| other.source == binding.source);
@@ -40,15 +40,14 @@ impl DiffBuilder<'_> {
         }
     }
 
-    /// The return route must exist before the route to the retry queue; only a source that does not
-    /// exist yet can't be bound so early.
+    /// Orders the return route before the route to the retry queue, unless the work queue does not exist yet.
     fn stage_of(&self, wanted: Stage) -> Stage {
         let source = &self.context.pipeline.spec.source.queue;
         let exists = self.context.observed.queues.contains_key(source);
         if wanted == Stage::Return && exists { Stage::Tier } else { wanted }
     }
 
-    /// Compares one of the user's bindings, and records it where it holds.
+    /// Compares one of the user's bindings, and records it if it exists.
     fn user_binding(&mut self, desired: &Desired, binding: &Binding) {
         let observed = self.context.observed;
         let ours = desired.exchanges.iter().any(|exchange| exchange.exchange.name == binding.source);
@@ -77,8 +76,8 @@ impl DiffBuilder<'_> {
         }
     }
 
-    /// Binds what the user wants, last of all. Nothing begins to flow into a
-    /// pipeline that is not whole; what flowed before continues.
+    /// Adds the user's missing bindings as the last steps. A blocked pipeline gets no new bindings; those that it had
+    /// before are restored.
     pub(super) fn bind_inflow(&mut self) {
         let whole = self.plan.blocked.is_empty();
         for (key, binding) in std::mem::take(&mut self.inflow) {
@@ -90,7 +89,7 @@ impl DiffBuilder<'_> {
         }
     }
 
-    /// Brings the wanted chain into use, in one atomic step, and keeps the slots clean.
+    /// Activates the desired chain in one atomic step, and removes all other bindings from the slots.
     pub(super) fn slots(&mut self, slots: &Slots) {
         let usable = [&slots.head, &slots.alternate, &slots.entry]
             .into_iter()
@@ -130,13 +129,13 @@ impl DiffBuilder<'_> {
             }
             unbind(plan, Stage::Deactivate, head_others);
         } else if !alternate_is_bound || !alternate_others.is_empty() {
-            // The first slot is empty: a chain that is bound to it is in use at once.
+            // The first slot is empty, so a chain that is bound to it is in use immediately.
             plan.push(Stage::Activate, Step::Bind(at_head));
             unbind(plan, Stage::Deactivate, alternate_all);
         }
     }
 
-    /// Bindings that the spec does not list and that change a message's way.
+    /// Bindings that the spec does not list and that change a message's route.
     fn extra_bindings(&self, desired: &Desired) -> Vec<(Stage, Binding)> {
         let wanted: BTreeSet<&Binding> = desired.bindings.iter().map(|wanted| &wanted.binding).collect();
         let observed = self.context.observed;
@@ -165,8 +164,8 @@ impl DiffBuilder<'_> {
         extra
     }
 
-    /// Bindings by which others lead messages into our own routing, past the source: each
-    /// would be one message more, without a failure before it.
+    /// Foreign bindings into the pipeline's dead-letter routing. They bypass the work queue and inject messages that
+    /// never failed.
     fn detours(&self, desired: &Desired) -> impl Iterator<Item = Binding> {
         let ComparisonInput { pipeline, observed, inventory, .. } = *self.context;
         let wanted = desired.exchanges.iter().filter(|exchange| exchange.closed);
@@ -178,7 +177,7 @@ impl DiffBuilder<'_> {
             is_internal && inventory.contains_key(&ObjectKey::Exchange(name.clone()))
         };
         let before = inventory.keys().filter_map(|key| match key {
-            // The exchange that diverts from the source is removed when the source is recreated.
+            // The divert exchange is left to the recreation of the work queue, which deletes it.
             ObjectKey::Exchange(name) if is_routing(name) && *name != pipeline.names().divert() => {
                 Some(Destination::Exchange(name.clone()))
             }
@@ -202,14 +201,14 @@ impl DiffBuilder<'_> {
         into.filter(is_strange).cloned()
     }
 
-    /// Whether this binds a return exchange to the source; such bindings are deleted with their exchange.
+    /// Whether this binds a return exchange to the work queue. Such bindings are deleted with their exchange.
     fn is_return(&self, binding: &Binding) -> bool {
         self.context.pipeline.names().is_return(&binding.source)
     }
 }
 
-/// A chain must have no extra bindings when it is activated. The exchange for `failed` messages must never lead to two
-/// queues, so that it loses its old rules before it gets new ones.
+/// The stage at which an exchange's extra bindings are removed. A chain must have none when it is activated. The
+/// `failed` exchange must never route to two queues, so it loses its old rules before it gets new ones.
 fn extra_stage(exchange: &DesiredExchange, failed: &str) -> Stage {
     match is_routing_stage(exchange.stage) {
         true => Stage::Slot,

@@ -1,4 +1,4 @@
-//! Edits that ask for what can't be changed in place.
+//! Edits of settings that can't be changed in place.
 //!
 //! An object with the pipeline's marker can't drift: arguments can't be changed, and a user who deletes it and
 //! declares it again removes the marker. If one differs from a spec that was not applied yet, the edit is the
@@ -19,7 +19,6 @@ const ANOTHER_PIPELINE: &str = "create another RetryPipeline with another source
 const ANOTHER_DLQ: &str = "give deadLetter.name another value in the same edit, so that the new queues have other names than the old ones";
 const ANOTHER_EXCHANGE: &str = "give source.exchange.name another value in the same edit";
 
-/// A field that was edited.
 struct EditedField {
     field: &'static str,
     from: String,
@@ -55,7 +54,7 @@ impl<'a> DiffBuilder<'a> {
     fn instead(&self, field: &str) -> &'static str {
         match field {
             EXCHANGE_TYPE => ANOTHER_EXCHANGE,
-            // Without a chain the DLQ's name is an argument of the source.
+            // Without dead-letter routing, the DLQ's name is an argument of the work queue.
             "deadLetter.queueType"
             | "deadLetter.groupSize"
             | "deadLetter.retention"
@@ -85,7 +84,7 @@ impl<'a> DiffBuilder<'a> {
         true
     }
 
-    /// The fields that ask for these differences, or `None` where no field does.
+    /// The spec fields that cause these mismatches, or `None` if any mismatch has no such field.
     fn changes(
         &self,
         role: Option<&QueuePurpose>,
@@ -112,7 +111,7 @@ impl<'a> DiffBuilder<'a> {
         Some(changes)
     }
 
-    /// A number or switch among a queue's arguments.
+    /// The field that sets a numeric or boolean queue argument.
     fn number(&self, role: &QueuePurpose, found: &SettingMismatch) -> Option<EditedField> {
         let source = &self.context.pipeline.spec.source;
         let limits_bytes = found.key == "x-overflow" && source.max_length.is_none() && source.is_limited();
@@ -122,7 +121,7 @@ impl<'a> DiffBuilder<'a> {
             Some((before, after)) if is_setting(role, &found.key) => {
                 EditedField::new("settings", before, after)
             }
-            // Its value is always the same, in mode Native alone.
+            // This argument has a fixed value, and is set only in mode Native.
             _ if found.key == "x-delayed-retry-type" => {
                 let before = if from == "none" { "another" } else { "Native" };
                 EditedField::new(field, before, mode_name(self.context.pipeline.spec.mode))
@@ -131,7 +130,7 @@ impl<'a> DiffBuilder<'a> {
         })
     }
 
-    /// Whether a number moves between a policy and the arguments.
+    /// The old and new value of `settings`, if a setting moves between a policy and the arguments.
     fn moved_settings(
         &self,
         role: &QueuePurpose,
@@ -192,7 +191,7 @@ impl<'a> DiffBuilder<'a> {
         self.own_queues().any(|(_, way)| way == RetryQueueTarget::Client)
     }
 
-    /// The pipeline's retry queues, wanted or not, and their targets.
+    /// The pipeline's existing retry queues, including obsolete ones, and their targets.
     pub(super) fn own_queues(&self) -> impl Iterator<Item = (&'a ObjectKey, RetryQueueTarget)> + use<'a> {
         let context = self.context;
         let names = context.pipeline.names();
@@ -212,7 +211,8 @@ impl<'a> DiffBuilder<'a> {
         })
     }
 
-    /// Refuses edits that remove queues to which clients publish, or that change who publishes to them.
+    /// Refuses edits that remove retry queues to which clients publish, or that switch between routing by clients and
+    /// by the broker.
     pub(super) fn refuse_lost_tiers(&mut self, desired: &Desired) {
         if !self.context.edited {
             return;
@@ -283,7 +283,7 @@ impl<'a> DiffBuilder<'a> {
         self.refusals.contains_key(OWNERSHIP)
     }
 
-    /// Refuses to take a source over from its application, or to give it away.
+    /// Refuses to change `source.ownership` in a way that takes the work queue from its application or hands it over.
     pub(super) fn refuse_ownership(&mut self) {
         let context = self.context;
         let source = ObjectKey::Queue(context.pipeline.spec.source.queue.clone());
@@ -311,9 +311,9 @@ impl<'a> DiffBuilder<'a> {
 /// The target of a retry queue that the pipeline owns.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum RetryQueueTarget {
-    /// Through a return exchange: the broker routes the retries.
+    /// A return exchange: the broker routes the retries.
     Return,
-    /// Straight to the source: a client publishes to it.
+    /// The work queue itself: clients publish the retries.
     Client,
 }
 
@@ -341,13 +341,13 @@ fn argument_field(role: &QueuePurpose, key: &str) -> Option<&'static str> {
     Some(match (role, key) {
         (QueuePurpose::Source, "x-quorum-initial-group-size") => "source.queue.groupSize",
         (QueuePurpose::Source, "x-single-active-consumer") => "source.queue.singleActiveConsumer",
-        // Only a classic source with a limit has this argument.
+        // A classic work queue has `x-overflow` only if it has a length limit.
         (QueuePurpose::Source, "x-max-length" | "x-overflow") => "source.queue.maxLength",
         (QueuePurpose::Source, "x-max-length-bytes") => "source.queue.maxLengthBytes",
         (QueuePurpose::Source, "x-max-priority") => "source.queue.maxPriority",
         (QueuePurpose::Source, "x-message-ttl") => "source.queue.messageTTL",
         (QueuePurpose::Source, "x-consumer-timeout") => "source.queue.consumerTimeout",
-        // Mode and number of retries count as well.
+        // The limit also depends on the mode and the number of retries.
         (QueuePurpose::Source, "x-delivery-limit") => {
             "source.deliveryLimit, retry.mode or the number of retries"
         }
@@ -381,10 +381,10 @@ fn is_setting(role: &QueuePurpose, key: &str) -> bool {
     matches!(role, QueuePurpose::Source | QueuePurpose::DeadLetter) && moves.contains(&key)
 }
 
-/// How a value reads in the specification; `None` for one that Redrive never writes.
+/// An argument's value as the spec writes it; `None` for a value that Redrive never sets.
 fn value(key: &str, text: &str) -> Option<String> {
     match (key, text) {
-        // A full classic source refuses publishers only by this argument.
+        // This argument only makes a full classic work queue reject publishes, so it stands for the limit.
         ("x-overflow", "none") => Some("no limit".to_owned()),
         ("x-overflow", _) => Some("a limit".to_owned()),
         (_, "none") => Some("none".to_owned()),

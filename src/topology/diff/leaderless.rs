@@ -31,16 +31,16 @@ const NOT_STARTED: &str = "accepts no message, because a member has no process a
     that node (`rabbitmq-queues quorum_status` names it), or delete the queue if it has never worked";
 
 impl Diff {
-    /// The existing quorum queues whose leader must be verified before the change list is carried out: those that it
-    /// takes into use or leads messages to. If dead letters of one of its queues are `stuck`, all queues of the
-    /// pipeline.
+    /// The existing quorum queues whose leader must be verified before the change list is applied: those that it starts
+    /// to use or routes messages to. If any of the pipeline's queues has `stuck` dead letters, all its queues are
+    /// verified.
     #[must_use]
     pub fn queues_to_verify(&self, observed: &Observed, stuck: &BTreeSet<String>) -> BTreeSet<String> {
         let wanted = self.desired.queues.iter().map(|wanted| wanted.queue.name.as_str());
         let recorded = self.inventory.keys().filter(|key| matches!(key, ObjectKey::Queue(_)));
         let own: BTreeSet<&str> = wanted.chain(recorded.map(ObjectKey::name)).collect();
         let is_stuck = own.iter().any(|name| stuck.contains(*name));
-        // An External work queue has no marker, but no change list takes it into use without a step that leads to it.
+        // An External work queue has no marker, but a change list that starts to use it has a step that routes to it.
         let is_external = |name: &str| {
             self.desired.queues.iter().any(|wanted| wanted.queue.name == name && !wanted.declared)
         };
@@ -64,8 +64,8 @@ impl Diff {
             .collect()
     }
 
-    /// Replaces the change list by the deletion of queues whose earlier deletion has ended their processes and left
-    /// them listed. They were proven empty before that.
+    /// Repeats interrupted deletions, which stopped a queue's processes but left the queue listed. These deletions
+    /// replace the change list. The queues were proven empty before the first attempt.
     pub(super) fn finish_deletions(&mut self, context: &ComparisonInput<'_>) {
         let has_no_process =
             |name: &&String| context.observed.leaderless.get(*name) == Some(&Leaderless::NotStarted);
@@ -97,7 +97,7 @@ impl DiffBuilder<'_> {
                 _ if is_recreated(self.context, name) => (BlockedBy::Unavailable, RECREATED),
                 Leaderless::NeverElected => (BlockedBy::Leaderless, NEVER_ELECTED),
                 Leaderless::NotStarted => (BlockedBy::Leaderless, NOT_STARTED),
-                // It has worked before, and may be electing another leader.
+                // The queue has worked before, and may be electing a new leader.
                 Leaderless::Undecided
                     if is_marked(observed, name) || is_external_in_use(self.context, name) =>
                 {
@@ -135,7 +135,7 @@ fn is_recreated(context: &ComparisonInput<'_>, name: &str) -> bool {
     is_own && observed.has_never_held_messages(name)
 }
 
-/// Whether this is an External work queue that the pipeline has given its policy before.
+/// Whether this is an External work queue for which the pipeline has already written its policy.
 fn is_external_in_use(context: &ComparisonInput<'_>, name: &str) -> bool {
     let source = &context.pipeline.spec.source;
     let policy = ObjectKey::Policy(policy_name(&context.pipeline.identity, "source"));

@@ -17,7 +17,7 @@ use super::leaderless::NO_RESPONSE;
 
 const EXCHANGE_ADVICE: &str = "; to use it as it is, leave out source.exchange and keep source.bindings";
 
-/// An object that exists, and what is known about it.
+/// An existing object, with the facts that decide its ownership.
 struct ExistingObject<'a> {
     key: ObjectKey,
     object: Destination,
@@ -160,7 +160,7 @@ impl DiffBuilder<'_> {
         }
     }
 
-    /// Compares an object that exists, and marks it where the marker is missing.
+    /// Compares an existing object, and adds its ownership marker if that is missing.
     fn existing(&mut self, existing: &ExistingObject<'_>) {
         let ExistingObject { key, object, mismatches, generation, .. } = existing;
         let is_marked =
@@ -223,8 +223,8 @@ impl DiffBuilder<'_> {
             }
             MarkerOwnership::Owned { adopted, .. } => ours(adopted || known == Some(RecordState::Adopted)),
             MarkerOwnership::Inherited { adopted, .. } => ours(adopted),
-            // Equal exchanges may have several owners; the last one deletes it,
-            // unless it was there before the first.
+            // An exchange that matches the spec may have several owners. The last owner deletes it, unless it was
+            // adopted.
             MarkerOwnership::Foreign { adopted, .. } if existing.shared && equal => ours(adopted),
             MarkerOwnership::Foreign { owners, .. } if existing.shared => ObjectOwner::Conflict(format!(
                 "belongs to {} as well, and {}",
@@ -297,8 +297,8 @@ pub fn default_type_advice(kind: QueueType, vhost: &str) -> String {
     )
 }
 
-/// Why an External source can't be served: what it has beats our policy, or would
-/// lose messages.
+/// Why an External work queue can't be used: its settings differ from the spec, override Redrive's policy or would lose
+/// messages.
 fn external_problem(wanted: &Queue, found: &ObservedQueue) -> Option<(BlockedBy, String)> {
     let argument = |key: &str| found.arguments.get(key);
     if found.kind != wanted.kind {

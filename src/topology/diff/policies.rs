@@ -69,7 +69,7 @@ impl DiffBuilder<'_> {
             let policy = writable(policy, self.context.facts);
             let found = self.context.policies.named(&policy.name);
             if found.is_none_or(|found| writable(found.clone(), self.context.facts) != policy) {
-                // Nothing can be lost of a queue that does not exist yet.
+                // A queue that does not exist yet can't lose messages, so its policy is written early.
                 let is_new = queue.declared && !self.context.observed.queues.contains_key(&wanted.queue);
                 let stage = if is_new { Stage::Policy } else { wanted.stage };
                 self.plan.push(stage, Step::SetPolicy(policy));
@@ -126,7 +126,7 @@ impl DiffBuilder<'_> {
         Some(policy)
     }
 
-    /// Takes over the keys of an External source's own policy, which the policy of Redrive overrides.
+    /// Merges in the keys of the External work queue's own policy, which Redrive's policy overrides.
     fn merged(&mut self, mut policy: Policy, queue: &DesiredQueue, other: &Policy) -> Option<Policy> {
         let object = format!("queue {}", queue.queue.name);
         if !self.context.pipeline.spec.merge_policy {
@@ -149,7 +149,8 @@ impl DiffBuilder<'_> {
             dangers.filter(|danger| ours(&danger.key).is_none()).map(|danger| danger.to_string()).collect();
         if let Some(keys) = (!differing.is_empty()).then(|| differing.join(", ")) {
             let move_from = if dead_letters {
-                // Without these keys alone, the queue would delete its dead letters until Redrive's policy is written.
+                // If only these keys were removed, the queue would drop its dead letters until Redrive's policy is
+                // written.
                 format!(
                     "stop the consumers, change the pattern of {:?} so that it does not match the queue, and start \
                      them once the pipeline is Ready",

@@ -32,12 +32,12 @@ impl RefusedEdit {
     }
 }
 
-/// `Some` if one of these fields can't be changed even with consent; an empty text adds no detail.
+/// `Some` if one of these fields can't be changed even with approval. The empty string adds no detail to the message.
 pub(super) fn obstacle(refusals: &RefusedEdits) -> Option<String> {
     [OWNERSHIP, EXCHANGE_TYPE].iter().any(|field| refusals.contains_key(field)).then(String::new)
 }
 
-/// The sentences for a change list that can't be carried out at all.
+/// The messages for an edit that can't be applied even with approval.
 pub(super) fn describe(refusals: RefusedEdits, obstacle: &str) -> impl Iterator<Item = Blocked> {
     let obstacle = if obstacle.is_empty() { String::new() } else { format!(" ({obstacle})") };
     refusals.into_iter().map(move |(field, refusal)| {
@@ -50,7 +50,7 @@ pub(super) fn describe(refusals: RefusedEdits, obstacle: &str) -> impl Iterator<
     })
 }
 
-/// The edit that a user may consent to.
+/// The edit that a user may approve.
 pub(super) fn pending(refusals: &RefusedEdits, us: &Identity, going: &BTreeSet<String>) -> PendingEdit {
     let changes: Vec<_> = refusals
         .iter()
@@ -67,7 +67,7 @@ pub(super) fn pending(refusals: &RefusedEdits, us: &Identity, going: &BTreeSet<S
     PendingEdit { hash: recreation::hash(us, &changes, going), why }
 }
 
-/// The messages for a change list that waits for a user's consent.
+/// The messages for an edit that waits for a user's approval.
 pub(super) fn awaits(refusals: RefusedEdits, pending: &PendingEdit) -> impl Iterator<Item = Blocked> {
     let hash = pending.hash.clone();
     refusals.into_iter().map(move |(field, refusal)| {

@@ -1,5 +1,5 @@
-//! Repairs that go on while an edit waits or while queues are recreated. Without them dead letters might
-//! have no route, and the work queue would never be empty.
+//! Repairs that continue while an edit waits or while queues are recreated. Without them dead letters might have no
+//! route, and the work queue would never be empty.
 
 use super::super::generations;
 use super::super::model::{Arg, Args, ObjectKey};
@@ -11,9 +11,10 @@ use super::super::uses;
 use super::super::validate::Pipeline;
 use super::{ComparisonInput, takeover};
 
-/// Repairs of the dead-letter routing while the work queue is recreated: that of the specification before. If it is
-/// unknown, as for a pipeline that was created again meanwhile, the part that both have in common is repaired, and
-/// where that is not enough, dead letters go to the dead-letter queue.
+/// Repairs the dead-letter routing of the last applied spec while the work queue is recreated.
+///
+/// That spec is unknown if, for example, the pipeline was created again meanwhile. Then only the objects common to both
+/// specs are repaired. If that is not enough, dead letters are routed to the dead-letter queue.
 pub(super) fn of_dead_lettering(context: &ComparisonInput<'_>, wanted: &[PlannedStep]) -> Vec<PlannedStep> {
     let without_retries;
     let pipeline = match context.applied {
@@ -27,7 +28,7 @@ pub(super) fn of_dead_lettering(context: &ComparisonInput<'_>, wanted: &[Planned
     };
     let context = ComparisonInput { pipeline, edited: false, consent: None, applied: None, ..*context };
     let steps = super::differ(&context).0.plan.steps;
-    // Without a source there are no dead letters.
+    // Without a work queue there are no dead letters.
     let has_source = context.observed.queues.contains_key(&pipeline.spec.source.queue);
     let leads = |planned: &PlannedStep| match planned.stage {
         Stage::UserExchange | Stage::UserBinding => is_repair(planned, &context),
@@ -47,8 +48,8 @@ pub(super) fn of_dead_lettering(context: &ComparisonInput<'_>, wanted: &[Planned
     steps.into_iter().filter(leads).map(as_wanted).collect()
 }
 
-/// Whether an exchange or a binding is missing that dead letters pass. Queues that dead-letter at least once hold
-/// them then.
+/// Whether an exchange or binding on the dead-letter route is missing. Queues with at-least-once dead-lettering then
+/// hold their dead letters.
 fn holds_dead_letters(context: &ComparisonInput<'_>) -> bool {
     let ComparisonInput { pipeline, observed, .. } = *context;
     let names = pipeline.names();
@@ -61,7 +62,7 @@ fn holds_dead_letters(context: &ComparisonInput<'_>) -> bool {
             || names.return_number(exchange).is_some()
             || generations::is_in_use(pipeline, observed, exchange)
     };
-    // All others have an alternate exchange, or match only some messages.
+    // Any other exchange has an alternate exchange, or is meant to match only some messages.
     let leads_nowhere = |name: &str, exchange: &ObservedExchange| {
         exchange.kind == "fanout"
             && exchange.arguments.is_empty()
@@ -101,8 +102,8 @@ fn lead_to_dead_letter_queue(context: &ComparisonInput<'_>) -> Pipeline {
     pipeline
 }
 
-/// The exchanges and bindings that the edit adds for publishers, who may use them as soon as the pipeline is Ready
-/// again, however long the queues behind them are being recreated.
+/// The exchanges and bindings that the edit adds for publishers. They are not held back by the recreation, because
+/// publishers may use them as soon as the pipeline is Ready again.
 pub(super) fn for_publishers(wanted: &[PlannedStep], repairs: &[PlannedStep]) -> Vec<PlannedStep> {
     let adds = |planned: &&PlannedStep| {
         matches!(
@@ -127,7 +128,7 @@ fn had(context: &ComparisonInput<'_>, key: &ObjectKey) -> bool {
     context.inventory.get(key).is_some_and(|record| record.state != RecordState::Intended)
 }
 
-/// The steps that only declare what the pipeline had already.
+/// The steps that only restore objects that the pipeline already had.
 pub(super) fn among(steps: &[PlannedStep], context: &ComparisonInput<'_>) -> Vec<PlannedStep> {
     let (mut repairs, withheld): (Vec<&PlannedStep>, Vec<_>) =
         steps.iter().partition(|planned| is_repair(planned, context));

@@ -1,4 +1,4 @@
-//! What a status and a change list report of the wanted topology.
+//! Summaries of the desired topology, for the status and the change list.
 
 use super::super::desired::{Desired, DesiredQueue, QueuePurpose};
 use super::super::mismatch::{mismatches_in_role, redeclared};
@@ -8,7 +8,7 @@ use super::super::plan::Stage;
 use super::super::spec::{Mode, SettingsSpec};
 use super::super::validate::Pipeline;
 
-/// The queues that keep the pipeline from at-least-once: classic by the specification, or on the broker.
+/// The queues that prevent at-least-once dead-lettering, because they are classic in the spec or on the broker.
 #[must_use]
 pub fn at_most_once_queues<'a>(desired: &'a Desired, observed: &Observed) -> Vec<&'a str> {
     let classic = |DesiredQueue { queue, .. }: &&DesiredQueue| {
@@ -18,8 +18,8 @@ pub fn at_most_once_queues<'a>(desired: &'a Desired, observed: &Observed) -> Vec
     desired.queues.iter().filter(classic).map(|queue| queue.queue.name.as_str()).collect()
 }
 
-/// The queues whose name and arguments an application may rely on: the DLQ, the
-/// source unless it is the application's own and, in mode Application, the tiers.
+/// The queues whose names and arguments an application may rely on: the DLQ, the work queue unless it is External and,
+/// in mode Application, the retry queues.
 #[must_use]
 pub fn client_contract(pipeline: &Pipeline, desired: &Desired, observed: &Observed) -> Vec<Queue> {
     let application = pipeline.spec.mode == Mode::Application;
@@ -48,7 +48,7 @@ fn with_arguments(queue: &Queue, found: &ObservedQueue) -> Queue {
     Queue { arguments, kind: found.kind, ..queue.clone() }
 }
 
-/// How many policies a pipeline writes, which is what makes a vhost slow.
+/// The number of policies that a pipeline writes. Many policies make a vhost slow.
 #[must_use]
 pub fn policy_count(desired: &Desired, settings: SettingsSpec) -> usize {
     match settings {

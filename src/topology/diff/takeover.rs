@@ -1,5 +1,5 @@
-//! Objects that change their owner: this pipeline takes over those of a deleted pipeline, or of one that
-//! the annotation names; or another pipeline has taken over the objects of this one.
+//! Changes of ownership. This pipeline can take over the objects of a deleted pipeline, or of one that the annotation
+//! names. Another pipeline can likewise take over this pipeline's objects.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -42,7 +42,8 @@ pub(super) fn with_previous_owners<'a>(context: &ComparisonInput<'a>) -> Cow<'a,
     Cow::Owned(pipeline)
 }
 
-/// The steps that replace the markers of previous owners. Until then these may write to the objects, and delete them.
+/// The steps that replace the markers of previous owners. Until they run, those owners may still change or delete the
+/// objects.
 pub(super) fn replace_markers(context: &ComparisonInput<'_>) -> Vec<PlannedStep> {
     let ComparisonInput { pipeline, observed, inventory, .. } = *context;
     let markers = PipelineMarkers::new(&pipeline.identity);
@@ -84,8 +85,8 @@ fn find_deleted_owners(
 
 /// The pipeline with the same name but another UID that has taken over the objects which this one had created.
 ///
-/// It must have more of them than this pipeline has left. A deleted predecessor may still mark a single object that it
-/// was declaring.
+/// It must own more of these objects than this pipeline still owns, because a deleted predecessor may still mark a
+/// single object that it was declaring.
 fn find_new_owner(recorded: &Inventory, observed: &Observed, owner: &Identity) -> Option<Identity> {
     let created = recorded.iter().filter(|(_, record)| record.state == RecordState::Created);
     let markers = PipelineMarkers::new(owner);

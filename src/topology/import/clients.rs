@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// Fewer messages may be those of a user who has tried or repaired something.
+/// The minimum number of published messages that counts as traffic. Fewer may come from a manual test or repair.
 const LEAST_TRAFFIC: u64 = 20;
 
 /// Consumers and traffic of queues, as far as the broker reports them.
@@ -10,14 +10,14 @@ const LEAST_TRAFFIC: u64 = 20;
 pub struct QueueClients {
     /// How many consumers each queue has.
     pub consumers: BTreeMap<String, u64>,
-    /// What clients have done since the broker's start.
+    /// Each queue's traffic since the broker started.
     pub traffic: BTreeMap<String, QueueTraffic>,
 }
 
 /// Messages that clients have published to a queue, and removed from it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct QueueTraffic {
-    /// Without dead letters of other queues.
+    /// Published messages, excluding dead letters from other queues.
     pub published: u64,
     /// Acknowledged, or taken without acknowledgement.
     pub consumed: u64,

@@ -1,9 +1,9 @@
-//! What applications and client libraries declared: work queues, where they dead-letter to, and
-//! the queues that hold messages for a time and bring them back.
+//! Imports the topology that applications and client libraries have declared: work queues, their dead-letter targets
+//! and their retry queues.
 //!
-//! Only the topology of mode Application can be described, in which all messages go through the default
-//! exchange. rabbitkit declares it, and so do most applications. Every other queue gets a sentence with
-//! the reason why it can't be described.
+//! Only the topology of mode Application can be described, in which all messages go through the default exchange.
+//! rabbitkit declares it, and so do most applications. Every other queue is reported with the reason why it can't be
+//! described.
 
 mod dead_letter_queues;
 mod error_queues;
@@ -32,7 +32,7 @@ pub(super) use graph::QueueGraph;
 use reasons::UnfitReason;
 
 impl<'a> QueueGraph<'a> {
-    /// What could describe a work queue, or why nothing can and what to do.
+    /// The candidate specs for a work queue, or the reason why there is none and the remedy.
     pub(super) fn read(
         &self,
         input: &ImportInput<'_>,
@@ -103,7 +103,8 @@ impl<'a> QueueGraph<'a> {
         Ok(PipelineGuess { spec, remarks })
     }
 
-    /// A work queue with its own retry queues can be adopted even if its consumers publish to a DLQ of its own.
+    /// The reason against a work queue whose consumers publish failed messages themselves. It does not apply if the
+    /// queue has retry queues and a DLQ of its own.
     fn published_reason(&self, queue: &str) -> Option<UnfitReason> {
         let shared = self.shared_error_queue(queue);
         let has_retries = self.tiers.contains_key(queue) || self.returns_via_exchange.contains_key(queue);
@@ -112,7 +113,7 @@ impl<'a> QueueGraph<'a> {
         Some(UnfitReason::Published { to: to.to_owned(), framework })
     }
 
-    /// The queue that a work queue dead-letters to, if it does so straight.
+    /// The queue to which a work queue dead-letters through the default exchange.
     fn dlq(&self, queue: &str, route: &DeadLetterRoute<'a>) -> Result<&'a str, UnfitReason> {
         if !route.exchange.is_empty() {
             return Err(UnfitReason::exchange(route.exchange, route.key, &self.targets(queue), route.policy));
@@ -139,7 +140,7 @@ impl<'a> QueueGraph<'a> {
         })
     }
 
-    /// Exchange and bindings of a work queue.
+    /// Reads the exchange and the bindings of a work queue. Returns remarks about those that are left out.
     fn read_source_side(&self, input: &ImportInput<'_>, queue: &str, source: &mut SourceSpec) -> Vec<String> {
         let mut remarks = read_bindings(input, queue, source);
         let to_source = Destination::Queue(queue.to_owned());
@@ -160,7 +161,7 @@ impl<'a> QueueGraph<'a> {
         remarks
     }
 
-    /// An exchange as a pipeline could declare it.
+    /// The spec of an exchange, if a pipeline could declare it unchanged.
     fn declarable(&self, name: &str) -> Option<ExchangeSpec> {
         let found = self.observed.exchanges.get(name)?;
         let known = ["direct", "fanout", "headers", "topic"].contains(&found.kind.as_str());
@@ -169,8 +170,7 @@ impl<'a> QueueGraph<'a> {
         usable.then(|| ExchangeSpec { name: name.to_owned(), kind: found.kind.clone() })
     }
 
-    /// Why a queue is left over that belongs to no work queue; `None` where it has nothing to do
-    /// with dead letters.
+    /// The reason and remedy for a queue that belongs to no work queue; `None` if it is unrelated to dead-lettering.
     pub(super) fn leftover(&self, input: &ImportInput<'_>, name: &str) -> Option<(String, String)> {
         if self.marked.contains(name) {
             return Some(UnfitReason::Marked.sentences(name));
@@ -198,7 +198,7 @@ impl<'a> QueueGraph<'a> {
     }
 }
 
-/// What keeps a queue from ever being a pipeline's source.
+/// The property that rules a queue out as a work queue.
 fn transient_reason(queue: &ObservedQueue) -> Option<&'static str> {
     let found = [
         (queue.kind == QueueType::Stream, "is a stream"),
@@ -209,7 +209,7 @@ fn transient_reason(queue: &ObservedQueue) -> Option<&'static str> {
     found.into_iter().find(|(holds, _)| *holds).map(|(_, what)| what)
 }
 
-/// A source that is declared with just these arguments.
+/// The spec of a Managed work queue with exactly these arguments.
 fn managed_spec(
     input: &ImportInput<'_>,
     name: &str,
@@ -231,7 +231,7 @@ fn managed_spec(
     }
 }
 
-/// A source whose application sets its arguments, and whose dead-letter route a policy sets.
+/// The spec of an External work queue: its application sets its arguments, and a policy sets its dead-letter route.
 fn external_spec(input: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> PipelineSpec {
     let source = SourceSpec { ownership: SourceOwnership::External, ..bare_source(name, queue.kind) };
     let other = input.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();

@@ -1,10 +1,10 @@
 //! Import: derives RetryPipelines from the topology of a vhost.
 //!
-//! It recognises two kinds. Objects that Redrive declared have ownership markers, which name their
-//! pipeline, and a structure of their own ([`own`]). Objects of applications and client libraries have
-//! neither: there a work queue that dead-letters straight to a queue, and queues with a TTL that
-//! lead straight back to it, make a pipeline in mode Application ([`foreign`]). Any other work queue with one DLQ
-//! makes a pipeline that changes neither.
+//! There are two kinds of topology. Objects that Redrive declared have ownership markers, which name their pipeline,
+//! and a structure of their own ([`own`]). Objects of applications and client libraries have neither ([`foreign`]). A
+//! work queue that dead-letters directly to a queue becomes a pipeline in mode Application, together with the TTL
+//! queues that return messages directly to it. Any other work queue with one DLQ becomes a pipeline that changes
+//! neither queue.
 //!
 //! Each result is a guess. It is checked by the comparison that the operator would make with `adopt`: the
 //! guess is right if the change list writes nothing but ownership markers ([`verify`]).
@@ -32,9 +32,9 @@ pub use verify::{AdoptionEffect, BY_HAND};
 /// The vhost to import from, and the owner of the new pipelines.
 #[derive(Clone, Copy, Debug)]
 pub struct ImportInput<'a> {
-    /// What the vhost holds.
+    /// The objects in the vhost.
     pub observed: &'a Observed,
-    /// The broker's version and abilities.
+    /// The broker's version and capabilities.
     pub facts: &'a BrokerFacts,
     /// The vhost's policies, compiled.
     pub policies: &'a PolicyIndex,
@@ -59,7 +59,7 @@ pub struct ImportedPipeline {
     pub pipeline: Pipeline,
     /// What applying it with `adopt` would do.
     pub effect: AdoptionEffect,
-    /// What the broker does not report, or what the description leaves out.
+    /// Notes on settings that the broker does not report or that the manifest leaves out.
     pub remarks: Vec<String>,
 }
 
@@ -70,27 +70,27 @@ pub struct UnfitQueue {
     pub queue: String,
     /// Other queues that belong to it.
     pub related: Vec<String>,
-    /// Why not.
+    /// Why no pipeline can describe it.
     pub why: String,
-    /// What to do.
+    /// The remedy.
     pub instead: String,
 }
 
 /// Pipelines and queues that an import has found.
 #[derive(Clone, Debug, Default)]
 pub struct ImportResult {
-    /// In the order of their namespaces and names.
+    /// The pipelines, sorted by namespace and name.
     pub pipelines: Vec<ImportedPipeline>,
-    /// In the order of their queues.
+    /// The queues that no pipeline can describe, sorted by name.
     pub unfit: Vec<UnfitQueue>,
-    /// How many queues neither dead-letter nor are led to by queues that do.
+    /// The number of queues that take no part in dead-lettering.
     pub plain: usize,
 }
 
 /// What to do if the ownership markers exist and the rest is damaged.
 const MANIFEST: &str = "apply the manifest that it was created from";
 
-/// Two operators have used one broker.
+/// The remark for pipelines of the same name from several Kubernetes clusters.
 const TWICE: &str =
     "Pipelines of several clusters have this namespace and name: apply only the one of your own cluster.";
 
@@ -101,7 +101,7 @@ struct PipelineGuess {
     remarks: Vec<String>,
 }
 
-/// Reads pipelines whose source queue is `wanted` back from a vhost.
+/// Imports the pipelines whose work queue is `wanted`.
 #[must_use]
 pub fn import(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) -> ImportResult {
     import_with_dlqs(input, wanted, &[])
@@ -139,12 +139,12 @@ pub fn related_queues(input: &ImportInput<'_>, wanted: &dyn Fn(&str) -> bool) ->
     related.into_iter().map(str::to_owned).collect()
 }
 
-/// What the descriptions so far declare.
+/// The names that earlier results of this import have claimed.
 #[derive(Debug, Default)]
 struct TakenNames {
     /// Queues and exchanges, each with the pipeline's name.
     objects: BTreeMap<verify::Object, String>,
-    /// Queues that a message already describes.
+    /// Queues that a result already covers.
     described: BTreeSet<String>,
 }
 
@@ -162,7 +162,7 @@ impl ImportState<'_> {
             let any = objects.queues.first().copied().unwrap_or_default();
             let known = queue.as_deref().unwrap_or(any);
             let asked_for = wanted(known);
-            // Recognised or not: they must not be imported as an application's queues.
+            // Even if the pipeline is not recognised, its queues must not be imported as an application's queues.
             self.taken.described.extend(objects.queues.iter().map(|name| (*name).to_owned()));
             let twice = !self.names.insert((owner.namespace.clone(), owner.name.clone()));
             if !asked_for {
@@ -269,8 +269,8 @@ impl ImportState<'_> {
         }
     }
 
-    /// The pipeline that leaves a work queue and its DLQ as they are. `migration` is why Redrive can't manage them, and
-    /// what would change that.
+    /// The pipeline that uses a work queue and its DLQ unchanged. `migration` has the reason why Redrive can't manage
+    /// them, and the remedy.
     fn external(
         &self,
         graph: &foreign::QueueGraph<'_>,
@@ -300,7 +300,7 @@ impl ImportState<'_> {
         verify::newcomer(self.input, name)
     }
 
-    /// The guess that changes least, or why none holds.
+    /// The guess that needs the fewest changes, or the first refusal if none is valid.
     fn best(&self, owner: &Identity, guesses: Vec<PipelineGuess>) -> Result<ImportedPipeline, Refused> {
         let mut best: Option<ImportedPipeline> = None;
         let mut refused = None;

@@ -1,4 +1,4 @@
-//! Which template gave retry queues their names.
+//! Infers the naming template from the names of retry queues.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use sha2::{Digest, Sha256};
 use super::super::names;
 use super::super::validate::MAX_NUMBER_FROM;
 
-/// What is known of a retry queue's name.
+/// A retry queue's base name and delay.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RetryQueueName {
     /// The name, without the suffixes of a generation and a shard.
@@ -21,22 +21,20 @@ pub(super) struct RetryQueueName {
 pub(super) struct RetryQueueNaming {
     pub(super) template: String,
     pub(super) number_from: u32,
-    /// For each step the index of its queue among those that were given.
+    /// For each tier, the index of its queue in the input.
     pub(super) order: Vec<usize>,
 }
 
-/// Finds the template; `first` is the number of the first tier if it is known from elsewhere, and then the tiers
-/// are already in order.
+/// Finds the template. `first` is the number of the first tier, if known; the tiers must then be in order.
 ///
-/// A template with `{delay}` is preferred: where both fit, the text of the delay would be taken for
-/// a number by chance.
+/// A template with `{delay}` is preferred, because the digits of a delay can look like an attempt number.
 pub(super) fn find(queue: &str, tiers: &[RetryQueueName], first: Option<u32>) -> Option<RetryQueueNaming> {
     by_delay(queue, tiers, first)
         .or_else(|| by_number(queue, tiers, first))
         .or_else(|| alone(queue, tiers, first))
 }
 
-/// A single tier may be called anything.
+/// A single tier may have any name.
 fn alone(queue: &str, tiers: &[RetryQueueName], first: Option<u32>) -> Option<RetryQueueNaming> {
     let [only] = tiers else { return None };
     fits(queue, tiers, &of_queue(queue, &only.name), first.unwrap_or(0), &[0])
@@ -150,7 +148,7 @@ fn digit_runs(name: &str) -> Vec<(usize, usize)> {
     runs
 }
 
-/// The usual Latin letters outside ASCII, after their spelling in ASCII.
+/// Common non-ASCII Latin letters, each group prefixed with its ASCII spelling.
 const LATIN_LETTERS: &str = "a:àáâãäåāăą ae:æ c:çćč d:ďđð e:èéêëēėęě g:ğģ i:ìíîïīįı k:ķ l:ĺļľł n:ñńņň \
     o:òóôõöøōő oe:œ r:ŕř s:śşšș ss:ß t:ţťț th:þ u:ùúûüūůűų y:ýÿ z:źżž";
 
@@ -194,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_found_wherever_they_stand() {
+    fn attempt_number_is_found_at_any_position() {
         let numbered = [("a.retry.1", 5_000), ("a.retry.2", 30_000)];
         assert_eq!(found("a", &numbered), Some(("{queue}.retry.{attempt}".to_owned(), 1)));
         let turned = [("2-wait-v2", 30_000), ("1-wait-v2", 5_000)];
@@ -206,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn delays_are_found_in_their_usual_form_and_before_numbers() {
+    fn delay_template_is_preferred_to_attempt_template() {
         let delays = [("orders.wait.2m", 120_000), ("orders.wait.30s", 30_000)];
         assert_eq!(found("orders", &delays), Some(("{queue}.wait.{delay}".to_owned(), 0)));
         let seconds = [("orders.wait.1s", 1_000), ("orders.wait.2s", 2_000)];
@@ -214,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_single_one_may_be_called_anything() {
+    fn single_retry_queue_may_have_any_name() {
         let found = |name| found("orders", &[(name, 5_000)]);
         assert_eq!(found("orders.retry"), Some(("{queue}.retry".to_owned(), 0)));
         assert_eq!(found("orders.retry.1"), Some(("{queue}.retry.{attempt}".to_owned(), 1)));
@@ -222,14 +220,14 @@ mod tests {
     }
 
     #[test]
-    fn what_follows_no_template_is_not_found() {
+    fn irregular_names_give_no_template() {
         assert_eq!(found("orders", &[("orders.short", 5_000), ("orders.long", 30_000)]), None);
         assert_eq!(found("orders", &[("orders.retry.1", 5_000), ("orders.retry.3", 30_000)]), None);
         assert_eq!(found("orders", &[("orders.retry.01", 5_000), ("orders.retry.02", 30_000)]), None);
     }
 
     #[test]
-    fn a_resource_is_called_like_its_queue_where_that_can_be() {
+    fn resource_name_is_the_queue_name_as_a_dns_name() {
         for (queue, name) in [
             ("payments.queue", "payments.queue"),
             ("Orders_EU", "orders-eu"),

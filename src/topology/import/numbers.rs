@@ -6,7 +6,7 @@ use super::super::model::{Arg, Args, Policy, QueueType};
 use super::super::observed::{BrokerFacts, ObservedQueue};
 use super::super::spec::{Mode, SettingsSpec, SourceSpec};
 
-/// Where the numbers of a queue are kept.
+/// The arguments and policy that hold a queue's numeric settings.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SettingsPlace<'a> {
     arguments: Option<&'a Args>,
@@ -25,7 +25,7 @@ impl<'a> SettingsPlace<'a> {
         Self { merged: other, ..self }
     }
 
-    /// A number under a policy's key, or under the argument of that name.
+    /// The value of a policy key, or else of the corresponding `x-` argument.
     pub(super) fn get(&self, key: &str) -> Option<i64> {
         let by_policy = self.policy.and_then(|policy| policy.definition.get(key));
         let value = by_policy.or_else(|| self.arguments?.get(&format!("x-{key}")))?;
@@ -41,7 +41,7 @@ pub(super) fn integer(value: &Arg) -> Option<i64> {
     }
 }
 
-/// A text among arguments.
+/// The value of a string argument.
 pub(super) fn text<'a>(arguments: &'a Args, key: &str) -> Option<&'a str> {
     match arguments.get(key) {
         Some(Arg::Str(text)) => Some(text),
@@ -60,12 +60,12 @@ pub(super) fn max_priority(queue: &ObservedQueue) -> Option<i64> {
     highest.filter(|highest| queue.kind == QueueType::Classic && *highest > 0)
 }
 
-/// A queue's TTL by argument.
+/// A queue's `x-message-ttl` argument.
 pub(super) fn ttl(queue: &ObservedQueue) -> Option<i64> {
     queue.arguments.get("x-message-ttl").and_then(integer)
 }
 
-/// Fills in a source's numeric settings, except for its delivery limit.
+/// Fills in a work queue's numeric settings, except for its delivery limit.
 pub(super) fn read_source(source: &mut SourceSpec, numbers: &SettingsPlace<'_>) {
     source.max_length = numbers.get("max-length");
     source.max_length_bytes = numbers.get("max-length-bytes");
@@ -73,7 +73,7 @@ pub(super) fn read_source(source: &mut SourceSpec, numbers: &SettingsPlace<'_>) 
     source.consumer_timeout = numbers.get("consumer-timeout");
 }
 
-/// The limit per attempt that results in this limit on the source; `None` where the default does.
+/// The per-attempt delivery limit that results in this limit on the work queue; `None` if the default does.
 pub(super) fn delivery_limit(
     kind: QueueType,
     mode: Mode,
@@ -107,7 +107,7 @@ pub(super) fn settings(policies: &[Option<&Policy>], queues: &[Option<&ObservedQ
     if let Some(policy) = policies.iter().flatten().next() {
         return SettingsSpec::Policy { priority: policy.priority };
     }
-    // What holds dead letters always has -1 as its limit.
+    // Only positive values count: a DLQ always has the delivery limit -1.
     let in_arguments = |queue: &ObservedQueue| {
         TUNABLE.iter().any(|key| queue.arguments.get(*key).and_then(integer).is_some_and(|number| number > 0))
     };

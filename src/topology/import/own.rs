@@ -26,7 +26,7 @@ use super::{ImportInput, PipelineGuess};
 use retries::FoundRetries;
 use routing::FoundRouting;
 
-/// Most bindings that a pipeline lists.
+/// The maximum number of bindings in a spec.
 const MAX_BINDINGS: usize = 64;
 
 /// The objects with one pipeline's markers.
@@ -50,8 +50,8 @@ pub(super) fn owners<'a>(input: &ImportInput<'a>) -> BTreeMap<Identity, OwnedObj
     found
 }
 
-/// The source queue: the one that the routing is named after, that a policy makes dead-letter, or that
-/// the retry queues lead to.
+/// The work queue: the queue that the routing is named after, that the pipeline's policy matches, or that the retry
+/// queues return to.
 pub(super) fn source(
     input: &ImportInput<'_>,
     owner: &Identity,
@@ -65,7 +65,7 @@ pub(super) fn source(
         return exact_name(&policy.pattern);
     }
     let queue = |name: &&str| input.observed.queues.get(*name);
-    // A source may have a TTL as well; unlike a DLQ it dead-letters itself.
+    // A work queue may have a TTL too. Its target is a DLQ, which has no dead-letter route.
     let dead_letters = |name: &&str| {
         let queue = input.observed.queues.get(*name);
         queue.is_some_and(|queue| queue.arguments.contains_key("x-dead-letter-exchange"))
@@ -73,11 +73,11 @@ pub(super) fn source(
     let tiers = objects.queues.iter().filter_map(queue).filter(|queue| numbers::ttl(queue).is_some());
     let mut targets = tiers.filter_map(|queue| numbers::text(&queue.arguments, "x-dead-letter-routing-key"));
     let by_tier = targets.find(dead_letters).map(str::to_owned);
-    // Without a retry there is only the source and where it dead-letters to.
+    // Without retry queues, only the work queue has a dead-letter route.
     by_tier.or_else(|| objects.queues.iter().copied().find(dead_letters).map(str::to_owned))
 }
 
-/// Everything that is read of one pipeline.
+/// The inputs for reading one pipeline's spec from its objects.
 struct OwnedPipelineReader<'a> {
     input: &'a ImportInput<'a>,
     owner: &'a Identity,
@@ -87,7 +87,7 @@ struct OwnedPipelineReader<'a> {
     ownership: SourceOwnership,
 }
 
-/// Guesses what the pipeline around a source queue asks for.
+/// Guesses the spec of the pipeline that owns a work queue.
 pub(super) fn read(
     input: &ImportInput<'_>,
     owner: &Identity,
@@ -125,7 +125,7 @@ impl OwnedPipelineReader<'_> {
         let candidates = self.read_retries(routing.as_ref(), &dlq)?;
         let mut spec = self.base(&dlq, holding, dlq_policy);
         spec.merge_policy = other.is_some();
-        // That of a Shared source has a priority of its own.
+        // The policy of a Shared work queue does not have the spec's priority.
         let of_source = own.filter(|_| self.ownership != SourceOwnership::Shared);
         spec.settings = match numbers::settings(&[of_source, dlq_policy], &[self.by_arguments(), holding]) {
             SettingsSpec::Arguments if self.ownership.uses_policy() => SettingsSpec::Policy { priority: 10 },
@@ -148,12 +148,12 @@ impl OwnedPipelineReader<'_> {
         Ok(guesses)
     }
 
-    /// The source, if Redrive set its arguments.
+    /// The work queue, if Redrive set its arguments.
     fn by_arguments(&self) -> Option<&ObservedQueue> {
         (self.ownership == SourceOwnership::Managed).then_some(self.source)
     }
 
-    /// The mode, the tiers and the source's numbers.
+    /// Fills in the mode, the tiers and the work queue's numeric settings.
     fn fill(
         &self,
         spec: &mut PipelineSpec,
@@ -187,7 +187,7 @@ impl OwnedPipelineReader<'_> {
         }
     }
 
-    /// The DLQ of a source that dead-letters straight to it.
+    /// The DLQ of a work queue that dead-letters through the default exchange.
     fn straight(&self, own: Option<&Policy>) -> Result<String, String> {
         let by_argument = numbers::text(&self.source.arguments, "x-dead-letter-routing-key");
         let by_policy = own.and_then(|policy| numbers::text(&policy.definition, "dead-letter-routing-key"));
@@ -225,7 +225,7 @@ impl OwnedPipelineReader<'_> {
         }
     }
 
-    /// The policy of an External source whose keys were merged into Redrive's policy.
+    /// The policy of an External work queue whose keys were merged into Redrive's policy.
     fn other_policy(&self) -> Option<&Policy> {
         let matching = self.input.policies.user(self.queue, Subject::Queue(self.source.kind));
         matching.into_iter().find(|policy| !is_policy_of(self.owner, policy))
@@ -248,7 +248,7 @@ impl OwnedPipelineReader<'_> {
         Ok(tiers)
     }
 
-    /// Reads the user's exchange and bindings; returns what is left out.
+    /// Reads the user's exchange and bindings. Returns remarks about those that are left out.
     fn read_bindings(&self, source: &mut SourceSpec) -> Vec<String> {
         let names = PipelineNames::new(self.queue, "");
         let known = |name: &&&str| {
@@ -269,7 +269,7 @@ impl OwnedPipelineReader<'_> {
     }
 }
 
-/// Lists what is bound to a source; returns what is left out.
+/// Reads a work queue's bindings into the spec. Returns remarks about those that are left out.
 pub(super) fn read_bindings(input: &ImportInput<'_>, queue: &str, source: &mut SourceSpec) -> Vec<String> {
     let names = PipelineNames::new(queue, "");
     let to_source = Destination::Queue(queue.to_owned());
@@ -303,7 +303,7 @@ pub(super) fn counted(count: usize, one: &str, many: &str) -> String {
     format!("{count} {}", if count == 1 { one } else { many })
 }
 
-/// A source of which nothing but its name and type is known.
+/// A `source` with defaults for everything but the name and type.
 pub(super) fn bare_source(queue: &str, kind: QueueType) -> SourceSpec {
     SourceSpec {
         ownership: SourceOwnership::Managed,
@@ -323,7 +323,7 @@ pub(super) fn bare_source(queue: &str, kind: QueueType) -> SourceSpec {
     }
 }
 
-/// A pipeline of which nothing but its source is known.
+/// A spec with defaults for everything but the work queue's name and type.
 pub(super) fn bare(queue: &str, kind: QueueType) -> PipelineSpec {
     PipelineSpec {
         source: bare_source(queue, kind),

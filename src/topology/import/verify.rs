@@ -13,7 +13,7 @@ use super::super::spec::{Identity, PipelineSpec};
 use super::super::validate::{self, Pipeline, Unsupported};
 use super::ImportInput;
 
-/// What to do where the arguments of a queue are not those that a pipeline wants.
+/// The remedy if a queue's arguments differ from those that a pipeline needs.
 const REFUSED: &str = "the arguments of a queue can't be changed: stop the clients that publish or dead-letter to it, \
      delete it once it is empty, declare it with the wanted arguments and its bindings, and start them again. Or leave \
      it as it is";
@@ -31,20 +31,21 @@ pub const BY_HAND: &str = "write a RetryPipeline by hand, or leave it as it is";
 const POLICY: &str =
     "change the pattern of that policy so that it does not match these queues, and import again";
 
-/// What no resource has had as its UID yet.
+/// A placeholder UID that no resource has.
 const NEWCOMER: &str = "imported";
 
-/// What applying a description with `adopt` would do on the broker.
+/// The effect on the broker of applying an imported pipeline with `adopt`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdoptionEffect {
-    /// Nothing but what every pipeline adds: ownership markers, and the exchanges for replays and for reported failures.
+    /// Only the additions of every pipeline: ownership markers, and the exchanges for replays and for reported
+    /// failures.
     Nothing,
     /// These steps, as a change list shows them.
     Steps(Vec<String>),
 }
 
 impl AdoptionEffect {
-    /// How much it is.
+    /// The number of changes that adoption needs.
     pub(super) fn size(&self) -> usize {
         match self {
             Self::Nothing => 0,
@@ -60,7 +61,7 @@ pub(super) enum Object {
     Exchange(String),
 }
 
-/// A resource that is still to be created.
+/// The identity of a resource that is not created yet.
 pub(super) fn newcomer(input: &ImportInput<'_>, name: String) -> Identity {
     Identity {
         cluster: input.cluster.to_owned(),
@@ -71,11 +72,11 @@ pub(super) fn newcomer(input: &ImportInput<'_>, name: String) -> Identity {
     }
 }
 
-/// Why a guess does not hold.
+/// Why a guess is invalid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Refused {
     pub(super) why: String,
-    /// What to do about it.
+    /// The remedy.
     pub(super) instead: &'static str,
 }
 
@@ -85,7 +86,7 @@ impl Refused {
     }
 }
 
-/// What applying would do, or why it would be refused.
+/// The effect of applying a spec, or why it would be refused.
 pub(super) fn verify(
     input: &ImportInput<'_>,
     owner: &Identity,
@@ -151,7 +152,7 @@ fn effect(plan: &Plan, pipeline: &Pipeline) -> AdoptionEffect {
     if steps.is_empty() { AdoptionEffect::Nothing } else { AdoptionEffect::Steps(steps) }
 }
 
-/// What a pipeline declares and no other one may.
+/// The objects that belong to this pipeline exclusively.
 pub(super) fn objects(input: &ImportInput<'_>, pipeline: &Pipeline) -> Vec<Object> {
     owned(&generations::wanted(pipeline, input.facts, input.observed, &Inventory::new(), false)).collect()
 }
@@ -164,7 +165,7 @@ fn owned(desired: &Desired) -> impl Iterator<Item = Object> {
     queues.chain(exchanges.map(|exchange| Object::Exchange(exchange.exchange.name.clone())))
 }
 
-/// What to do about the worst of several obstacles.
+/// The remedy for the most serious obstacle.
 fn instead(blocked: &[Blocked]) -> &'static str {
     let is = |kinds: &[BlockedBy]| blocked.iter().any(|blocked| kinds.contains(&blocked.by));
     if is(&[BlockedBy::ArgumentMismatch]) {

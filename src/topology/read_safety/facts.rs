@@ -1,4 +1,4 @@
-//! Collects what decides whether a queue may be read.
+//! Collects the facts that decide whether a queue may be read.
 
 use super::known::{QUEUE_TYPES, is_known_key};
 use super::{DeliveryLimit, MIN_DELIVERY_LIMIT, ReadFacts, UNREACHABLE_DELIVERY_LIMIT};
@@ -9,7 +9,7 @@ use crate::topology::model::{Arg, Args, QueueType};
 use crate::topology::observed::{BrokerFacts, Observed, ObservedQueue};
 use crate::topology::queue_settings::QueueSettings;
 
-/// What only a request for the queue itself shows. The statistics in it are some seconds old.
+/// The fields that the management API returns only for a single queue. Its statistics are some seconds old.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReportedQueue {
     /// The broker's product, unless it is RabbitMQ.

@@ -45,7 +45,7 @@ pub(crate) struct ReadFacts {
     pub(crate) max_bytes: Option<i64>,
     pub(crate) messages: i64,
     pub(crate) bytes: Option<i64>,
-    /// The count in the statistics that have reported `bytes`.
+    /// The message count in the statistics that reported `bytes`.
     pub(crate) sized_messages: i64,
 }
 
@@ -64,7 +64,7 @@ pub(crate) struct DeliveryLimit {
     pub(crate) has_user_policy: bool,
 }
 
-/// What differs between readers.
+/// The options that differ between readers.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ReaderOptions {
     pub(crate) allows_unknown: bool,
@@ -72,7 +72,7 @@ pub(crate) struct ReaderOptions {
     pub(crate) is_periodic: bool,
 }
 
-/// What a refusal depends on.
+/// The source of the facts behind a refusal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RefusalBasis {
     Settings,
@@ -192,7 +192,7 @@ impl DeliveryLimit {
 }
 
 impl ReadFacts {
-    /// Takes over an exact count. Messages that the statistics lack get the mean size of the others.
+    /// Replaces the message count by an exact one. Messages that the statistics lack get the mean size of the others.
     pub(crate) fn extrapolate_to(&mut self, messages: i64) {
         self.messages = messages;
         if messages > self.sized_messages {

@@ -77,7 +77,7 @@ fn assert_refused(facts: &ReadFacts, reader: ReaderOptions, part: &str) {
 #[case(V43, Stream, json!({"x-max-length-bytes": 1}))]
 #[case(V42, Quorum, json!({"delivery-limit": -1, "x-delayed-retry-type": "all", "x-delayed-retry-min": 1}))]
 #[case(V43, Quorum, json!({"delivery-limit": -1, "x-delayed-retry-type": "all", "x-delayed-retry-min": 1, "delayed-retry-type": "disabled"}))]
-fn harmless_settings_are_read(
+fn queue_with_harmless_settings_may_be_read(
     #[case] version: VersionNumbers,
     #[case] kind: QueueType,
     #[case] settings: Value,

@@ -1,4 +1,4 @@
-//! Objects that a pipeline has and does not want any more.
+//! Removal of obsolete objects, which the inventory lists and the spec no longer needs.
 
 use std::collections::BTreeSet;
 
@@ -16,32 +16,33 @@ use super::super::plan::{Move, Plan, Stage, Step};
 use super::super::{temporary_queues, uses};
 use super::references::RemovedObjects;
 
-/// What the inventory has and the pipeline wants no more.
+/// The input for finding and removing obsolete objects.
 pub(in crate::topology) struct Obsolete<'a> {
     pub(in crate::topology) context: &'a ComparisonInput<'a>,
     pub(in crate::topology) desired: &'a Desired,
-    /// Queues that are not as wanted yet: their policies stay.
+    /// Queues that still differ from the spec. Their policies are kept.
     pub(in crate::topology) unequal: &'a BTreeSet<String>,
 }
 
 enum ObsoleteDecision {
-    /// Something still needs it.
+    /// The object is still needed.
     Keep,
-    /// These bindings lead to it and carry no messages. They are removed before all else, so that the queue can be
-    /// deleted even if no other queue can be declared.
+    /// These bindings to the queue carry no messages. They are removed first, so that the queue can be deleted even if
+    /// no other queue can be declared.
     Unbind(Vec<Binding>),
-    /// It goes when it is proven empty.
+    /// The queue is removed once it is proven empty.
     Drain(String),
-    /// It is gone, or not ours: off the inventory, untouched.
+    /// The object is missing or foreign: it is only removed from the inventory.
     Forget,
-    /// Its marker is missing or that of an earlier resource; once it has ours, it goes.
+    /// The object's marker is missing or names an earlier resource. It gets this pipeline's marker before it is
+    /// removed.
     Mark(Binding, Vec<Binding>),
-    /// It goes now.
+    /// The object is removed by these steps.
     Remove(Stage, Vec<Step>),
 }
 
 impl Obsolete<'_> {
-    /// Plans its removal.
+    /// Plans the removal of all obsolete objects.
     pub(in crate::topology) fn plan(
         &self,
         plan: &mut Plan,
@@ -83,7 +84,7 @@ impl Obsolete<'_> {
                 ObsoleteDecision::Remove(stage, steps) => {
                     inventory.remove(key);
                     for step in steps {
-                        // Exclusive bindings may have found the same one.
+                        // `exclusive_bindings` may have planned the same step.
                         if !plan.steps.iter().any(|planned| planned.step == step) {
                             plan.push(stage, step);
                         }
@@ -93,14 +94,14 @@ impl Obsolete<'_> {
         }
     }
 
-    /// Where the messages of a queue go that drains.
+    /// The move that empties a draining queue, if it has one.
     fn destination(&self, queue: &str) -> Option<Move> {
         let ComparisonInput { pipeline, observed, .. } = self.context;
         temporary_queues::destination(pipeline, observed, &self.desired.queues, queue)
     }
 
-    /// Queues and policies that go in this change list still count: what they lead to
-    /// goes one comparison later.
+    /// The obsolete exchanges that are still in use. Queues and policies that this change list deletes still count, so
+    /// their targets are deleted by the next comparison.
     fn held_exchanges(&self, obsolete: &[(&ObjectKey, RecordState)]) -> BTreeSet<String> {
         let observed = self.context.observed;
         let ours = obsolete.iter().filter_map(|(key, state)| match key {
@@ -136,7 +137,7 @@ impl Obsolete<'_> {
         }
     }
 
-    /// Whether an object is ours to remove, or what to do instead.
+    /// `Ok` if the pipeline may delete the object; otherwise the decision that applies instead.
     fn claim(&self, object: &Destination, state: RecordState) -> Result<(), ObsoleteDecision> {
         let us = &self.context.pipeline.identity;
         match marker_ownership(self.context.observed, object, us) {
@@ -145,13 +146,13 @@ impl Obsolete<'_> {
             {
                 Ok(())
             }
-            // A queue of which only its marker was lost, as far as anybody can tell: it may hold messages.
+            // The queue appears to have lost only its marker, and may hold messages.
             MarkerOwnership::Unmarked
                 if state == RecordState::Created && self.is_declared_like_ours(object) =>
             {
                 Err(ObsoleteDecision::Mark(marker(us, object.clone()), Vec::new()))
             }
-            // Nothing proves that it is ours to delete, but its messages must not be forgotten.
+            // Ownership of the queue is unproven, so it is not deleted, but its messages must not be forgotten.
             MarkerOwnership::Unmarked if state != RecordState::Intended && self.keeps_messages(object) => {
                 Err(match is_replaced(self.context, object.name()) {
                     // Another user has declared it.
@@ -163,7 +164,7 @@ impl Obsolete<'_> {
                 let wanted = if adopted { adopted_marker } else { marker };
                 Err(ObsoleteDecision::Mark(wanted(us, object.clone()), stale))
             }
-            // Adopted, or owned by others as well: only our marker goes.
+            // The object is adopted or has other owners too, so only this pipeline's marker is removed.
             MarkerOwnership::Owned { .. } => {
                 let markers = markers_of(self.context.observed, object, us);
                 let steps = markers.map(|marker| Step::Unmark(marker.clone())).collect();
@@ -179,7 +180,7 @@ impl Obsolete<'_> {
         }
     }
 
-    /// Whether a queue may hold or get messages of this pipeline that no other one takes care of.
+    /// Whether a queue may hold or receive messages of this pipeline, and no other pipeline owns it.
     fn keeps_messages(&self, object: &Destination) -> bool {
         let ComparisonInput { pipeline, observed, inventory, .. } = self.context;
         let Destination::Queue(name) = object else { return false };
@@ -189,7 +190,7 @@ impl Obsolete<'_> {
                 && !inventory.contains_key(&ObjectKey::Exchange(binding.source.clone()))
         };
         let is_return_exchange = |target: &Arg| matches!(target, Arg::Str(target) if pipeline.names().return_number(target).is_some());
-        // Totals are seconds old, so that a queue with a marker needs a proof, unless it serves others.
+        // Totals are seconds old, so a marked queue needs a proof of emptiness, unless it has foreign bindings.
         let needs_proof = ownership.is_owned() && !observed.bindings_to(object).any(is_foreign);
         observed.queues.get(name).is_some_and(|queue| {
             (needs_proof || queue.totals.messages != Some(0))
@@ -220,10 +221,10 @@ impl Obsolete<'_> {
             return ObsoleteDecision::Forget;
         }
         if observed.unavailable.contains(name) {
-            // Its bindings may not be shown, nor whose it is.
+            // The broker may not list an unavailable queue's bindings, including its marker.
             return ObsoleteDecision::Drain(name.to_owned());
         }
-        // An adopted queue is let go, and stays; but only once it is empty.
+        // An adopted queue is released rather than deleted, and only once it is empty.
         let let_go = match self.claim(&object, state) {
             Err(removal_decision @ ObsoleteDecision::Remove(..))
                 if temporary_queues::has_replacement_queue(&self.desired.queues, observed, name)
@@ -241,12 +242,12 @@ impl Obsolete<'_> {
         if !idle.is_empty() {
             ObsoleteDecision::Unbind(idle)
         } else if bound || clients_publish || is_dead_letter_queue(observed, name) {
-            // No proof that it is empty would last.
+            // Messages can still arrive, so a proof of emptiness would not stay valid.
             ObsoleteDecision::Keep
         } else if self.context.proven_empty.contains(name)
             && !observed.queues.contains_key(&replay_lock(name))
         {
-            // A replay that has emptied the queue still counts it until it ends.
+            // The queue is kept while it is locked: a replay that has emptied it still reads its count until it ends.
             let delete =
                 || ObsoleteDecision::Remove(Stage::RemoveQueue, vec![Step::DeleteQueue(name.to_owned())]);
             let_go.unwrap_or_else(delete)
@@ -271,7 +272,7 @@ impl Obsolete<'_> {
         observed.bindings_to(queue).filter(is_routing).cloned().collect()
     }
 
-    /// A policy stays as long as its queue is not what is wanted instead.
+    /// A policy is kept while its queue differs from the spec.
     fn decide_policy_removal(&self, name: &str) -> ObsoleteDecision {
         let Some(policy) = self.context.policies.named(name) else { return ObsoleteDecision::Forget };
         let is_for = |queue: &String| exact_pattern(queue) == policy.pattern;
@@ -283,7 +284,7 @@ impl Obsolete<'_> {
 
     fn decide_binding_removal(&self, binding: &BindingSpec, state: RecordState) -> ObsoleteDecision {
         let binding = binding.to_queue(&self.context.pipeline.spec.source.queue);
-        // What was bound before us goes its own way again.
+        // An adopted binding is kept, and only removed from the inventory.
         if state == RecordState::Adopted || !self.context.observed.has_binding(&binding) {
             return ObsoleteDecision::Forget;
         }
@@ -291,7 +292,7 @@ impl Obsolete<'_> {
     }
 }
 
-/// Whether a queue differs from the one that the specification applied last asks for, if that is known.
+/// Whether a queue differs from the last applied spec; `None` if the queue is missing or that spec is unknown.
 pub(in crate::topology) fn is_replaced(context: &ComparisonInput<'_>, name: &str) -> Option<bool> {
     let found = context.observed.queues.get(name)?;
     let pipeline = if context.edited { context.applied? } else { context.pipeline };
@@ -311,7 +312,7 @@ fn is_dead_letter_queue(observed: &Observed, name: &str) -> bool {
     by_argument || observed.policies.iter().any(leads_here)
 }
 
-/// The keys under which an inventory records what is wanted.
+/// The inventory keys of the desired objects.
 pub(in crate::topology) fn wanted_keys(desired: &Desired) -> BTreeSet<ObjectKey> {
     let queues = desired
         .queues

@@ -9,7 +9,7 @@ fn prefixes(names: &[&str]) -> Option<GrantScope> {
 }
 
 #[test]
-fn the_example_reads_as_it_says() {
+fn documented_example_is_parsed() {
     let text = "shop=/shop:orders.+carts.,/shop-eu; billing=/billing";
     assert_eq!(reach(text, "/shop"), prefixes(&["carts.", "orders."]));
     assert_eq!(reach(text, "/shop-eu"), Some(GrantScope::Whole));
@@ -19,7 +19,7 @@ fn the_example_reads_as_it_says() {
 }
 
 #[test]
-fn blanks_around_names_and_empty_entries_do_not_count() {
+fn whitespace_around_names_and_empty_entries_are_ignored() {
     assert_eq!(
         reach(" ; shop = /shop : orders. + carts. , /eu ;", "/shop"),
         prefixes(&["carts.", "orders."])
@@ -43,7 +43,7 @@ fn encoded_characters_are_names_and_not_separators() {
 }
 
 #[test]
-fn one_malformed_entry_makes_the_whole_text_grant_nothing() {
+fn one_malformed_entry_invalidates_all_grants() {
     let cases = [
         ("shop", "names no vhost"),
         ("shop=", "empty vhost or prefix"),
@@ -87,7 +87,7 @@ fn a_prefix_is_compared_byte_by_byte() {
 }
 
 #[test]
-fn a_list_of_namespaces_is_trimmed_and_takes_a_star() {
+fn namespace_list_ignores_whitespace_and_accepts_a_wildcard() {
     for (list, allowed) in [
         ("", false),
         ("shop", true),
@@ -104,7 +104,7 @@ fn a_list_of_namespaces_is_trimmed_and_takes_a_star() {
 }
 
 #[test]
-fn what_is_missing_names_the_narrowest_grant() {
+fn remedy_for_missing_names_is_the_narrowest_grant() {
     let uses = [
         UsedName::queue("source.queue.name", "orders"),
         UsedName::queue("deadLetter.name", "orders.dlq"),

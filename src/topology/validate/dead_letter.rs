@@ -7,7 +7,7 @@ use super::super::problem::Problems;
 use super::super::spec::{Mode, PipelineSpec, QuarantineSpec};
 use super::MAX_TTL;
 
-/// Why a message was dead-lettered, in the broker's words.
+/// The broker's reasons for dead-lettering, as in `x-death`.
 const REASONS: [&str; 4] = ["rejected", "expired", "maxlen", "delivery_limit"];
 
 pub(super) fn check(spec: &PipelineSpec, problems: &mut Problems) {

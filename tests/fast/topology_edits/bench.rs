@@ -11,10 +11,10 @@ use crate::routing::Router;
 use crate::topology_edits::lab_with;
 use crate::world::{World, Write, writes};
 
-/// More rounds than any of these takes.
+/// An upper bound on the rounds that any of these edits takes.
 pub(super) const ROUNDS: usize = 24;
 
-/// A pipeline with messages in all its queues, and how many there are.
+/// A pipeline with messages in all its queues, and their total count.
 #[derive(Clone)]
 pub(super) struct Bench {
     pub(super) lab: Lab,
@@ -35,7 +35,7 @@ impl Bench {
         Self { lab, total, is_damaged: false }
     }
 
-    /// After so many rounds of an edit that has its consent.
+    /// The state after this many rounds of an approved edit.
     pub(super) fn on_the_way(before: &PipelineSpec, after: &Pipeline, seed: u64, rounds: usize) -> Self {
         let mut bench = Self::new(before, seed);
         bench.consent(after);
@@ -45,7 +45,7 @@ impl Bench {
         bench
     }
 
-    /// Consents to what waits for it.
+    /// Approves the pending edit, if there is one.
     pub(super) fn consent(&mut self, pipeline: &Pipeline) {
         if let Some(pending) = self.lab.diff(pipeline).plan.pending {
             self.lab.consent = Some(pending.hash);
@@ -56,7 +56,8 @@ impl Bench {
         self.lab.world.observed.queues.values().filter_map(|queue| queue.totals.messages).sum()
     }
 
-    /// One comparison, in which `dies` writes are the last; every message is watched after each.
+    /// Runs one comparison, and kills the operator after `dies` writes. Each write is checked for lost or misrouted
+    /// messages.
     pub(super) fn round(&mut self, pipeline: &Pipeline, dies: usize) -> Diff {
         let diff = self.lab.diff(pipeline);
         self.lab.inventory = diff.intended(&self.lab.inventory);
@@ -105,7 +106,7 @@ impl Bench {
     }
 }
 
-/// What is published goes to one queue, the source or what stands in for it.
+/// Checks that a published message reaches exactly one queue: the work queue or its temporary queue.
 fn check_inflow(world: &World, write: &Write, diff: &Diff) {
     let outcomes = Router::new(&world.observed).route("orders.exchange", &Args::new(), "orders.created");
     let [outcome] = outcomes.as_slice() else { panic!("{outcomes:?}") };

@@ -1,4 +1,4 @@
-//! What is carried out, in full.
+//! Edits that are applied completely without approval.
 
 use redrive::topology::model::{ObjectKey, QueueType};
 use redrive::topology::spec::{Delays, ExchangeSpec, JitterSpec, Mode, SettingsSpec};
@@ -7,7 +7,7 @@ use crate::lab::{checked, orders};
 use crate::topology_edits::{Change, application, arguments, lab_with, native, poison, policies, with};
 
 #[test]
-fn what_can_be_changed_is_carried_out() {
+fn supported_edits_are_applied_without_approval() {
     let edits: [(&str, Change, Change); 17] = [
         (
             "None to Application with categories",
@@ -70,9 +70,9 @@ fn what_can_be_changed_is_carried_out() {
     }
 }
 
-/// Nobody can tell that no client publishes to the old ones any more.
+/// Redrive can't know whether clients still publish to the old queues.
 #[test]
-fn with_the_delay_in_their_names_a_clients_queues_stay_beside_new_ones() {
+fn client_retry_queues_named_by_delay_are_kept_after_an_edit() {
     let by_delay: Change = |spec| {
         application(spec);
         spec.retry_template = "{queue}.wait.{delay}".into();

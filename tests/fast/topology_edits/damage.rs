@@ -20,7 +20,7 @@ use crate::topology_edits::{Change, poison, with};
 use crate::ways::{assert_returns, deaths, ways};
 use crate::world::{Write, writes};
 
-/// The resource with all its status is gone, and comes back under its old name.
+/// Deletes the resource with its status, and creates it again under the same name.
 fn create_again(bench: &mut Bench, spec: &PipelineSpec) -> Pipeline {
     bench.lab.inventory.clear();
     bench.lab.applied = None;
@@ -49,7 +49,7 @@ fn assert_nothing_stranded(bench: &Bench, pipeline: &Pipeline, what: &str) {
 }
 
 #[test]
-fn a_pipeline_that_is_created_again_on_the_way_strands_no_message() {
+fn pipeline_created_again_during_a_recreation_strands_no_message() {
     for (number, (name, before, edit)) in EDITS.into_iter().chain(TEMPORARY_QUEUES).enumerate() {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
@@ -59,7 +59,7 @@ fn a_pipeline_that_is_created_again_on_the_way_strands_no_message() {
                 let what = format!("{name}, {rounds} rounds, with the {manifest} manifest");
                 let mut bench = bench.clone();
                 let pipeline = create_again(&mut bench, spec);
-                // What would recreate queues that clients know waits for a person, as before.
+                // A recreation of queues that clients use needs approval again.
                 bench.lab.consent = bench.lab.diff(&pipeline).plan.pending.map(|pending| pending.hash);
                 bench.finish(&pipeline);
                 assert_nothing_stranded(&bench, &pipeline, &what);
@@ -68,7 +68,7 @@ fn a_pipeline_that_is_created_again_on_the_way_strands_no_message() {
     }
 }
 
-/// The operator has recorded what there is, and written nothing yet.
+/// The markers are lost after the operator has recorded the existing objects, and before its first write.
 #[test]
 fn a_pipeline_that_is_created_again_knows_its_objects_though_all_markers_are_lost() {
     let mut bench = Bench::new(&orders(), 1);
@@ -93,7 +93,7 @@ fn lost_ownership_markers_strand_no_message() {
     }
 }
 
-/// Each object that the pipeline has is deleted by hand, in a world of its own.
+/// Deletes each of the pipeline's objects, each in its own copy of the vhost.
 fn each_damage(bench: &Bench, mut check: impl FnMut(Bench, &str)) {
     for key in bench.lab.inventory.keys() {
         let observed = &bench.lab.world.observed;
@@ -114,7 +114,7 @@ fn each_damage(bench: &Bench, mut check: impl FnMut(Bench, &str)) {
     }
 }
 
-/// The source would never be empty.
+/// With a held dead letter, the work queue would never be empty.
 fn assert_no_dead_letter_is_held(bench: &Bench, pipeline: &Pipeline, what: &str) {
     let world = &bench.lab.world;
     if world.observed.queues.contains_key(&pipeline.spec.source.queue) {
@@ -124,13 +124,13 @@ fn assert_no_dead_letter_is_held(bench: &Bench, pipeline: &Pipeline, what: &str)
     }
 }
 
-/// What each damage leaves is repaired, and while it is under way no dead letter is held.
+/// Checks that each kind of damage is repaired, and that no dead letter is held meanwhile.
 fn assert_repaired(bench: &Bench, pipeline: &Pipeline, when: &str) {
     each_damage(bench, |mut bench, damage| {
         let what = format!("{when}, {damage}");
         println!("{what}");
         for _ in 0..3 {
-            // Without its temporary queue a recreation begins again, and takes another consent.
+            // Without its temporary queue a recreation starts over, and needs approval again.
             bench.consent(pipeline);
             if bench.round(pipeline, usize::MAX).plan.steps.is_empty() {
                 assert_no_dead_letter_is_held(&bench, pipeline, &what);
@@ -142,7 +142,7 @@ fn assert_repaired(bench: &Bench, pipeline: &Pipeline, when: &str) {
 }
 
 #[test]
-fn damage_on_the_way_is_repaired() {
+fn damage_during_a_recreation_is_repaired() {
     for (number, (name, before, edit)) in EDITS.into_iter().chain(TEMPORARY_QUEUES).enumerate() {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
@@ -153,10 +153,9 @@ fn damage_on_the_way_is_repaired() {
     }
 }
 
-/// The status then does not name the specification that was applied last. Each second combination of edit, rounds and
-/// manifest shows the same.
+/// The new status lacks the last applied spec. Every second combination of edit, rounds and manifest is enough.
 #[test]
-fn damage_is_repaired_after_the_pipeline_was_created_again_on_the_way() {
+fn damage_is_repaired_after_the_pipeline_was_created_again_during_a_recreation() {
     for (number, (name, before, edit)) in EDITS.into_iter().chain(TEMPORARY_QUEUES).enumerate() {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
@@ -177,7 +176,7 @@ fn damage_is_repaired_after_the_pipeline_was_created_again_on_the_way() {
 }
 
 #[test]
-fn a_return_exchange_that_was_deleted_before_the_pipeline_was_created_again_is_repaired_on_the_way() {
+fn return_exchange_lost_during_a_recreation_is_repaired_after_the_status_is_lost() {
     let (_, before, edit) = EDITS[4];
     let before = with(&orders(), before);
     let after = checked(&with(&before, edit));
@@ -189,7 +188,7 @@ fn a_return_exchange_that_was_deleted_before_the_pipeline_was_created_again_is_r
 }
 
 #[test]
-fn a_marker_that_is_lost_on_the_way_does_not_end_the_recreation() {
+fn recreation_completes_although_its_queues_lose_their_markers() {
     for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
@@ -219,7 +218,7 @@ fn damage_is_repaired_while_an_edit_waits_for_consent() {
 }
 
 #[test]
-fn the_messages_of_an_adopted_dead_letter_queue_follow_its_name() {
+fn messages_of_an_adopted_dlq_are_moved_when_the_dlq_is_renamed() {
     let mut bench = Bench::new(&orders(), 17);
     bench.lab.inventory.get_mut(&ObjectKey::Queue("orders.dlq".into())).expect("recorded").state =
         RecordState::Adopted;
@@ -299,7 +298,7 @@ fn a_category_that_is_removed_while_its_queue_is_recreated_is_reported_with_its_
         for _ in 0..12 {
             bench.round(&without, usize::MAX);
         }
-        // Ten of the category, and ten of `replay-limit`, which goes with the last category.
+        // Ten messages of the category, and ten of `replay-limit`, which is removed with the last category.
         assert_eq!(stranded(&bench, &without), 20, "{rounds} rounds");
         bench.finish(&after);
         assert_nothing_stranded(&bench, &after, "the category is added again");
@@ -348,7 +347,7 @@ fn a_removed_adopted_quarantine_is_released_only_once_it_is_proven_empty() {
 }
 
 #[test]
-fn a_takeover_on_the_way_leaves_the_previous_owner_nothing_to_write_or_delete() {
+fn takeover_during_a_recreation_stops_all_writes_of_the_previous_owner() {
     for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
@@ -372,7 +371,7 @@ fn a_takeover_on_the_way_leaves_the_previous_owner_nothing_to_write_or_delete() 
 }
 
 #[test]
-fn a_removed_quarantine_with_messages_is_reported_without_its_marker_and_without_its_nodes() {
+fn removed_quarantine_with_messages_is_reported_even_if_unmarked_or_unavailable() {
     for (kind, state) in
         [(QueueType::Classic, RecordState::Created), (QueueType::Quorum, RecordState::Adopted)]
     {

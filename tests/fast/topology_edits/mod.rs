@@ -1,4 +1,4 @@
-//! Edits that are refused, field by field and whole, and those that are carried out.
+//! Edits that are applied, and edits that are refused as a whole with a message for each field.
 
 mod bench;
 mod carried_out;
@@ -38,7 +38,7 @@ fn native(spec: &mut PipelineSpec) {
     spec.mode = Mode::Native { min: 1_000, max: 60_000, attempts: 8 };
 }
 
-/// Numbers of all kinds, in the queues' arguments.
+/// Sets numeric settings of all kinds, as queue arguments.
 fn arguments(spec: &mut PipelineSpec) {
     spec.settings = SettingsSpec::Arguments;
     spec.dead_letter.retention = Some(1_209_600_000);
@@ -49,12 +49,12 @@ fn arguments(spec: &mut PipelineSpec) {
     spec.source.delivery_limit = Some(5);
 }
 
-/// The same numbers in policies.
+/// Moves the numeric settings into policies.
 fn policies(spec: &mut PipelineSpec) {
     spec.settings = SettingsSpec::Policy { priority: 10 };
 }
 
-/// A world in which a pipeline is complete; where the source is External, it is there.
+/// A vhost with the pipeline fully applied. An External work queue is declared first.
 fn lab_with(spec: &PipelineSpec) -> Lab {
     let mut lab = Lab::new(NEW);
     if spec.source.ownership == SourceOwnership::External {

@@ -1,5 +1,5 @@
-//! Queues that others know by name are recreated with a person's consent, and every message has
-//! exactly one way meanwhile, whenever the operator dies.
+//! Queues that clients know by name are recreated after approval. Every message has exactly one route meanwhile, even
+//! if the operator is killed at any write.
 
 use std::collections::BTreeSet;
 
@@ -39,7 +39,7 @@ pub(super) const EDITS: [(&str, Change, Change); 15] = [
     ),
 ];
 
-/// What takes no consent: no client is led elsewhere.
+/// Recreations that need no approval, because they affect no client.
 pub(super) const TEMPORARY_QUEUES: [(&str, Change, Change); 3] = [
     ("DLQ type", with_graves, |spec| spec.dead_letter.kind = QueueType::Classic),
     ("DLQ size", with_graves, |spec| spec.dead_letter.group_size = Some(3)),
@@ -75,7 +75,7 @@ pub(super) fn asked(lab: &Lab, pipeline: &Pipeline, name: &str) -> String {
 }
 
 #[test]
-fn with_consent_each_edit_is_carried_out_and_every_message_kept() {
+fn approved_edit_is_applied_and_keeps_every_message() {
     for (name, before, edit) in EDITS {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
@@ -88,7 +88,7 @@ fn with_consent_each_edit_is_carried_out_and_every_message_kept() {
     }
 }
 
-/// Nothing tells that the pipeline was another one before.
+/// Checks that the queues equal those of a new pipeline with this spec, and that no temporary object remains.
 fn assert_as_new(lab: &Lab, pipeline: &Pipeline, name: &str) {
     let mut new = lab_with(&pipeline.spec);
     new.settle(pipeline);
@@ -107,7 +107,7 @@ fn seeds() -> Vec<u64> {
 }
 
 #[test]
-fn an_operator_that_dies_at_any_write_goes_on_with_one_way_for_each_message() {
+fn recreation_keeps_one_route_per_message_if_the_operator_is_killed_at_any_write() {
     for (name, before, edit) in EDITS {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
@@ -124,7 +124,7 @@ fn an_operator_that_dies_at_any_write_goes_on_with_one_way_for_each_message() {
 }
 
 #[test]
-fn queues_that_end_the_line_are_recreated_whenever_the_operator_dies() {
+fn dead_letter_queues_are_recreated_if_the_operator_is_killed_at_any_write() {
     for (name, before, edit) in TEMPORARY_QUEUES {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
@@ -140,9 +140,9 @@ fn queues_that_end_the_line_are_recreated_whenever_the_operator_dies() {
     }
 }
 
-/// The pipeline is Ready meanwhile, and publishers go by that.
+/// The pipeline is Ready meanwhile, and publishers rely on that.
 #[test]
-fn an_exchange_that_the_edit_renames_takes_messages_from_the_start() {
+fn renamed_exchange_routes_messages_throughout_the_recreation() {
     let rename = |spec: &mut PipelineSpec| {
         arguments(spec);
         let name = "shop".to_owned();
@@ -152,7 +152,7 @@ fn an_exchange_that_the_edit_renames_takes_messages_from_the_start() {
     let after = checked(&with(&orders(), rename));
     let mut bench = Bench::new(&orders(), 1);
     bench.lab.consent = Some(asked(&bench.lab, &after, "renamed exchange"));
-    // The old one is on its way out.
+    // The old exchange is being removed, so its route is not checked.
     bench.is_damaged = true;
     for _ in 0..ROUNDS {
         let is_done = bench.round(&after, usize::MAX).plan.is_empty();
@@ -167,7 +167,7 @@ fn an_exchange_that_the_edit_renames_takes_messages_from_the_start() {
 }
 
 #[test]
-fn an_edit_that_is_taken_back_on_the_way_returns() {
+fn edit_reverted_during_a_recreation_restores_the_original_queues() {
     for (name, before, edit) in EDITS {
         let before = with(&orders(), before);
         let (then, after) = (checked(&before), checked(&with(&before, edit)));
@@ -177,9 +177,9 @@ fn an_edit_that_is_taken_back_on_the_way_returns() {
             for _ in 0..rounds {
                 bench.round(&after, usize::MAX);
             }
-            // It is an edit as well, although what it asks for was there before.
+            // The revert counts as an edit, although its spec was applied before.
             bench.lab.applied = None;
-            // What was recreated already is recreated once more.
+            // Queues that were already recreated are recreated again.
             bench.lab.consent = bench.lab.diff(&then).plan.pending.map(|pending| pending.hash);
             bench.finish(&then);
             assert_as_new(&bench.lab, &then, name);
@@ -188,7 +188,7 @@ fn an_edit_that_is_taken_back_on_the_way_returns() {
 }
 
 #[test]
-fn a_pipeline_that_is_deleted_on_the_way_leaves_nothing_and_leads_nothing_astray() {
+fn pipeline_deleted_during_a_recreation_leaves_no_queue_or_exchange() {
     for (name, before, edit) in EDITS {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
@@ -198,7 +198,7 @@ fn a_pipeline_that_is_deleted_on_the_way_leaves_nothing_and_leads_nothing_astray
             for _ in 0..rounds {
                 bench.round(&after, usize::MAX);
             }
-            // A part that something led to goes with the next pass.
+            // An object that was still a destination is deleted in the next pass.
             for _ in 0..3 {
                 let plan = bench.lab.removal(false, |removal| removal.delete());
                 bench.lab.world.apply(&plan);
@@ -213,7 +213,7 @@ fn a_pipeline_that_is_deleted_on_the_way_leaves_nothing_and_leads_nothing_astray
 }
 
 #[test]
-fn a_binding_of_somebody_else_stands_against_it() {
+fn foreign_binding_blocks_a_recreation_until_the_spec_lists_it() {
     let mut lab = lab_with(&orders());
     let mut strange = lab.world.observed.bindings_from("orders.exchange").next().expect("ours").clone();
     strange.routing_key = "theirs".into();
@@ -222,7 +222,7 @@ fn a_binding_of_somebody_else_stands_against_it() {
     let text = diff.plan.blocked[0].to_string();
     assert_eq!(diff.plan.blocked[0].by, BlockedBy::NotSupportedYet, "{text}");
     assert!(text.contains("\"theirs\"") && text.contains("list it in source.bindings"), "{text}");
-    // In the same edit is early enough.
+    // Listing the binding in the same edit is enough.
     let listed = |spec: &mut PipelineSpec| {
         application(spec);
         let binding = BindingSpec::new("orders.exchange", "theirs");
@@ -233,7 +233,7 @@ fn a_binding_of_somebody_else_stands_against_it() {
 }
 
 #[test]
-fn what_was_adopted_is_not_recreated() {
+fn adopted_queue_is_not_recreated() {
     let mut lab = lab_with(&orders());
     let key = ObjectKey::Queue("orders".into());
     lab.inventory.get_mut(&key).expect("recorded").state = redrive::topology::ownership::RecordState::Adopted;
@@ -244,7 +244,7 @@ fn what_was_adopted_is_not_recreated() {
 }
 
 #[test]
-fn another_edit_needs_another_consent() {
+fn different_edits_have_different_approval_hashes() {
     let lab = lab_with(&orders());
     let hashes: BTreeSet<String> =
         [application as Change, |spec: &mut PipelineSpec| spec.settings = SettingsSpec::Arguments]
@@ -257,7 +257,7 @@ fn another_edit_needs_another_consent() {
 }
 
 #[test]
-fn a_deletion_that_waits_on_the_way_leaves_each_message_one_way() {
+fn deletion_postponed_during_a_recreation_keeps_one_route_per_message() {
     for (name, before, edit) in EDITS {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));
@@ -276,7 +276,7 @@ fn a_deletion_that_waits_on_the_way_leaves_each_message_one_way() {
 }
 
 #[test]
-fn nothing_is_led_to_a_new_queue_that_does_not_respond() {
+fn no_route_leads_to_a_new_queue_that_does_not_respond() {
     for (name, before, edit) in EDITS.into_iter().chain(TEMPORARY_QUEUES) {
         let before = with(&orders(), before);
         let after = checked(&with(&before, edit));

@@ -1,4 +1,4 @@
-//! What is refused: nothing of it is written, and the sentence names field, from, to and a way round.
+//! Refused edits: nothing is written, and the message names the field, its old and new value, and an alternative.
 
 use redrive::topology::model::{Arg, ObjectKey, Queue, QueueType};
 use redrive::topology::plan::BlockedBy;
@@ -12,14 +12,14 @@ use crate::world::Write;
 
 const ANOTHER_PIPELINE: &str = "create another RetryPipeline with another source queue";
 
-/// More of the same edit, all of which would be carried out by itself.
+/// Further changes in the same edit, which would be applied on their own.
 fn more(spec: &mut PipelineSpec) {
     spec.source.bindings.push(BindingSpec::new("orders.exchange", "paid"));
     spec.dead_letter.parking_lot = true;
 }
 
-/// Checks that an edit is refused with this sentence, that nothing of it is done, and that taking
-/// it back leaves nothing behind.
+/// Checks that an edit is refused with this sentence, that none of it is applied, and that reverting it leaves nothing
+/// behind.
 #[track_caller]
 fn assert_refused(before: Change, edit: Change, sentence: &str, instead: &str) {
     let before = with(&orders(), before);
@@ -30,7 +30,7 @@ fn assert_refused(before: Change, edit: Change, sentence: &str, instead: &str) {
         let diff = lab.round(&checked(&spec), |_, _| {});
         let [blocked] = diff.plan.blocked.as_slice() else { panic!("{sentence}: {}", diff.plan) };
         let text = blocked.to_string();
-        // What a person can allow says so.
+        // An edit that a user can approve is reported as waiting for approval.
         let (by, then) = match &diff.plan.pending {
             Some(_) => (BlockedBy::AwaitsConsent, "recreates"),
             None => (BlockedBy::NotSupportedYet, "is not supported yet"),
@@ -49,7 +49,7 @@ fn assert_refused(before: Change, edit: Change, sentence: &str, instead: &str) {
 }
 
 #[test]
-fn without_a_chain_the_dead_letter_queue_keeps_its_kind() {
+fn dlq_type_edit_is_refused_without_dead_letter_routing() {
     let classic: Change = |spec| spec.dead_letter.kind = QueueType::Classic;
     assert_refused(
         application,
@@ -60,7 +60,7 @@ fn without_a_chain_the_dead_letter_queue_keeps_its_kind() {
 }
 
 #[test]
-fn mode_application_is_neither_entered_nor_left() {
+fn edit_to_or_from_mode_application_is_refused() {
     let broker: Change = |spec| spec.mode = Mode::Broker;
     let none: Change = |spec| spec.mode = Mode::None;
     for (before, edit, sentence) in [
@@ -73,7 +73,7 @@ fn mode_application_is_neither_entered_nor_left() {
     ] {
         assert_refused(before, edit, sentence, ANOTHER_PIPELINE);
     }
-    // With categories the source need not change, but whoever publishes must know.
+    // With categories the work queue is unchanged, but clients must still start or stop publishing retries.
     let chained: Change = |spec| {
         application(spec);
         spec.dead_letter.quarantine = poison();
@@ -81,7 +81,7 @@ fn mode_application_is_neither_entered_nor_left() {
     assert_refused(chained, broker, "spec.retry.mode: from Application to Broker", ANOTHER_PIPELINE);
     let ladder: Change = |spec| spec.dead_letter.quarantine = poison();
     assert_refused(ladder, application, "spec.retry.mode: from Broker to Application", ANOTHER_PIPELINE);
-    // And the same where a policy leads an External source.
+    // The same applies if a policy sets the route of an External work queue.
     let external: Change = |spec| {
         application(spec);
         spec.source.ownership = SourceOwnership::External;
@@ -90,7 +90,7 @@ fn mode_application_is_neither_entered_nor_left() {
 }
 
 #[test]
-fn in_mode_application_what_clients_know_stays() {
+fn edit_of_the_client_contract_is_refused_in_mode_application() {
     for (edit, sentence) in [
         (
             (|spec| spec.delays = Delays::List(vec![6_000, 30_000])) as Change,
@@ -133,7 +133,7 @@ fn in_mode_application_what_clients_know_stays() {
 }
 
 #[test]
-fn numbers_in_arguments_stay() {
+fn edit_of_numeric_queue_arguments_is_refused() {
     for (edit, sentence, instead) in [
         (
             (|spec| spec.source.max_length = Some(9)) as Change,
@@ -156,7 +156,7 @@ fn numbers_in_arguments_stay() {
             "spec.source.deliveryLimit, retry.mode or the number of retries: from 17 to none",
             ANOTHER_PIPELINE,
         ),
-        // The limit of the whole walk follows from how long the walk is.
+        // The delivery limit depends on the number of retries.
         (
             |spec| spec.delays = Delays::List(vec![5_000]),
             "spec.source.deliveryLimit, retry.mode or the number of retries: from 17 to 11",
@@ -168,7 +168,7 @@ fn numbers_in_arguments_stay() {
 }
 
 #[test]
-fn delayed_retry_by_arguments_neither_comes_nor_goes() {
+fn edit_to_or_from_mode_native_is_refused_with_settings_as_arguments() {
     let base: Change = |spec| spec.settings = SettingsSpec::Arguments;
     let native_base: Change = |spec| {
         spec.settings = SettingsSpec::Arguments;
@@ -185,9 +185,9 @@ fn delayed_retry_by_arguments_neither_comes_nor_goes() {
     }
 }
 
-/// Policies hold its limit, but what a full one does is an argument.
+/// The limit is set by policy, but the overflow behaviour is a queue argument.
 #[test]
-fn a_classic_source_gets_no_limit_later() {
+fn first_length_limit_of_a_classic_work_queue_is_refused() {
     let classic: Change = |spec| spec.source.kind = QueueType::Classic;
     let limited: Change = |spec| spec.source.max_length = Some(9);
     let sentence = "spec.source.queue.maxLength: from no limit to a limit";
@@ -195,7 +195,7 @@ fn a_classic_source_gets_no_limit_later() {
 }
 
 #[test]
-fn numbers_stay_where_they_were_put() {
+fn moving_settings_between_policy_and_arguments_is_refused() {
     assert_refused(arguments, policies, "spec.settings: from arguments to policy", ANOTHER_PIPELINE);
     let in_policies: Change = |spec| {
         arguments(spec);
@@ -206,12 +206,12 @@ fn numbers_stay_where_they_were_put() {
 }
 
 #[test]
-fn a_source_is_neither_taken_over_nor_given_away() {
+fn ownership_edit_between_managed_and_external_is_refused() {
     let external: Change = |spec| spec.source.ownership = SourceOwnership::External;
     let managed: Change = |spec| spec.source.ownership = SourceOwnership::Managed;
     assert_refused(|_| {}, external, "spec.source.ownership: from Managed to External", ANOTHER_PIPELINE);
     assert_refused(external, managed, "spec.source.ownership: from External to Managed", ANOTHER_PIPELINE);
-    // Nobody is bound to it, and it is empty: it would have been taken for left over.
+    // An empty work queue without bindings must not be mistaken for an obsolete queue.
     let alone: Change = |spec| {
         application(spec);
         spec.source.bindings.clear();
@@ -225,7 +225,7 @@ fn a_source_is_neither_taken_over_nor_given_away() {
 }
 
 #[test]
-fn an_exchange_keeps_its_type() {
+fn exchange_type_edit_is_refused() {
     let direct: Change = |spec| {
         spec.source.exchange = Some(ExchangeSpec { name: "orders.exchange".into(), kind: "direct".into() });
     };
@@ -234,7 +234,7 @@ fn an_exchange_keeps_its_type() {
 }
 
 #[test]
-fn several_fields_are_refused_at_once_each_by_name() {
+fn edit_of_several_fields_reports_each_refused_field() {
     let lab = lab_with(&with(&orders(), arguments));
     let edit: Change = |spec| {
         arguments(spec);
@@ -249,9 +249,9 @@ fn several_fields_are_refused_at_once_each_by_name() {
     assert_eq!(diff.plan.steps, [], "nor is what could be carried out");
 }
 
-/// What nobody asked for is no edit, whether there is one at the same time or not.
+/// A difference that no edit has caused is a mismatch, even during an unrelated edit.
 #[test]
-fn what_somebody_else_made_differ_is_a_mismatch_and_no_edit() {
+fn foreign_change_is_a_mismatch_and_not_an_edit() {
     let mut lab = lab_with(&orders());
     lab.world.write(&Write::DeleteQueue("orders.dlq".into())).expect("deleted");
     let kind = ("x-queue-type".to_owned(), Arg::from("classic"));
@@ -263,7 +263,7 @@ fn what_somebody_else_made_differ_is_a_mismatch_and_no_edit() {
         let [blocked] = diff.plan.blocked.as_slice() else { panic!("{}", diff.plan) };
         assert_eq!((blocked.by, blocked.object.as_str()), (BlockedBy::ArgumentMismatch, "queue orders.dlq"));
     }
-    // The drift stops no edit that has nothing to do with it.
+    // The drift does not block an unrelated edit.
     let diff = lab.diff(&checked(&with(&orders(), longer)));
     assert!(diff.plan.to_string().contains("+ queue    orders.retry.2"), "{}", diff.plan);
 
@@ -280,7 +280,7 @@ fn what_somebody_else_made_differ_is_a_mismatch_and_no_edit() {
 }
 
 #[test]
-fn what_was_carried_out_before_is_no_edit() {
+fn difference_from_an_applied_spec_is_a_mismatch_and_not_an_edit() {
     let spec = with(&orders(), application);
     let mut lab = lab_with(&spec);
     lab.world

@@ -1,4 +1,4 @@
-//! Random series of edits, damage, kills and new resources, none of which waits until the one before is repaired.
+//! Random series of edits, damage, kills and recreated resources. No event waits for the repair of the previous one.
 
 use proptest::prelude::*;
 use redrive::topology::diff::Diff;
@@ -18,7 +18,7 @@ use crate::topology_edits::{Change, poison, with};
 use crate::ways::{deaths, returns, ways};
 use crate::world::Write;
 
-/// Each takes itself back if it is repeated.
+/// Edits that toggle: applying one twice reverts it.
 const EDITS: [Change; 5] = [
     |spec| spec.dead_letter.kind = other(spec.dead_letter.kind, QueueType::Quorum, QueueType::Classic),
     |spec| {
@@ -84,7 +84,7 @@ impl Series {
         });
         let mut bench = Bench::new(&spec, 3);
         bench.is_damaged = true;
-        // As the conditions advise for an object that was declared just before its pipeline was deleted.
+        // The conditions advise `adopt` for an object that was declared just before its pipeline was deleted.
         bench.lab.adopt = true;
         Self { bench, pipeline: checked(&spec) }
     }
@@ -120,12 +120,12 @@ impl Series {
                 let markers = lab.world.observed.bindings_from(OWNER_EXCHANGE);
                 let of_queues = markers.filter(|marker| matches!(marker.destination, Destination::Queue(_)));
                 let Some(marker) = pick(&of_queues.cloned().collect::<Vec<_>>(), at) else { return };
-                // Nothing is known of a queue whose marker and status are lost at the same time.
+                // The status is recorded first, because a queue that loses both marker and status can't be identified.
                 self.round(0);
                 self.bench.lab.world.write(&Write::Unbind(marker)).expect("deleted by hand");
                 self.round(usize::MAX);
             }
-            // Without the specification before an edit, a queue that differs can't be marked again.
+            // Without the last applied spec, a queue that differs can't be marked again.
             CreateAgain if lab.applied.is_none() && has_unmarked_queue(lab) => {}
             CreateAgain => {
                 (lab.inventory, lab.applied, lab.consent) = ([].into(), None, None);

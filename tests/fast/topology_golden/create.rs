@@ -1,4 +1,4 @@
-//! What is declared where nothing is yet, in every mode.
+//! The change lists for an empty vhost, in every mode.
 
 use std::fmt::Write as _;
 
@@ -57,7 +57,7 @@ fn create_with_settings_as_arguments() {
 }
 
 #[test]
-fn create_around_an_external_source() {
+fn create_with_an_external_work_queue() {
     let lab = lab_with(&[queue("orders", QueueType::Quorum, &[])]);
     golden("create-external", &lab.plan(&checked(&external())));
     golden("create-external-missing", &created(NEW, &external()));
@@ -67,7 +67,7 @@ fn create_around_an_external_source() {
 }
 
 #[test]
-fn create_behind_classic_queues() {
+fn create_with_classic_queues() {
     let spec = with(|spec| {
         spec.source.kind = QueueType::Classic;
         spec.source.max_length = Some(1_000);

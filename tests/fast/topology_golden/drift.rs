@@ -1,4 +1,4 @@
-//! What somebody else's changes come to: repaired, or left alone.
+//! The change lists after manual changes, which are repaired or left alone.
 
 use redrive::topology::model::{Arg, Args, Binding, Destination, Policy, QueueType};
 use redrive::topology::names::OWNER_EXCHANGE;

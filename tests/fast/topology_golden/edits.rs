@@ -1,4 +1,4 @@
-//! What an edit changes, round by round.
+//! The change lists of an edit, round by round.
 
 use redrive::topology::spec::{Delays, Mode};
 
@@ -22,7 +22,7 @@ fn a_tier_is_removed() {
 }
 
 #[test]
-fn a_tier_is_removed_while_messages_are_on_their_way() {
+fn removed_tier_drains_while_it_holds_messages() {
     let mut lab = Lab::with(NEW, &checked(&orders()));
     let shorter = checked(&with(|spec| spec.delays = Delays::List(vec![5_000])));
     lab.world.fill("orders", 3);
@@ -54,12 +54,12 @@ fn the_dlq_is_renamed() {
 }
 
 #[test]
-fn the_ladder_is_switched_off() {
+fn mode_broker_is_changed_to_none() {
     golden("edit-broker-to-none", &edit(&orders(), &with(|spec| spec.mode = Mode::None)));
 }
 
 #[test]
-fn broker_to_application_waits_for_a_person() {
+fn broker_to_application_waits_for_approval() {
     golden("edit-broker-to-application", &edit(&orders(), &with(|spec| spec.mode = Mode::Application)));
 }
 

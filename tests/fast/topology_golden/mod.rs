@@ -42,7 +42,7 @@ fn created(version: (u32, u32, u32), spec: &PipelineSpec) -> String {
     Lab::new(version).plan(&checked(spec))
 }
 
-/// All rounds of an edit, with what was proven empty between them.
+/// The change lists of all rounds of an edit.
 fn rounds(lab: &mut Lab, spec: &PipelineSpec) -> String {
     let pipeline = checked(spec);
     let mut text = String::new();

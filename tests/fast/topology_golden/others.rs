@@ -1,4 +1,4 @@
-//! What is not ours, what was there before, and what a deletion takes.
+//! The change lists for conflicts, adoption and deletion.
 
 use redrive::topology::model::{Arg, Args, Destination, Exchange, ObjectKey, QueueType};
 use redrive::topology::ownership::{marker, owner_exchange};
@@ -38,7 +38,7 @@ fn equal_objects_are_adopted() {
 }
 
 #[test]
-fn deletion_takes_what_is_owned() {
+fn deletion_removes_owned_objects() {
     let lab = Lab::with(NEW, &checked(&orders()));
     golden("delete-unbind", &lab.removal(false, |removal| removal.unbind()).to_string());
     golden("delete", &lab.removal(false, |removal| removal.delete()).to_string());

@@ -1,4 +1,4 @@
-//! Policies of others that are dangerous, hide ours, or have to be merged.
+//! Foreign policies that are unsafe, override Redrive's policy or must be merged.
 
 use std::fmt::Write as _;
 
@@ -40,7 +40,7 @@ fn dangerous_policies_are_refused() {
 }
 
 #[test]
-fn a_policy_that_hides_ours_is_refused_at_first_and_reported_later() {
+fn overriding_policy_blocks_a_new_pipeline_and_is_reported_for_an_existing_one() {
     let mut lab = Lab::new(NEW);
     let theirs =
         Policy { pattern: "^orders$".into(), ..policy("theirs", 10, &[("consumer-timeout", 60_000.into())]) };
@@ -53,7 +53,7 @@ fn a_policy_that_hides_ours_is_refused_at_first_and_reported_later() {
 }
 
 #[test]
-fn the_policy_of_a_shared_source_stands_above_all_others() {
+fn policy_of_a_shared_work_queue_has_the_highest_priority() {
     let mut spec = orders();
     spec.source.ownership = SourceOwnership::Shared;
     let theirs = |priority: i64| {
@@ -71,7 +71,7 @@ fn the_policy_of_a_shared_source_stands_above_all_others() {
 }
 
 #[test]
-fn a_queue_that_its_application_declared_otherwise_has_a_way_out() {
+fn work_queue_declared_by_its_application_is_used_or_reported_with_a_remedy() {
     let mut text = String::new();
     let bare = queue("orders", QueueType::Quorum, &[]);
     let elsewhere = queue("orders", QueueType::Quorum, &[("x-dead-letter-exchange", "elsewhere".into())]);
@@ -93,7 +93,7 @@ fn a_queue_that_its_application_declared_otherwise_has_a_way_out() {
 }
 
 #[test]
-fn an_external_source_with_a_policy_of_its_own() {
+fn policy_of_an_external_work_queue_is_merged_only_on_request_and_if_safe() {
     let own = Policy { pattern: "^orders$".into(), ..policy("theirs", 1, &[("max-length", 1_000.into())]) };
     let mut lab = lab_with(&[queue("orders", QueueType::Quorum, &[]), Write::PutPolicy(own)]);
     let mut text = format!("# refused\n{}", lab.plan(&checked(&external())));
@@ -107,7 +107,7 @@ fn an_external_source_with_a_policy_of_its_own() {
 }
 
 #[test]
-fn all_keys_in_the_way_are_named_at_once() {
+fn all_conflicting_policy_keys_are_reported_together() {
     let keys = [
         ("delivery-limit", 5.into()),
         ("delayed-retry-type", "failed".into()),

@@ -14,7 +14,7 @@ enum EndpointExchange {
     OwnFanout,
     /// This exchange. The error queue is bound to it too.
     Named(&'static str),
-    /// A topic exchange named after a .NET type, which is the beginning of the queue's name.
+    /// A topic exchange named after a .NET type. The queue's name starts with the exchange's name.
     MessageType,
 }
 

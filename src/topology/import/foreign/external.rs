@@ -1,4 +1,4 @@
-//! Pipelines that leave a work queue and its DLQ as they are.
+//! Pipelines that use an existing work queue and its DLQ unchanged.
 
 use super::super::super::model::QueueType;
 use super::super::super::spec::{PipelineSpec, SourceOwnership};
@@ -8,7 +8,7 @@ use super::graph::QueueGraph;
 use super::roles::{is_named_dead, only};
 
 impl<'a> QueueGraph<'a> {
-    /// The pipeline for a work queue whose DLQs the broker's routes or their names show.
+    /// The pipeline for a work queue whose DLQs can be identified by routes or by names.
     pub(in super::super) fn external(&self, name: &str) -> Option<PipelineGuess> {
         if self.unclear.contains_key(name) {
             return None;

@@ -1,4 +1,4 @@
-//! Where the queues without an ownership marker dead-letter to, and which of them are work queues.
+//! The dead-letter graph of the queues without an ownership marker, and the work queues in it.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -17,13 +17,13 @@ pub(in super::super) struct QueueGraph<'a> {
     pub(super) observed: &'a Observed,
     pub(super) marked: BTreeSet<&'a str>,
     pub(super) dead_letter_routes: BTreeMap<&'a str, DeadLetterRoute<'a>>,
-    /// By the work queue that they return messages to: queues that hold them for a time.
+    /// The retry queues of each work queue that return messages through the default exchange.
     pub(super) tiers: BTreeMap<&'a str, Vec<&'a str>>,
-    /// The same, of those that return them through an exchange.
+    /// The retry queues of each work queue that return messages through a named exchange.
     pub(super) returns_via_exchange: BTreeMap<&'a str, Vec<&'a str>>,
-    /// Queues that dead-letter to another one, where either may be the work queue.
+    /// Queues and their dead-letter targets, if either of the two may be the work queue.
     pub(super) unclear: BTreeMap<&'a str, &'a str>,
-    /// By the queue that they dead-letter to.
+    /// The queues that dead-letter to each queue.
     pub(super) dlq_senders: HashMap<&'a str, Vec<&'a str>>,
     /// The message TTL of each queue, from its argument or a policy.
     lifetimes: HashMap<&'a str, i64>,
@@ -33,7 +33,7 @@ pub(in super::super) struct QueueGraph<'a> {
     targets: HashMap<&'a str, Vec<&'a str>>,
     /// By work queue: the queues whose names show that they keep its dead letters, the main queue first.
     pub(super) named_dlqs: BTreeMap<&'a str, Vec<&'a str>>,
-    /// The work queue of each of those queues.
+    /// The work queue of each queue in `named_dlqs`.
     pub(super) named_after: HashMap<&'a str, &'a str>,
 }
 
@@ -79,7 +79,8 @@ impl<'a> QueueGraph<'a> {
         queues.filter(|(name, _)| !self.marked.contains(name))
     }
 
-    /// What a library uses to delay any message is no retry queue of a work queue.
+    /// Removes the delay queues of client libraries from the routes: they serve any work queue, and are not retry
+    /// queues.
     fn set_delay_queues_apart(&mut self, input: &ImportInput<'_>) {
         let levels: Vec<(&str, Vec<&str>)> = self
             .dead_letter_routes
@@ -101,8 +102,9 @@ impl<'a> QueueGraph<'a> {
             let is_straight = route.exchange.is_empty();
             for target in self.targets(name).into_iter().filter(|target| target != name) {
                 self.dlq_senders.entry(target).or_default().push(name);
-                // Any work queue dead-letters to an exchange; a retry queue has a message TTL, or its target
-                // dead-letters back to it through another exchange: work queues may share one.
+                // A route to a named exchange usually belongs to a work queue. A retry queue also has a message TTL, or
+                // its target dead-letters back to it. That must be through another exchange, since work queues may
+                // share one.
                 let returns =
                     self.dead_letter_routes.get(target).is_some_and(|back| back.exchange != route.exchange)
                         && self.leads_to(target, name);
@@ -128,13 +130,13 @@ impl<'a> QueueGraph<'a> {
         }
     }
 
-    /// What a queue is to the one that it dead-letters to.
+    /// The role of a queue in relation to its dead-letter target.
     fn role(&self, evidence: &Evidence<'a>, name: &str, target: &str) -> QueueRelation {
         let structure = match (self.lifetime(name), self.lifetime(target)) {
-            // They lead to each other: the one with a time only holds messages.
+            // The queues dead-letter to each other: the one with a TTL is the retry queue.
             (Some(_), None) if self.leads_to(target, name) => Some(QueueRelation::Waiting),
             (None, Some(_)) if self.leads_to(target, name) => Some(QueueRelation::Work),
-            // A DLQ seldom dead-letters itself.
+            // A DLQ rarely has a dead-letter route of its own.
             (Some(_), _) if self.dead_letter_routes.contains_key(target) => Some(QueueRelation::Waiting),
             _ => None,
         };
@@ -180,7 +182,7 @@ impl<'a> QueueGraph<'a> {
         dead_lettering.chain(led_to).copied().chain(moved_by_client).collect()
     }
 
-    /// Whether a queue holds messages for another one that is not there.
+    /// Whether a queue looks like a retry queue whose work queue does not exist.
     fn is_orphan(&self, name: &str) -> bool {
         self.lifetime(name).is_some()
             && self
@@ -197,11 +199,11 @@ impl<'a> QueueGraph<'a> {
             && self.dead_letter_routes.keys().any(|other| *other != name && self.leads_to(other, name))
     }
 
-    /// The queues around a work queue.
+    /// The retry queues and dead-letter targets of a work queue.
     pub(in super::super) fn related(&self, queue: &str) -> Vec<String> {
         let retries = self.retries(queue);
         let dead = self.dead_letter_routes.get(queue).into_iter().flat_map(|_| self.targets(queue));
-        // What dead-letters itself has its own line, unless it only holds messages for a time.
+        // A target with its own dead-letter route is reported separately, unless it has a TTL or routes only to itself.
         let dead = dead.filter(|name| {
             !self.dead_letter_routes.contains_key(name) || self.lifetime(name).is_some() || self.is_end(name)
         });
@@ -210,7 +212,7 @@ impl<'a> QueueGraph<'a> {
         all.into_iter().map(str::to_owned).collect()
     }
 
-    /// The wanted queues, and those up to two dead-letterings before or after them.
+    /// The wanted queues, and those within two dead-letter hops before or after them.
     pub(in super::super) fn neighbours(&self, wanted: &dyn Fn(&str) -> bool) -> BTreeSet<&'a str> {
         let edges: Vec<(&str, &str)> = self
             .targets
@@ -227,7 +229,7 @@ impl<'a> QueueGraph<'a> {
             after = edges.iter().filter(|(from, _)| after.contains(from)).map(|(_, to)| *to).collect();
             found.extend(before.union(&after));
         }
-        // Any of them is no level if it has consumers.
+        // All delay queues of the group are needed: one that has consumers is not a delay level.
         for delays in &self.delays {
             if delays.queues.iter().any(|name| found.contains(name)) {
                 found.extend(&delays.queues);
@@ -247,7 +249,7 @@ impl<'a> QueueGraph<'a> {
     }
 }
 
-/// An argument and a policy both count; the shorter time wins.
+/// A queue's message TTL: the shorter of its argument and its policy's value.
 fn lifetime(input: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> Option<i64> {
     let policy = input.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();
     let by_policy = policy.and_then(|policy| numbers::integer(policy.definition.get("message-ttl")?));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::UnfitQueue;
 
-/// The beginnings or ends of names that a library gives to its delay queues.
+/// The prefix and suffix of delay queue names, and the library that uses them.
 const KNOWN: [(&str, &str, &str); 5] = [
     ("nsb.v2.delay-level-", "", "NServiceBus"),
     ("nsb.delay-level-", "", "NServiceBus"),
@@ -13,15 +13,17 @@ const KNOWN: [(&str, &str, &str); 5] = [
     ("delay_", "_retry", "Symfony Messenger"),
 ];
 
-/// The queues of one library, or of one that is not known.
+/// The delay queues of one library, which may be unknown.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct DelayQueues<'a> {
     pub(super) queues: Vec<&'a str>,
     library: Option<&'static str>,
 }
 
-/// The delay queues among all that dead-letter. `levels` are those with a time that lead to an exchange, each
-/// with the queues behind it: where each leads to the next, they delay in levels, as NServiceBus and Celery do.
+/// Finds the delay queues among `all` queues that dead-letter.
+///
+/// `levels` lists the queues that have a TTL and dead-letter to a named exchange, each with its targets. If each routes
+/// to the next, they are delay levels, as in NServiceBus and Celery.
 pub(super) fn delay_queues<'a>(
     all: impl Iterator<Item = &'a str>,
     levels: &[(&'a str, Vec<&'a str>)],
@@ -34,7 +36,7 @@ pub(super) fn delay_queues<'a>(
     }
     let unknown = levels.iter().filter(|(name, _)| library(name).is_none());
     let unknown: BTreeMap<&str, &Vec<&str>> = unknown.map(|(name, targets)| (*name, targets)).collect();
-    // Only three levels in a row are sure to be levels: a DLQ may have a time, and an archive.
+    // Three levels in a row are required: two could be a DLQ with a TTL and its archive.
     for (first, next) in &unknown {
         for second in next.iter().filter(|second| *second != first) {
             let Some(next) = unknown.get(second) else { continue };
@@ -51,7 +53,7 @@ pub(super) fn delay_queues<'a>(
 }
 
 fn library(name: &str) -> Option<&'static str> {
-    // Dramatiq's delayed messages; its dead letters are in the queue's other neighbour.
+    // Dramatiq keeps delayed messages in `.DQ`, and dead letters in a separate queue.
     if name.ends_with(".DQ") {
         return Some("Dramatiq");
     }
@@ -60,7 +62,7 @@ fn library(name: &str) -> Option<&'static str> {
 }
 
 impl DelayQueues<'_> {
-    /// One entry for all of them.
+    /// One report entry for all these queues.
     pub(super) fn entry(&self) -> Option<UnfitQueue> {
         let (first, others) = self.queues.split_first()?;
         let library = self.library.unwrap_or("a client library, such as NServiceBus or Celery,");

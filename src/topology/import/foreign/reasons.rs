@@ -15,7 +15,7 @@ const SWITCH: &str = "let the application publish to them, and delete the old on
 pub(super) enum UnfitReason {
     Gone,
     Transient(&'static str),
-    /// It dead-letters to an exchange; by a policy, if that is named.
+    /// It dead-letters to an exchange. `policy` is set if a policy configures that.
     Exchange {
         exchange: String,
         key: Option<String>,
@@ -43,10 +43,10 @@ pub(super) enum UnfitReason {
     Unclear(String),
     /// Retry queues without a TTL of their own.
     Untimed(String),
-    /// Messages stay in it for this time, and then go to the queue of their own routing key.
+    /// Messages expire after this TTL, and then go to the queue that their own routing key names.
     SharedWait(i64),
     Names(String),
-    /// A retry queue of this work queue, which was described without it.
+    /// It is a retry queue of this work queue, but the imported pipeline does not include it.
     Stray(String),
     Marked,
     Unclaimed {
@@ -66,7 +66,7 @@ impl UnfitReason {
         Self::ReturnsViaExchange { retries: shown(retries), exchange: exchange.to_owned() }
     }
 
-    /// Why, and what to do.
+    /// The reason and the remedy.
     pub(super) fn sentences(self, queue: &str) -> (String, String) {
         let why = self.why();
         (why, self.instead(queue))
@@ -139,7 +139,7 @@ impl UnfitReason {
             Self::Unclaimed { .. } => {
                 "if it is unused, delete it once it is empty; otherwise write a RetryPipeline by hand".to_owned()
             }
-            // Without the exchange alone, the policy's other keys would delete messages.
+            // If only the exchange were removed from the policy, its other keys would drop messages.
             Self::Exchange { policy: Some(policy), .. } => format!(
                 "create a RetryPipeline for {queue} with source.ownership External, which reports the conflict and \
                  changes nothing yet. Stop the consumers of {queue}, change the pattern of the policy {policy:?} so \
@@ -206,7 +206,7 @@ pub(super) fn remarks(
     remarks
 }
 
-/// What a pipeline does for a client that has an error queue of its own.
+/// The remark for a client that has its own error queue.
 pub(super) fn moved_by_client(error_queue: &str) -> String {
     format!(
         "MassTransit retries failed messages and moves them to {error_queue} itself. The pipeline reports and replays them."
@@ -219,7 +219,7 @@ pub(super) fn ambiguous_policy(input: &ImportInput<'_>, name: &str, queue: &Obse
     Some(format!("For {name} {why}, and import again."))
 }
 
-/// What a limit of the queue deletes as long as the queue has no dead-lettering.
+/// A warning about limits that drop messages while the queue has no dead-lettering.
 pub(super) fn drops(input: &ImportInput<'_>, name: &str, queue: &ObservedQueue) -> Option<String> {
     const LIMITS: [&str; 3] = ["max-length", "max-length-bytes", "message-ttl"];
     let policy = input.policies.user(name, Subject::Queue(queue.kind)).into_iter().next();

@@ -6,7 +6,7 @@ use super::super::super::names::OWNER_EXCHANGE;
 use super::super::{ImportInput, QueueClients, naming};
 use crate::topology::model::Destination;
 
-/// Words in the names of queues that hold messages for a time.
+/// Words in the names of retry and delay queues.
 const WAITING: [&str; 11] = [
     "retry", "retries", "wait", "waiting", "delay", "delayed", "later", "defer", "deferred", "backoff",
     "hold",
@@ -36,12 +36,12 @@ const DEAD: [&str; 17] = [
 /// Words that don't distinguish one work queue from another.
 const GENERIC: [&str; 8] = ["", "queue", "q", "main", "work", "letter", "letters", "lot"];
 
-/// What a queue is to the queue that it dead-letters to.
+/// The role of a queue in relation to its dead-letter target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum QueueRelation {
-    /// A work queue, with its dead letters there.
+    /// A work queue; the target is its DLQ.
     Work,
-    /// It holds messages for a time and returns them there.
+    /// A retry queue; the target is its work queue.
     Waiting,
     /// Either is possible.
     Unclear,
@@ -55,7 +55,8 @@ pub(super) struct Evidence<'a> {
 }
 
 impl<'a> Evidence<'a> {
-    /// An exchange that queues dead-letter to is none of an application's.
+    /// Collects the bound queues. Dead-letter exchanges and the owner exchange don't count as an application's
+    /// exchanges.
     pub(super) fn new(input: &ImportInput<'a>, dead_letter_exchanges: impl Iterator<Item = &'a str>) -> Self {
         let dead: BTreeSet<&str> = dead_letter_exchanges.chain([OWNER_EXCHANGE]).collect();
         let routes =
@@ -63,7 +64,7 @@ impl<'a> Evidence<'a> {
         Self { input: *input, bound: routes.filter_map(|binding| queue_of(&binding.destination)).collect() }
     }
 
-    /// Whether the user or the names indicate that a queue only holds messages for the other one.
+    /// Whether `--work-queue` or the names indicate that `from` is a retry queue of `to`.
     pub(super) fn suggests_waiting(&self, from: &str, to: &str) -> bool {
         self.input.work_queues.contains(to) || by_names(from, to) == Some(QueueRelation::Waiting)
     }
@@ -79,7 +80,7 @@ impl<'a> Evidence<'a> {
         let mut said = [clients, bindings, structure, by_names(from, to)].into_iter().flatten();
         let Some(first) = said.next() else { return QueueRelation::Unclear };
         let agree = said.all(|role| role == first);
-        // Messages that only wait are not consumed.
+        // A retry queue has no consumers.
         if agree && !(first == QueueRelation::Waiting && has_clients_consuming(self.input.clients, from)) {
             first
         } else {
@@ -97,7 +98,8 @@ fn has_clients_consuming(clients: &QueueClients, queue: &str) -> bool {
     clients.has_consumers(queue) || clients.is_processed(queue)
 }
 
-/// By connected consumers, or else by traffic. A DLQ can have traffic too, so that of `to` alone shows nothing.
+/// The role by connected consumers, or else by traffic. Traffic on `to` alone proves nothing, since a DLQ can have
+/// traffic too.
 fn by_clients(clients: &QueueClients, from: &str, to: &str) -> Option<QueueRelation> {
     one_of(clients.has_consumers(from), clients.has_consumers(to)).or_else(|| {
         one_of(clients.is_processed(from), clients.is_processed(to))
@@ -105,7 +107,7 @@ fn by_clients(clients: &QueueClients, from: &str, to: &str) -> Option<QueueRelat
     })
 }
 
-/// The role if something holds for one of the two queues alone, as it does for work queues.
+/// The role of `from`, if a sign of a work queue applies to exactly one of the two queues.
 fn one_of(from: bool, to: bool) -> Option<QueueRelation> {
     match (from, to) {
         (true, false) => Some(QueueRelation::Work),
@@ -178,7 +180,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_tell_work_queues_from_others() {
+    fn queue_names_distinguish_work_queues_from_retry_queues() {
         for (from, to, role) in [
             ("jobs", "jobs.dlq", Some(QueueRelation::Work)),
             ("jobs", "dead_letter_queue", Some(QueueRelation::Work)),

@@ -1,4 +1,4 @@
-//! Retry queues, put together to tiers with their delays and names.
+//! Groups existing retry queues into tiers, and infers their delays and names.
 
 use super::super::super::expand;
 use super::super::super::model::{Destination, QueueType};
@@ -21,7 +21,7 @@ pub(in super::super) struct FoundRetries {
     pub(in super::super) naming: Option<RetryQueueNaming>,
 }
 
-/// One tier as it was found.
+/// An existing tier.
 #[derive(Clone, Debug)]
 pub(super) struct FoundTier {
     /// The number of its return exchange; 0 in mode Application.
@@ -81,7 +81,7 @@ impl FoundRetries {
     }
 }
 
-/// Why names can't be described.
+/// The message for names that follow no template.
 pub(in super::super) fn no_template<'a>(names: impl Iterator<Item = &'a str>) -> String {
     let names: Vec<&str> = names.collect();
     format!(
@@ -146,7 +146,7 @@ impl FoundTier {
     }
 }
 
-/// The possible retry settings of queues in mode Application, those of the same shards together.
+/// The candidate retry settings for queues in mode Application. Shards of one tier are grouped.
 pub(in super::super) fn of_application<'a>(
     input: &ImportInput<'_>,
     source: &str,
@@ -176,8 +176,8 @@ pub(in super::super) fn of_application<'a>(
     }
 }
 
-/// The steps that have names of one template with `{delay}`, where not all of them have: under such
-/// a template clients may keep using queues of another one, which are not deleted.
+/// The tiers whose names follow the most common template with `{delay}`. The other queues may be left from an earlier
+/// template: Redrive does not delete them, since clients may still use them.
 fn of_one_template(queue: &str, steps: &[FoundTier]) -> Vec<FoundTier> {
     let named = |step: &FoundTier| RetryQueueName {
         name: step.name.clone(),
@@ -206,7 +206,7 @@ fn sharded(tiers: &[(&str, &ObservedQueue)]) -> Option<Vec<FoundTier>> {
     groups.into_iter().map(step).collect()
 }
 
-/// The delays and the jitter that spreads them so.
+/// The delays and the jitter that produce these tiers' TTLs.
 fn delays(steps: &[FoundTier]) -> Option<(Vec<i64>, Option<JitterSpec>)> {
     let shards = steps.first()?.delays.len();
     if steps.iter().any(|step| step.delays.len() != shards) {
@@ -223,11 +223,11 @@ fn delays(steps: &[FoundTier]) -> Option<(Vec<i64>, Option<JitterSpec>)> {
     })
 }
 
-/// The delay that the jitter spreads to exactly what was found.
+/// The delay that the jitter spreads to exactly the observed TTLs.
 fn middle(step: &FoundTier, jitter: Option<JitterSpec>) -> Option<i64> {
     let (shortest, longest) = (step.delays.first()?, step.delays.last()?);
     let middle = shortest.checked_add(*longest)? / 2;
-    // The lowest one is cut off at 1 ms.
+    // The shortest TTL is clamped to 1 ms.
     let spreads = |delay: &i64| {
         expand::spread(*delay, jitter).iter().map(|shard| shard.ttl).eq(step.delays.iter().copied())
     };

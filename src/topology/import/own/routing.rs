@@ -1,4 +1,4 @@
-//! The chain of exchanges that is in use, followed as a dead letter would.
+//! Reads the active chain of exchanges by following the route of a dead letter.
 
 use super::super::super::model::{Arg, Args, Binding, Destination};
 use super::super::super::pipeline::PipelineNames;
@@ -9,7 +9,7 @@ use super::super::numbers;
 use super::OwnedObjects;
 use super::retries::{FoundRetries, FoundTier};
 
-/// More exchanges than a chain can have.
+/// An upper bound on the number of exchanges in a chain.
 const LONGEST: usize = 32;
 
 const REASON: &str = "x-last-death-reason";
@@ -72,7 +72,7 @@ impl FoundRouting {
         Ok(Some(chain))
     }
 
-    /// Whether it leads from tier to tier.
+    /// Whether the chain routes to retry queues.
     pub(super) fn has_tiers(&self) -> bool {
         self.ladder.is_some()
     }
@@ -131,7 +131,7 @@ fn only_queue(input: &ImportInput<'_>, exchange: &str) -> Option<String> {
     })
 }
 
-/// One binding for each reason, all with the same headers.
+/// Reads a quarantine category, which has one binding for each reason, all with the same headers.
 fn category(input: &ImportInput<'_>, exchange: &str, name: &str) -> QuarantineSpec {
     let mut reasons = Vec::new();
     let mut headers = Args::new();
